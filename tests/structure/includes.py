@@ -9,8 +9,8 @@ import pathlib
 import re
 import sys
 
-ORDER = ["protocol", "files", "config", "storage", "net", "links", "cluster", "auth", "actors",
-         "members", "server"]
+ORDER = ["protocol", "files", "config", "storage", "net", "links", "cluster", "auth", "sql",
+         "connectors", "actors", "members", "sinks", "server"]
 ONLY_FOR = {"config": {"config", "server"}}
 SUFFIXES = {".hpp", ".cpp", ".h", ".c"}
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')

@@ -1,0 +1,32 @@
+#pragma once
+// One output of a rule on its way to a target.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::connectors {
+
+/// Where a record comes from: the same each time that it is sent.
+struct position {
+  std::uint16_t shard = 0;
+  std::uint32_t item = 0; ///< among the outputs of one message (FOREACH)
+  /// Of the message in its shard; 0: it was not stored, and has no position.
+  std::uint64_t sequence = 0;
+  /// When the message was received, in milliseconds of the shard's time. After
+  /// a backup was restored sequences are given again, but later.
+  std::int64_t received_ms = 0;
+};
+
+struct record {
+  position at;
+  /// Of the message; records of one topic keep their order. Borrowed for as
+  /// long as the record lives.
+  std::string_view topic;
+  /// What the action has made of the output; nullopt: missing, NULL.
+  std::vector<std::optional<std::string>> parts;
+};
+
+} // namespace troupe::connectors

@@ -1,0 +1,75 @@
+#pragma once
+// Settings of connectors and actions, declared once: checks, defaults, what is
+// never shown, and the forms of the dashboard follow from it.
+
+#include <boost/json/fwd.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+
+namespace troupe::connectors {
+
+/// Says which setting is wrong, why, and what would be right.
+struct bad_setting : std::invalid_argument {
+  using std::invalid_argument::invalid_argument;
+};
+
+struct setting {
+  enum class kind : std::uint8_t {
+    text,
+    secret,        ///< a text that is never shown; `file://PATH`: its content
+    text_template, ///< with `${…}`; a number or boolean counts as its text
+    integer,
+    boolean,
+    duration, ///< `15s`, `10ms`, `2m`; a number is milliseconds
+    texts,    ///< a list of texts or templates
+    map,      ///< texts by name; those named like credentials are secrets
+    any,      ///< whoever uses it checks it
+    ignored,  ///< of EMQX, without a meaning here: taken and left out
+  };
+  std::string_view name; ///< `ssl.enable` is `enable` in the object `ssl`
+  kind type = kind::text;
+  std::string_view help{};
+  std::string_view otherwise{}; ///< the default, as JSON; empty: none
+  bool required = false;
+  std::string_view choices{}; ///< `a|b|c`; empty: any
+  // Of integers, and of durations in milliseconds:
+  std::int64_t least = 0;
+  std::int64_t most = 1'000'000'000;
+};
+using settings = std::span<const setting>;
+
+/// What stands in the place of a secret.
+inline constexpr std::string_view hidden = "******";
+
+/// `given` with its defaults.
+/// @param where  is put before names in messages: `parameters.`
+/// @throws bad_setting  also for names that are not declared.
+boost::json::object checked(const boost::json::object& given, settings declared,
+                            std::string_view where = {});
+/// Puts `hidden` in the place of each secret.
+void hide_secrets(boost::json::object& in, settings declared);
+/// Puts the secrets of `before` where `in` has `hidden`.
+void keep_secrets(boost::json::object& in, const boost::json::object& before,
+                  settings declared);
+/// `[{"name","type","help","required","default","choices"}]`, without those
+/// that are ignored.
+boost::json::array describe(settings declared);
+
+// Values of what is `checked`, by their declared names. What is missing is
+// null, empty, 0 or false.
+const boost::json::value* find_setting(const boost::json::object& in,
+                                       std::string_view name);
+std::string text_of(const boost::json::object& in, std::string_view name);
+/// @throws bad_setting  its file cannot be read.
+std::string secret_of(const boost::json::object& in, std::string_view name);
+std::int64_t integer_of(const boost::json::object& in, std::string_view name);
+bool boolean_of(const boost::json::object& in, std::string_view name);
+std::chrono::milliseconds duration_of(const boost::json::object& in,
+                                      std::string_view name);
+
+} // namespace troupe::connectors
