@@ -186,6 +186,9 @@ class End(asyncio.Protocol):
         self.link.made(self)
 
     def data_received(self, data: bytes) -> None:
+        request = self.link.proxy.unanswered
+        if self is self.link.near and self.into and request is not None:
+            self.into.lossy |= request in data
         if self.out is not None:
             self.out.feed(data)
         else:
@@ -296,6 +299,7 @@ class FaultProxy:
         self.there = Way()  # from those who connect to the target
         self.back = Way()
         self.half_open = False  # a side that ends is not noticed by the other
+        self.unanswered: bytes | None = None
         self.links: set[Link] = set()
         self.server: asyncio.Server | None = None
         # Keeps the port while connections are refused: bound, not listening.
@@ -321,6 +325,10 @@ class FaultProxy:
                 backlog=1000)
         return self
 
+    def swallow_answers_to(self, request: bytes) -> None:
+        """A connection on which these bytes reach the target hears no more."""
+        self.unanswered = request
+
     def refuse(self) -> None:
         """New connections are refused, until `start`; others go on."""
         if self.server is not None:
@@ -336,6 +344,7 @@ class FaultProxy:
         """Without faults from now on. Connections that lost something, or of
         which one side is gone, are reset."""
         self.half_open = False
+        self.unanswered = None
         for way in (self.there, self.back):
             way.delay = way.rate = way.flips = 0
             way.cut = False

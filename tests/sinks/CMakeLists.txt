@@ -1,0 +1,19 @@
+if(TROUPE_WITHOUT_CAF)
+  return()
+endif()
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+
+# sink_test(<name> [VARIABLE=value...]): <name>_test.py as the test sinks_<name>.
+function(sink_test name)
+  set(tests ${PROJECT_SOURCE_DIR}/tests)
+  set(environment PYTHONDONTWRITEBYTECODE=1
+    PYTHONPATH=${tests}/server:${tests}/support:${tests}/clients
+    TROUPE_PROGRAM=$<TARGET_FILE:troupe>
+    TROUPE_TEST_RAFT=$<BOOL:${TROUPE_RAFT}> ${ARGN})
+  add_test(NAME sinks_${name} COMMAND Python3::Interpreter
+    ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+  set_tests_properties(sinks_${name} PROPERTIES
+    LABELS sinks TIMEOUT 900 ENVIRONMENT "${environment}")
+endfunction()
+
+sink_test(tally)
