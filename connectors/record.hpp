@@ -29,4 +29,8 @@ struct record {
   std::vector<std::optional<std::string>> parts;
 };
 
+/// What a target knows a repeated record by:
+/// `SINK-SHARD-SEQUENCE-ITEM-RECEIVED_MS`. Empty for one without a position.
+std::string record_id(std::string_view sink, const position& at);
+
 } // namespace troupe::connectors

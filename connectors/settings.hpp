@@ -4,12 +4,17 @@
 
 #include <boost/json/fwd.hpp>
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace troupe::connectors {
 
@@ -43,6 +48,21 @@ struct setting {
 };
 using settings = std::span<const setting>;
 
+/// Several lists of settings as one.
+template <std::size_t... Sizes>
+constexpr auto joined(const std::array<setting, Sizes>&... lists) {
+  std::array<setting, (Sizes + ...)> all{};
+  auto end = all.begin();
+  ((end = std::copy(lists.begin(), lists.end(), end)), ...);
+  return all;
+}
+
+/// Settings of the kind `ignored`, by their names.
+template <class... Names>
+constexpr auto ignored(Names... names) {
+  return std::array{setting{names, setting::kind::ignored}...};
+}
+
 /// What stands in the place of a secret.
 inline constexpr std::string_view hidden = "******";
 
@@ -71,5 +91,17 @@ std::int64_t integer_of(const boost::json::object& in, std::string_view name);
 bool boolean_of(const boost::json::object& in, std::string_view name);
 std::chrono::milliseconds duration_of(const boost::json::object& in,
                                       std::string_view name);
+std::vector<std::string> texts_of(const boost::json::object& in,
+                                  std::string_view name);
+std::vector<std::pair<std::string, std::string>>
+map_of(const boost::json::object& in, std::string_view name);
+
+/// Whether the text of this name in a `map` is a secret.
+bool names_credential(std::string_view name);
+/// The parts of `list` between the separators, without spaces around them.
+std::vector<std::string_view> split(std::string_view list, char separator);
+/// `15s`, `1m30s`, or a number of milliseconds; nullopt: it is none.
+std::optional<std::chrono::milliseconds>
+parse_duration(const boost::json::value& given);
 
 } // namespace troupe::connectors

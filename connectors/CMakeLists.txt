@@ -1,0 +1,37 @@
+troupe_library(connectors SOURCES
+  connector_types.cpp
+  endpoint.cpp
+  failure.cpp
+  record.cpp
+  settings.cpp
+  settings_check.cpp
+  stream.cpp
+  tls.cpp
+  waiting.cpp
+  DEPENDS troupe::auth) # Boost.JSON is compiled there
+
+find_package(PkgConfig REQUIRED)
+
+# troupe_connector(<NAME> <pkg-config module> <Debian package> a.cpp ...)
+#   Sources that need a library, and the option TROUPE_<NAME> to do without.
+function(troupe_connector name module package)
+  option(TROUPE_${name} "Build the connectors that need ${module}" ON)
+  if(NOT TROUPE_${name})
+    return()
+  endif()
+  pkg_check_modules(${name} QUIET IMPORTED_TARGET GLOBAL ${module})
+  if(NOT ${name}_FOUND)
+    message(FATAL_ERROR "TROUPE_${name} needs ${package}; or set it to OFF")
+  endif()
+  target_sources(troupe_connectors PRIVATE ${ARGN})
+  target_link_libraries(troupe_connectors PRIVATE ${${name}_LINK_LIBRARIES})
+  list(REMOVE_ITEM ${name}_INCLUDE_DIRS ${CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES})
+  list(TRANSFORM ${name}_INCLUDE_DIRS PREPEND -isystem OUTPUT_VARIABLE includes)
+  set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_OPTIONS ${includes})
+  set_property(SOURCE connector_types.cpp APPEND PROPERTY COMPILE_DEFINITIONS
+    TROUPE_WITH_${name})
+endfunction()
+
+# Web services and Kafka.
+
+# Databases and queues.
