@@ -1,6 +1,7 @@
 #pragma once
 // Questions and commands of operators to reactors, shards and the disk.
 
+#include "actors/client_messages.hpp"
 #include "actors/node.hpp"
 
 #include <chrono>
@@ -118,6 +119,7 @@ public:
     std::uint64_t in_flight = 0; ///< sent, not acknowledged
     std::vector<cluster::cursor> cursors;
     std::uint64_t kept = 0; ///< of its record: in flight or waiting
+    std::vector<open_message> kept_messages; ///< these; of `offline` only
     bool has_will = false;
   };
   /// @throws storage::storage_error, cluster::record_error
@@ -128,7 +130,11 @@ public:
     bool more = false; ///< there are more than that
   };
   waiting_messages waiting_for(const offline_session& who, std::size_t most);
-  /// Calls `use` for each of them, in an order that is mostly the same, until
+  /// The oldest `most` of its messages. @returns nullopt: no answer in time.
+  std::optional<std::vector<open_message>>
+  messages_for(const offline_session& who, open_messages which,
+               std::size_t most);
+  /// Calls `use` for each session, in an order that is mostly the same, until
   /// it returns false.
   /// @throws as above
   void for_each_offline(const std::function<bool(offline_session&&)>& use);
@@ -219,6 +225,9 @@ private:
     std::function<bool(reactor&, client_ref, client_event&)> go_on = {}) const;
   /// Until all is committed that reactor `on` has sent to the client's shard.
   void wait_for_shard_of(const std::string& client_id, std::size_t on) const;
+  /// Reads what a shard has for a session. Null: no answer in time.
+  fetched_page_ptr fetch(const std::string& client_id, std::uint16_t shard,
+                         std::uint64_t after, std::size_t limit) const;
   offline_session describe(const std::string& client_id,
                            const cluster::session_row& row) const;
 

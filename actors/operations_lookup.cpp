@@ -104,6 +104,7 @@ operations::client_page operations::clients(const client_query& which,
       }
     return found;
   }
+  found.rows.reserve(std::min(most, places_at_once)); // not on a reactor
   const bool all = which.takes_all();
   for (std::size_t i = 0; i < shared_.reactors.size() && !found.more; ++i) {
     bool behind = true; // there are further places

@@ -9,6 +9,7 @@
 #include "storage/keys.hpp"
 
 #include <algorithm>
+#include <map>
 #include <mutex>
 #include <unordered_set>
 
@@ -28,6 +29,27 @@ struct session_target final : cluster::row_target {
 
 constexpr auto session_family =
   static_cast<std::uint8_t>(cluster::row_family::session);
+
+/// Where it would go on reading, in each shard that keeps messages for it.
+std::map<std::uint16_t, std::uint64_t>
+cursors_of(const operations::offline_session& who, std::uint16_t shards) {
+  std::map<std::uint16_t, std::uint64_t> all;
+  for (const auto& x : who.subscriptions)
+    if (x.held() && x.share_name.empty())
+      cluster::for_each_shard_of(x.filter, shards,
+                                 [&](std::uint16_t shard) { all[shard] = 0; });
+  for (const auto& x : who.cursors)
+    if (all.contains(x.shard))
+      all[x.shard] = x.sequence;
+  return all;
+}
+
+void keep_oldest(std::vector<open_message>& all, std::size_t most) {
+  std::stable_sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
+    return a.what->received_at() < b.what->received_at();
+  });
+  all.resize(std::min(all.size(), most));
+}
 
 } // namespace
 
@@ -56,6 +78,15 @@ operations::describe(const std::string& client_id,
 
 std::optional<operations::offline_session>
 operations::offline(const std::string& client_id) {
+  const auto with_messages = [&](const cluster::session_row& row) {
+    auto made = describe(client_id, row);
+    if (row.record)
+      for (const auto& x : row.record->kept)
+        if (x.what.message)
+          made.kept_messages.push_back(
+            {x.what.message, x.what.qos, x.packet_identifier});
+    return made;
+  };
   const auto look = [&]() -> std::optional<offline_session> {
     const auto shard =
       cluster::shard_of(client_id, shared_.options.actors.shards);
@@ -68,7 +99,7 @@ operations::offline(const std::string& client_id) {
       const auto row = its.state().resident_session(client_id);
       known = row.has_value();
       if (row && *row != nullptr && !(*row)->owned)
-        found = describe(client_id, **row);
+        found = with_messages(**row);
     });
     if (known || of_.storage() == nullptr)
       return found;
@@ -80,7 +111,7 @@ operations::offline(const std::string& client_id) {
     cluster::load_row(cluster::row_family::session, key, *value, shard,
                       of_.storage()->times(), one);
     if (one.row && !one.row->owned)
-      found = describe(client_id, *one.row);
+      found = with_messages(*one.row);
     return found;
   };
   if (auto found = look())
@@ -132,44 +163,63 @@ void operations::for_each_offline(
   }
 }
 
+fetched_page_ptr operations::fetch(const std::string& client_id,
+                                   std::uint16_t shard, std::uint64_t after,
+                                   std::size_t limit) const {
+  auto said = ask(0, [=](reactor& on, client_ref me) {
+    cluster::fetch_read what;
+    what.client_id = client_id;
+    what.who = me;
+    what.after = after;
+    what.limit = limit;
+    on.to_shard(shard, std::move(what));
+  });
+  auto* page = said ? std::get_if<fetched_page_ptr>(&*said) : nullptr;
+  return page == nullptr ? nullptr : std::move(*page);
+}
+
 operations::waiting_messages operations::waiting_for(const offline_session& who,
                                                      std::size_t most) {
   waiting_messages found;
-  std::vector<std::uint16_t> shards;
-  for (const auto& x : who.subscriptions)
-    if (x.held() && x.share_name.empty())
-      cluster::for_each_shard_of(
-        x.filter, shared_.options.actors.shards, [&](std::uint16_t shard) {
-          if (std::find(shards.begin(), shards.end(), shard) == shards.end())
-            shards.push_back(shard);
-        });
-  for (const auto shard : shards) {
-    if (found.count >= most) {
+  for (const auto& [shard, after] :
+       cursors_of(who, shared_.options.actors.shards)) {
+    const auto page = found.count < most
+                        ? fetch(who.client_id, shard, after, most - found.count)
+                        : nullptr;
+    if (!page) {
       found.more = true;
       break;
     }
-    std::uint64_t after = 0;
-    for (const auto& x : who.cursors)
-      if (x.shard == shard)
-        after = x.sequence;
-    const auto limit = most - found.count;
-    const auto said =
-      ask(0, [=, id = who.client_id](reactor& on, client_ref me) {
-        cluster::fetch_read what;
-        what.client_id = id;
-        what.who = me;
-        what.after = after;
-        what.limit = limit;
-        on.to_shard(shard, std::move(what));
-      });
-    const auto* page = said ? std::get_if<fetched_page_ptr>(&*said) : nullptr;
-    if (page == nullptr) {
-      found.more = true;
-      break;
-    }
-    found.count += (*page)->messages.size();
-    found.more |= !(*page)->complete;
+    found.count += page->messages.size();
+    found.more |= !page->complete;
   }
+  return found;
+}
+
+std::optional<std::vector<open_message>>
+operations::messages_for(const offline_session& who, open_messages which,
+                         std::size_t most) {
+  const bool sent = which == open_messages::in_flight;
+  std::vector<open_message> found;
+  for (const auto& x : who.kept_messages)
+    if ((x.packet_identifier != 0) == sent && found.size() < most)
+      found.push_back(x);
+  if (sent)
+    return found;
+  for (auto [shard, after] : cursors_of(who, shared_.options.actors.shards))
+    for (std::size_t read = 0; read < most;) {
+      const auto page = fetch(who.client_id, shard, after, most - read);
+      if (!page)
+        return std::nullopt;
+      for (const auto& x : page->messages)
+        if (x.message)
+          found.push_back({x.message, x.qos});
+      keep_oldest(found, most);
+      if (page->complete || page->up_to <= after)
+        break;
+      read += page->messages.size();
+      after = page->up_to;
+    }
   return found;
 }
 

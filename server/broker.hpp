@@ -31,6 +31,7 @@
 namespace troupe::server {
 
 class http_service;
+class shared_settings;
 struct api_key;
 
 /// The result of a reload.
@@ -101,6 +102,10 @@ public:
   /// Keys of the API that stand in a file.
   const std::vector<api_key>& file_keys() const { return file_keys_; }
   const config::sources& sources() const { return sources_; }
+  /// Those that were changed over the HTTP API.
+  shared_settings& api_settings() { return *api_settings_; }
+  /// Puts them in force as their record is now.
+  void follow_api_settings();
 
 private:
   [[noreturn]] void give_up(std::string_view what);
@@ -111,6 +116,9 @@ private:
   void tell_address(const std::string& of, const std::string& address);
   void say_who_may_come() const;
   reload_report try_to_reload();
+  void begin_api_settings();
+  /// As `shared_settings::in_force`.
+  std::vector<std::string> change_listeners(const config::settings& now);
   /// Why no client should be sent here; empty: it may.
   std::string unready();
 
@@ -131,6 +139,7 @@ private:
   std::optional<watchdog> watchdog_;
   ctl_answers answers_;
   std::vector<api_key> file_keys_;
+  std::shared_ptr<shared_settings> api_settings_;
   std::shared_ptr<const net::tls_context> https_; ///< null: not served
   std::unique_ptr<http_service> http_;
   ctl_server ctl_;

@@ -57,8 +57,9 @@ public:
   void start(const std::vector<api_key>& of_file,
              const actors::mqtt_options& mqtt);
   api_server& api() { return api_; }
-  /// What the API tells of this node: "node", "current", "samples" of the
-  /// latest seconds, or "audit" or "troubles", so many rows.
+  /// What the API tells of this node: "node", "current", "prometheus",
+  /// "settings", "samples" of the latest seconds, or "audit" or "troubles", so
+  /// many rows.
   boost::json::array figures(std::string_view which, std::uint64_t latest);
 
 private:

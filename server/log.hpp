@@ -9,6 +9,8 @@
 
 namespace troupe::server {
 
+class refused_logins;
+
 /// Writes lines with level, cause, text and the client's names; long
 /// values are cut. A cause with more lines than `log.rate_limit` is
 /// silenced until the period is over; then its next line has their number.
@@ -35,6 +37,8 @@ public:
   /// Until the next `set_limits`.
   void set_level(config::log_level to);
   config::log_level level() const;
+  /// Of the lines `connect.refused`, whatever level and rate limit are.
+  const refused_logins& refusals() const;
 
 private:
   struct state;

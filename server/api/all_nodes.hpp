@@ -23,6 +23,10 @@ struct node_rows {
 /// @param command  one that answers rows, objects or lists
 node_rows ask_all(api_server& api, const api_request& by,
                   std::string_view command, boost::json::object with = {});
+/// Likewise of one node; empty: of all.
+node_rows ask_node_or_all(api_server& api, const api_request& by,
+                          std::string_view command, boost::json::object with,
+                          const std::string& node);
 
 /// A page of all rows. Says which nodes are missing.
 api_result page_of_all(node_rows&& all, const api_request& request);

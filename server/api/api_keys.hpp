@@ -4,6 +4,7 @@
 #include "auth/token_bucket.hpp"
 #include "config/sections.hpp"
 #include "server/api/api_request.hpp"
+#include "server/api/api_scopes.hpp"
 
 #include <boost/json/object.hpp>
 
@@ -34,6 +35,7 @@ struct api_key {
   std::int64_t created_ms = 0;
   std::int64_t expires_ms = never;
   std::string file{}; ///< the one that it stands in; empty: it is a record
+  key_scopes scopes{};
 
   bool expired(std::int64_t now_ms) const noexcept {
     return expires_ms != never && now_ms >= expires_ms;
@@ -58,7 +60,8 @@ std::optional<std::int64_t> read_expiry(std::string_view text);
 /// Of a name. @returns what is wrong, or nothing.
 std::string problem_of_key_name(std::string_view name);
 
-/// Reads lines `key:secret[:role]`; an administrator's role may be left out.
+/// Reads lines `key:secret[:role[:scopes]]`; an administrator's role may be
+/// left out.
 /// @param problems  gets a line for each mistake.
 std::vector<api_key> read_key_file(std::string_view text,
                                    const std::string& file,

@@ -77,12 +77,21 @@ api_result api_result::failure(unsigned status, std::string_view code,
   return {status, json::object{{"code", code}, {"message", message}}};
 }
 
+api_result api_result::bytes(std::string_view content_type,
+                             std::string_view body) {
+  api_result made{json::value(json::string(body))};
+  made.content_type = content_type;
+  return made;
+}
+
 http_answer to_http(api_result&& x) {
   http_answer made;
   made.status = x.status;
-  made.content_type = "application/json";
+  const bool is_json = x.content_type.empty();
+  made.content_type = is_json ? "application/json" : x.content_type;
   if (x.body)
-    made.body = json::serialize(*x.body);
+    made.body =
+      is_json ? json::serialize(*x.body) : std::string{x.body->as_string()};
   made.headers = std::move(x.headers);
   return made;
 }

@@ -54,6 +54,7 @@ struct api_result {
   unsigned status = 200;
   std::optional<boost::json::value> body{};
   std::vector<std::pair<std::string_view, std::string>> headers{};
+  std::string_view content_type{}; ///< static; if set, `body` is the bytes
 
   api_result(boost::json::value x) : body(std::move(x)) {} // NOLINT: an answer
   api_result(unsigned code, std::optional<boost::json::value> x)
@@ -63,6 +64,8 @@ struct api_result {
   static api_result failure(unsigned status, std::string_view code,
                             std::string_view message);
   static api_result nothing() { return {204, std::nullopt}; }
+  /// 200 with a body that is no JSON.
+  static api_result bytes(std::string_view content_type, std::string_view body);
 };
 
 http_answer to_http(api_result&& x);

@@ -45,6 +45,9 @@ public:
   boost::json::array samples(std::int64_t from_ms) const;
   /// Gauges, and messages a second since the last sample but one.
   boost::json::object current(std::int64_t wall_ms) const;
+  /// Adds `….max` for each `….count` of the node's `stats`: the highest that a
+  /// sample or a question has seen.
+  void add_peaks(boost::json::object& stats);
 
 private:
   struct one {
@@ -54,7 +57,8 @@ private:
 
   actors::node& node_;
   mutable std::mutex mutex_;
-  std::deque<one> all_; ///< guarded by mutex_
+  std::deque<one> all_;       ///< guarded by mutex_
+  boost::json::object peaks_; ///< likewise
 };
 
 /// `{"counters":{"packets.received":7,…},"stats":{"connections.count":1,…},…}`
