@@ -62,6 +62,9 @@ troupe_library(actors SOURCES
   routing/reclaimer.cpp
   routing/subscriber_list.cpp
   routing/subscription_index.cpp
+  rules/event_reports.cpp
+  rules/origins.cpp
+  rules/rule_taps.cpp
   shards/backlog_shares.cpp
   shards/copied_files.cpp
   shards/full_disks.cpp

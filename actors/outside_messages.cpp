@@ -1,5 +1,6 @@
 #include "actors/outside_messages.hpp"
 
+#include "actors/rules/origins.hpp"
 #include "protocol/publish_rules.hpp"
 
 #include <algorithm>
@@ -42,7 +43,14 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
     said.reason = decided.reason;
     return said;
   }
+  // The name that EMQX gives such a publisher.
+  if ((to.ruled || delay_seconds != 0) && message->origin().empty())
+    message = protocol::with_origin(*message, {.client_id = "http_api",
+                                               .node = on.shared().options.name,
+                                               .serial = next_serial()});
   if (decided.what != way::shard) {
+    if (to.ruled)
+      on.tell_rules(message, to);
     const bool somebody = on.route(std::move(message), {}, to, nullptr);
     count(somebody ? numbers.accepted_routed : numbers.accepted_unrouted);
     said.reason =

@@ -271,6 +271,9 @@ struct put_record_command {
   std::uint64_t expected = 0; ///< its revision; 0: there is none; or `any`
   /// Of whoever waits on the node that proposes it; 0: nobody. Not in the log.
   std::uint32_t token = 0;
+  /// For the shards of their filters, if and only if the record changes: so a
+  /// rule and what is kept for it never differ, whenever a node dies.
+  std::vector<hold_command> holds{};
 };
 
 /// In a cluster: nothing that a filter has up to `up_to` is kept any more, as

@@ -24,6 +24,7 @@ struct Message {
   expiryInterval @6 :UInt32; # seconds, if hasExpiry
   receivedAt @7 :Int64;      # milliseconds; not never
   publisher @8 :UInt64;      # hash of the Client Identifier, 0: nobody
+  origin @9 :Data;           # for rules, see docs/formats/log.md; mostly null
 }
 
 struct Subscription {

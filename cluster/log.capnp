@@ -241,6 +241,8 @@ struct PutRecord {
   value @1 :Data;      # null: erased
   expected @2 :UInt64; # its revision, else there is no effect; 0: there is none;
                        # 2^64 - 1: any
+  holds @3 :List(Hold); # forwarded to the shards of their filters if the
+                        # record changes
 }
 
 struct GiveUp {

@@ -12,6 +12,14 @@ namespace troupe::cluster {
 
 namespace {
 
+hold_command read_hold(wire::Hold::Reader from) {
+  hold_command x;
+  x.client_id = read_client_id(from.getClientId());
+  x.subscription = read(from.getSubscription());
+  x.holds = from.getHolds();
+  return x;
+}
+
 /// @param forwarded  inside a Forward, where no other one is.
 command read_command(wire::Command::Reader from, const source& in,
                      bool forwarded) {
@@ -93,14 +101,8 @@ command read_command(wire::Command::Reader from, const source& in,
     x.taken = read(at.getTaken(), in);
     return x;
   }
-  case wire::Command::HOLD: {
-    const auto at = from.getHold();
-    hold_command x;
-    x.client_id = read_client_id(at.getClientId());
-    x.subscription = read(at.getSubscription());
-    x.holds = at.getHolds();
-    return x;
-  }
+  case wire::Command::HOLD:
+    return read_hold(from.getHold());
   case wire::Command::ADVANCE: {
     const auto at = from.getAdvance();
     return advance_command{read_client_id(at.getClientId()), at.getSequence()};
@@ -181,6 +183,8 @@ command read_command(wire::Command::Reader from, const source& in,
     if (at.hasValue())
       x.value = read_record_value(at.getValue());
     x.expected = at.getExpected();
+    for (const auto one : checked(at.getHolds(), in))
+      x.holds.push_back(read_hold(one));
     return x;
   }
   case wire::Command::GIVE_UP: {

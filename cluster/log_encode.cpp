@@ -107,8 +107,11 @@ struct command_words {
     return words_of<wire::ClientRef>;
   }
   std::size_t operator()(const put_record_command& x) const {
-    return words_of<wire::PutRecord> + text(x.key)
-           + (x.value ? data_words(x.value->size()) : 0);
+    auto sum = words_of<wire::PutRecord> + text(x.key) + 1
+               + (x.value ? data_words(x.value->size()) : 0);
+    for (const auto& one : x.holds)
+      sum += (*this)(one);
+    return sum;
   }
   std::size_t operator()(const limits_command& x) const {
     return words_of<wire::Limits> + 1 + x.full_filters.size() / 2;
@@ -206,8 +209,8 @@ struct command_writer {
       write(at.initTaken(size(x.taken)), x.taken);
     at.setEpoch(x.epoch);
   }
-  void operator()(const hold_command& x) {
-    auto at = to.initHold();
+  void operator()(const hold_command& x) { hold(to.initHold(), x); }
+  static void hold(wire::Hold::Builder at, const hold_command& x) {
     client(at, x.client_id);
     write(at.initSubscription(), x.subscription);
     at.setHolds(x.holds);
@@ -282,6 +285,11 @@ struct command_writer {
     if (x.value)
       copy_to(at.initValue(size(*x.value)), bytes_of(*x.value));
     at.setExpected(x.expected);
+    if (x.holds.empty())
+      return;
+    auto holds = at.initHolds(size(x.holds));
+    for (unsigned i = 0; i < holds.size(); ++i)
+      hold(holds[i], x.holds[i]);
   }
   void operator()(const give_up_command& x) {
     auto at = to.initGiveUp();

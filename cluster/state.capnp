@@ -130,6 +130,7 @@ struct PageRow {
   entries @0 :List(Entry); # at least one, ascending
   # Topic, properties and payload of each message, one behind the other.
   bytes @1 :Data;
+  origins @2 :List(Data); # of each entry; null: no message has one
 }
 
 struct MessageRow {

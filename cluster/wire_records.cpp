@@ -131,6 +131,8 @@ void write(wire::Message::Builder to, const protocol::message& x,
   if (const auto properties = x.properties(); !properties.empty())
     copy_to(to.initProperties(static_cast<unsigned>(properties.size())),
             properties);
+  if (const auto origin = x.origin(); !origin.empty())
+    copy_to(to.initOrigin(size_of(origin)), bytes_of(origin));
   write_header(to, x, times);
 }
 
@@ -371,6 +373,7 @@ message_ptr read(wire::Message::Reader from, const source& in) {
   made.topic = checked_text(from.getTopic(), "a topic name", 1);
   made.payload = view(from.getPayload());
   made.properties[0] = view(from.getProperties());
+  made.origin = chars_of(from.getOrigin());
   return read_header(from, made, in);
 }
 

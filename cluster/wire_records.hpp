@@ -67,7 +67,8 @@ constexpr std::size_t text_words(std::size_t size) { return size / 8 + 1; }
 constexpr std::size_t data_words(std::size_t size) { return (size + 7) / 8; }
 inline std::size_t words(const protocol::message& x) {
   return words_of<wire::Message> + text_words(x.topic().size())
-         + data_words(x.payload().size()) + data_words(x.properties().size());
+         + data_words(x.payload().size()) + data_words(x.properties().size())
+         + data_words(x.origin().size());
 }
 std::size_t words(const subscription_record& x);
 std::size_t words(const std::vector<kept_message>& x);
@@ -97,7 +98,7 @@ inline void copy_to(capnp::Text::Builder to, std::string_view from) {
 inline void copy_to(capnp::Data::Builder to, protocol::bytes_view from) {
   std::memcpy(to.begin(), from.data(), from.size());
 }
-inline protocol::bytes_view bytes_of(const std::string& x) {
+inline protocol::bytes_view bytes_of(std::string_view x) {
   return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
 }
 
@@ -209,6 +210,9 @@ inline std::string_view view(capnp::Text::Reader x) {
 }
 inline protocol::bytes_view view(capnp::Data::Reader x) {
   return {x.begin(), x.size()};
+}
+inline std::string_view chars_of(capnp::Data::Reader x) {
+  return {reinterpret_cast<const char*>(x.begin()), x.size()};
 }
 
 std::string read_client_id(capnp::Text::Reader from);

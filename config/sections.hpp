@@ -358,8 +358,15 @@ struct settings {
   config::ctl ctl;
   config::dashboard dashboard;
 
+  /// The whole file, if it has sections of `rule_sections`: what these may hold
+  /// depends on the type of a connector, and is checked by who knows that.
+  std::string text_with_rules;
+
   /// Whether anything is answered over HTTP.
   [[nodiscard]] bool serves_http() const { return http.enable || https.enable; }
 };
+
+inline constexpr std::string_view rule_sections[] = {"connectors", "actions",
+                                                     "sources", "rule_engine"};
 
 } // namespace troupe::config

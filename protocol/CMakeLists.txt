@@ -11,6 +11,7 @@ troupe_library(protocol SOURCES
   encode_server.cpp
   frame.cpp
   message.cpp
+  origin.cpp
   properties.cpp
   publish_rules.cpp
   read_block.cpp

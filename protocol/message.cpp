@@ -12,10 +12,12 @@ message_ptr message::make(const message_options& options) {
   std::size_t properties_size = 0;
   for (const auto& run : options.properties)
     properties_size += run.size();
+  const auto origin_size = static_cast<std::uint32_t>(options.origin.size());
   auto* const lender = options.source.block;
   std::uint8_t size_class = 0;
   auto* memory = block_cache::acquire(
     sizeof(message) + options.topic.size() + properties_size
+      + (origin_size != 0 ? sizeof origin_size + origin_size : 0)
       + (lender != nullptr ? sizeof(message_source) : options.payload.size()),
     size_class);
   auto* made = new (memory) message;
@@ -46,6 +48,11 @@ message_ptr message::make(const message_options& options) {
   copy(options.topic.data(), options.topic.size());
   for (const auto& run : options.properties)
     copy(run.data(), run.size());
+  if (origin_size != 0) {
+    made->has_origin_ = true;
+    copy(&origin_size, sizeof origin_size);
+    copy(options.origin.data(), origin_size);
+  }
   if (lender == nullptr) {
     made->payload_ = at;
     copy(options.payload.data(), options.payload.size());
@@ -53,21 +60,26 @@ message_ptr message::make(const message_options& options) {
   return message_ptr{made};
 }
 
+message_options message::parts() const noexcept {
+  message_options same;
+  same.topic = topic();
+  same.payload = payload();
+  same.properties[0] = properties();
+  same.qos = qos();
+  same.retain = retain();
+  if (has_expiry_)
+    same.message_expiry_interval = expiry_interval_;
+  same.received_at = received_at();
+  same.received_part = received_part();
+  same.publisher = publisher();
+  same.origin = origin();
+  return same;
+}
+
 message_ptr message_ptr::kept() const {
   if (raw_ == nullptr || raw_->source() == nullptr)
     return *this;
-  message_options same;
-  same.topic = raw_->topic();
-  same.payload = raw_->payload();
-  same.properties[0] = raw_->properties();
-  same.qos = raw_->qos();
-  same.retain = raw_->retain();
-  if (raw_->has_expiry_)
-    same.message_expiry_interval = raw_->expiry_interval_;
-  same.received_at = raw_->received_at();
-  same.received_part = raw_->received_part();
-  same.publisher = raw_->publisher();
-  return message::make(same);
+  return message::make(raw_->parts());
 }
 
 void message_ptr::destroy(const message* last) noexcept {

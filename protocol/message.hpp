@@ -5,6 +5,7 @@
 
 #include <array>
 #include <atomic>
+#include <cstring>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -45,6 +46,8 @@ struct message_options {
   /// With a block, in which the payload lies: the payload is not copied, and
   /// the message is for the moment; see `message_ptr::kept`.
   message_source source{};
+  /// For rules, see `encode_origin`; mostly empty.
+  std::string_view origin{};
 };
 
 /// Immutable and reference-counted; header, topic, properties and payload lie
@@ -61,6 +64,16 @@ public:
     return {body() + topic_size_, properties_size_};
   }
   bytes_view payload() const noexcept { return {payload_, payload_size_}; }
+  std::string_view origin() const noexcept {
+    if (!has_origin_)
+      return {};
+    const auto* at = body() + topic_size_ + properties_size_;
+    std::uint32_t size = 0;
+    std::memcpy(&size, at, sizeof size);
+    return {reinterpret_cast<const char*>(at) + sizeof size, size};
+  }
+  /// What makes the same message again, with a payload of its own.
+  message_options parts() const noexcept;
   /// Of a borrowed payload; else null.
   const message_source* source() const noexcept {
     return borrows_ ? reinterpret_cast<const message_source*>(this + 1)
@@ -112,7 +125,8 @@ public:
   }
   /// Bytes of memory this message holds, for queue bounds.
   std::size_t memory() const noexcept {
-    return sizeof(message) + topic_size_ + properties_size_ + payload_size_;
+    return sizeof(message) + topic_size_ + properties_size_ + payload_size_
+           + origin().size();
   }
 
 private:
@@ -129,7 +143,8 @@ private:
   std::uint16_t topic_size_ = 0;
   protocol::qos qos_ = qos::at_most_once;
   bool retain_ = false;
-  bool has_expiry_ = false;
+  bool has_expiry_ : 1 = false;
+  bool has_origin_ : 1 = false; ///< behind the properties, with its size
   bool borrows_ = false;
   std::uint8_t size_class_ = 0; ///< of its block, see `block_cache`
   std::uint8_t received_part_ = 0;

@@ -32,6 +32,7 @@ namespace troupe::server {
 
 class http_service;
 class shared_settings;
+class rule_service;
 struct api_key;
 
 /// The result of a reload.
@@ -99,6 +100,8 @@ public:
   /// In force.
   const config::settings& settings() const { return settings_; }
   http_service& http() { return *http_; }
+  /// Thread-safe itself, once the broker has started.
+  rule_service& rules() { return *rules_; }
   /// Keys of the API that stand in a file.
   const std::vector<api_key>& file_keys() const { return file_keys_; }
   const config::sources& sources() const { return sources_; }
@@ -134,6 +137,7 @@ private:
   std::optional<membership> membership_;       ///< outlives the node
   std::optional<shared_access> shared_access_; ///< likewise
   std::optional<actors::node> node_;
+  std::shared_ptr<rule_service> rules_;
   ocsp_stapler ocsp_;
   std::optional<health> health_;
   std::optional<watchdog> watchdog_;

@@ -1,5 +1,6 @@
 #include "server/health.hpp"
 
+#include "actors/rules/event_reports.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "net/tls_context.hpp"
 #include "server/ctl/table.hpp"
@@ -226,6 +227,7 @@ void health::tell(const actors::alarm& what) const {
               active ? what.name + ": " + what.message : what.name + " is over",
               {},
               {}});
+  actors::report_alarm(node_.shared(), what);
   json::object details;
   for (const auto& [name, value] : what.details)
     details[name] = value;

@@ -10,6 +10,10 @@
 #include <string>
 #include <vector>
 
+namespace troupe::sinks {
+struct figures;
+} // namespace troupe::sinks
+
 namespace troupe::server {
 
 /// Everything that metrics are read from, at one moment.
@@ -21,6 +25,7 @@ struct observation {
   actors::node::waiting waiting;
   std::vector<std::string> alarms;                ///< active ones, by name
   std::optional<members::cluster_view> cluster{}; ///< if it is a member
+  std::shared_ptr<const sinks::figures> rules{};  ///< null: not asked
 };
 
 /// Asks the reactors and the system. Not on a reactor's thread: it waits.

@@ -63,7 +63,7 @@ std::string facts_of(reactor& on, const connection& who, const client_info& x) {
          // Programs written for EMQX know this word for none.
          + json_string(who.user_name() != nullptr ? x.user_name : "undefined")
          + ",\"ipaddress\":" + json_string(who.remote().address())
-         + ",\"sockport\":" + std::to_string(who.local_port())
+         + ",\"sockport\":" + std::to_string(who.local().port())
          + ",\"protocol\":\"mqtt\",\"proto_name\":"
          + (x.version == protocol_version::mqtt_3_1 ? "\"MQIsdp\"" : "\"MQTT\"")
          + ",\"proto_ver\":" + std::to_string(static_cast<int>(x.version))

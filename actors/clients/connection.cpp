@@ -2,6 +2,7 @@
 
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/rules/event_reports.hpp"
 #include "net/tcp.hpp"
 #include "net/tls_stream.hpp"
 #include "protocol/reason_codes.hpp"
@@ -300,6 +301,8 @@ void connection::end(bool discard_will, bool discard, const ending& why) {
   log(log_level::debug, "connection.closed", why.text);
   if (session_ != nullptr)
     here().shared().news.disconnected(here(), *this, why);
+  if (session_ != nullptr && here().rules_want(rule_event::client_disconnected))
+    report_disconnected(here(), *this, why.word, why.user_properties);
   close_socket();
   if (login_ && login_->claims())
     return; // until the shard has answered

@@ -148,9 +148,9 @@ public:
     return account_ && account_->user_name ? &*account_->user_name : nullptr;
   }
   const net::endpoint& remote() const noexcept { return peer_; }
-  std::uint16_t local_port() const {
-    return net::endpoint::local_of(fd_).port();
-  }
+  net::endpoint local() const { return net::endpoint::local_of(fd_); }
+  /// As far as it is known by now.
+  auth::identity identity() const;
   std::chrono::steady_clock::time_point connected_at() const noexcept {
     return connected_at_;
   }
@@ -211,7 +211,6 @@ private:
   ssize_t receive_some(std::uint8_t* to, std::size_t room);
   // connection_login.cpp
   login_surroundings surroundings() const;
-  auth::identity identity() const;
   bool on_login(const protocol::frame& in);
   /// Does what the login wants next.
   /// @returns false: the connection is ended.
@@ -250,6 +249,9 @@ private:
   /// @param holds  if `later` is answered: whether the packet is held until
   ///               the answer is there.
   auth::decision may(const auth::request& what, bool holds = true);
+  /// Tells traces and rules. @param by  empty: it was known already.
+  void note_decision(const auth::request& what, auth::decision answer,
+                     std::string_view by) const;
   void on_decided(const permissions::question& asked, auth::decision answer,
                   std::uint64_t generation);
   void go_on_after_answer();

@@ -3,6 +3,7 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/rules/event_reports.hpp"
 
 #include <algorithm>
 
@@ -45,14 +46,12 @@ auth::decision connection::may(const auth::request& what, bool holds) {
   auto& its = *permissions_;
   if (const auto known = its.cached(what, access.generation, here().now())) {
     count(numbers.authorization_cache_hit);
-    if (here().tracing())
-      trace_decision(what, *known, "");
+    note_decision(what, *known, "");
     return *known;
   }
   count(numbers.authorization_cache_miss);
   if (const auto known = its.decided_late(what)) {
-    if (here().tracing())
-      trace_decision(what, *known, "");
+    note_decision(what, *known, "");
     return *known;
   }
   auth::authorization_chain::answered then;
@@ -76,10 +75,17 @@ auth::decision connection::may(const auth::request& what, bool holds) {
     }
     return said.what;
   }
-  if (here().tracing())
-    trace_decision(what, said.what, said.by);
+  note_decision(what, said.what, said.by);
   its.store(what, said.what, access.generation, here().now());
   return said.what;
+}
+
+void connection::note_decision(const auth::request& what, auth::decision answer,
+                               std::string_view by) const {
+  if (here().tracing())
+    trace_decision(what, answer, by);
+  if (here().rules_want(rule_event::authorization))
+    report_authorization(here(), *this, what, answer, by);
 }
 
 void connection::on_decided(const permissions::question& asked,
@@ -133,7 +139,7 @@ bool connection::may_publish(const protocol::publish_packet& in,
   if (permissions_
       && permissions_->allowed_just_now(in, here().access().generation,
                                         here().now())
-      && !here().tracing()) {
+      && !here().tracing() && !here().rules_want(rule_event::authorization)) {
     count(here().numbers().authorization_cache_hit);
     return true;
   }

@@ -3,6 +3,8 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/clients/shared_refusals.hpp"
+#include "actors/rules/event_reports.hpp"
+#include "actors/rules/origins.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -156,6 +158,8 @@ void connection::verified(const auth::chain_answer& answer) {
 bool connection::carry_out(const login::recognition& x) {
   if (here().tracing())
     trace_cause("authenticated", x.by);
+  if (here().rules_want(rule_event::authentication))
+    report_authentication(here(), *this, *login_, reason_code::success);
   return carry_out(login_->admit(surroundings()));
 }
 
@@ -189,6 +193,8 @@ void connection::claim_session(cluster::time_point fresh_until) {
   auto command = login_->command(self_);
   command.fresh_until = fresh_until;
   command.any_user = !limits().session_owner_check;
+  if (command.will && command.will->message->origin().empty())
+    command.will->message = with_origin(here(), *command.will->message, *this);
   if (command.will && scope_.options().authorization
       && !login_->account().superuser) {
     cluster::will_author author{peer_.address(), std::string{scope_.id()}};
@@ -266,6 +272,10 @@ void connection::handle(const claim_granted_ptr& grant) {
                            version_, packet_limit_);
   wants_flush();
   here().shared().news.connected(here(), *this, grant->session_present);
+  if (here().rules_want(rule_event::client_connack))
+    report_connack(here(), *this, *over, reason_code::success);
+  if (here().rules_want(rule_event::client_connected))
+    report_connected(here(), *this, *over);
   count(numbers.client_connected);
   arm_timer();
   if (lost) { // it would wait for what does not come
@@ -345,8 +355,13 @@ void connection::refuse(reason_code why, std::string_view cause,
   count(numbers.connack_error);
   if (why == reason_code::not_authorized
       || why == reason_code::bad_user_name_or_password
-      || why == reason_code::bad_authentication_method)
+      || why == reason_code::bad_authentication_method) {
     count(numbers.connack_auth_error);
+    if (login_ && here().rules_want(rule_event::authentication))
+      report_authentication(here(), *this, *login_, why);
+  }
+  if (login_ && here().rules_want(rule_event::client_connack))
+    report_connack(here(), *this, *login_, why);
   turn_away(cause);
 }
 

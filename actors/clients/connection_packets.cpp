@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/rules/event_reports.hpp"
 
 #include <algorithm>
 
@@ -121,6 +122,8 @@ bool connection::on_packet(const protocol::frame& in) {
     wants_flush();
     if (here().tracing())
       trace_out(packet_type::pingresp, 0, {});
+    if (here().rules_want(rule_event::client_ping))
+      report_ping(here(), *this);
     return true;
   }
   case packet_type::disconnect:
@@ -181,7 +184,8 @@ bool connection::on_disconnect(const protocol::frame& in) {
         std::min(*wanted, limits().max_session_expiry_interval));
   }
   end(packet.value().reason == reason_code::normal_disconnection, false,
-      {"disconnected by the client", word_of(packet.value().reason), true});
+      {"disconnected by the client", word_of(packet.value().reason), true,
+       packet.value().user_properties});
   return false;
 }
 

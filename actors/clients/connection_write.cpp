@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/rules/event_reports.hpp"
 
 #include <array>
 #include <cerrno>
@@ -37,6 +38,8 @@ void connection::send(const protocol::message& message,
                         here().now(), traffic_.sent);
   if (here().tracing())
     trace_sent(message, how);
+  if (here().rules_want(rule_event::message_delivered))
+    report_delivered(here(), *this, message, how.qos);
   ++traffic_.sent;
   count(here().numbers().packets_sent);
   count(here().numbers().publish_sent);

@@ -17,7 +17,8 @@ struct ending {
   std::string_view text; ///< for people: log, traces, Reason String
   /// For programs, as EMQX has it in `$SYS/…/disconnected`.
   std::string_view word = "internal_error";
-  bool by_client = false; ///< false: the broker ended it
+  bool by_client = false;                 ///< false: the broker ended it
+  protocol::bytes_view user_properties{}; ///< of the client's DISCONNECT
 };
 
 /// The word of what a DISCONNECT says: `not_authorized`, `packet_too_large`.

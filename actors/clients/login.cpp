@@ -283,16 +283,8 @@ login::step login::will_decided(bool allowed, const login_surroundings& at) {
     const auto [delay, behind] = split_will(message->topic());
     const auto topic =
       std::string{delay} + account_->mountpoint + std::string{behind};
-    protocol::message_options made;
+    auto made = message->parts();
     made.topic = topic;
-    made.payload = message->payload();
-    made.properties = {message->properties()};
-    made.qos = message->qos();
-    made.retain = message->retain();
-    if (message->has_expiry())
-      made.message_expiry_interval = message->expiry_interval();
-    made.received_at = message->received_at();
-    made.publisher = message->publisher();
     message = protocol::message::make(made);
   }
   return claim_session(at);

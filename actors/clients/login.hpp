@@ -130,6 +130,7 @@ public:
     std::uint16_t topic_alias_maximum = 0;
     std::uint32_t expiry_interval = 0; ///< seconds
     std::size_t packet_limit = protocol::no_packet_limit;
+    std::vector<std::uint8_t> user_properties;  ///< a `user_properties_view`
     std::shared_ptr<cluster::will_record> will; ///< behind the mountpoint, once
                                                 ///< it is allowed
   };

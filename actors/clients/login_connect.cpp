@@ -92,6 +92,8 @@ void login::take(const protocol::connect_packet& in,
   x.client_id = in.client_id;
   x.clean_start = in.clean_start;
   x.bridge = in.bridge;
+  x.user_properties.assign(in.user_properties.begin(),
+                           in.user_properties.end());
   if (in.version == protocol_version::mqtt_5_0)
     x.expiry_interval = in.session_expiry_interval.value_or(0);
   else

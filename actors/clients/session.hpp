@@ -285,6 +285,13 @@ private:
   void trace_outbound(std::string_view event, const protocol::message& what,
                       std::string_view cause = {},
                       shard_position position = {}) const;
+  /// Tells traces and rules that the client will not get it.
+  void note_drop(const message_ptr& what, protocol::drop_reason why,
+                 shard_position position = {}) const;
+  /// Tells rules, if it is the first acknowledgement of a message.
+  void note_ack(const protocol::ack_packet& in);
+  /// Of the subscription to a filter as the client says it; 0 without one.
+  protocol::qos granted_for(std::string_view text);
   // session_publish.cpp
   using inbound = protocol::client_session::inbound;
   /// Takes the Packet Identifier of a PUBLISH at QoS 1 or 2.

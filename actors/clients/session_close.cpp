@@ -51,9 +51,7 @@ void session::on_connection_closed(bool discard_will, bool discard) {
       if (!x.message)
         return;
       count(numbers.drop_session_ended);
-      if (here().tracing())
-        trace_outbound("dropped", *x.message,
-                       name_of(drop_reason::session_ended), x.position);
+      note_drop(x.message, drop_reason::session_ended, x.position);
     });
     rules_.for_each_in_flight([&](in_flight& x) {
       done_for_group(x.what);
@@ -62,9 +60,7 @@ void session::on_connection_closed(bool discard_will, bool discard) {
           ? drop_reason::share_member_gone // [MQTT-4.8.2-5]
           : drop_reason::session_ended;
       count_drop(numbers, why);
-      if (here().tracing() && x.what.message)
-        trace_outbound("dropped", *x.what.message, name_of(why),
-                       x.what.position);
+      note_drop(x.what.message, why, x.what.position);
     });
     count(discard ? numbers.session_discarded : numbers.session_terminated);
   }

@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/rules/event_reports.hpp"
 
 #include <algorithm>
 
@@ -42,8 +43,7 @@ void session::deliver(const message_ptr& message, message_ptr* last,
       && published(*message)) {
     count(numbers.routed);
     count(numbers.drop_no_local);
-    if (here().tracing())
-      trace_outbound("dropped", *message, name_of(drop_reason::no_local));
+    note_drop(message, drop_reason::no_local);
     outbound refused;
     refused.group = group;
     refused.position = position;
@@ -192,18 +192,14 @@ void session::send_or_queue(outbound&& x, bool had_room) {
 bool session::expired_or_too_large(const outbound& x) {
   if (x.message->expired(here().now())) {
     count(here().numbers().drop_expired); // [MQTT-3.3.2-5]
-    if (here().tracing())
-      trace_outbound("dropped", *x.message, name_of(drop_reason::expired),
-                     x.position);
+    note_drop(x.message, drop_reason::expired, x.position);
     done_for_group(x);
     return true;
   }
   if (!is_too_large(x))
     return false;
   count(here().numbers().drop_too_large);
-  if (here().tracing())
-    trace_outbound("dropped", *x.message, name_of(drop_reason::too_large),
-                   x.position);
+  note_drop(x.message, drop_reason::too_large, x.position);
   done_for_group(x);
   return true;
 }
@@ -230,8 +226,7 @@ void session::give_up(const protocol::client_session::in_flight& x,
   const auto id = x.packet_identifier;
   auto& numbers = here().numbers();
   count_drop(numbers, why);
-  if (here().tracing())
-    trace_outbound("dropped", *x.what.message, name_of(why), x.what.position);
+  note_drop(x.what.message, why, x.what.position);
   if (x.what.qos != qos::exactly_once) {
     done_for_group(rules_.on_puback(id).settled);
     checkpoint_soon();
@@ -340,6 +335,16 @@ void session::pump() {
   fetch_what_was_missed();
 }
 
+void session::note_drop(const message_ptr& what, drop_reason why,
+                        shard_position position) const {
+  if (!what)
+    return;
+  if (here().tracing())
+    trace_outbound("dropped", *what, name_of(why), position);
+  if (here().rules_want(rule_event::delivery_dropped))
+    report_undelivered(here(), *connection_, client_id_, *what, why);
+}
+
 void session::lose(outbound&& x, drop_reason why) {
   if (x.group != nullptr && x.qos != qos::at_most_once) {
     count(here().numbers().handed_over);
@@ -349,8 +354,7 @@ void session::lose(outbound&& x, drop_reason why) {
                      *static_cast<shared_group*>(x.group), self_, 0);
     return;
   }
-  if (here().tracing() && x.message)
-    trace_outbound("dropped", *x.message, name_of(why), x.position);
+  note_drop(x.message, why, x.position);
   done_for_group(x);
   count_drop(here().numbers(), why);
 }

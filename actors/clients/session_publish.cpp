@@ -3,6 +3,8 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/rules/event_reports.hpp"
+#include "actors/rules/origins.hpp"
 #include "protocol/publish_rules.hpp"
 
 #include <algorithm>
@@ -82,6 +84,11 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   made.publisher = hash_;
 
   const auto& to = here().match(topic);
+  std::string origin;
+  if (to.ruled || answer.delay_seconds != 0) { // a rule may be there by then
+    origin = origin_of(here(), *connection_, in.dup);
+    made.origin = origin;
+  }
   protocol::publish_surroundings at;
   // A message that is not retained takes the place of an older one
   // nevertheless.
@@ -120,6 +127,8 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   auto message = protocol::message::make(made);
   if (here().tracing())
     trace_accepted(*message, in, protocol::shard_position::none, false, to);
+  if (to.ruled)
+    here().tell_rules(message, to);
   const bool somebody = here().route(std::move(message), {}, to, this);
   if (somebody)
     here().clock().routed();
@@ -152,6 +161,9 @@ session::inbound session::take_identifier(const protocol::publish_packet& in) {
   } else if (seen == inbound::too_many) { // [MQTT-3.3.4-7]
     count(numbers.publish_quota);
     count(numbers.accepted_refused);
+    if (here().rules_want(rule_event::message_dropped))
+      report_refused(here(), *connection_, in,
+                     reason_code::receive_maximum_exceeded);
   }
   return seen;
 }
@@ -211,6 +223,10 @@ reason_code session::refuse(const protocol::publish_packet& in,
                             reason_code reason) {
   if (here().tracing())
     trace_refused(in, reason);
+  // Who may not publish must not reach a rule with its payload either.
+  if (here().rules_want(rule_event::message_dropped)
+      && reason != reason_code::not_authorized)
+    report_refused(here(), *connection_, in, reason);
   count(here().numbers().publish_error);
   count(here().numbers().accepted_refused);
   // Older versions have no way to say no: the message is acknowledged and not
@@ -283,6 +299,18 @@ void session::handle(const publish_acked& in) {
   }
 }
 
+void session::note_ack(const protocol::ack_packet& in) {
+  using state = protocol::client_session::in_flight::state;
+  const auto* x = rules_.in_flight_with(in.packet_identifier);
+  if (x == nullptr || !x->what.message || x->now == state::released
+      || is_failure(in.reason))
+    return;
+  if (in.type
+      == (x->what.qos == qos::exactly_once ? packet_type::pubrec
+                                           : packet_type::puback))
+    report_acked(here(), *connection_, x->what, in);
+}
+
 reason_code session::on_ack(const protocol::ack_packet& in) {
   using ack = protocol::client_session::ack;
   auto& numbers = here().numbers();
@@ -290,6 +318,8 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
   const auto unknown = version_ == protocol_version::mqtt_5_0
                          ? reason_code::packet_identifier_not_found
                          : reason_code::success;
+  if (here().rules_want(rule_event::message_acked))
+    note_ack(in);
   switch (in.type) {
   case packet_type::puback: {
     count(numbers.puback_received);

@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/rules/event_reports.hpp"
 #include "cluster/rules.hpp"
 
 #include <algorithm>
@@ -96,10 +97,12 @@ reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
         allowed == auth::decision::allow
           ? subscribe_one(x, in.subscription_identifier, request)
           : reason_code::not_authorized;
-      if (static_cast<unsigned>(answer) >= 0x80)
-        count(here().numbers().subscribe_error);
-      else
-        count(here().numbers().client_subscribe);
+      const bool granted = static_cast<unsigned>(answer) < 0x80;
+      count(granted ? here().numbers().client_subscribe
+                    : here().numbers().subscribe_error);
+      if (granted && here().rules_want(rule_event::session_subscribed))
+        report_subscribed(here(), *connection_, x.filter,
+                          static_cast<qos>(answer), in.user_properties);
       goes_on = answer_filter(request, answer, first);
     });
   if (request.reasons.size() == in.filter_count)
@@ -226,6 +229,22 @@ bool session::has_subscription(const subscription_filter& what) {
                                  && x.group->share_name == what.share_name
                                  && x.group->filter->text() == what.filter;
                         });
+}
+
+qos session::granted_for(std::string_view text) {
+  const auto parsed = protocol::parse_subscription_filter(text);
+  if (!parsed)
+    return qos::at_most_once;
+  std::string room;
+  const auto filter = mounted(parsed.value().filter, room);
+  auto& index = here().shared().index;
+  const auto of = [](const auto* x) {
+    return x == nullptr ? qos::at_most_once : static_cast<qos>(x->options & 3U);
+  };
+  if (parsed.value().what == subscription_filter::kind::shared)
+    return of(
+      more().groups.find(index.find_group(parsed.value().share_name, filter)));
+  return of(subscriptions_.find(index.find(filter)));
 }
 
 void session::add_to_index(filter_node& node, packed_options options,
@@ -437,8 +456,15 @@ reason_code session::on_unsubscribe(const protocol::unsubscribe_packet& in) {
   std::size_t at = 0;
   bool goes_on = true;
   protocol::for_each_filter(in, [&](std::string_view filter) {
-    if (at++ == request.reasons.size() && goes_on)
-      goes_on = answer_filter(request, unsubscribe_one(filter, request), first);
+    if (at++ != request.reasons.size() || !goes_on)
+      return;
+    const bool reports = here().rules_want(rule_event::session_unsubscribed);
+    const auto had = reports ? granted_for(filter) : qos::at_most_once;
+    const auto answer = unsubscribe_one(filter, request);
+    if (reports && answer == reason_code::success)
+      report_unsubscribed(here(), *connection_, filter, had,
+                          in.user_properties);
+    goes_on = answer_filter(request, answer, first);
   });
   if (request.reasons.size() == in.filter_count)
     part_of_request_done(std::exchange(extras_->open_request, 0));

@@ -20,6 +20,7 @@
 #include "actors/routing/operator_questions.hpp"
 #include "actors/routing/pinned_actor.hpp"
 #include "actors/routing/subscription_index.hpp"
+#include "actors/rules/rule_event.hpp"
 #include "actors/shards/ended_lives.hpp"
 #include "actors/shards/node_quota.hpp"
 #include "actors/shards/record_board.hpp"
@@ -41,6 +42,7 @@ namespace troupe::actors {
 class connection;
 class dispatcher;
 class reactor;
+class rule_taps;
 class session;
 class shard_actor;
 
@@ -294,6 +296,18 @@ public:
   void redeliver(const message_ptr& message, shard_position position,
                  shared_group& group, client_ref from, std::uint32_t attempts);
 
+  // ---- rules ---------------------------------------------------------------
+
+  /// @param to  null: there are none.
+  void set_rules(std::shared_ptr<const rule_taps> to);
+  bool rules_want(rule_event x) const noexcept {
+    return (rule_events_ & bit_of(x)) != 0;
+  }
+  /// Only if they want an event, or a match is `ruled`.
+  const rule_taps& rules() const noexcept { return *rules_; }
+  /// A message that is `ruled` takes the direct path.
+  void tell_rules(const message_ptr& message, const match_result& to);
+
   // ---- how long it takes ---------------------------------------------------
 
   hop_clock& clock() noexcept { return clock_; }
@@ -439,6 +453,7 @@ private:
   bool notes_slow_ = false;
   bool sheds_qos0_ = false;
   bool slows_publishers_ = false;
+  rule_events rule_events_ = 0;
   work_slice slice_;
   hop_clock clock_{*this};
   mqtt_options mqtt_;
@@ -451,6 +466,7 @@ private:
   load_watch load_;
   slow_subscriptions slow_subs_;
   std::shared_ptr<const trace_set> traces_;
+  std::shared_ptr<const rule_taps> rules_;
   std::minstd_rand random_;
   protocol::read_blocks reads_;
   output_pool outputs_;

@@ -3,6 +3,7 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/routing/reactor.hpp"
+#include "actors/rules/rule_taps.hpp"
 #include "protocol/hash.hpp"
 
 #include <caf/all.hpp>
@@ -33,6 +34,8 @@ const match_result& reactor::match(std::string_view topic) {
     count(numbers_.match_cache_misses);
     uncached_.clear();
     filters.match(topic, uncached_);
+    if (rules_)
+      rules_->match(topic, uncached_);
     return uncached_;
   }
   const auto version = filters.version();
@@ -52,10 +55,25 @@ const match_result& reactor::match(std::string_view topic) {
   count(numbers_.match_cache_misses);
   entry.result.clear();
   filters.match(topic, entry.result);
+  if (rules_)
+    rules_->match(topic, entry.result);
   entry.version = version;
   entry.hash = hash;
   entry.topic = topic;
   return entry.result;
+}
+
+void reactor::set_rules(std::shared_ptr<const rule_taps> to) {
+  rules_ = std::move(to);
+  rule_events_ = rules_ ? rules_->events() : rule_events{0};
+  last_match_ = nullptr;
+  for (auto& x : cache_)
+    x.topic.clear(); // no message has that
+}
+
+void reactor::tell_rules(const message_ptr& message, const match_result& to) {
+  rules_->published(*this, message, to, shard_of(message->topic()),
+                    to.reactors != 0 || !to.groups.empty());
 }
 
 batch& reactor::outbox(std::size_t to) {
@@ -302,6 +320,8 @@ void reactor::publish(const message_ptr& message) {
     to_shard(shard_of(message->topic()), std::move(command));
     return;
   }
+  if (to.ruled)
+    tell_rules(message, to);
   route(message, {}, to, nullptr);
 }
 

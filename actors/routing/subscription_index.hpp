@@ -90,13 +90,17 @@ struct match_result {
   reactor_set reactors = 0;                  ///< union of the nodes'
   bool durable = false;       ///< a durable holder or durable group matches
   bool durable_group = false; ///< only its shard knows whom to send it to
+  // By `rule_taps::match`:
+  bool ruled = false; ///< a rule may read the message, or an event about it
+  std::vector<std::uint32_t> rules;
 
   void clear() noexcept {
     nodes.clear();
     groups.clear();
     durable_groups.clear();
     reactors = 0;
-    durable = durable_group = false;
+    durable = durable_group = ruled = false;
+    rules.clear();
   }
 };
 

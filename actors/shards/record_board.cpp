@@ -37,8 +37,8 @@ void record_board::watch(std::string prefix, told f) {
 }
 
 void record_board::put(std::string key, std::optional<std::string> value,
-                       std::uint64_t expected,
-                       std::function<void(answer)> done) {
+                       std::uint64_t expected, std::function<void(answer)> done,
+                       std::vector<cluster::hold_command> holds) {
   if (key.empty() || key.size() > shared_records::key_max
       || (value && value->size() > shared_records::value_max))
     throw std::length_error{
@@ -47,33 +47,38 @@ void record_board::put(std::string key, std::optional<std::string> value,
       + " bytes: at most " + std::to_string(shared_records::key_max) + " and "
       + std::to_string(shared_records::value_max)};
   auto& on = *of_.reactors.front();
-  on.post([this, &on, done = std::move(done),
-           x = cluster::put_record_command{std::move(key), std::move(value),
-                                           expected}]() mutable {
-    if (done) {
-      x.token = ++last_token_;
-      waiting_[x.token] = {on.now() + patience, std::move(done)};
-      if (!timer_.armed())
-        on.wheel().arm(timer_, on.now() + patience);
-    }
-    on.to_shard(shared_records::shard, std::move(x));
-  });
+  on.post(
+    [this, &on, done = std::move(done),
+     x = cluster::put_record_command{std::move(key), std::move(value), expected,
+                                     0, std::move(holds)}]() mutable {
+      if (done) {
+        x.token = ++last_token_;
+        waiting_[x.token] = {on.now() + patience, std::move(done)};
+        if (!timer_.armed())
+          on.wheel().arm(timer_, on.now() + patience);
+      }
+      on.to_shard(shared_records::shard, std::move(x));
+    });
 }
 
 record_board::answer
 record_board::put_and_wait(std::string key, std::optional<std::string> value,
-                           std::uint64_t expected) {
+                           std::uint64_t expected,
+                           std::vector<cluster::hold_command> holds) {
   struct place {
     std::mutex mutex;
     std::condition_variable there;
     std::optional<answer> said;
   };
   const auto at = std::make_shared<place>();
-  put(std::move(key), std::move(value), expected, [at](answer x) {
-    const std::lock_guard lock(at->mutex);
-    at->said = x;
-    at->there.notify_one();
-  });
+  put(
+    std::move(key), std::move(value), expected,
+    [at](answer x) {
+      const std::lock_guard lock(at->mutex);
+      at->said = x;
+      at->there.notify_one();
+    },
+    std::move(holds));
   // In steps, since the node may be about to end.
   const auto until =
     std::chrono::steady_clock::now() + patience + std::chrono::seconds{1};

@@ -56,12 +56,15 @@ public:
   /// @param expected  its revision, as `find` or `answer` had it; 0: there is
   ///                  none; or `put_record_command::any`.
   /// @param done  called once on the reactor of shard 0; may be empty.
+  /// @param holds  as `put_record_command::holds`.
   /// @throws std::length_error  as `shared_records` has limits.
   void put(std::string key, std::optional<std::string> value,
-           std::uint64_t expected, std::function<void(answer)> done);
+           std::uint64_t expected, std::function<void(answer)> done,
+           std::vector<cluster::hold_command> holds = {});
   /// Likewise, and waits. Not for a reactor.
   answer put_and_wait(std::string key, std::optional<std::string> value,
-                      std::uint64_t expected);
+                      std::uint64_t expected,
+                      std::vector<cluster::hold_command> holds = {});
 
   // ---- for the actor of shard 0, on its reactor -----------------------------
 

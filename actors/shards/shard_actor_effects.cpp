@@ -1,6 +1,7 @@
 // What a shard's state machine has its actor do: to clients, other shards, the
 // index and the disk.
 
+#include "actors/rules/rule_taps.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "protocol/hash.hpp"
@@ -57,6 +58,12 @@ bool shard_actor::route(const message_ptr& message, shard_position position) {
   if (here().tracing())
     here().trace_message("routed", *message, position);
   const auto& to = here().match(message->topic());
+  // Whether somebody on another node has subscribed is not known here.
+  if (to.ruled && acts())
+    here().rules().published(here(), message, to, shard_,
+                             to.reactors != 0 || !to.groups.empty()
+                               || state_->routes_what_is_held()
+                               || here().shared().clustered());
   const auto late = late_since();
   if (to.groups.empty() && to.durable_groups.empty())
     return here().route(message, position, to, nullptr, late);

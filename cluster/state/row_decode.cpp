@@ -199,8 +199,9 @@ public:
     : rest_(view(from.getBytes())),
       in_(in) {}
 
-  message_ptr next(wire::PageRow::Entry::Reader from) {
+  message_ptr next(wire::PageRow::Entry::Reader from, std::string_view origin) {
     protocol::message_options made;
+    made.origin = origin;
     if (const auto size = from.getTopicSize(); size != 0) {
       const auto topic = take(size);
       topic_ = {reinterpret_cast<const char*>(topic.data()), topic.size()};
@@ -238,13 +239,20 @@ page_row read_page(std::string_view value, const time_base& times) {
       const auto entries = checked(from.getEntries(), in);
       x.entries.reserve(entries.size());
       page_reader messages{from, in};
+      const auto origins = from.getOrigins();
+      if (origins.size() != 0 && origins.size() != entries.size())
+        throw record_error{"a page has not as many origins as entries"};
       for (const auto entry : entries) {
         if (!x.entries.empty()
             && entry.getSequence() <= x.entries.back().sequence)
           throw record_error{"sequences do not ascend"};
-        x.entries.push_back({entry.getSequence(), entry.getElsewhere()
-                                                    ? message_ptr{}
-                                                    : messages.next(entry)});
+        const auto origin = origins.size() == 0
+                              ? std::string_view{}
+                              : chars_of(origins[size_of(x.entries)]);
+        x.entries.push_back(
+          {entry.getSequence(), entry.getElsewhere()
+                                  ? message_ptr{}
+                                  : messages.next(entry, origin)});
       }
       messages.end();
       if (x.entries.empty())

@@ -250,6 +250,7 @@ std::string encode_row(const group_row& x) {
 std::string encode_row(const page_row& x, const time_base& times) {
   // Without the topics of messages whose topic is that of the one before.
   std::size_t bytes = 0;
+  std::size_t origin_words = 0;
   std::string_view topic;
   for (const auto& [sequence, message] : x.entries)
     if (message) {
@@ -257,8 +258,10 @@ std::string encode_row(const page_row& x, const time_base& times) {
         bytes += message->topic().size();
       topic = message->topic();
       bytes += message->properties().size() + message->payload().size();
+      origin_words += data_words(message->origin().size());
     }
-  const auto size = list_words<wire::PageRow::Entry>(x.entries);
+  const auto size = list_words<wire::PageRow::Entry>(x.entries)
+                    + (origin_words == 0 ? 0 : origin_words + x.entries.size());
   return build<wire::PageRow>(
     size + data_words(bytes), [&](wire::PageRow::Builder to) {
       auto list = to.initEntries(size_of(x.entries));
@@ -283,6 +286,14 @@ std::string encode_row(const page_row& x, const time_base& times) {
         entry.setPayloadSize(put(message->payload()));
         write_header(entry, *message, times);
       }
+      if (origin_words == 0)
+        return;
+      auto origins = to.initOrigins(list.size());
+      for (unsigned i = 0; i < list.size(); ++i)
+        if (const auto& its = x.entries[i].message;
+            its && !its->origin().empty())
+          copy_to(origins.init(i, size_of(its->origin())),
+                  bytes_of(its->origin()));
     });
 }
 

@@ -135,8 +135,12 @@ disk_finds finder::operator()(const backlog_wants& what) const {
   const auto last =
     what.only.empty() ? what.up_to : std::min(what.up_to, what.only.back());
   found.up_to = last;
+  const auto is_much = [&](std::size_t bytes) {
+    return what.most_bytes != 0 && bytes >= what.most_bytes;
+  };
   for (const auto& asked : what.filters) {
     std::size_t taken = 0;
+    std::size_t bytes = 0;
     scan(row_family::backlog, storage::key_of(shard(), asked.filter),
          page_key(shard(), asked.filter, asked.after + 1),
          [&](std::string_view key, std::string_view value) {
@@ -150,13 +154,14 @@ disk_finds finder::operator()(const backlog_wants& what) const {
                      && !std::binary_search(what.only.begin(), what.only.end(),
                                             x.sequence)))
                continue;
-             if (taken++ == what.limit) { // what is behind is not known
-               found.more = true;
+             if (taken++ == what.limit || is_much(bytes)) {
+               found.more = true; // what is behind is not known
                found.up_to = std::min(found.up_to, x.sequence - 1);
                return false;
              }
              auto& one = merged[x.sequence];
              one.sequence = x.sequence;
+             bytes += x.message ? x.message->memory() : 0;
              if (x.message)
                one.message = std::move(x.message);
              one.filters.push_back(asked.filter);
@@ -164,8 +169,10 @@ disk_finds finder::operator()(const backlog_wants& what) const {
            return true;
          });
   }
+  std::size_t bytes = 0;
   for (auto& [sequence, one] : merged) {
-    if (found.messages.size() == what.limit || sequence > found.up_to) {
+    if (found.messages.size() == what.limit || is_much(bytes)
+        || sequence > found.up_to) {
       found.more = true;
       found.up_to = std::min(found.up_to, sequence - 1);
       break;
@@ -176,6 +183,7 @@ disk_finds finder::operator()(const backlog_wants& what) const {
         continue; // cleaned away: nobody waits for it
       one.message = std::move(row.message.message);
     }
+    bytes += one.message->memory();
     found.messages.push_back(std::move(one));
   }
   return found;

@@ -96,6 +96,8 @@ struct backlog_wants {
   std::uint64_t up_to = 0;
   std::size_t limit = 0;
   std::vector<std::uint64_t> only; ///< if not empty: just these, ascending
+  /// Of memory: no message is added to as much; 0: no limit.
+  std::size_t most_bytes = 0;
 };
 struct backlog_finds {
   struct one {

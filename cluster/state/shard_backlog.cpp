@@ -1,6 +1,7 @@
 // Messages that a shard keeps for those who hold filters in it: the last ones
 // in memory, the others in pages on its disk.
 
+#include "cluster/sink_names.hpp"
 #include "cluster/state/shard_state_machine.hpp"
 #include "protocol/hash.hpp"
 
@@ -17,6 +18,8 @@ namespace {
 /// What ends a page.
 constexpr std::size_t page_messages = 256;
 constexpr std::size_t page_bytes = std::size_t{128} << 10;
+/// A sink asks for many messages at once, whatever their size.
+constexpr std::size_t sink_read_bytes = std::size_t{512} << 10;
 
 } // namespace
 
@@ -176,7 +179,8 @@ public:
         && !std::binary_search(asked_.only.begin(), asked_.only.end(),
                                sequence))
       return false;
-    if (!only && message->expired(now_)) {
+    // What a rule has matched reaches its target, however late.
+    if (!only && message->expired(now_) && !is_sink_holder(asked_.client_id)) {
       expired_.insert(sequence);
       return false;
     }
@@ -245,6 +249,7 @@ void shard_state_machine::on(fetch_read& x, time_point now) {
   wants.up_to = floor_;
   wants.limit = x.limit;
   wants.only = x.only;
+  wants.most_bytes = is_sink_holder(x.client_id) ? sink_read_bytes : 0;
   for (const auto& one : held->all) {
     if (one.gone)
       continue;

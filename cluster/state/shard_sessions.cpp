@@ -112,17 +112,12 @@ void shard_state_machine::publish_will(const std::string& client_id,
     publish.delay_seconds = delayed.value()->delay_seconds;
     topic = delayed.value()->topic;
   }
-  if (will->message->has_expiry() || publish.delay_seconds != 0) {
-    protocol::message_options made;
+  // Its expiry begins when it is published, and rules are told that time.
+  if (will->message->has_expiry() || publish.delay_seconds != 0
+      || !will->message->origin().empty()) {
+    auto made = will->message->parts();
     made.topic = topic;
-    made.payload = will->message->payload();
-    made.properties = {will->message->properties()};
-    made.qos = will->message->qos();
-    made.retain = will->message->retain();
-    if (will->message->has_expiry()) // it begins when the will is published
-      made.message_expiry_interval = will->message->expiry_interval();
     made.received_at = now;
-    made.publisher = will->message->publisher();
     publish.message = protocol::message::make(made);
   }
   if (will->author != nullptr)

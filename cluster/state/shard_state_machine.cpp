@@ -153,6 +153,9 @@ void shard_state_machine::on(put_record_command& x, time_point) {
   if (did == shared_records::outcome::changed) {
     ++applied_.last_epoch;
     effects_.record_changed(x.key, now);
+    for (const auto& one : x.holds)
+      for_each_shard_of(one.subscription.filter, options_.shards,
+                        [&](std::uint16_t shard) { forward(shard, one); });
   }
   if (x.token != 0)
     effects_.record_put(x.token, did != shared_records::outcome::other,

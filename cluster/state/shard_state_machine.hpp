@@ -208,6 +208,8 @@ public:
       return std::nullopt;
     return sessions_.peek(client_id);
   }
+  /// Within `shard_effects::route`: whether anybody holds a filter of it.
+  bool routes_what_is_held() const noexcept { return !matched_.empty(); }
   /// Whether a durable group's messages are stored or handed out here.
   bool keeps_for_group(std::string_view share_name,
                        std::string_view filter) const;

@@ -2,6 +2,7 @@
 
 #include "actors/node.hpp"
 #include "actors/operations.hpp"
+#include "cluster/sink_names.hpp"
 #include "protocol/topic.hpp"
 #include "server/ctl/table.hpp"
 #include "server/json_fields.hpp"
@@ -55,14 +56,15 @@ ctl_answer declare(actors::node& of, const json::object& with, bool declared) {
 ctl_answer backlog(actors::node& of, const json::object&) {
   json::array rows;
   for (const auto& x : of.pins())
-    rows.push_back(json::object{{"clientid", x.what.client_id.empty()
-                                               ? json::value(nullptr)
-                                               : json::value(x.what.client_id)},
-                                {"shard", x.shard},
-                                {"filter", x.what.filter},
-                                {"messages", x.what.messages},
-                                {"bytes", x.what.bytes},
-                                {"refused", x.refused}});
+    rows.push_back(json::object{
+      {"clientid", x.what.client_id.empty()
+                     ? json::value(nullptr)
+                     : json::value(cluster::shown_holder(x.what.client_id))},
+      {"shard", x.shard},
+      {"filter", x.what.filter},
+      {"messages", x.what.messages},
+      {"bytes", x.what.bytes},
+      {"refused", x.refused}});
   return rows;
 }
 

@@ -1,0 +1,278 @@
+#include "actors/rules/event_reports.hpp"
+
+#include "actors/clients/connection.hpp"
+#include "actors/rules/origins.hpp"
+#include "actors/rules/rule_taps.hpp"
+#include "protocol/codec.hpp"
+
+#include <boost/json/serialize.hpp>
+
+namespace troupe::actors {
+
+namespace {
+
+namespace json = boost::json;
+using protocol::protocol_version;
+using protocol::reason_code;
+
+void report(reactor& on, rule_event what, const json::object& facts,
+            const protocol::message* about = nullptr) {
+  on.rules().happened(on, what, facts.at("clientid").as_string(),
+                      json::serialize(facts), about);
+}
+
+std::int64_t wall_ms(reactor& on) {
+  return on.shared().options.world.wall_ms();
+}
+
+std::string code_of(reason_code x) {
+  if (x == reason_code::bad_user_name_or_password)
+    return "bad_username_or_password";
+  return x == reason_code::success ? "success" : word_of(x);
+}
+
+json::object of_properties(protocol::user_properties_view all) {
+  json::object by_name;
+  json::array pairs;
+  protocol::for_each_user_property(
+    all, [&](std::string_view name, std::string_view value) {
+      by_name[name] = value;
+      pairs.push_back(json::object{{"key", name}, {"value", value}});
+    });
+  json::object made;
+  made["User-Property"] = std::move(by_name);
+  if (!pairs.empty())
+    made["User-Property-Pairs"] = std::move(pairs);
+  return made;
+}
+
+json::object of_client(const connection& who) {
+  const auto known = who.identity();
+  json::object made{{"clientid", known.client_id},
+                    {"peerhost", who.remote().address()},
+                    {"peername", who.remote().to_string()}};
+  if (known.user_name)
+    made["username"] = *known.user_name;
+  return made;
+}
+
+json::object of_connection(const connection& who) {
+  auto made = of_client(who);
+  made["sockname"] = who.local().to_string();
+  made["proto_name"] =
+    who.version() == protocol_version::mqtt_3_1 ? "MQIsdp" : "MQTT";
+  made["proto_ver"] = static_cast<int>(who.version());
+  return made;
+}
+
+json::object of_login(reactor& on, const connection& who, const login& how) {
+  const auto& said = how.said();
+  auto made = of_connection(who);
+  made["keepalive"] = said.keep_alive;
+  made["clean_start"] = said.clean_start;
+  made["expiry_interval"] = said.expiry_interval;
+  made["connected_at"] = wall_ms(on);
+  auto properties = of_properties(said.user_properties);
+  if (said.version == protocol_version::mqtt_5_0) {
+    properties["Session-Expiry-Interval"] = said.expiry_interval;
+    properties["Receive-Maximum"] = said.receive_maximum;
+  }
+  made["conn_props"] = std::move(properties);
+  return made;
+}
+
+void add_message(reactor& on, const protocol::message& what, json::object& to) {
+  const auto from = protocol::decode_origin(what.origin());
+  const auto received = received_ms(on.shared(), what);
+  to["id"] = message_id(what, from, received);
+  to["topic"] = what.topic();
+  to["qos"] = static_cast<int>(what.qos());
+  to["flags"] = {{"retain", what.retain()}, {"dup", from.dup}};
+  to["publish_received_at"] = received;
+  if (!from.client_id.empty())
+    to["from_clientid"] = from.client_id;
+  if (from.user_name)
+    to["from_username"] = *from.user_name;
+}
+
+/// As with EMQX, there are no events about what the node tells of itself.
+bool is_told_of(const protocol::message& what) {
+  return !what.topic().starts_with("$SYS/");
+}
+
+} // namespace
+
+// ---- messages --------------------------------------------------------------
+
+void report_delivered(reactor& on, const connection& to,
+                      const protocol::message& what, protocol::qos level) {
+  if (!is_told_of(what))
+    return;
+  auto facts = of_client(to);
+  add_message(on, what, facts);
+  facts["qos"] = static_cast<int>(level);
+  report(on, rule_event::message_delivered, facts, &what);
+}
+
+void report_acked(reactor& on, const connection& by,
+                  const protocol::outbound& what,
+                  const protocol::ack_packet& ack) {
+  if (!is_told_of(*what.message))
+    return;
+  auto facts = of_client(by);
+  add_message(on, *what.message, facts);
+  facts["qos"] = static_cast<int>(what.qos);
+  facts["puback_props"] = of_properties(ack.user_properties);
+  report(on, rule_event::message_acked, facts, what.message.get());
+}
+
+void report_dropped(reactor& on, const protocol::message& what,
+                    std::string_view reason) {
+  const auto from = protocol::decode_origin(what.origin());
+  json::object facts{{"clientid", from.client_id}, {"reason", reason}};
+  if (from.user_name)
+    facts["username"] = *from.user_name;
+  if (!from.peer.empty()) {
+    facts["peername"] = from.peer;
+    facts["peerhost"] = from.address();
+  }
+  add_message(on, what, facts);
+  report(on, rule_event::message_dropped, facts, &what);
+}
+
+void report_refused(reactor& on, const connection& who,
+                    const protocol::publish_packet& what, reason_code why) {
+  const auto from = origin_of(on, who, what.dup);
+  const auto made =
+    protocol::message::make({.topic = what.topic,
+                             .payload = what.payload,
+                             .properties = what.properties,
+                             .qos = what.qos,
+                             .retain = what.retain,
+                             .received_at = on.shared().as_stored(on.now()),
+                             .origin = from});
+  report_dropped(on, *made, word_of(why));
+}
+
+void report_undelivered(reactor& on, const connection& to,
+                        std::string_view client_id,
+                        const protocol::message& what,
+                        protocol::drop_reason why) {
+  if (!is_told_of(what))
+    return;
+  auto facts = of_client(to);
+  facts["clientid"] = client_id; // the connection may have ended
+  add_message(on, what, facts);
+  facts["reason"] = name_of(why);
+  report(on, rule_event::delivery_dropped, facts, &what);
+}
+
+// ---- clients ---------------------------------------------------------------
+
+void report_connected(reactor& on, const connection& who, const login& how) {
+  auto facts = of_login(on, who, how);
+  facts["is_bridge"] = how.said().bridge;
+  if (!who.mount().empty())
+    facts["mountpoint"] = who.mount();
+  report(on, rule_event::client_connected, facts);
+}
+
+void report_connack(reactor& on, const connection& who, const login& how,
+                    reason_code answer) {
+  auto facts = of_login(on, who, how);
+  facts["reason_code"] = code_of(answer);
+  report(on, rule_event::client_connack, facts);
+}
+
+void report_disconnected(reactor& on, const connection& who,
+                         std::string_view reason,
+                         protocol::user_properties_view properties) {
+  const auto now = wall_ms(on);
+  const auto lasted = std::chrono::duration_cast<std::chrono::milliseconds>(
+    on.now() - who.connected_at());
+  auto facts = of_connection(who);
+  facts["reason"] = reason;
+  facts["disconn_props"] = of_properties(properties);
+  facts["connected_at"] = now - lasted.count();
+  facts["disconnected_at"] = now;
+  report(on, rule_event::client_disconnected, facts);
+}
+
+void report_ping(reactor& on, const connection& who) {
+  auto facts = of_connection(who);
+  if (const auto x = who.describe()) {
+    facts["keepalive"] = x->keep_alive;
+    facts["clean_start"] = x->clean_start;
+    facts["expiry_interval"] = x->expiry_interval;
+  }
+  report(on, rule_event::client_ping, facts);
+}
+
+void report_authentication(reactor& on, const connection& who, const login& how,
+                           reason_code answer) {
+  const auto& as = how.account();
+  auto facts = of_client(who);
+  facts["reason_code"] = code_of(answer);
+  facts["is_superuser"] = as.superuser;
+  facts["is_anonymous"] =
+    answer == reason_code::success && !as.by && !as.exchange;
+  report(on, rule_event::authentication, facts);
+}
+
+void report_authorization(reactor& on, const connection& who,
+                          const auth::request& what, auth::decision answer,
+                          std::string_view by) {
+  auto facts = of_client(who);
+  facts["topic"] = what.topic;
+  facts["action"] =
+    what.what == auth::action::publish ? "publish" : "subscribe";
+  facts["authz_source"] = by.empty() ? "cache" : by;
+  facts["result"] = answer == auth::decision::allow ? "allow" : "deny";
+  report(on, rule_event::authorization, facts);
+}
+
+void report_subscribed(reactor& on, const connection& who,
+                       std::string_view filter, protocol::qos granted,
+                       protocol::user_properties_view properties) {
+  auto facts = of_client(who);
+  facts["topic"] = filter;
+  facts["qos"] = static_cast<int>(granted);
+  facts["sub_props"] = of_properties(properties);
+  report(on, rule_event::session_subscribed, facts);
+}
+
+void report_unsubscribed(reactor& on, const connection& who,
+                         std::string_view filter, protocol::qos had,
+                         protocol::user_properties_view properties) {
+  auto facts = of_client(who);
+  facts["topic"] = filter;
+  facts["qos"] = static_cast<int>(had);
+  facts["unsub_props"] = of_properties(properties);
+  report(on, rule_event::session_unsubscribed, facts);
+}
+
+// ---- the node --------------------------------------------------------------
+
+void report_alarm(shared_state& node, const alarm& what) {
+  auto& on = *node.reactors.front();
+  on.post([&on, what] {
+    const bool active = what.deactivated_ms == 0;
+    const auto event =
+      active ? rule_event::alarm_activated : rule_event::alarm_deactivated;
+    if (!on.rules_want(event))
+      return;
+    json::object details;
+    for (const auto& [name, value] : what.details)
+      details[name] = value;
+    // As EMQX has it: times in microseconds.
+    json::object facts{{"name", what.name},
+                       {"message", what.message},
+                       {"details", std::move(details)},
+                       {"activated_at", what.activated_ms * 1'000}};
+    if (!active)
+      facts["deactivated_at"] = what.deactivated_ms * 1'000;
+    on.rules().happened(on, event, what.name, json::serialize(facts), nullptr);
+  });
+}
+
+} // namespace troupe::actors

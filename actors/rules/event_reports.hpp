@@ -1,0 +1,56 @@
+#pragma once
+// Events for rules, with the columns that EMQX gives them. Each function is for
+// the thread of `on`, and only while `reactor::rules_want` its event.
+
+#include "actors/clients/login.hpp"
+#include "actors/observation/alarm_board.hpp"
+#include "protocol/client_session.hpp"
+
+#include <string>
+#include <string_view>
+
+namespace troupe::actors {
+
+class connection;
+class reactor;
+struct shared_state;
+
+void report_delivered(reactor& on, const connection& to,
+                      const protocol::message& what, protocol::qos level);
+void report_acked(reactor& on, const connection& by,
+                  const protocol::outbound& what,
+                  const protocol::ack_packet& ack);
+void report_dropped(reactor& on, const protocol::message& what,
+                    std::string_view reason);
+void report_refused(reactor& on, const connection& who,
+                    const protocol::publish_packet& what,
+                    protocol::reason_code why);
+void report_undelivered(reactor& on, const connection& to,
+                        std::string_view client_id,
+                        const protocol::message& what,
+                        protocol::drop_reason why);
+
+void report_connected(reactor& on, const connection& who, const login& how);
+void report_connack(reactor& on, const connection& who, const login& how,
+                    protocol::reason_code answer);
+void report_disconnected(reactor& on, const connection& who,
+                         std::string_view reason,
+                         protocol::user_properties_view properties);
+void report_ping(reactor& on, const connection& who);
+void report_authentication(reactor& on, const connection& who, const login& how,
+                           protocol::reason_code answer);
+/// @param by  who decided; empty: it was known already.
+void report_authorization(reactor& on, const connection& who,
+                          const auth::request& what, auth::decision answer,
+                          std::string_view by);
+void report_subscribed(reactor& on, const connection& who,
+                       std::string_view filter, protocol::qos granted,
+                       protocol::user_properties_view properties);
+void report_unsubscribed(reactor& on, const connection& who,
+                         std::string_view filter, protocol::qos had,
+                         protocol::user_properties_view properties);
+
+/// That it is raised or over, if a rule wants to know. Any thread.
+void report_alarm(shared_state& node, const alarm& what);
+
+} // namespace troupe::actors

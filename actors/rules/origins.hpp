@@ -1,0 +1,31 @@
+#pragma once
+// Origins for messages that rules may read.
+
+#include "protocol/origin.hpp"
+
+#include <string>
+
+namespace troupe::actors {
+
+class connection;
+class reactor;
+struct shared_state;
+
+/// Of what a client publishes now. On its reactor.
+std::string origin_of(reactor& on, const connection& who, bool dup);
+/// The Will of a client that logs in: a rule may be there when it is published.
+protocol::message_ptr with_origin(reactor& on, const protocol::message& will,
+                                  const connection& who);
+
+// Any thread:
+
+/// For `origin::serial`.
+std::uint64_t next_serial();
+/// When a message was received, in milliseconds of the shards' time: the same
+/// on every node and after a restart.
+std::int64_t received_ms(const shared_state& node, const protocol::message& x);
+/// 32 hexadecimal digits, alike for a message and the events about it.
+std::string message_id(const protocol::message& x, const protocol::origin& from,
+                       std::int64_t received);
+
+} // namespace troupe::actors

@@ -1,0 +1,33 @@
+#pragma once
+// What rules can hear of, beside messages.
+
+#include <cstddef>
+#include <cstdint>
+
+namespace troupe::actors {
+
+enum class rule_event : std::uint8_t {
+  message_delivered,
+  message_acked,
+  message_dropped,
+  delivery_dropped,
+  client_connected,
+  client_disconnected,
+  client_connack,
+  client_ping,
+  authentication,
+  authorization,
+  session_subscribed,
+  session_unsubscribed,
+  alarm_activated,
+  alarm_deactivated,
+};
+inline constexpr std::size_t rule_event_count = 14;
+
+/// A bit for each event.
+using rule_events = std::uint16_t;
+constexpr rule_events bit_of(rule_event x) noexcept {
+  return static_cast<rule_events>(1U << static_cast<unsigned>(x));
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,123 @@
+#include "actors/rules/rule_taps.hpp"
+
+#include "actors/routing/reactor.hpp"
+#include "actors/rules/event_reports.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace troupe::actors {
+
+namespace {
+
+/// These name the publisher, whatever the topic is.
+constexpr rule_events about_messages =
+  bit_of(rule_event::message_delivered) | bit_of(rule_event::message_acked)
+  | bit_of(rule_event::message_dropped) | bit_of(rule_event::delivery_dropped);
+
+void store(reactor& on, const rule_taps::rule& of, std::uint16_t shard,
+           const protocol::message* about, const protocol::origin& from) {
+  if (on.shared().disk_full.load(std::memory_order_relaxed)) {
+    of.tap->missed();
+    return;
+  }
+  cluster::publish_command command;
+  command.message =
+    copy_for_rule(of.own_topic, about, from, on.shared().as_stored(on.now()));
+  on.to_shard(shard, std::move(command));
+}
+
+} // namespace
+
+std::string_view topic_of(rule_event x) noexcept {
+  static constexpr std::array<std::string_view, rule_event_count> all{
+    "$events/message/delivered",
+    "$events/message/acked",
+    "$events/message/dropped",
+    "$events/message/delivery_dropped",
+    "$events/client/connected",
+    "$events/client/disconnected",
+    "$events/client/connack",
+    "$events/client/ping",
+    "$events/auth/check_authn_complete",
+    "$events/auth/check_authz_complete",
+    "$events/session/subscribed",
+    "$events/session/unsubscribed",
+    "$events/sys/alarm_activated",
+    "$events/sys/alarm_deactivated",
+  };
+  return all[static_cast<std::size_t>(x)];
+}
+
+message_ptr copy_for_rule(std::string_view topic,
+                          const protocol::message* about,
+                          const protocol::origin& from,
+                          protocol::time_point at) {
+  const auto bytes = protocol::encode_origin(from);
+  auto made = about != nullptr ? about->parts() : protocol::message_options{};
+  made.topic = topic;
+  made.qos = protocol::qos::at_least_once;
+  made.retain = false;
+  made.received_at = at;
+  made.received_part = 0;
+  made.publisher = 0;
+  made.origin = bytes;
+  return protocol::message::make(made);
+}
+
+void rule_taps::add(rule x, std::span<const std::string> filters) {
+  for (const auto& one : filters)
+    filters_.add(one, static_cast<std::uint32_t>(all_.size()));
+  events_ |= x.events;
+  all_.push_back(std::move(x));
+}
+
+void rule_taps::match(std::string_view topic, match_result& into) const {
+  auto& found = into.rules;
+  filters_.match(topic, found);
+  std::sort(found.begin(), found.end());
+  found.erase(std::unique(found.begin(), found.end()), found.end());
+  into.ruled = !found.empty() || (events_ & about_messages) != 0;
+}
+
+void rule_taps::published(reactor& on, const message_ptr& what,
+                          const match_result& to, std::uint16_t shard,
+                          bool wanted) const {
+  for (const auto place : to.rules) {
+    const auto& x = all_[place];
+    if (x.tap == nullptr)
+      continue;
+    if (what->qos() != protocol::qos::at_most_once) {
+      x.tap->stored(shard);
+    } else if (x.stores_qos0) {
+      auto from = protocol::decode_origin(what->origin());
+      from.subject = what->topic();
+      from.facts = what->retain()
+                     ? R"({"qos":0,"flags":{"retain":true,"dup":false}})"
+                     : R"({"qos":0})";
+      store(on, x, shard, what.get(), from);
+    } else {
+      x.tap->passing(shard, what.kept());
+    }
+  }
+  // What the node itself publishes has no origin, and nobody misses it.
+  if (!wanted && on.rules_want(rule_event::message_dropped)
+      && !protocol::decode_origin(what->origin()).client_id.empty())
+    report_dropped(on, *what, "no_subscribers");
+}
+
+void rule_taps::happened(reactor& on, rule_event what, std::string_view key,
+                         std::string_view facts,
+                         const protocol::message* about) const {
+  protocol::origin from;
+  from.node = on.shared().options.name;
+  if (about != nullptr)
+    from.rules = protocol::decode_origin(about->origin()).rules;
+  from.subject = topic_of(what);
+  from.facts = facts;
+  for (const auto& x : all_)
+    if ((x.events & bit_of(what)) != 0)
+      store(on, x, on.shard_of(key), about, from);
+}
+
+} // namespace troupe::actors

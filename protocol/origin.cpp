@@ -1,0 +1,131 @@
+#include "protocol/origin.hpp"
+
+#include <array>
+
+namespace troupe::protocol {
+
+namespace {
+
+/// Stored: numbers are only added.
+enum class part : std::uint8_t {
+  client_id = 1,
+  user_name,
+  peer,
+  node,
+  dup,
+  rules,
+  subject,
+  facts,
+  serial,
+};
+
+void put(std::string& to, part what, std::string_view text) {
+  to += static_cast<char>(what);
+  auto size = text.size();
+  for (; size >= 0x80; size >>= 7U)
+    to += static_cast<char>(size | 0x80U);
+  to += static_cast<char>(size);
+  to += text;
+}
+
+/// Cuts a text with its length off the front of `from`.
+std::optional<std::string_view> take(std::string_view& from) noexcept {
+  std::size_t size = 0;
+  for (unsigned shift = 0; shift < 35 && !from.empty(); shift += 7) {
+    const auto byte = static_cast<std::uint8_t>(from.front());
+    from.remove_prefix(1);
+    size |= std::size_t{byte & 0x7FU} << shift;
+    if (byte >= 0x80)
+      continue;
+    if (size > from.size())
+      break;
+    const std::string_view text{from.data(), size};
+    from.remove_prefix(size);
+    return text;
+  }
+  return std::nullopt;
+}
+
+} // namespace
+
+std::string_view origin::address() const noexcept {
+  const auto host = peer.substr(0, peer.rfind(':'));
+  return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
+}
+
+std::string encode_origin(const origin& x) {
+  std::string made;
+  made.reserve(96); // most have less
+  const auto put_known = [&](part what, std::string_view text) {
+    if (!text.empty())
+      put(made, what, text);
+  };
+  put_known(part::client_id, x.client_id);
+  if (x.user_name)
+    put(made, part::user_name, *x.user_name);
+  put_known(part::peer, x.peer);
+  put_known(part::node, x.node);
+  if (x.dup)
+    put(made, part::dup, {});
+  put_known(part::rules, x.rules);
+  put_known(part::subject, x.subject);
+  put_known(part::facts, x.facts);
+  if (x.serial != 0) {
+    std::array<char, sizeof x.serial> bytes{};
+    for (std::size_t i = 0; i < bytes.size(); ++i)
+      bytes[bytes.size() - 1 - i] = static_cast<char>(x.serial >> 8 * i);
+    put(made, part::serial, {bytes.data(), bytes.size()});
+  }
+  return made;
+}
+
+origin decode_origin(std::string_view bytes) noexcept {
+  origin made;
+  while (!bytes.empty()) {
+    const auto what = static_cast<part>(bytes.front());
+    bytes.remove_prefix(1);
+    const auto text = take(bytes);
+    if (!text)
+      break;
+    switch (what) {
+    case part::client_id:
+      made.client_id = *text;
+      break;
+    case part::user_name:
+      made.user_name = text;
+      break;
+    case part::peer:
+      made.peer = *text;
+      break;
+    case part::node:
+      made.node = *text;
+      break;
+    case part::dup:
+      made.dup = true;
+      break;
+    case part::rules:
+      made.rules = *text;
+      break;
+    case part::subject:
+      made.subject = *text;
+      break;
+    case part::facts:
+      made.facts = *text;
+      break;
+    case part::serial:
+      for (const char byte : *text)
+        made.serial = made.serial << 8U | static_cast<std::uint8_t>(byte);
+      break;
+    }
+  }
+  return made;
+}
+
+message_ptr with_origin(const message& x, const origin& from) {
+  const auto bytes = encode_origin(from);
+  auto made = x.parts();
+  made.origin = bytes;
+  return message::make(made);
+}
+
+} // namespace troupe::protocol

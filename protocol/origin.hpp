@@ -1,0 +1,38 @@
+#pragma once
+// Where a message comes from. Receivers never learn it; rules ask for it, and
+// only messages that a rule may read have it (`message::origin`).
+
+#include "protocol/message.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace troupe::protocol {
+
+/// All parts are borrowed; what is empty is not known.
+struct origin {
+  std::string_view client_id{};
+  std::optional<std::string_view> user_name{};
+  std::string_view peer{}; ///< address and port
+  std::string_view node{}; ///< that received it
+  bool dup = false;
+  std::uint64_t serial = 0; ///< tells it from others of its millisecond
+  /// Those that it has come out of, a space behind each: loops end by this.
+  std::string_view rules{};
+  // Of a copy that is stored for one rule, under a topic of that rule:
+  std::string_view subject{}; ///< the true topic, or the name of the event
+  std::string_view facts{};   ///< further columns, an object of JSON
+
+  /// `peer` without its port.
+  std::string_view address() const noexcept;
+};
+
+/// The bytes are in docs/formats/log.md.
+std::string encode_origin(const origin& x);
+/// Takes what it knows, and ends where the bytes make no sense.
+origin decode_origin(std::string_view bytes) noexcept;
+/// The same message, from there.
+message_ptr with_origin(const message& x, const origin& from);
+
+} // namespace troupe::protocol
