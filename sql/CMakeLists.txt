@@ -1,15 +1,60 @@
+option(TROUPE_JQ "Build the rule function jq, which needs libjq" ON)
+
 find_package(OpenSSL 3.0 REQUIRED)
 find_package(simdjson REQUIRED)
+find_package(ZLIB REQUIRED)
+# These packages have no CMake files.
+find_library(RE2_LIBRARY re2 REQUIRED)
 find_library(UNISTRING_LIBRARY unistring REQUIRED)
 
 troupe_library(sql SOURCES
   arena.cpp
+  budget.cpp
   context.cpp
+  convert.cpp
+  evaluate_clauses.cpp
+  evaluate_expressions.cpp
+  functions/arrays.cpp
+  functions/bits.cpp
+  functions/calendar.cpp
+  functions/call.cpp
+  functions/catalog.cpp
+  functions/compression.cpp
+  functions/context.cpp
+  functions/crypto.cpp
+  functions/encoding.cpp
+  functions/erlang_term.cpp
+  functions/maps.cpp
+  functions/math.cpp
+  functions/regex.cpp
+  functions/search.cpp
+  functions/sprintf.cpp
+  functions/text.cpp
+  functions/time.cpp
+  functions/types.cpp
   json_read.cpp
   json_write.cpp
+  lexer.cpp
+  parse_checks.cpp
+  parse_clauses.cpp
+  parse_expressions.cpp
   path.cpp
+  statement.cpp
   syntax_error.cpp
   text_template.cpp
   value.cpp)
+target_compile_definitions(troupe_sql PRIVATE ZLIB_CONST)
 target_link_libraries(troupe_sql PRIVATE troupe::protocol OpenSSL::Crypto
-  simdjson::simdjson ${UNISTRING_LIBRARY})
+  simdjson::simdjson ZLIB::ZLIB ${RE2_LIBRARY} ${UNISTRING_LIBRARY})
+
+if(TROUPE_JQ)
+  find_library(JQ_LIBRARY jq)
+  if(NOT JQ_LIBRARY)
+    message(FATAL_ERROR "TROUPE_JQ needs libjq-dev; or set it to OFF")
+  endif()
+  target_sources(troupe_sql PRIVATE
+    jq/channel.cpp jq/child.cpp jq/function.cpp jq/process.cpp)
+  target_link_libraries(troupe_sql PRIVATE ${JQ_LIBRARY})
+  set_property(SOURCE functions/catalog.cpp APPEND PROPERTY
+    COMPILE_DEFINITIONS TROUPE_WITH_JQ)
+endif()

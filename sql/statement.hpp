@@ -51,6 +51,9 @@ enum class verdict {
 struct evaluation {
   sql::verdict verdict;
   std::string reason; ///< if failed or exceeded: one short line of UTF-8
+  /// It ran out of time or memory. With `failed` the message may be the cause;
+  /// a rule with which every message ends so is worth stopping all the same.
+  bool at_bound = false;
 };
 
 struct syntax_tree;
