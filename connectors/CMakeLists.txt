@@ -2,7 +2,12 @@ troupe_library(connectors SOURCES
   connector_types.cpp
   endpoint.cpp
   failure.cpp
+  mqtt/mqtt.cpp
+  mqtt/mqtt_client.cpp
+  mqtt/mqtt_publisher.cpp
+  mqtt/mqtt_source.cpp
   record.cpp
+  rendering.cpp
   settings.cpp
   settings_check.cpp
   stream.cpp
@@ -33,5 +38,20 @@ function(troupe_connector name module package)
 endfunction()
 
 # Web services and Kafka.
+troupe_connector(CURL libcurl libcurl4-openssl-dev
+  http/body_template.cpp
+  http/http_client.cpp
+  http/http_connector.cpp
+  http/url.cpp
+  http/webhook.cpp
+  time_series/influxdb.cpp
+  time_series/insert_template.cpp
+  time_series/iotdb.cpp
+  time_series/line_template.cpp
+  time_series/tdengine.cpp)
+troupe_connector(KAFKA rdkafka librdkafka-dev
+  kafka/kafka.cpp
+  kafka/kafka_action.cpp
+  kafka/producer.cpp)
 
 # Databases and queues.

@@ -25,7 +25,7 @@ constexpr std::pair<std::string_view, std::string_view> build_options[] = {
 };
 
 std::vector<connector_type> built_types() {
-  std::vector<connector_type> all;
+  std::vector<connector_type> all{mqtt_type()};
 #ifdef TROUPE_WITH_CURL
   all.insert(all.end(),
              {http_type(), influxdb_type(), tdengine_type(), iotdb_type()});

@@ -32,5 +32,7 @@ struct record {
 /// What a target knows a repeated record by:
 /// `SINK-SHARD-SEQUENCE-ITEM-RECEIVED_MS`. Empty for one without a position.
 std::string record_id(std::string_view sink, const position& at);
+/// Of the header or property that carries it.
+inline constexpr std::string_view record_id_name = "troupe-id";
 
 } // namespace troupe::connectors

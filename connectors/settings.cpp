@@ -38,13 +38,41 @@ void restore(json::value& now, const json::value* before) {
     now = *before;
 }
 
+/// Gives each credential in `url` the value `change(name, value)`.
+template <class Change>
+void change_credentials(json::value& url, Change change) {
+  const auto text = as_text(url);
+  std::string made;
+  const char* rest = text.c_str();
+  for (const auto& [name, value] : credentials_in(text)) {
+    made.append(rest, value.data()).append(change(name, value));
+    rest = value.data() + value.size();
+  }
+  if (!made.empty())
+    url = made + rest;
+}
+
+void restore_credentials(json::value& url, const std::string& before) {
+  change_credentials(url, [&](std::string_view name, std::string_view value) {
+    for (const auto& old : credentials_in(before))
+      if (value == hidden && old.first == name)
+        return old.second;
+    return value;
+  });
+}
+
 } // namespace
 
-bool names_credential(std::string_view name) {
-  std::string lower{name};
+std::string lower_case(std::string_view text) {
+  std::string lower{text};
   for (auto& letter : lower)
     letter =
       static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+  return lower;
+}
+
+bool names_credential(std::string_view name) {
+  const auto lower = lower_case(name);
   for (const auto* part : {"auth", "token", "secret", "pass", "pwd", "key",
                            "cookie", "sig", "credential", "jwt", "session"})
     if (lower.find(part) != std::string::npos)
@@ -63,6 +91,20 @@ std::vector<std::string_view> split(std::string_view list, char separator) {
   return parts;
 }
 
+std::vector<std::pair<std::string_view, std::string_view>>
+credentials_in(std::string_view url) {
+  std::vector<std::pair<std::string_view, std::string_view>> found;
+  const auto query = url.find('?');
+  if (query == std::string_view::npos)
+    return found;
+  for (const auto parameter : split(url.substr(query + 1), '&')) {
+    const auto name = parameter.substr(0, parameter.find('='));
+    if (name != parameter && names_credential(name))
+      found.emplace_back(name, parameter.substr(name.size() + 1));
+  }
+  return found;
+}
+
 void hide_secrets(json::object& in, settings declared) {
   for (const auto& one : declared) {
     auto* given = find_in(in, one.name);
@@ -70,6 +112,8 @@ void hide_secrets(json::object& in, settings declared) {
       continue;
     if (one.type == kind::secret && *given != "")
       *given = hidden;
+    if (one.is_url)
+      change_credentials(*given, [](auto, auto) { return hidden; });
     if (one.type == kind::map && given->is_object())
       for (auto& member : given->get_object())
         if (names_credential(member.key()))
@@ -86,6 +130,8 @@ void keep_secrets(json::object& in, const json::object& before,
       continue;
     if (one.type == kind::secret)
       restore(*now, old);
+    if (one.is_url)
+      restore_credentials(*now, as_text(*old));
     if (one.type == kind::map && now->is_object() && old->is_object())
       for (auto& member : now->get_object())
         restore(member.value(), old->get_object().if_contains(member.key()));

@@ -45,6 +45,8 @@ struct setting {
   // Of integers, and of durations in milliseconds:
   std::int64_t least = 0;
   std::int64_t most = 1'000'000'000;
+  /// Of texts: parameters of its query named like credentials are secrets.
+  bool is_url = false;
 };
 using settings = std::span<const setting>;
 
@@ -95,9 +97,18 @@ std::vector<std::string> texts_of(const boost::json::object& in,
                                   std::string_view name);
 std::vector<std::pair<std::string, std::string>>
 map_of(const boost::json::object& in, std::string_view name);
+/// The objects in a list of the kind `any`, each `checked`.
+/// @throws bad_setting
+std::vector<boost::json::object>
+objects_of(const boost::json::object& parameters, std::string_view name,
+           settings declared);
 
 /// Whether the text of this name in a `map` is a secret.
 bool names_credential(std::string_view name);
+/// Names and values of such parameters in the query of `url`.
+std::vector<std::pair<std::string_view, std::string_view>>
+credentials_in(std::string_view url);
+std::string lower_case(std::string_view text);
 /// The parts of `list` between the separators, without spaces around them.
 std::vector<std::string_view> split(std::string_view list, char separator);
 /// `15s`, `1m30s`, or a number of milliseconds; nullopt: it is none.

@@ -221,4 +221,24 @@ json::object checked(const json::object& given, settings declared,
   return made;
 }
 
+std::vector<json::object> objects_of(const json::object& parameters,
+                                     std::string_view name, settings declared) {
+  std::vector<json::object> all;
+  const auto* list = find_setting(parameters, name);
+  if (list == nullptr)
+    return all;
+  const auto where = "parameters." + std::string{name};
+  const auto remedy =
+    ": must be a list of objects with " + names_below(declared, "");
+  if (!list->is_array())
+    throw bad_setting{where + remedy};
+  for (const auto& item : list->get_array()) {
+    if (!item.is_object())
+      throw bad_setting{where + remedy};
+    all.push_back(checked(item.get_object(), declared,
+                          where + "[" + std::to_string(all.size() + 1) + "]."));
+  }
+  return all;
+}
+
 } // namespace troupe::connectors
