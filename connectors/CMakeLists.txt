@@ -13,7 +13,7 @@ troupe_library(connectors SOURCES
   stream.cpp
   tls.cpp
   waiting.cpp
-  DEPENDS troupe::auth) # Boost.JSON is compiled there
+  DEPENDS troupe::sql troupe::auth) # Boost.JSON is compiled in auth
 
 find_package(PkgConfig REQUIRED)
 
