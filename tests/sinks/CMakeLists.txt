@@ -17,3 +17,15 @@ function(sink_test name)
 endfunction()
 
 sink_test(tally)
+
+sink_test(mqtt)
+if(TROUPE_CURL)
+  foreach(name http influxdb tdengine iotdb)
+    sink_test(${name})
+  endforeach()
+endif()
+if(TROUPE_KAFKA)
+  add_executable(kafka_mock kafka_mock.cpp) # `./dev bench rules` runs it too
+  target_link_libraries(kafka_mock PRIVATE troupe_options PkgConfig::KAFKA)
+  sink_test(kafka TROUPE_KAFKA_MOCK=$<TARGET_FILE:kafka_mock>)
+endif()

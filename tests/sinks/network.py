@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 
 from broker import PATIENCE, wait_until
 from fault_proxy import FaultProxy
+from threaded_server import Conversation, ThreadedServer
 
 
 class Network:
@@ -51,6 +52,19 @@ class Network:
             yield
         finally:
             self.heal()
+
+    @contextlib.contextmanager
+    def diverted(self, converse: Conversation) -> Iterator[None]:
+        """Connections end, and new ones reach a stand-in."""
+        usual = self.proxy.target
+        with ThreadedServer(converse) as stand_in:
+            self.lead_to(stand_in.port)
+            self.call(self.proxy.reset)
+            try:
+                yield
+            finally:
+                self.proxy.target = usual
+                self.call(self.proxy.reset)
 
     def lose_answer_to(self, request: bytes) -> None:
         with self.silent(request):

@@ -56,6 +56,11 @@ class Sink:
         for path in (f"/rules/{self.place}", f"/actions/{self.id}", f"/connectors/{self.id}"):
             self.operator.expect(204, "DELETE", path)
 
+    def publish(self, payload: Json) -> None:
+        with Client(self.operator.broker.port) as client:
+            client.connect(self.place)
+            assert client.publish_acked(f"sinks/{self.place}/0", json.dumps(payload).encode()) < 128
+
     def metrics(self) -> Json:
         return dict(self.operator.expect(200, "GET", f"/actions/{self.id}/metrics")["metrics"])
 

@@ -1,0 +1,113 @@
+"""Sinks into librdkafka's mock cluster."""
+
+import contextlib
+import json
+import os
+import pathlib
+import unittest
+from collections.abc import Iterator
+
+import suite
+from kafka_mock import NOT_ENOUGH_REPLICAS, POISON, TOPIC_AUTHORIZATION_FAILED, KafkaMock, front
+from publisher import TOPICS
+from sink import eventually
+from target import PASSWORD, WRONG_PASSWORD, Arrival, Fault, Json, Target, trusting
+from threaded_server import ThreadedServer
+
+
+class Kafka(Target):
+    type = "kafka_producer"
+    last_request = b"reading-"
+
+    def start(self) -> None:
+        keep = self.cleanup.enter_context
+        self.mock = keep(contextlib.closing(KafkaMock(os.environ["TROUPE_KAFKA_MOCK"])))
+        port = self.mock.port
+        self.secure = keep(ThreadedServer(lambda x: front(x, port, x.getsockname()[1]), self.tls))
+        self.network.lead_to(keep(ThreadedServer(lambda x: front(x, port, self.network.port))).port)
+
+    def connector(self, password: str = PASSWORD) -> Json:
+        return {"bootstrap_hosts": self.network.address, "request_timeout": "4s",
+                "max_message_bytes": 100_000,
+                "authentication": {"username": "writer", "password": password}}
+
+    def refused_connector(self) -> Json:
+        return self.connector(WRONG_PASSWORD)
+
+    def tls_connector(self, ca: pathlib.Path) -> Json:
+        return {**self.connector(), "bootstrap_hosts": f"127.0.0.1:{self.secure.port}",
+                "connect_timeout": "30s", **trusting(ca)}
+
+    def prepare(self, place: str) -> Json:
+        self.mock.ask("create", place)
+        return {"topic": place, "message": {"value": "${payload}"}}
+
+    def arrived(self, place: str) -> list[Arrival]:
+        return [Arrival(**json.loads(x.value)) for x in self.mock.messages(place)]
+
+    @contextlib.contextmanager
+    def between(self, command: str, remedy: str) -> Iterator[None]:
+        self.mock.ask(command)
+        try:
+            yield
+        finally:
+            self.mock.ask(remedy)
+
+    def refusing(self, code: int) -> Fault:
+        return self.between(f"refuse {code} 100000", "refuse 0 0")
+
+    def down(self, place: str) -> Fault:
+        return self.network.diverted(lambda line: line.close())
+
+    def full(self, place: str) -> Fault:
+        return self.refusing(NOT_ENOUGH_REPLICAS)
+
+    def wrong(self, place: str) -> Fault:
+        return self.refusing(TOPIC_AUTHORIZATION_FAILED)
+
+    def rejected_text(self, place: str) -> str:
+        return POISON
+
+
+class Tests(suite.Suite):
+    target_class = Kafka
+    target: Kafka
+
+    def test_messages_have_ids_and_the_partition_of_their_topic(self) -> None:
+        header = {"kafka_ext_header_key": "from", "kafka_ext_header_value": "${topic}"}
+        with self.flow("with_headers", {"kafka_ext_headers": [header], "compression": "gzip"}):
+            pass
+        messages = self.target.mock.messages("with_headers")
+        self.assertEqual(len({(x.headers[b"from"], x.partition) for x in messages}), TOPICS)
+        self.assertEqual({x.partition for x in messages}, {0, 1, 2, 3})
+        self.assertEqual(len({x.headers[b"troupe-id"] for x in messages}),
+                         len({x.value for x in messages}))
+
+    def test_a_key_chooses_the_partition_if_it_is_to(self) -> None:
+        message = {"key": "k", "value": "${payload}", "timestamp": 17}
+        with self.flow("by_key", {"message": message, "partition_strategy": "key_dispatch"}):
+            pass
+        (_, time, key), = {x[:3] for x in self.target.mock.messages("by_key")}
+        self.assertEqual((time, key), (17, b"k"))
+
+    def test_copies_do_not_pile_up_while_a_batch_is_tried_again(self) -> None:
+        with self.sink("retried", self.target.prepare("retried")) as sink:
+            with self.target.full(sink.place):
+                sink.publish({"n": 0, "text": ""})
+                sink.wait_for("retried", 2)
+            eventually(lambda: sink.metrics()["success"], sink.state)
+        # The try during which the fault ended may have been given up too.
+        self.assertIn(len(self.target.arrived(sink.place)), (1, 2))
+
+    def test_a_message_that_is_too_large_is_a_dead_letter(self) -> None:
+        with self.flow("too_large") as (sink, publisher):
+            self.rejects(sink, publisher, "x" * 100_000)
+
+    def test_a_topic_that_is_not_there_is_named(self) -> None:
+        with self.sink("absent", self.target.prepare("absent")) as sink:
+            with self.target.between("error absent 3", "error absent 0"):
+                sink.wait_for_trouble("topic 'absent': Broker: Unknown topic")
+
+
+if __name__ == "__main__":
+    unittest.main()
