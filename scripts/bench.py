@@ -9,8 +9,8 @@ A full run writes docs/benchmarks.json (the numbers) and docs/benchmarks.md.
 With --only the other rows are kept from the last full run. With --quick
 nothing is written but the table on the terminal. `durable` runs the rows about
 what Troupe keeps on disk instead, `doors` those about TLS, WebSocket and access
-rules, `cluster` those about three nodes, `http` those about the HTTP API, and
-each writes its section of the document.
+rules, `cluster` those about three nodes, `http` those about the HTTP API,
+`rules` those about rules and sinks, and each writes its section of the document.
 """
 
 import argparse
@@ -38,6 +38,7 @@ from bench_http_rows import http_rows  # noqa: E402
 from bench_rabbitmq import installed, version  # noqa: E402
 from bench_report import kept_rows, summary, write_document  # noqa: E402
 from bench_rows import MOSQUITTO, TROUPE, Result, Row, rows  # noqa: E402
+from bench_rules_rows import rules_rows  # noqa: E402
 from bench_memory import measure_memory  # noqa: E402
 from bench_start import measure_start  # noqa: E402
 from bench_storm import measure_storm  # noqa: E402
@@ -216,12 +217,14 @@ def describe_machine(programs) -> dict[str, str]:
 
 def find_programs(folder: pathlib.Path, without: list[str],
                   what: str | None) -> dict:
-    on_disk = what in ("durable", "cluster", "http")
+    on_disk = what in ("durable", "cluster", "http", "rules")
     programs: dict[str, typing.Any] = {
         "bench": folder / "troupe-bench", TROUPE: folder / "troupe",
         "commit": folder / "commit_bench" if what == "durable" else None,
         "quorum": folder / "quorum_bench" if what == "cluster" else None,
         "http_load": folder / "http_load" if what == "http" else None,
+        "sql_bench": folder / "sql_bench" if what == "rules" else None,
+        "kafka_mock": folder / "kafka_mock" if what == "rules" else None,
         # For data: durable figures are those of the build's disk.
         "folder": folder if on_disk else None,
         MOSQUITTO: shutil.which("mosquitto", path=os.environ["PATH"]
@@ -232,7 +235,8 @@ def find_programs(folder: pathlib.Path, without: list[str],
         programs["rabbitmq"] = "rabbitmq" not in without and installed()
         if not programs["rabbitmq"]:
             print("bench: without RabbitMQ", file=sys.stderr)
-    for name in ("bench", TROUPE, "commit", "quorum", "http_load"):
+    for name in ("bench", TROUPE, "commit", "quorum", "http_load", "sql_bench",
+                 "kafka_mock"):
         if programs[name] and not programs[name].exists():
             raise SystemExit(f"{programs[name]} is missing; run ./dev build")
     if not programs[MOSQUITTO] and MOSQUITTO not in without:
@@ -264,12 +268,13 @@ def main() -> int:
         + "; durable: " + " ".join(row.name for row in durable_rows())
         + "; doors: " + " ".join(row.name for row in door_rows())
         + "; cluster: " + " ".join(row.name for row in cluster_rows())
-        + "; http: " + " ".join(row.name for row in http_rows()))
+        + "; http: " + " ".join(row.name for row in http_rows())
+        + "; rules: " + " ".join(row.name for row in rules_rows()))
     parser.add_argument("what", nargs="?",
-                        choices=["durable", "doors", "cluster", "http"],
+                        choices=["durable", "doors", "cluster", "http", "rules"],
                         help="the rows about what is kept on disk, about TLS, "
-                        "WebSocket and access rules, about three nodes, or "
-                        "about the HTTP API")
+                        "WebSocket and access rules, about three nodes, "
+                        "about the HTTP API, or about rules and sinks")
     parser.add_argument("--quick", action="store_true",
                         help="two short rounds; writes nothing")
     parser.add_argument("--only", action="append", metavar="NAME", default=[],
@@ -283,7 +288,7 @@ def main() -> int:
     parser.add_argument("--storm-resumed", action="store_true",
                         help="of tls-storm: the clients resume their sessions")
     parser.add_argument("--rounds", type=int, help="5, with --quick 2, of "
-                        "cluster 1, of http 3")
+                        "cluster and rules 1, of http 3")
     parser.add_argument("--without", action="append", default=[],
                         choices=[TROUPE, MOSQUITTO, "rabbitmq"],
                         help="leave a broker out")
@@ -294,7 +299,7 @@ def main() -> int:
                         help="for benchmarks.md and .json instead of docs/")
     args = parser.parse_args()
     known = {None: rows, "durable": durable_rows, "cluster": cluster_rows,
-             "http": http_rows,
+             "http": http_rows, "rules": rules_rows,
              "doors": lambda: door_rows(args.storm_paced, args.storm_resumed)
              }[args.what]()
     chosen = [row for row in known
@@ -302,7 +307,7 @@ def main() -> int:
     if not chosen:
         parser.error(f"no row is called {args.only[0]}; there are "
                      + ", ".join(row.name for row in known))
-    alone = args.what in ("durable", "cluster", "http")
+    alone = args.what in ("durable", "cluster", "http", "rules")
     without = args.without + ([MOSQUITTO] if alone else [])
 
     programs = find_programs(args.bin.resolve(), without, args.what)
@@ -319,7 +324,7 @@ def main() -> int:
     if os.getloadavg()[0] > IDLE_LOAD:
         print(f"bench: the machine is busy (load {os.getloadavg()[0]:.1f}); "
               "the numbers will say so", file=sys.stderr)
-    usual = {"cluster": 1, "http": 3}.get(args.what, 5)
+    usual = {"cluster": 1, "http": 3, "rules": 1}.get(args.what, 5)
     rounds = args.rounds or min(usual, 2 if args.quick else usual)
     failed = False
     with certificates(chosen) as programs["certs"]:

@@ -46,17 +46,23 @@ class Door:
 
     def get(self, path: str,
             through: http.client.HTTPConnection | None = None) -> typing.Any:
+        return self.ask("GET", path, None, through)
+
+    def ask(self, method: str, path: str, body: object = None,
+            through: http.client.HTTPConnection | None = None) -> typing.Any:
         way = through or http.client.HTTPConnection("127.0.0.1", self.port,
                                                     timeout=LOAD_DEADLINE_S)
-        way.request("GET", f"/api/v5/{path}", headers={
+        sent = None if body is None else json.dumps(body)
+        way.request(method, f"/api/v5/{path}", sent, headers={
+            "Content-Type": "application/json",
             "Authorization":
                 f"Basic {base64.b64encode(self.key.encode()).decode()}"})
         answer = way.getresponse()
         text = answer.read()
-        if answer.status != 200:
-            raise RunFailed(f"GET {path} was answered {answer.status}: "
+        if answer.status // 100 != 2:
+            raise RunFailed(f"{method} {path} was answered {answer.status}: "
                             f"{text[:200]!r}")
-        return json.loads(text)
+        return json.loads(text or "null")
 
 
 @contextlib.contextmanager

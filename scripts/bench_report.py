@@ -13,6 +13,7 @@ from bench_doors_rows import ACL_RULES, door_rows
 from bench_durable_rows import durable_rows
 from bench_http_rows import http_rows
 from bench_rows import MOSQUITTO, TROUPE, Figure, Row, rows
+from bench_rules_rows import rules_rows
 
 
 def medians(figure: Figure, found: dict) -> dict[str, float]:
@@ -176,8 +177,27 @@ def render_http(stored: dict) -> list[str]:
             *(f"- {row.name}: `{row.command}`" for row in http_rows())]
 
 
+def render_rules(stored: dict) -> list[str]:
+    return ["", "## Rules", "",
+            "Written by `./dev bench rules`. Publishers, broker and target share",
+            "the machine. A sink gets 1,000,000 messages with 256 B of JSON,",
+            "published at QoS 1 to 500 topics: the time is from the first PUBLISH",
+            "to the target's last acknowledgement. A backlog is as many that have",
+            "waited. PostgreSQL syncs its commits; `COPY` alone is one statement",
+            "with such rows. Memory is compared with that after 1,000,000",
+            "messages which the target took.", "",
+            *machine_lines(stored["machine"]), "",
+            *summary(rules_rows(), stored["rows"]), "",
+            "### Loads of the rules' rows", "",
+            "Seven turns of a second each, with rules and without; the figure is",
+            "the median of their ratios.", "",
+            *(command_line(row, row.command) for row in rules_rows()
+              if " " in row.command)]
+
+
 SECTIONS = {"durable": render_durable, "doors": render_doors,
-            "cluster": render_cluster, "http": render_http}
+            "cluster": render_cluster, "http": render_http,
+            "rules": render_rules}
 
 
 def render(stored: dict) -> str:

@@ -1,0 +1,56 @@
+"""The rows of `./dev bench rules`: the evaluator, what rules cost others, and sinks."""
+
+from bench_durable_rows import NO_QUEUE_LIMIT, absolute, multiple
+from bench_rows import TROUPE, Figure, Row
+from bench_rules import (measure_evaluator, measure_latency, measure_outage, measure_sink,
+                         measure_unmatched)
+
+QUICK = 5_000, 20_000
+
+
+def row(name: str, title: str, command: str, measure, *figures: Figure, **more) -> Row:
+    return Row(name, title, command, figures, brokers=(TROUPE,), measure=measure, **more)
+
+
+def sink_row(target: str, title: str, *figures: Figure) -> Row:
+    return row(f"rules-{target}", title, target, measure_sink, *figures,
+               absolute("messages per second of a backlog", lambda r: r["backlog"]),
+               counts=(100_000, 1_000_000), quick_counts=QUICK)
+
+
+def through(must: float | None = None, aim: float | None = None) -> Figure:
+    return absolute("messages per second from publishers", lambda r: r["through"], must, aim)
+
+
+def growth(title: str, when: str, what: str, *limits: float) -> Figure:
+    return absolute(title, lambda r: max(0.0, r[when][what] - r["before"][what]), *limits,
+                    higher_is_better=False)
+
+
+def rules_rows() -> list[Row]:
+    return [
+        row("rules-evaluate", "`SELECT payload.temp AS t, clientid WHERE t > 30`",
+            "^evaluate_(rule|jq)$", measure_evaluator,
+            absolute("per CPU-second", lambda r: r["evaluate_rule"], 1_500_000, 3_000_000),
+            multiple("of the same filter in libjq",
+                     lambda r: r["evaluate_rule"] / r["evaluate_jq"], 20, 50)),
+        row("rules-unmatched", "50 pairs, QoS 0, 100 rules on other topics",
+            "pairs --pairs 50 --payload 64 --qos 0", measure_unmatched,
+            multiple("deliveries per second, of those without rules",
+                     lambda r: r["ratio"], 0.98, 1.0)),
+        row("rules-latency", "1 publisher, 1 in flight, durable, a sink on its topic",
+            "durable --publishers 1 --inflight 1 --payload 256 --no-check", measure_latency,
+            multiple("p50 of PUBACK, of that without the sink", lambda r: r["ratio"], 1.05, 1.0,
+                     higher_is_better=False), settings=NO_QUEUE_LIMIT),
+        sink_row("kafka", "into Kafka's mock cluster", through(150_000, 300_000)),
+        sink_row("postgresql", "into PostgreSQL, exactly once",
+                 multiple("from publishers, of `COPY` alone",
+                          lambda r: r["through"] / r["alone"], 0.4, 0.7),
+                 multiple("a backlog, of `COPY` alone",
+                          lambda r: r["backlog"] / r["alone"], 0.4, 0.7), through()),
+        sink_row("http", "into HTTP, batches of 100", through(50_000, 150_000)),
+        row("rules-outage", "3,000,000 messages wait for a target", "", measure_outage,
+            growth("MB more at the peak, meanwhile", "away", "peak", 50, 10),
+            growth("MB more of heap beyond caches", "away", "own"),
+            growth("MB more at the peak, until it has all", "back", "peak"),
+            counts=(1_000_000, 3_000_000), quick_counts=QUICK, once=True)]
