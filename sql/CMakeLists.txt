@@ -4,6 +4,7 @@ find_package(OpenSSL 3.0 REQUIRED)
 find_package(simdjson REQUIRED)
 find_package(ZLIB REQUIRED)
 # These packages have no CMake files.
+find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)
 find_library(RE2_LIBRARY re2 REQUIRED)
 find_library(UNISTRING_LIBRARY unistring REQUIRED)
 
@@ -15,6 +16,7 @@ troupe_library(sql SOURCES
   evaluate_clauses.cpp
   evaluate_expressions.cpp
   functions/arrays.cpp
+  functions/base64.cpp
   functions/bits.cpp
   functions/calendar.cpp
   functions/call.cpp
@@ -28,6 +30,8 @@ troupe_library(sql SOURCES
   functions/math.cpp
   functions/regex.cpp
   functions/search.cpp
+  functions/sparkplug.cpp
+  functions/sparkplug_schema.cpp
   functions/sprintf.cpp
   functions/text.cpp
   functions/time.cpp
@@ -43,6 +47,7 @@ troupe_library(sql SOURCES
   syntax_error.cpp
   text_template.cpp
   value.cpp)
+target_include_directories(troupe_sql SYSTEM PRIVATE ${PROTOZERO_INCLUDE_DIR})
 target_compile_definitions(troupe_sql PRIVATE ZLIB_CONST)
 target_link_libraries(troupe_sql PRIVATE troupe::protocol OpenSSL::Crypto
   simdjson::simdjson ZLIB::ZLIB ${RE2_LIBRARY} ${UNISTRING_LIBRARY})

@@ -80,6 +80,19 @@ value made_like(value x, value other) {
   return x.is_null() && other.is_text() ? value::text("null") : x;
 }
 
+/// Rounds the scaled fraction, as Erlang's `float_to_binary` does: 0.15 becomes
+/// 0.2, although the float is a little less than 0.15.
+std::string scaled_decimals(double x, int decimals) {
+  const auto scale = std::llround(std::pow(10, decimals));
+  double integral = 0;
+  const auto fraction = std::llround(std::modf(std::abs(x), &integral) * scale);
+  auto text = (std::signbit(x) ? "-" : "")
+              + std::to_string(std::llround(integral) + fraction / scale);
+  if (decimals > 0)
+    text += "." + std::to_string(scale + fraction % scale).substr(1);
+  return text;
+}
+
 } // namespace
 
 std::string describe(value x) {
@@ -157,7 +170,9 @@ std::string fixed_decimals(double x, int decimals) {
 }
 
 std::string compact_decimals(double x, int decimals) {
-  auto text = fixed_decimals(x, decimals);
+  const bool is_short = decimals < 19 && std::abs(x) <= 0x1p53;
+  auto text =
+    is_short ? scaled_decimals(x, decimals) : fixed_decimals(x, decimals);
   while (decimals > 0 && text.ends_with('0') && !text.ends_with(".0"))
     text.pop_back();
   return text;

@@ -23,7 +23,7 @@ value whole(double x);
 
 /// With exactly that many decimals.
 std::string fixed_decimals(double x, int decimals);
-/// The same without zeros at the end, but for one behind the point.
+/// With at most that many: no zeros at the end, but for one behind the point.
 std::string compact_decimals(double x, int decimals);
 
 /// Numbers, then false, null, true and undefined, then maps, arrays and texts:

@@ -21,7 +21,8 @@ class json_parser {
 public:
   explicit json_parser(std::size_t capacity)
     : text_(capacity + simdjson::SIMDJSON_PADDING) {
-    if (parser_.allocate(capacity, depth_max) != simdjson::SUCCESS)
+    // simdjson counts the document as a level.
+    if (parser_.allocate(capacity, depth_max + 1) != simdjson::SUCCESS)
       throw std::bad_alloc{};
   }
 

@@ -66,8 +66,8 @@ const std::map<std::string_view, const function*>& all_functions() {
          {array_functions(), bit_functions(), compression_functions(),
           context_functions(), crypto_functions(), encoding_functions(),
           map_functions(), math_functions(), regex_functions(),
-          search_functions(), sprintf_functions(), text_functions(),
-          time_functions(), type_functions()})
+          search_functions(), sparkplug_functions(), sprintf_functions(),
+          text_functions(), time_functions(), type_functions()})
       for (const auto& each : family)
         by_name[each.name] = &each;
 #ifdef TROUPE_WITH_JQ

@@ -41,6 +41,7 @@ function_family map_functions();
 function_family math_functions();
 function_family regex_functions();
 function_family search_functions();
+function_family sparkplug_functions();
 function_family sprintf_functions();
 function_family text_functions();
 function_family time_functions();

@@ -1,12 +1,10 @@
 // Values as bytes and bytes as text, and back.
 
+#include "sql/functions/base64.hpp"
 #include "sql/functions/call.hpp"
 #include "sql/functions/erlang_term.hpp"
 #include "sql/json.hpp"
 
-#include <openssl/evp.h>
-
-#include <algorithm>
 #include <cctype>
 #include <charconv>
 
@@ -55,11 +53,7 @@ void swap_alphabet(std::string& text) {
 }
 
 value base64_encode(const call& in) {
-  const auto bytes = in.text(0);
-  check_text_size(bytes.size());
-  std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0');
-  text.resize(
-    EVP_EncodeBlock(writable_bytes_of(text), bytes_of(bytes), bytes.size()));
+  auto text = to_base64(in.text(0));
   if (has_option(in, "urlsafe"))
     swap_alphabet(text);
   if (has_option(in, "no_padding"))
@@ -74,20 +68,7 @@ value base64_decode(const call& in) {
     swap_alphabet(text);
   if (has_option(in, "no_padding"))
     text.resize((text.size() + 3) / 4 * 4, '=');
-  // OpenSSL takes = and - in more places, and decodes padding as zeros.
-  const int padding = text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0;
-  const auto is_digit = [](unsigned char x) {
-    return std::isalnum(x) != 0 || x == '+' || x == '/';
-  };
-  std::string bytes(text.size(), '\0');
-  const int size =
-    EVP_DecodeBlock(writable_bytes_of(bytes), bytes_of(text), text.size());
-  if (size < padding
-      || !std::all_of(text.begin(), text.end() - padding, is_digit))
-    fail(
-      "the text is not Base64, or needs the option 'urlsafe' or 'no_padding'");
-  bytes.resize(size - padding);
-  return in.result(bytes);
+  return in.result(from_base64(text));
 }
 
 template <std::string (*Encode)(value)>

@@ -52,7 +52,7 @@ value to_floating(const call& in) {
   if (in.size() == 1)
     return value::floating(x);
   return to_number(
-    value::text(fixed_decimals(x, in.integer_in(1, 1, decimals_max))));
+    value::text(compact_decimals(x, in.integer_in(1, 1, decimals_max))));
 }
 
 value float_to_text(const call& in) {

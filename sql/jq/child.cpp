@@ -60,13 +60,12 @@ std::size_t data_size() {
 void confine() {
   ::prctl(PR_SET_NAME, process_name);
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-  ::clearenv();
+  *environ = nullptr; // not clearenv: libjq needs an array
   set_limit(RLIMIT_DATA, data_size() + memory_max);
   set_limit(RLIMIT_STACK, std::size_t{8} << 20);
   set_limit(RLIMIT_NOFILE, 0);
   set_limit(RLIMIT_CORE, 0);
   ::prctl(PR_SET_DUMPABLE, 0); // a dump into a pipe ignores RLIMIT_CORE
-  jv_nomem_handler(exit_out_of_memory, nullptr);
   std::set_new_handler([] { exit_out_of_memory(); });
 }
 
@@ -110,6 +109,7 @@ public:
       exit_out_of_memory();
     if (source.find('\0') != std::string::npos)
       fail("the program has a zero byte");
+    jq_set_nomem_handler(state_.get(), exit_out_of_memory, nullptr);
     jq_set_error_cb(state_.get(), keep_first, &complaint_);
     const auto whole = std::string{prelude} + (source.empty() ? "." : source);
     if (jq_compile(state_.get(), whole.c_str()) == 0)
