@@ -55,3 +55,18 @@ troupe_connector(KAFKA rdkafka librdkafka-dev
   kafka/producer.cpp)
 
 # Databases and queues.
+target_sources(troupe_connectors PRIVATE
+  database/cursors.cpp
+  database/database.cpp
+  database/error_codes.cpp
+  database/sql_action.cpp
+  database/sql_tokens.cpp
+  redis/redis_action.cpp)
+troupe_connector(POSTGRESQL libpq libpq-dev
+  pgsql/pgsql.cpp pgsql/pgsql_client.cpp)
+troupe_connector(MYSQL libmariadb libmariadb-dev
+  mysql/mysql.cpp mysql/mysql_client.cpp)
+troupe_connector(REDIS hiredis libhiredis-dev
+  redis/redis.cpp redis/redis_client.cpp)
+troupe_connector(RABBITMQ librabbitmq librabbitmq-dev
+  rabbitmq/amqp_channel.cpp rabbitmq/rabbitmq.cpp)

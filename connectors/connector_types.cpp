@@ -15,13 +15,21 @@ connector_type pgsql_type();
 connector_type rabbitmq_type();
 connector_type redis_type();
 connector_type tdengine_type();
+connector_type timescale_type();
 
 namespace {
 
 constexpr std::pair<std::string_view, std::string_view> build_options[] = {
-  {"http", "CURL"},   {"influxdb", "CURL"},        {"tdengine", "CURL"},
-  {"iotdb", "CURL"},  {"kafka_producer", "KAFKA"}, {"pgsql", "POSTGRESQL"},
-  {"mysql", "MYSQL"}, {"redis", "REDIS"},          {"rabbitmq", "RABBITMQ"},
+  {"http", "CURL"},
+  {"influxdb", "CURL"},
+  {"tdengine", "CURL"},
+  {"iotdb", "CURL"},
+  {"kafka_producer", "KAFKA"},
+  {"pgsql", "POSTGRESQL"},
+  {"mysql", "MYSQL"},
+  {"redis", "REDIS"},
+  {"rabbitmq", "RABBITMQ"},
+  {"timescale", "POSTGRESQL"},
 };
 
 std::vector<connector_type> built_types() {
@@ -34,7 +42,7 @@ std::vector<connector_type> built_types() {
   all.push_back(kafka_producer_type());
 #endif
 #ifdef TROUPE_WITH_POSTGRESQL
-  all.push_back(pgsql_type());
+  all.insert(all.end(), {pgsql_type(), timescale_type()});
 #endif
 #ifdef TROUPE_WITH_MYSQL
   all.push_back(mysql_type());

@@ -4,3 +4,5 @@ if(TROUPE_CURL AND TROUPE_KAFKA)
   troupe_test(connectors_rendering SOURCES rendering_test.cpp
     DEPENDS troupe::connectors LABELS rules)
 endif()
+troupe_test(connectors_databases SOURCES databases_test.cpp
+  DEPENDS troupe::connectors LABELS rules)
