@@ -7,7 +7,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 function(sink_test name)
   set(tests ${PROJECT_SOURCE_DIR}/tests)
   set(environment PYTHONDONTWRITEBYTECODE=1
-    PYTHONPATH=${tests}/server:${tests}/support:${tests}/clients
+    PYTHONPATH=${tests}/server:${tests}/support:${tests}/clients:${PROJECT_SOURCE_DIR}/scripts
     TROUPE_PROGRAM=$<TARGET_FILE:troupe>
     TROUPE_TEST_RAFT=$<BOOL:${TROUPE_RAFT}> ${ARGN})
   add_test(NAME sinks_${name} COMMAND Python3::Interpreter
@@ -15,6 +15,19 @@ function(sink_test name)
   set_tests_properties(sinks_${name} PROPERTIES
     LABELS sinks TIMEOUT 900 ENVIRONMENT "${environment}")
 endfunction()
+
+if(TROUPE_POSTGRESQL)
+  sink_test(pgsql)
+endif()
+if(TROUPE_MYSQL)
+  sink_test(mysql)
+endif()
+if(TROUPE_REDIS)
+  sink_test(redis)
+endif()
+if(TROUPE_RABBITMQ)
+  sink_test(rabbitmq)
+endif()
 
 sink_test(tally)
 

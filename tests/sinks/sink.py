@@ -3,21 +3,22 @@
 import json
 import time
 from collections.abc import Callable
-from typing import Any
+from typing import Any, TypeVar
 
 from api import Api, administrator
 from broker import PATIENCE, Broker, Client
 from target import Json
 
-FIELDS = "SELECT topic, timestamp, payload, payload.n AS n, payload.text AS text"
+T = TypeVar("T")
 
 
-def eventually(condition: Callable[[], object], otherwise: Callable[[], object]) -> None:
+def eventually(condition: Callable[[], T], otherwise: Callable[[], object]) -> T:
     """For conditions that cost a request or a process each time."""
     until = time.monotonic() + 2 * PATIENCE
-    while not condition():
+    while not (answer := condition()):
         assert time.monotonic() < until, otherwise()
         time.sleep(0.1)
+    return answer
 
 
 class Operator:
@@ -42,7 +43,7 @@ class Sink:
         self.named = {"type": kind, "name": place}
         self.id = f"{kind}:{place}"
 
-    def create(self, connector: Json, action: Json, fields: str = FIELDS) -> None:
+    def create(self, connector: Json, action: Json, fields: str) -> None:
         self.dead_letter_reader().socket.close()
         self.operator.expect(201, "POST", "/connectors", {
             **self.named, "resource_opts": {"health_check_interval": "500ms"}, **connector})
@@ -56,12 +57,14 @@ class Sink:
         for path in (f"/rules/{self.place}", f"/actions/{self.id}", f"/connectors/{self.id}"):
             self.operator.expect(204, "DELETE", path)
 
-    def publish(self, payload: Json) -> None:
+    def publish(self, *payloads: bytes | Json) -> None:
         with Client(self.operator.broker.port) as client:
             client.connect(self.place)
-            assert client.publish_acked(f"sinks/{self.place}/0", json.dumps(payload).encode()) < 128
+            for x in payloads:
+                payload = x if isinstance(x, bytes) else json.dumps(x).encode()
+                assert client.publish_acked(f"sinks/{self.place}/0", payload) < 0x80
 
-    def metrics(self) -> Json:
+    def metrics(self) -> dict[str, float]:
         return dict(self.operator.expect(200, "GET", f"/actions/{self.id}/metrics")["metrics"])
 
     def trouble(self) -> str:
@@ -78,9 +81,9 @@ class Sink:
         eventually(lambda: self.metrics()[counter] >= goal,
                    lambda: f"`{counter}` does not grow: {self.state()}")
 
-    def wait_for_trouble(self, saying: str = "") -> None:
-        eventually(lambda: (reason := self.trouble()) and saying in reason,
-                   lambda: f"the action does not complain of {saying!r}: {self.state()}")
+    def wait_for_trouble(self, saying: str = "") -> str:
+        return eventually(lambda: reason if saying in (reason := self.trouble()) else "",
+                          lambda: f"the action does not complain of {saying!r}: {self.state()}")
 
     def dead_letter_reader(self) -> Client:
         client = Client(self.operator.broker.port)

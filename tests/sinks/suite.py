@@ -12,7 +12,7 @@ from broker import Broker
 from cluster import Cluster
 from daemon import scratch_folder
 from publisher import TOPICS, Publisher, topic_of
-from sink import FIELDS, Operator, Sink, eventually
+from sink import Operator, Sink, eventually
 from tally import Tally
 from target import Fault, Json, Target
 from tls_files import TlsFiles
@@ -43,10 +43,11 @@ class Suite(unittest.TestCase):
 
     @contextlib.contextmanager
     def sink(self, place: str, parameters: Json, connector: Json | None = None,
-             operator: Operator | None = None, fields: str = FIELDS) -> Iterator[Sink]:
+             operator: Operator | None = None, fields: str = "") -> Iterator[Sink]:
         sink = Sink(operator or self.operator, self.target.type, place)
         sink.create(connector or self.target.connector(),
-                    {"parameters": parameters, "resource_opts": self.target.resource_opts}, fields)
+                    {"parameters": parameters, "resource_opts": self.target.resource_opts},
+                    fields or self.target.fields)
         try:
             yield sink
         finally:

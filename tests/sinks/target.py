@@ -32,6 +32,7 @@ class Target(abc.ABC):
     """
 
     type: str  # of connector and action
+    fields = "SELECT topic, timestamp, payload, payload.n AS n, payload.text AS text"
     exactly_once = False
     keeps_order = True  # False: the server cannot tell in which order things came
     resource_opts: Json = {}  # of the action

@@ -10,6 +10,7 @@ packet looks like a stall of 200 to 400 ms.
 
 import asyncio
 import collections
+import contextlib
 import socket
 import struct
 from collections.abc import Iterable
@@ -120,7 +121,8 @@ class Flow:
             sink.write(data)
         else:
             self.ended = True
-            sink.write_eof()
+            with contextlib.suppress(OSError):  # that side is gone already
+                sink.write_eof()
             self.link.close_if_done()
 
     def pump(self) -> None:
