@@ -99,6 +99,7 @@ troupe_library(server SOURCES
   ctl/ctl_lists.cpp
   ctl/ctl_messages.cpp
   ctl/ctl_nodes.cpp
+  ctl/ctl_rules.cpp
   ctl/ctl_server.cpp
   ctl/ctl_settings.cpp
   ctl/ctl_status.cpp
@@ -133,6 +134,14 @@ troupe_library(server SOURCES
   offline/self_description.cpp
   offline/user_eyes.cpp
   offline/shard_check.cpp
-  DEPENDS troupe::config troupe::auth troupe::actors troupe::links ${members} spdlog::spdlog)
+  rules/calls_connectors.cpp
+  rules/calls_rule_engine.cpp
+  rules/definition_desk.cpp
+  rules/definition_views.cpp
+  rules/rule_file.cpp
+  rules/rule_metrics.cpp
+  rules/rule_service.cpp
+  DEPENDS troupe::config troupe::auth troupe::actors troupe::links troupe::sinks
+    ${members} spdlog::spdlog)
 add_executable(troupe main.cpp)
 target_link_libraries(troupe PRIVATE troupe::server)

@@ -6,6 +6,8 @@
 #include "server/http_service.hpp"
 #include "server/listeners.hpp"
 #include "server/options.hpp"
+#include "server/rules/rule_file.hpp"
+#include "server/rules/rule_service.hpp"
 #include "server/start_desk.hpp"
 
 #include <boost/algorithm/string/join.hpp>
@@ -20,6 +22,10 @@ namespace troupe::server {
 namespace {
 
 namespace asio = boost::asio;
+
+// So long the rules of the file are waited for; then they follow by themselves.
+constexpr std::chrono::seconds rules_at_start{60};
+constexpr std::chrono::seconds rules_at_reload{5};
 
 /// For programs that started this one: on standard output, one line each.
 void announce(const std::string& line) {
@@ -140,6 +146,10 @@ void broker::start() {
   attempt(problems, [&] { https_ = https_context_of(settings_, nullptr); });
   attempt(problems, [&] { membership::check(settings_); });
   attempt(problems, [&] { file_keys_ = keys_of_file(settings_); });
+  std::vector<sinks::definition> rules;
+  attempt(problems, [&] {
+    rules = rules_of_file(settings_.text_with_rules, sources_.file);
+  });
   if (!problems.empty())
     throw start_error(exit_configuration,
                       boost::algorithm::join(problems, "\n"));
@@ -214,6 +224,8 @@ void broker::start() {
     node_->start();
     membership_->wait_for_place();
     shared_access_->begin();
+    rules_ = std::make_shared<rule_service>(*node_);
+    rules_->follow_file(std::move(rules), rules_at_start);
   }
   desk.reset();
   bans_.hand_over();
@@ -251,6 +263,7 @@ void broker::give_up(std::string_view what) {
 observation broker::look() {
   auto made = observe(*node_);
   made.cluster = membership_->view();
+  made.rules = rules_->engine().look();
   return made;
 }
 
@@ -315,6 +328,7 @@ void broker::stop() {
                     settings_.node.shutdown_timeout);
   node_->shared().no_more_questions = true;
   stopper_ = std::thread([this] {
+    rules_->stop();
     http_->api().join();
     answers_.join();
     access_.stop();
@@ -404,6 +418,9 @@ reload_report broker::try_to_reload() {
           [&] { https = https_context_of(now, https_.get()); });
   std::vector<api_key> keys;
   attempt(report.problems, [&] { keys = keys_of_file(now); });
+  std::vector<sinks::definition> rules;
+  attempt(report.problems,
+          [&] { rules = rules_of_file(now.text_with_rules, sources_.file); });
   report.warnings.insert(report.warnings.end(), may.warnings.begin(),
                          may.warnings.end());
   attempt(report.problems, [&] {
@@ -431,6 +448,10 @@ reload_report broker::try_to_reload() {
   closed.reset();
   node_->set_observation(observation_of(now));
   node_->set_client_news(client_news_of(now));
+  if (!rules_->follow_file(std::move(rules), rules_at_reload))
+    report.warnings.push_back(
+      {sources_.file, "rule_engine",
+       "not all of it is in force yet; the log says why"});
   file_keys_ = std::move(keys);
   if (settings_.serves_http())
     http_->api().change(file_keys_, options.mqtt);

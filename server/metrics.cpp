@@ -1,5 +1,7 @@
 #include "server/metrics.hpp"
 
+#include "server/rules/rule_metrics.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -471,6 +473,7 @@ const std::vector<metric>& all_metrics() {
     add_waiting(all);
     add_storage(all);
     add_cluster(all);
+    add_rule_metrics(all.rows);
     add_process(all);
     return std::move(all.rows);
   }();

@@ -76,7 +76,8 @@ void give_way() {
 
 /// Whether it is for the audit log.
 bool is_noted(const api_call& x) {
-  return x.method != api_method::get
+  return x.method != api_method::get && x.path != "/rule_test"
+         && x.path != "/rule_check"
          && (x.access == api_access::change || x.access == api_access::people);
 }
 

@@ -3,6 +3,7 @@
 
 #include "server/api/api_server.hpp"
 #include "server/api/calls.hpp"
+#include "server/rules/calls.hpp"
 
 #include <vector>
 
@@ -15,7 +16,11 @@ std::span<const api_subject> api_subjects() {
     {"Consume", consumer_calls()},
     {"API keys", key_calls()},
     {"Users", account_calls()},
-    {"Rules", rule_calls()},
+    {"Access rules", rule_calls()},
+    {"Rules", rule_engine_calls()},
+    {"Connectors", connector_calls()},
+    {"Actions", action_calls()},
+    {"Sources", source_calls()},
     {"Clients", client_calls()},
     {"Subscriptions", subscription_calls()},
     {"Retained messages", retained_calls()},

@@ -11,6 +11,7 @@
 #include "server/ctl/ctl_listeners.hpp"
 #include "server/ctl/ctl_lists.hpp"
 #include "server/ctl/ctl_messages.hpp"
+#include "server/ctl/ctl_rules.hpp"
 #include "server/ctl/ctl_settings.hpp"
 #include "server/ctl/ctl_status.hpp"
 #include "server/ctl/ctl_subscribe.hpp"
@@ -300,6 +301,14 @@ constexpr ctl_command commands[] = {
                 {},
                 slow,
                 print_slow}),
+  spread(rows, {"rules list",
+                "Show how rules, actions, sources and connectors are doing",
+                {},
+                rules_list,
+                print_rules}),
+  spread(objects,
+         changing({"rules reset", "Set the counters of one of them to 0",
+                   rules_reset_places, rules_reset, print_rules_reset})),
   spread(rows, {"alarms", "List what is wrong with the broker now",
                 alarms_arguments, alarms, print_alarms}),
   changing({"trace start",
@@ -370,6 +379,7 @@ constexpr ctl_group groups[] = {
   {"config", "Compare the configuration of the running broker"},
   {"log", "Set the log's level, open its file again"},
   {"groups", "Keep messages for shared groups without members"},
+  {"rules", "Rules over messages, and their targets"},
   {"api-key", "Keys of programs that use the HTTP API"},
   {"user", "People who log in to the dashboard; not clients of MQTT"},
   {"trace", "Follow clients, addresses and topics in files"},

@@ -7,6 +7,7 @@
 #include "server/listeners.hpp"
 #include "server/membership.hpp"
 #include "server/offline/user_eyes.hpp"
+#include "server/rules/rule_file.hpp"
 #include "server/text.hpp"
 
 #include <algorithm>
@@ -79,6 +80,12 @@ int check_config(const config::load_result& read, const std::string& file) {
   attempt([&] { warn_of(listeners_of(loaded.values, {})); });
   attempt([&] { membership::check(loaded.values); });
   attempt([&] { keys_of_file(loaded.values); });
+  attempt([&] {
+    for (const auto& x : rules_of_file(loaded.values.text_with_rules, file))
+      for (const auto& text : x.warnings)
+        std::printf("%s: %s: %s\n", file.c_str(), x.title().c_str(),
+                    printable(text).c_str());
+  });
   if (!wrong.empty()) {
     std::fputs(wrong.c_str(), stderr);
     if (!as.name().empty())

@@ -104,6 +104,8 @@ public:
       made.message_expiry_interval = static_cast<std::uint32_t>(number());
     made.received_at = time();
     made.publisher = number();
+    const auto origin = coin() ? text(1, 30) : std::string{};
+    made.origin = origin;
     return protocol::message::make(made);
   }
   protocol::subscription_options options() {
@@ -289,7 +291,9 @@ public:
     case 23:
       return put_record_command{
         text(1, 20), coin() ? std::nullopt : std::optional{text(0, 40)},
-        coin() ? put_record_command::any : number()};
+        coin() ? put_record_command::any : number(), 0,
+        std::vector(below(3),
+                    hold_command{client_id(), subscription(), coin(), {}, 0})};
     case 24:
       return give_up_command{coin() ? std::string{} : text(1, 9), filter(),
                              number(), number(), number()};

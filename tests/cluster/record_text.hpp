@@ -58,7 +58,7 @@ public:
     return *this << std::string{x->topic()} << text(x->payload())
                  << text(x->properties()) << x->qos() << x->retain()
                  << x->has_expiry() << x->expiry_interval() << x->received_at()
-                 << x->publisher();
+                 << x->publisher() << std::string{x->origin()};
   }
   record_text& operator<<(const cluster::client_ref& x) {
     return *this << x.slot << x.generation << x.reactor << x.life;
@@ -201,7 +201,7 @@ public:
   }
   record_text& operator<<(const cluster::put_record_command& x) {
     return *this << "put record" << x.key << (x.value ? "to" : "erased")
-                 << x.value.value_or("") << x.expected;
+                 << x.value.value_or("") << x.expected << x.holds;
   }
   record_text& operator<<(const cluster::restart_command& x) {
     return *this << "restart" << x.after;

@@ -1,6 +1,8 @@
 // Records that all nodes share.
 
+#include "cluster/sink_names.hpp"
 #include "tests/cluster/row_store.hpp"
+#include "tests/cluster/test_cluster.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -72,4 +74,23 @@ BOOST_AUTO_TEST_CASE(records_are_part_of_the_state) {
   again->snapshot();
   BOOST_TEST(again->started_again()->state.records().all().size() == 2U);
   BOOST_TEST((*again)(put("d", "x", 0)).back() == "put 7 done 5");
+}
+
+BOOST_AUTO_TEST_CASE(holds_go_with_a_record_that_changes_whoever_crashes) {
+  test_cluster shards;
+  const auto rule = [](const char* value, std::uint64_t expected, bool holds) {
+    auto x = put("rule", value, expected);
+    auto& one = x.holds.emplace_back();
+    one.client_id = sink_holder("r", "1");
+    one.subscription.filter = "t/#";
+    one.holds = holds;
+    return x;
+  };
+  shards.send(0, rule("one", 0, true));
+  shards.network.clear();
+  shards.crash(0);
+  BOOST_TEST(shards.network.size() == shards.size());
+  shards.settle();
+  shards.send(0, rule("two", 0, false)); // of a node that has not seen it
+  BOOST_TEST(shards.outbox_size() == 0U);
 }

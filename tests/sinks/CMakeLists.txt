@@ -30,6 +30,10 @@ if(TROUPE_RABBITMQ)
 endif()
 
 sink_test(tally)
+troupe_test(sinks_lane SOURCES lane_test.cpp DEPENDS troupe::sinks LABELS sinks)
+sink_test(rules TROUPE_NODE__REACTORS=4)
+sink_test(events)
+sink_test(changes TROUPE_NODE__REACTORS=2)
 
 sink_test(mqtt)
 if(TROUPE_CURL)
@@ -41,4 +45,7 @@ if(TROUPE_KAFKA)
   add_executable(kafka_mock kafka_mock.cpp) # `./dev bench rules` runs it too
   target_link_libraries(kafka_mock PRIVATE troupe_options PkgConfig::KAFKA)
   sink_test(kafka TROUPE_KAFKA_MOCK=$<TARGET_FILE:kafka_mock>)
+  if(TROUPE_POSTGRESQL)
+    sink_test(story TROUPE_KAFKA_MOCK=$<TARGET_FILE:kafka_mock>)
+  endif()
 endif()

@@ -1,0 +1,13 @@
+#pragma once
+// The calls of the API about rules and their targets.
+
+#include "server/api/api_call.hpp"
+
+namespace troupe::server {
+
+std::span<const api_call> rule_engine_calls();
+std::span<const api_call> connector_calls();
+std::span<const api_call> action_calls();
+std::span<const api_call> source_calls();
+
+} // namespace troupe::server

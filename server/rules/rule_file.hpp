@@ -1,0 +1,15 @@
+#pragma once
+// Connectors, actions, sources and rules in the configuration file.
+
+#include "sinks/definitions/definition.hpp"
+
+namespace troupe::server {
+
+/// `[connectors.TYPE.NAME]`, `[actions.TYPE.NAME]`, `[sources.TYPE.NAME]` and
+/// `[rule_engine.rules.ID]`, each behind those that it may name.
+/// @param text  `config::settings::text_with_rules`
+/// @throws std::runtime_error  with a line for each mistake.
+std::vector<sinks::definition> rules_of_file(const std::string& text,
+                                             const std::string& file);
+
+} // namespace troupe::server

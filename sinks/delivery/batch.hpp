@@ -1,0 +1,66 @@
+#pragma once
+// From messages to the records that a target gets, or to dead letters.
+
+#include "sinks/delivery/shard_port.hpp"
+#include "sinks/delivery/sink_inbox.hpp"
+#include "sinks/delivery/sink_plan.hpp"
+
+namespace troupe::sinks {
+
+class message_columns;
+
+/// What was made of some messages and is not acknowledged yet. One thread at a
+/// time; all that it is given outlives it.
+class batch {
+public:
+  /// No message is added to so much of records.
+  static constexpr std::size_t bytes_max = std::size_t{1} << 20;
+
+  batch(const sink_plan& plan, shard_port& port, sql::context& world)
+    : plan_(plan),
+      port_(port),
+      world_(world) {}
+
+  /// Evaluates the rule, and renders its outputs.
+  void add(const item& what);
+  bool full() const noexcept {
+    return records().size() >= plan_.action->batch_size || bytes_ >= bytes_max;
+  }
+  bool empty() const noexcept { return records().empty() && letters_.empty(); }
+
+  std::span<const connectors::record> records() const noexcept {
+    return std::span{records_}.subspan(first_);
+  }
+  /// Takes the first ones of `records` away.
+  void acknowledge(std::size_t count);
+  /// Makes a dead letter of the first one.
+  void give_up(std::string_view reason);
+  /// Takes those of stored messages of a shard away.
+  void forget(std::uint16_t shard);
+
+  /// They are published before any further record is sent: a target that knows
+  /// what it has had would pass over the rejected one after a crash.
+  std::span<const shard_port::publication> dead_letters() const noexcept {
+    return letters_;
+  }
+  void published(std::size_t letters);
+
+private:
+  void count(const sql::evaluation& done, const message_columns& of);
+  void render(const item& what, const message_columns& input,
+              std::span<const sql::value> outputs, connectors::position at,
+              sql::arena& memory);
+  void write_letter(const protocol::message& about,
+                    const connectors::position& at, std::string_view reason);
+
+  const sink_plan& plan_;
+  shard_port& port_;
+  sql::context& world_;
+  std::vector<connectors::record> records_;
+  std::vector<protocol::message_ptr> messages_; ///< of each record
+  std::size_t first_ = 0;                       ///< those before it are done
+  std::size_t bytes_ = 0;
+  std::vector<shard_port::publication> letters_;
+};
+
+} // namespace troupe::sinks

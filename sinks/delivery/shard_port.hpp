@@ -1,0 +1,59 @@
+#pragma once
+// What sinks ask of the shards of their node.
+
+#include "protocol/client_session.hpp"
+
+#include <span>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+namespace troupe::sinks {
+
+/// Thread-safe. Calls wait for reactors, so they are for other threads.
+class shard_port {
+public:
+  struct place {
+    std::uint16_t shard = 0;
+    std::uint64_t after = 0; ///< or behind the holder's cursor, if that is on
+  };
+  struct page {
+    std::uint16_t shard = 0;
+    std::vector<protocol::outbound> messages{};
+    std::uint64_t up_to = 0; ///< all up to here has been looked at
+    std::uint64_t last = 0;  ///< the newest sequence of the shard
+    bool complete = false;   ///< nothing waits behind it
+  };
+  struct publication {
+    protocol::message_ptr message;
+    std::uint32_t delay_seconds = 0;
+  };
+
+  virtual ~shard_port() = default;
+
+  virtual std::size_t shards() const = 0;
+  /// Whether this node leads the shard, as of a moment ago.
+  virtual bool leads(std::uint16_t shard) const = 0;
+  /// A page of each shard that answers in time.
+  virtual std::vector<page> read(const std::string& holder,
+                                 std::span<const place> from, std::size_t limit,
+                                 std::stop_token stop) = 0;
+  /// The shard may forget what it keeps for the holder up to `sequence`. Does
+  /// not wait: if it is lost, messages come again.
+  virtual void advance(const std::string& holder, std::uint16_t shard,
+                       std::uint64_t sequence) = 0;
+  /// @returns for how many of the first ones the promise of a PUBACK holds.
+  virtual std::size_t publish(std::span<const publication> what,
+                              std::stop_token stop) = 0;
+
+  /// For `message_options::received_at`.
+  virtual protocol::time_point now() const = 0;
+  /// As `connectors::position::received_ms`.
+  virtual std::int64_t received_ms(const protocol::message& of) const = 0;
+  virtual std::string_view node_name() const = 0;
+  /// @param cause  a fixed text: the rate of lines is limited for each.
+  virtual void log(bool warning, std::string_view cause,
+                   std::string_view text) = 0;
+};
+
+} // namespace troupe::sinks
