@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import socket
 import threading
 from collections.abc import Callable, Iterator
 
@@ -10,11 +11,21 @@ from fault_proxy import FaultProxy
 from threaded_server import Conversation, ThreadedServer
 
 
+class PromptProxy(FaultProxy):
+    """Without Nagle's algorithm, which holds up an answer of several pieces for 40 ms."""
+
+    @staticmethod
+    def bound(port: int) -> socket.socket:
+        made = FaultProxy.bound(port)
+        made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return made
+
+
 class Network:
     """Between the broker and a target."""
 
     def __init__(self) -> None:
-        self.proxy = FaultProxy()
+        self.proxy = PromptProxy()
         self.port = self.proxy.port
         self.address = f"127.0.0.1:{self.port}"
         self.loop = asyncio.new_event_loop()

@@ -51,8 +51,12 @@ class Publisher:
                 # `Client` asserts that it gets the answers that it expects.
                 with contextlib.suppress(OSError, AssertionError), Client(port) as client:
                     client.connect(f"publisher-{self.place}")
-                    while not self.ending.wait(0.04):
+                    while not self.ending.wait(self.pause()):
                         self.send_round(client)
+
+    def pause(self) -> float:
+        """Longer in a long test: a slow machine must not pile up more than it works off."""
+        return 0.03 if len(self.texts) < 50 * TOPICS else 0.3
 
     def send_round(self, client: Client) -> None:
         first = len(self.texts)
