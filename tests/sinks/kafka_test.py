@@ -8,11 +8,13 @@ import unittest
 from collections.abc import Iterator
 
 import suite
-from kafka_mock import NOT_ENOUGH_REPLICAS, POISON, TOPIC_AUTHORIZATION_FAILED, KafkaMock, front
+from kafka_mock import POISON, KafkaMock, front
 from publisher import TOPICS
 from sink import eventually
 from target import PASSWORD, WRONG_PASSWORD, Arrival, Fault, Json, Target, trusting
 from threaded_server import ThreadedServer
+
+UNKNOWN_TOPIC, NOT_ENOUGH_REPLICAS, TOPIC_AUTHORIZATION_FAILED = 3, 19, 29
 
 
 class Kafka(Target):
@@ -46,15 +48,12 @@ class Kafka(Target):
         return [Arrival(**json.loads(x.value)) for x in self.mock.messages(place)]
 
     @contextlib.contextmanager
-    def between(self, command: str, remedy: str) -> Iterator[None]:
-        self.mock.ask(command)
+    def refusing(self, code: int) -> Iterator[None]:
+        self.mock.ask("refuse", code, 100_000)
         try:
             yield
         finally:
-            self.mock.ask(remedy)
-
-    def refusing(self, code: int) -> Fault:
-        return self.between(f"refuse {code} 100000", "refuse 0 0")
+            self.mock.ask("refuse", 0, 0)
 
     def down(self, place: str) -> Fault:
         return self.network.diverted(lambda line: line.close())
@@ -104,9 +103,13 @@ class Tests(suite.Suite):
             self.rejects(sink, publisher, "x" * 100_000)
 
     def test_a_topic_that_is_not_there_is_named(self) -> None:
-        with self.sink("absent", self.target.prepare("absent")) as sink:
-            with self.target.between("error absent 3", "error absent 0"):
-                sink.wait_for_trouble("topic 'absent': Broker: Unknown topic")
+        parameters = self.target.prepare("absent")
+        self.target.mock.ask("error", "absent", UNKNOWN_TOPIC)
+        with self.sink("absent", parameters) as sink:
+            sink.publish({"n": 0, "text": ""})
+            sink.wait_for_trouble("topic 'absent': Broker: Unknown topic")
+            self.target.mock.ask("error", "absent", 0)
+            eventually(lambda: self.target.arrived(sink.place), sink.state)
 
 
 if __name__ == "__main__":
