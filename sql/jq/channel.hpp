@@ -17,6 +17,9 @@ extern const char* const process_name;
 inline constexpr std::size_t memory_max = std::size_t{128} << 20;
 /// It exits with this when that is used up. When time is up, SIGPROF ends it.
 inline constexpr int out_of_memory_status = 3;
+/// With this if it cannot set its limits, as the loader does for a lost
+/// library.
+inline constexpr int not_started_status = 127;
 
 enum class outcome : std::uint64_t {
   done,    ///< the text is a JSON array of all outputs

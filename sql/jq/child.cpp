@@ -43,7 +43,7 @@ void set_limit(int resource, rlim_t most) {
   ::getrlimit(resource, &limit);
   limit.rlim_cur = limit.rlim_max = std::min(most, limit.rlim_max);
   if (::setrlimit(resource, &limit) != 0)
-    ::_exit(EXIT_FAILURE);
+    ::_exit(not_started_status);
 }
 
 /// What RLIMIT_DATA counts already: terabytes under a sanitizer.
@@ -63,7 +63,9 @@ void confine() {
   *environ = nullptr; // not clearenv: libjq needs an array
   set_limit(RLIMIT_DATA, data_size() + memory_max);
   set_limit(RLIMIT_STACK, std::size_t{8} << 20);
+#ifndef __SANITIZE_ADDRESS__ // the sanitizers probe memory through pipes
   set_limit(RLIMIT_NOFILE, 0);
+#endif
   set_limit(RLIMIT_CORE, 0);
   ::prctl(PR_SET_DUMPABLE, 0); // a dump into a pipe ignores RLIMIT_CORE
   std::set_new_handler([] { exit_out_of_memory(); });
@@ -110,6 +112,9 @@ public:
     if (source.find('\0') != std::string::npos)
       fail("the program has a zero byte");
     jq_set_nomem_handler(state_.get(), exit_out_of_memory, nullptr);
+    // libjq 1.6 leaves these two uninitialized.
+    jq_set_debug_cb(state_.get(), nullptr, nullptr);
+    jq_set_input_cb(state_.get(), nullptr, nullptr);
     jq_set_error_cb(state_.get(), keep_first, &complaint_);
     const auto whole = std::string{prelude} + (source.empty() ? "." : source);
     if (jq_compile(state_.get(), whole.c_str()) == 0)

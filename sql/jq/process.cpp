@@ -84,10 +84,10 @@ public:
     reply_head head{};
     if (!send_all(socket_, request) || !receive_all(socket_, &head, sizeof head)
         || head.text_size > text_max)
-      return {stop()};
+      return stop();
     std::string text(head.text_size, '\0');
     if (!receive_all(socket_, text.data(), text.size()))
-      return {stop()};
+      return stop();
     return {head.end, std::move(text), head.time_compiling, head.time_running};
   }
 
@@ -111,7 +111,7 @@ private:
 
   /// @returns what had ended the process; killing it again does not change
   /// that.
-  outcome stop() {
+  reply stop() {
     ::kill(id_, SIGKILL);
     ::close(socket_);
     socket_ = -1;
@@ -119,10 +119,13 @@ private:
     while (::waitpid(id_, &status, 0) < 0 && errno == EINTR) {
     }
     if (WIFSIGNALED(status) && WTERMSIG(status) == SIGPROF)
-      return outcome::out_of_time;
+      return {outcome::out_of_time};
     if (WIFEXITED(status) && WEXITSTATUS(status) == out_of_memory_status)
-      return outcome::out_of_memory;
-    return outcome::crashed;
+      return {outcome::out_of_memory};
+    if (WIFEXITED(status) && WEXITSTATUS(status) == not_started_status)
+      return {outcome::unavailable,
+              "a library is missing, or setrlimit is forbidden"};
+    return {outcome::crashed};
   }
 
   int socket_ = -1;
