@@ -36,6 +36,7 @@ troupe_library(sql SOURCES
   functions/text.cpp
   functions/time.cpp
   functions/types.cpp
+  json_outline.cpp
   json_read.cpp
   json_write.cpp
   lexer.cpp

@@ -55,13 +55,8 @@ bool satisfies(operation comparison, std::partial_ordering order) {
 
 } // namespace
 
-value evaluator::evaluate(const expression& x, const scope& names) {
-  limits_.spend(0);
+value evaluator::evaluate_operation(const expression& x, const scope& names) {
   switch (x.does) {
-  case operation::constant:
-    return x.constant;
-  case operation::name:
-    return look_up(x, names);
   case operation::call:
     return call_function(x, names);
   case operation::list:

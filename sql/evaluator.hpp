@@ -39,6 +39,14 @@ private:
     value& bind(std::string_view name);
   };
 
+  value evaluate(const expression& x, const scope& names) {
+    limits_.spend(0);
+    if (x.is_constant())
+      return x.constant;
+    return x.does == operation::name ? look_up(x, names)
+                                     : evaluate_operation(x, names);
+  }
+
   // evaluate_clauses.cpp
   void run_foreach(const syntax_tree& tree, const scope& selected,
                    std::vector<value>& outputs);
@@ -50,7 +58,7 @@ private:
   void emit(const scope& selected, std::vector<value>& outputs);
 
   // evaluate_expressions.cpp
-  value evaluate(const expression& x, const scope& names);
+  value evaluate_operation(const expression& x, const scope& names);
   std::span<const value> evaluate_all(const std::vector<expression>& list,
                                       const scope& names);
   /// The operands of `x`, which then is the place.

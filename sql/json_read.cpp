@@ -1,8 +1,10 @@
 // The one source that includes simdjson.
 
 #include "sql/json.hpp"
+#include "sql/json_outline.hpp"
 #include "sql/path.hpp"
 
+#include <charconv>
 #include <simdjson.h>
 
 namespace troupe::sql {
@@ -123,24 +125,65 @@ std::optional<value> pick(const dom::element* root, path_view& path,
   return result;
 }
 
+std::optional<value> parse_and_pick(std::string_view text, path_view& path,
+                                    arena& memory) {
+  thread_local json_parser kept{kept_parser_capacity};
+  if (text.size() <= kept_parser_capacity)
+    return pick(kept.parse(text), path, memory);
+  if (text.size() > memory.limit() / 4)
+    throw arena_full{memory.limit()};
+  return pick(json_parser{text.size()}.parse(text), path, memory);
+}
+
+/// Of a number that `json_outline` has checked.
+value plain_number(std::string_view json) {
+  const bool is_negative = json[0] == '-';
+  std::uint64_t digits = 0;
+  std::uint64_t scale = 0; // stays 0 without a point
+  for (const char x : json.substr(is_negative ? 1 : 0)) {
+    scale = x == '.' ? 1 : 10 * scale;
+    digits = x == '.' ? digits : 10 * digits + (x - '0');
+  }
+  if (scale == 0)
+    return value::integer(is_negative ? -digits : digits);
+  // Up to 15 digits are exact as a double, so one division rounds correctly.
+  double x = (is_negative ? -1.0 : 1.0) * static_cast<double>(digits);
+  if (json.size() <= 16)
+    return value::floating(x / static_cast<double>(scale));
+  std::from_chars(json.data(), json.data() + json.size(), x);
+  return value::floating(x);
+}
+
+/// Of what `json_outline::find` returns.
+std::optional<value> outlined_value(std::string_view json, arena& memory) {
+  if (json.empty())
+    return value{};
+  if (json[0] == '-' || (json[0] >= '0' && json[0] <= '9'))
+    return plain_number(json);
+  if (json[0] == 't' || json[0] == 'f')
+    return value::boolean(json[0] == 't');
+  if (json[0] == '"' && json.find('\\') == std::string_view::npos)
+    return make_text(memory, json.substr(1, json.size() - 2));
+  return parse_json(json, memory);
+}
+
 } // namespace
 
 std::optional<value> follow_in_json(std::string_view text, path_view path,
                                     arena& memory) {
-  thread_local json_parser kept{kept_parser_capacity};
-  const bool is_small = text.size() <= kept_parser_capacity;
-  if (!is_small && text.size() > memory.limit() / 4)
-    throw arena_full{memory.limit()};
-  const auto picked =
-    is_small ? pick(kept.parse(text), path, memory)
-             : pick(json_parser{text.size()}.parse(text), path, memory);
+  // On the heap, so that threads without rules do not pay for it.
+  thread_local const auto outline = std::make_unique<json_outline>();
+  const auto picked = outline->read(text)
+                        ? outlined_value(outline->find(path), memory)
+                        : parse_and_pick(text, path, memory);
   if (!picked)
     return std::nullopt;
   return path.empty() ? *picked : follow(*picked, path, memory);
 }
 
 std::optional<value> parse_json(std::string_view text, arena& memory) {
-  return follow_in_json(text, {}, memory);
+  path_view whole;
+  return parse_and_pick(text, whole, memory);
 }
 
 bool is_utf8(std::string_view bytes) noexcept {

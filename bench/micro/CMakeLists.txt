@@ -18,6 +18,11 @@ if(benchmark_FOUND)
   add_executable(record_bench record_bench.cpp)
   target_link_libraries(record_bench PRIVATE
     troupe::cluster benchmark::benchmark_main)
+  if(TROUPE_JQ)
+    add_executable(sql_bench sql_bench.cpp)
+    target_link_libraries(sql_bench PRIVATE
+      troupe::sql ${JQ_LIBRARY} benchmark::benchmark_main)
+  endif()
   if(TROUPE_RAFT)
     add_executable(raft_bench raft_bench.cpp)
     target_link_libraries(raft_bench PRIVATE
