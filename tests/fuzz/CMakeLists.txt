@@ -45,3 +45,7 @@ troupe_fuzzer(fuzz_link SOURCES fuzz_link.cpp
 # `make_link_corpus tests/fuzz/corpus` does the same for links between nodes.
 add_executable(make_link_corpus make_link_corpus.cpp)
 target_link_libraries(make_link_corpus PRIVATE troupe::links)
+
+troupe_fuzzer(fuzz_sql SOURCES fuzz_sql.cpp
+  DEPENDS troupe::sql LABELS rules
+  CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/fuzz_sql)

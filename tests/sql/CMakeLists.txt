@@ -1,0 +1,9 @@
+find_package(ZLIB REQUIRED)
+
+troupe_test(sql SOURCES
+  bounds_test.cpp property_test.cpp statement_test.cpp support.cpp text_test.cpp
+  DEPENDS troupe::sql ZLIB::ZLIB Threads::Threads LABELS rules)
+troupe_knows_paths(support.cpp)
+if(TROUPE_JQ)
+  target_sources(sql_test PRIVATE jq_test.cpp)
+endif()
