@@ -1,6 +1,7 @@
 #include "protocol/block_cache.hpp"
 
 #include <array>
+#include <atomic>
 #include <new>
 
 namespace troupe::protocol {
@@ -34,6 +35,41 @@ struct free_lists {
 
 thread_local free_lists cache;
 
+/// Full lists on their way from threads that mostly free to threads that mostly
+/// make, such as from reactors to the one of HTTP. Block by block through the
+/// allocator the two would wait for each other's lock.
+std::array<std::array<std::atomic<free_block*>, 4>, sizes.size()> spare_lists{};
+
+bool give_list_away(std::uint8_t size_class) noexcept {
+  auto*& list = cache.first[size_class];
+  if (list == nullptr) // the thread is ending
+    return false;
+  for (auto& place : spare_lists[size_class]) {
+    auto* there = place.load(std::memory_order_relaxed);
+    if (there == nullptr && place.compare_exchange_strong(there, list)) {
+      list = nullptr;
+      cache.bytes[size_class] = 0;
+      return true;
+    }
+  }
+  return false;
+}
+
+bool take_spare_list(std::uint8_t size_class) noexcept {
+  if (cache.bytes[size_class] != 0) // the thread is ending
+    return false;
+  for (auto& place : spare_lists[size_class]) {
+    auto* there = place.load(std::memory_order_relaxed);
+    if (there != nullptr && place.compare_exchange_strong(there, nullptr)) {
+      cache.first[size_class] = there;
+      cache.bytes[size_class] =
+        bytes_per_list - bytes_per_list % sizes[size_class];
+      return true;
+    }
+  }
+  return false;
+}
+
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 constexpr bool caching = false; // a block used again would hide its misuse
 #else
@@ -52,17 +88,19 @@ void* block_cache::acquire(std::size_t size, std::uint8_t& size_class) {
   }
   size_class = i;
   auto*& list = cache.first[i];
-  if (list == nullptr)
+  if (list == nullptr && !take_spare_list(i))
     return ::operator new(sizes[i]);
   cache.bytes[i] -= sizes[i];
   auto* block = list;
   list = block->next;
+  __builtin_prefetch(list, 1); // another processor may have it
   return block;
 }
 
 void block_cache::release(void* block, std::uint8_t size_class) noexcept {
   if (size_class == not_cached
-      || cache.bytes[size_class] + sizes[size_class] > bytes_per_list) {
+      || (cache.bytes[size_class] + sizes[size_class] > bytes_per_list
+          && !give_list_away(size_class))) {
     ::operator delete(block);
     return;
   }

@@ -10,7 +10,8 @@ namespace troupe::protocol {
 /// a turn or two and the general allocator keeps lists of its own for small
 /// blocks only, so those of about a kilobyte would pay for splitting and
 /// joining each time. A block may be freed on another thread than it was made
-/// on. Lists are bounded: a thread keeps a megabyte at most.
+/// on. Lists are bounded: a thread keeps a megabyte at most, and the process
+/// four more for threads that have none.
 struct block_cache {
   static constexpr std::uint8_t not_cached = 0xFF;
 

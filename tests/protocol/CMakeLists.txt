@@ -4,7 +4,7 @@ add_library(troupe_protocol_samples STATIC
 target_link_libraries(troupe_protocol_samples PUBLIC troupe::protocol)
 
 foreach(subject answer buffer connect control frame publish read_block safe_text
-    topic)
+    topic block_cache)
   troupe_test(protocol_${subject} SOURCES ${subject}_test.cpp
     DEPENDS troupe_protocol_samples LABELS protocol)
 endforeach()
