@@ -50,15 +50,6 @@ std::string key_of_variable(std::string_view name) {
   return key;
 }
 
-bool is_listener_name(std::string_view name) {
-  const auto fits = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_'
-           || c == '-';
-  };
-  return !name.empty() && name.size() <= 64 && std::ranges::all_of(name, fits)
-         && name.find("__") == name.npos;
-}
-
 /// What `*` stands for in a key that matches a pattern.
 struct matched {
   std::string_view instance; ///< empty if the pattern has no `*`
@@ -273,6 +264,15 @@ load_result loader::finish() {
 }
 
 } // namespace
+
+bool is_listener_name(std::string_view name) {
+  const auto fits = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_'
+           || c == '-';
+  };
+  return !name.empty() && name.size() <= 64 && std::ranges::all_of(name, fits)
+         && name.find("__") == name.npos;
+}
 
 std::string to_string(const problem& p) {
   return p.where + ": " + (p.key.empty() ? "" : p.key + ": ") + p.text;

@@ -47,6 +47,9 @@ const std::vector<section_info>& sections();
 std::vector<std::string> instances(const settings& of,
                                    std::string_view section);
 
+/// Whether `*` may stand for it.
+bool is_listener_name(std::string_view name);
+
 /// A section's name or a key with `*` replaced.
 std::string with_instance(std::string_view key, std::string_view instance);
 

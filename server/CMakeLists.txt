@@ -12,6 +12,7 @@ troupe_library(server SOURCES
   access_warnings.cpp
   bans.cpp
   broker.cpp
+  changed_settings.cpp
   cluster_rules.cpp
   data_directory.cpp
   health.cpp
@@ -30,11 +31,13 @@ troupe_library(server SOURCES
   options.cpp
   pages.cpp
   process_figures.cpp
+  refused_logins.cpp
   serve.cpp
   service_manager.cpp
   shared_access.cpp
   shared_bans.cpp
   shared_rules.cpp
+  shared_settings.cpp
   shutdown_guard.cpp
   start_desk.cpp
   start_resources.cpp
@@ -48,6 +51,7 @@ troupe_library(server SOURCES
   api/api_keys.cpp
   api/api_path.cpp
   api/api_request.cpp
+  api/api_scopes.cpp
   api/api_server.cpp
   api/api_subjects.cpp
   api/audit_log.cpp
@@ -55,6 +59,7 @@ troupe_library(server SOURCES
   api/calls_audit.cpp
   api/calls_banned.cpp
   api/calls_clients.cpp
+  api/calls_cluster.cpp
   api/calls_consumers.cpp
   api/calls_devices.cpp
   api/calls_document.cpp
@@ -63,6 +68,7 @@ troupe_library(server SOURCES
   api/calls_listeners.cpp
   api/calls_nodes.cpp
   api/calls_people.cpp
+  api/calls_prometheus.cpp
   api/calls_publish.cpp
   api/calls_retained.cpp
   api/calls_rules.cpp
@@ -79,8 +85,11 @@ troupe_library(server SOURCES
   api/message_stream.cpp
   api/monitor.cpp
   api/people.cpp
+  api/prometheus_page.cpp
+  api/setting_changes.cpp
   api/static_files.cpp
   api/troubles.cpp
+  api/zip_archive.cpp
   ctl/ctl_alarms.cpp
   ctl/ctl_answers.cpp
   ctl/ctl_api_keys.cpp

@@ -8,9 +8,11 @@
 #include "server/options.hpp"
 #include "server/rules/rule_file.hpp"
 #include "server/rules/rule_service.hpp"
+#include "server/shared_settings.hpp"
 #include "server/start_desk.hpp"
 
 #include <boost/algorithm/string/join.hpp>
+#include <boost/asio/post.hpp>
 
 #include <cstdio>
 #include <filesystem>
@@ -80,9 +82,10 @@ void attempt(std::vector<std::string>& problems, F&& f) {
 }
 
 /// What `from` says, if that is without mistakes; `report` gets the mistakes,
-/// and how the settings differ from those in force.
+/// and how the settings, with the changes `of_api`, differ from those in force.
 std::optional<config::settings> read_settings(const config::sources& from,
                                               const config::settings& in_force,
+                                              const shared_settings& of_api,
                                               reload_report& report) {
   auto read = config::load(from);
   if (const auto* problems = std::get_if<std::vector<config::problem>>(&read)) {
@@ -92,7 +95,15 @@ std::optional<config::settings> read_settings(const config::sources& from,
   }
   auto& loaded = std::get<config::loaded>(read);
   report.warnings = std::move(loaded.warnings);
-  for (auto& x : config::diff(in_force, loaded.values))
+  const auto wanted = of_api.laid_over(loaded.values, report.problems);
+  if (!report.problems.empty())
+    return std::nullopt;
+  for (const auto& x : config::diff(loaded.values, wanted))
+    if (x.before)
+      report.warnings.push_back(
+        {"HTTP API", x.key,
+         "is not as configured: see GET /api/v5/configs_changed"});
+  for (auto& x : config::diff(in_force, wanted))
     (x.when == config::reload::hot ? report.changes : report.waiting)
       .push_back(std::move(x));
   return std::move(loaded.values);
@@ -226,6 +237,7 @@ void broker::start() {
     shared_access_->begin();
     rules_ = std::make_shared<rule_service>(*node_);
     rules_->follow_file(std::move(rules), rules_at_start);
+    begin_api_settings();
   }
   desk.reset();
   bans_.hand_over();
@@ -233,6 +245,7 @@ void broker::start() {
   bans_.watch();
   health_.emplace(control_, *node_, *membership_, log_, settings_,
                   https_.get());
+  health_->change(settings_, listeners_, https_.get()); // with the API's
   health_->start();
   for (const auto& x : node_->listeners())
     tell_address(x.id, x.address);
@@ -357,6 +370,48 @@ void broker::tell_address(const std::string& of, const std::string& address) {
   log_.info("listening", of + ' ' + address);
 }
 
+// ---- settings that the HTTP API changes ------------------------------------
+
+void broker::begin_api_settings() {
+  api_settings_ = std::make_shared<shared_settings>(
+    *node_, log_, settings_,
+    [this](const config::settings& now) { return change_listeners(now); });
+  api_settings_->follow();
+  node_->shared().records.watch(
+    std::string{shared_settings::record_key}, [this](const auto&, const auto*) {
+      asio::post(control_, [this] { follow_api_settings(); });
+    });
+}
+
+void broker::follow_api_settings() {
+  if (stopping_)
+    return;
+  const actors::node::closed_doors closed{*node_};
+  api_settings_->follow();
+}
+
+std::vector<std::string> broker::change_listeners(const config::settings& now) {
+  if (stopping_)
+    return {"the broker is stopping"};
+  std::vector<std::string> problems;
+  attempt(problems, [&] {
+    auto listeners = listeners_of(now, listeners_);
+    problems = taken_addresses(listeners, listeners_);
+    if (!problems.empty())
+      return;
+    const auto options = node_options_of(now, listeners);
+    node_->change({options.mqtt, listeners, options.sys_message_interval,
+                   options.sys_heartbeat_interval, admission_of(now)});
+    settings_ = now;
+    listeners_ = std::move(listeners);
+  });
+  if (problems.empty() && health_) { // else the start does it
+    health_->change(settings_, listeners_, https_.get());
+    ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_));
+  }
+  return problems;
+}
+
 // ---- reading the configuration again ---------------------------------------
 
 namespace {
@@ -405,10 +460,11 @@ reload_report broker::reload() {
 
 reload_report broker::try_to_reload() {
   reload_report report;
-  const auto read = read_settings(sources_, settings_, report);
+  const auto read = read_settings(sources_, settings_, *api_settings_, report);
   if (!read)
     return report;
-  const auto now = config::with_cold_of(settings_, *read);
+  const auto configured = config::with_cold_of(settings_, *read);
+  const auto now = api_settings_->laid_over(configured, report.problems);
   access::prepared may;
   std::vector<actors::listener_options> listeners;
   std::shared_ptr<const net::tls_context> https;
@@ -461,6 +517,7 @@ reload_report broker::try_to_reload() {
   health_->change(now, listeners, https_.get());
   log_.set_limits(now.log);
   settings_ = now;
+  api_settings_->reloaded(configured);
   listeners_ = std::move(listeners);
   ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_));
   for (const auto& x : node_->listeners()) {
@@ -480,7 +537,7 @@ reload_report broker::compare(const std::string& name,
   auto from = sources_;
   from.file = name;
   from.text = text;
-  read_settings(from, settings_, report);
+  read_settings(from, settings_, *api_settings_, report);
   return report;
 }
 

@@ -3,11 +3,14 @@
 #include "server/api/api_keys.hpp"
 #include "server/api/audit_log.hpp"
 #include "server/broker.hpp"
+#include "server/shared_settings.hpp"
 #include "server/wall_time.hpp"
 
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/json.hpp>
+
+#include <sched.h>
 
 namespace troupe::server {
 
@@ -48,6 +51,9 @@ void http_service::start(const std::vector<api_key>& of_file,
   sample();
   server_.start();
   thread_ = std::thread([this] {
+    // In the real-time class of a broker, reactors would wait for each answer.
+    const sched_param ordinary{};
+    ::sched_setscheduler(0, SCHED_OTHER, &ordinary);
     const auto work = asio::make_work_guard(io_);
     while (!io_.stopped()) {
       io_.run_one();
@@ -88,15 +94,22 @@ boost::json::array http_service::figures(std::string_view which,
   if (which == "audit")
     return api_.changes().latest(latest);
   if (which == "troubles")
-    return troubles_.find(broker_.node(), latest);
+    return troubles_.find(broker_.node(), broker_.log().refusals(), latest);
+  if (which == "prometheus")
+    return {boost::json::object{{"text", prometheus_text(broker_.look())}}};
+  if (which == "settings")
+    return {broker_.api_settings().state()};
   if (!monitor_) // nobody asks this node over HTTP
     return which == "samples" ? boost::json::array{}
                               : boost::json::array{figures_of(broker_.node())};
   if (which == "samples")
     return monitor_->samples(wall_ms()
                              - static_cast<std::int64_t>(latest) * 1'000);
-  return {which == "current" ? monitor_->current(wall_ms())
-                             : figures_of(broker_.node())};
+  if (which == "current")
+    return {monitor_->current(wall_ms())};
+  auto all = figures_of(broker_.node());
+  monitor_->add_peaks(all["stats"].as_object());
+  return {std::move(all)};
 }
 
 http_handler& http_service::handler_for(const http_request& x) {

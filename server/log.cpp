@@ -3,6 +3,7 @@
 #include "actors/observation/trace_event.hpp"
 #include "server/log_file.hpp"
 #include "server/log_followers.hpp"
+#include "server/refused_logins.hpp"
 #include "server/text.hpp"
 #include "server/wall_time.hpp"
 
@@ -15,6 +16,7 @@
 namespace troupe::server {
 
 struct log_writer::state {
+  refused_logins refusals;
   struct window {
     std::chrono::steady_clock::time_point began;
     std::uint64_t written = 0;
@@ -90,7 +92,14 @@ log_writer::log_writer(const config::log& settings)
 
 log_writer::~log_writer() = default;
 
+const refused_logins& log_writer::refusals() const { return state_->refusals; }
+
 void log_writer::write(const actors::log_line& line) {
+  if (line.cause == "connect.refused")
+    state_->refusals.add(
+      {shortened(line.client, longest_field),
+       shortened(line.user, longest_field), std::string{line.peer},
+       shortened(line.text, longest_field), std::chrono::steady_clock::now()});
   const auto level = level_of(line.level);
   auto& out = line.always ? *state_->audit : *state_->out;
   if (!out.should_log(level))

@@ -13,6 +13,8 @@ namespace troupe::server {
 namespace json = boost::json;
 
 std::vector<std::string> node_names(api_server& api) {
+  if (!api.node().shared().clustered())
+    return {api.node().options().name};
   auto all = api.on_control([](broker& of) {
     auto names = of.cluster().others();
     names.push_back(of.settings().node.name);
@@ -24,9 +26,15 @@ std::vector<std::string> node_names(api_server& api) {
 
 node_rows ask_all(api_server& api, const api_request& by,
                   std::string_view command, json::object with) {
+  return ask_node_or_all(api, by, command, std::move(with), {});
+}
+
+node_rows ask_node_or_all(api_server& api, const api_request& by,
+                          std::string_view command, json::object with,
+                          const std::string& node) {
   node_rows made;
-  const bool alone = node_names(api).size() == 1;
-  auto said = api.ask(by, command, std::move(with), {}, !alone);
+  const bool several = node.empty() && node_names(api).size() > 1;
+  auto said = api.ask(by, command, std::move(with), node, several);
   if (auto* why = std::get_if<ctl_failure>(&said)) {
     made.failure = std::move(*why);
     return made;
@@ -34,9 +42,9 @@ node_rows ask_all(api_server& api, const api_request& by,
   auto& x = std::get<json::value>(said);
   if (has_nodes(x))
     for (const auto& one : x.at("nodes").as_array())
-      if (const auto& node = one.as_object(); !node.at("answered").as_bool())
+      if (const auto& its = one.as_object(); !its.at("answered").as_bool())
         made.missing.push_back(json::object{
-          {"node", node.at("node")}, {"reason", text_in(node, "reason")}});
+          {"node", its.at("node")}, {"reason", text_in(its, "reason")}});
   if (x.is_object() && x.get_object().contains("data"))
     made.rows = std::move(x.get_object()["data"].as_array());
   else if (x.is_array())
@@ -45,7 +53,7 @@ node_rows ask_all(api_server& api, const api_request& by,
     made.rows.push_back(std::move(x));
   for (auto& row : made.rows)
     if (auto* one = row.if_object(); one != nullptr && !one->contains("node"))
-      one->emplace("node", api.node().options().name);
+      one->emplace("node", node.empty() ? api.node().options().name : node);
   return made;
 }
 

@@ -65,6 +65,7 @@ bool is_local_program(const http_request& request) {
 }
 
 api_callers::permission api_callers::check_key(std::string_view encoded,
+                                               const api_call& call,
                                                bool counts) {
   const auto both = auth::from_base64(encoded, auth::base64::padded);
   const auto colon = both ? both->find(':') : std::string::npos;
@@ -86,6 +87,11 @@ api_callers::permission api_callers::check_key(std::string_view encoded,
       no.headers.emplace_back("Retry-After", std::to_string(wait->count()));
       return {{}, std::move(no)};
     }
+  if (call.access != api_access::people && !allows(key->scopes, call.path))
+    return {{},
+            api_result::failure(403, "UNAUTHORIZED_ROLE",
+                                "this key lacks the scope "
+                                  + std::string{scope_of(call.path)})};
   return {{api_caller::kind::key, key->name, key->role}};
 }
 
@@ -104,7 +110,8 @@ bool api_callers::nobody_is_known() const {
 }
 
 api_callers::permission api_callers::check(const http_request& request,
-                                           api_access wanted, bool counts) {
+                                           const api_call& call, bool counts) {
+  const auto wanted = call.access;
   if (wanted == api_access::anybody)
     return {};
   const auto header = request.headers.find("Authorization");
@@ -128,7 +135,7 @@ api_callers::permission api_callers::check(const http_request& request,
     return {{},
             unauthorized("AUTHORIZATION_HEADER_ERROR",
                          "the Authorization header has to be Basic or Bearer")};
-  auto found = key ? check_key(*key, counts) : check_token(*token);
+  auto found = key ? check_key(*key, call, counts) : check_token(*token);
   if (!found.refusal && key && wanted == api_access::people)
     found.refusal = api_result::failure(
       401, "API_KEY_NOT_ALLOW",

@@ -32,7 +32,8 @@ public:
     std::optional<api_result> refusal{};
   };
   /// @param counts  towards the limit of a key.
-  permission check(const http_request& request, api_access wanted, bool counts);
+  permission check(const http_request& request, const api_call& call,
+                   bool counts);
 
   api_keys& keys() { return keys_; }
   /// The node's records, from its start on; they outlive this.
@@ -43,7 +44,8 @@ public:
   login_tokens& tokens() { return *tokens_; }
 
 private:
-  permission check_key(std::string_view encoded, bool counts);
+  permission check_key(std::string_view encoded, const api_call& call,
+                       bool counts);
   permission check_token(std::string_view token);
   /// Whether nobody has a key or a password yet.
   bool nobody_is_known() const;

@@ -57,7 +57,8 @@ std::string to_record(const api_key& x) {
                                       {"desc", x.description},
                                       {"enable", x.enabled},
                                       {"created_at", x.created_ms},
-                                      {"expired_at", x.expires_ms}});
+                                      {"expired_at", x.expires_ms},
+                                      {"scopes", print_scopes(x.scopes)}});
 }
 
 std::optional<api_key> api_key_from(std::string_view record) {
@@ -76,6 +77,8 @@ std::optional<api_key> api_key_from(std::string_view record) {
   made.enabled = text_in(*x, "enable") == "true";
   made.created_ms = static_cast<std::int64_t>(number_in(*x, "created_at"));
   made.expires_ms = static_cast<std::int64_t>(number_in(*x, "expired_at"));
+  if (x->contains("scopes")) // one that is not known here allows nothing
+    read_scopes(text_in(*x, "scopes"), made.scopes);
   return made;
 }
 
@@ -93,6 +96,8 @@ json::object api_key_object(const api_key& x, std::int64_t now_ms) {
      x.created_ms == 0 ? std::string{} : print_time(x.created_ms)}};
   if (!x.file.empty())
     made["file"] = x.file;
+  if (x.scopes)
+    made["scopes"] = json::array(x.scopes->begin(), x.scopes->end());
   return made;
 }
 
@@ -149,13 +154,13 @@ std::vector<api_key> read_key_file(std::string_view text,
       wrong("has to be UTF-8 without control characters");
       continue;
     }
-    const auto named = second == line.npos ? std::string_view{"administrator"}
-                                           : line.substr(second + 1);
+    const auto rest = second == line.npos ? std::string_view{"administrator"}
+                                          : line.substr(second + 1);
+    const auto named = rest.substr(0, rest.find(':'));
     const auto role = api_role_from(named);
     if (!role) {
       wrong("the role has to be administrator, viewer or publisher, not "
-            + printable(shortened(named, 64))
-            + "; a secret has no colon, and scopes are not known");
+            + printable(shortened(named, 64)) + "; a secret has no colon");
       continue;
     }
     if (std::any_of(all.begin(), all.end(),
@@ -166,6 +171,11 @@ std::vector<api_key> read_key_file(std::string_view text,
     api_key made{std::string{id}, std::string{id}, digest_of(id, secret)};
     made.role = *role;
     made.file = file;
+    if (named.size() < rest.size())
+      if (const auto no =
+            read_scopes(rest.substr(named.size() + 1), made.scopes);
+          !no.empty())
+        wrong(no);
     all.push_back(std::move(made));
   }
   return all;

@@ -219,7 +219,7 @@ api_server::admit(const http_request& head) {
   if (const auto* none = std::get_if<api_router::missing>(&found))
     return to_http(no_such_call(*none));
   const auto& call = *std::get<api_router::found>(found).call;
-  auto may = state_->callers.check(head, call.access, false);
+  auto may = state_->callers.check(head, call, false);
   if (may.refusal)
     return to_http(std::move(*may.refusal));
   return call.body == nullptr ? small_body : state_->body_max;
@@ -231,7 +231,7 @@ void api_server::answer(const http_request& request, const http_reply& to) {
     return to(to_http(no_such_call(*none)));
   const auto& route = std::get<api_router::found>(found);
   const auto& call = *route.call;
-  auto may = state_->callers.check(request, call.access, true);
+  auto may = state_->callers.check(request, call, true);
   if (may.refusal)
     return to(to_http(std::move(*may.refusal)));
   api_request made;
@@ -319,7 +319,8 @@ api_result api_server::note(api_patient what, const api_request& request) {
   std::optional<json::value> before;
   const auto shown = state_->router.find("GET", request.path);
   if (const auto* found = std::get_if<api_router::found>(&shown);
-      found != nullptr && !found->places.empty()) {
+      found != nullptr
+      && (!found->places.empty() || request.call->method == api_method::put)) {
     auto asked = request;
     asked.call = found->call;
     if (const auto* show = std::get_if<api_patient>(&found->call->answer))

@@ -27,6 +27,8 @@ std::span<const api_subject> api_subjects() {
     {"Groups and troubles", group_calls()},
     {"Streams", stream_calls()},
     {"Nodes", node_calls()},
+    {"Cluster", cluster_calls()},
+    {"Prometheus", prometheus_calls()},
     {"Listeners", listener_calls()},
     {"Settings", setting_calls()},
     {"Bans", ban_calls()},

@@ -51,12 +51,14 @@ constexpr api_field client_fields[] = {
   text("listener", "That it came through"),
   text("ip_address", "Where it came from"),
   integer("port", "Likewise"),
+  integer("peerport", "Likewise"),
   text("proto_name", "Of CONNECT"),
   integer("proto_ver", "3: MQTT 3.1, 4: 3.1.1, 5: 5.0"),
   text("protocol", "Version of MQTT"),
   integer("keepalive", "Seconds"),
   boolean("clean_start", "As CONNECT had it"),
   integer("expiry_interval", "Of the session, in seconds"),
+  boolean("is_persistent", "Whether the session outlasts its connection"),
   integer("expires_in", "Seconds until a session without client ends")
     .or_null(),
   boolean("has_will", "Of a session without client"),
@@ -305,8 +307,9 @@ constexpr api_field message_page[] = {
   text("node", "Where the client is"),
 };
 constexpr api_outcome open_of_client[] = {
-  {200, "Messages", object(message_page)},
-  {404, "The client is not connected"}};
+  {200, "Messages; of a client that is away the oldest 1000",
+   object(message_page)},
+  {404, "Neither the client nor a session of it is there"}};
 
 constexpr api_outcome page[] = {
   {200, "Connected clients, then sessions whose client is away",

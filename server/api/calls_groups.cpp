@@ -26,7 +26,7 @@ constexpr api_field group_fields[] = {
 };
 constexpr api_field reason_fields[] = {
   text("kind", "What is wrong")
-    .one_of("backlog|drops|flapping|slow|refused")
+    .one_of("backlog|drops|flapping|slow|refused|login")
     .must(),
   integer("value", "Messages, times or milliseconds").must(),
   text("text", "In words").must(),

@@ -1,5 +1,6 @@
 // Keys that programs use this API with.
 
+#include "server/api/api_input.hpp"
 #include "server/api/api_server.hpp"
 #include "server/api/calls.hpp"
 #include "server/broker.hpp"
@@ -23,11 +24,15 @@ constexpr api_field expired_at =
   any("expired_at", "When it ends: RFC 3339, seconds since 1970 or infinity");
 constexpr api_field desc = text("desc", "A note for people").in(0, 4'096);
 constexpr api_field enable = boolean("enable", "Whether it is taken");
+constexpr api_field scopes =
+  any("scopes", "The only subjects that it may use, names of GET "
+                "/api_key_scopes; missing or \"unset\": all");
 
 constexpr api_field key_fields[] = {
   text("name", "For people").must(),
   text("api_key", "The user name of HTTP Basic").must(),
   role.must(),
+  scopes,
   desc,
   enable,
   boolean("expired", "Whether it is over"),
@@ -38,19 +43,22 @@ constexpr api_field key_fields[] = {
 constexpr api_field new_key_fields[] = {
   text("name", "For people; no two have the same").must().in(1, 256),
   role,
+  scopes,
   desc,
   enable,
   expired_at,
   boolean("expired", "Passed over").outdated(),
 };
 constexpr api_field changed_fields[] = {
-  role, desc, enable, expired_at, boolean("expired", "Passed over").outdated(),
+  role,   scopes,     desc,
+  enable, expired_at, boolean("expired", "Passed over").outdated(),
 };
 constexpr api_field made_fields[] = {
   text("name", "For people").must(),
   text("api_key", "The user name of HTTP Basic").must(),
   text("api_secret", "Its password, told this once").must(),
   role.must(),
+  scopes,
   desc,
   enable,
   boolean("expired", "Whether it is over"),
@@ -110,16 +118,38 @@ std::string read_end(const json::object& from, std::string& into) {
                + printable(shortened(json::serialize(*x), 64));
 }
 
+/// @returns what is wrong with `scopes`, or nothing.
+std::string read_scopes_in(const json::object& from, key_scopes& into) {
+  const auto* x = from.if_contains("scopes");
+  if (x == nullptr || *x == "unset")
+    return {};
+  if (!check(*x, text({}, {}).many()).empty())
+    return "scopes has to be an array of texts, or \"unset\"";
+  std::string names;
+  for (const auto& one : x->get_array())
+    names += std::string{one.get_string()} + ',';
+  return read_scopes(names, into);
+}
+
+api_result list_scopes(api_server&, const api_request&) {
+  json::array all;
+  for (const auto& x : api_scopes())
+    all.push_back(json::object{{"name", x.name}, {"desc", x.help}});
+  return json::value(json::object{{"scopes", std::move(all)}});
+}
+
 api_result create_key(api_server& api, const api_request& request) {
   const auto& body = request.body.as_object();
+  key_scopes only;
+  if (const auto wrong = read_scopes_in(body, only); !wrong.empty())
+    return api_result::failure(400, "BAD_REQUEST", wrong);
   std::string expires;
   if (const auto wrong = read_end(body, expires); !wrong.empty())
     return api_result::failure(400, "BAD_REQUEST", wrong);
-  json::object with{{"name", text_in(body, "name")},
-                    {"role", text_in(body, "role")},
-                    {"note", text_in(body, "desc")},
-                    {"enable", text_in(body, "enable")},
-                    {"expires", expires}};
+  json::object with{
+    {"name", text_in(body, "name")}, {"role", text_in(body, "role")},
+    {"note", text_in(body, "desc")}, {"enable", text_in(body, "enable")},
+    {"scopes", print_scopes(only)},  {"expires", expires}};
   if (find_key(api, text_in(body, "name")))
     return api_result::failure(400, "BAD_REQUEST",
                                "there is a key of this name already");
@@ -137,6 +167,9 @@ api_result show_key(api_server& api, const api_request& request) {
 api_result change_key(api_server& api, const api_request& request) {
   const auto& name = request.parameter("name");
   const auto& body = request.body.as_object();
+  key_scopes only;
+  if (const auto wrong = read_scopes_in(body, only); !wrong.empty())
+    return api_result::failure(400, "BAD_REQUEST", wrong);
   std::string expires;
   if (const auto wrong = read_end(body, expires); !wrong.empty())
     return api_result::failure(400, "BAD_REQUEST", wrong);
@@ -145,6 +178,8 @@ api_result change_key(api_server& api, const api_request& request) {
   return from_ctl(change_api_key(api.node(), name, [&](api_key& x) {
     if (body.contains("role"))
       x.role = *api_role_from(text_in(body, "role"));
+    if (body.contains("scopes"))
+      x.scopes = only;
     if (body.contains("desc"))
       x.description = text_in(body, "desc");
     if (body.contains("enable"))
@@ -164,6 +199,12 @@ api_result delete_key(api_server& api, const api_request& request) {
   return from_ctl(std::move(said));
 }
 
+constexpr api_field scope_fields[] = {text("name", "As keys have it").must(),
+                                      text("desc", "What it allows").must()};
+constexpr api_field scope_list[] = {
+  object("scopes", "All there are", scope_fields).many().must()};
+constexpr api_outcome listed_scopes[] = {
+  {200, "The scopes", object(scope_list)}};
 constexpr api_outcome listed[] = {
   {200, "All keys, without secrets", object(key_fields).many()}};
 constexpr api_outcome made[] = {
@@ -213,6 +254,12 @@ constexpr api_call calls[] = {
    .access = api_access::people,
    .answer = &delete_key,
    .outcomes = deleted},
+  {.method = api_method::get,
+   .path = "/api_key_scopes",
+   .summary = "List the scopes that a key can be limited to",
+   .access = api_access::read,
+   .answer = &list_scopes,
+   .outcomes = listed_scopes},
 };
 
 } // namespace

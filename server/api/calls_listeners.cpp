@@ -1,11 +1,16 @@
 // Listeners.
 
+#include "config/schema.hpp"
 #include "server/api/all_nodes.hpp"
 #include "server/api/calls.hpp"
+#include "server/api/setting_changes.hpp"
+#include "server/broker.hpp"
 #include "server/json_fields.hpp"
+#include "server/shared_settings.hpp"
 
 #include <boost/json.hpp>
 
+#include <algorithm>
 #include <map>
 
 namespace troupe::server {
@@ -35,51 +40,234 @@ constexpr api_field listener_fields[] = {
   object("node_status", "On each node", node_fields).many().must(),
 };
 
-/// Those of all nodes, by name.
-std::map<std::string, json::object> by_id(node_rows&& all) {
-  std::map<std::string, json::object> found;
-  for (auto& row : all.rows) {
-    auto& x = row.as_object();
-    auto& to = found[text_in(x, "id")];
-    json::object status{{"running", x.at("running")},
-                        {"max_connections", x.at("max_connections")},
-                        {"current_connections", x.at("current_connections")}};
-    json::object here{{"node", x.at("node")}, {"status", status}};
-    if (to.empty()) {
-      for (const auto key : {"id", "type", "name", "bind"})
-        to[key] = x.at(key);
-      to["enable"] = x.at("running");
-      to["status"] = std::move(status);
-      to["node_status"] = json::array{std::move(here)};
-      continue;
-    }
-    auto& sum = to["status"].as_object();
-    sum["running"] = sum["running"].as_bool() && x.at("running").as_bool();
-    sum["current_connections"] = number_in(sum, "current_connections")
-                                 + number_in(x, "current_connections");
-    to["node_status"].as_array().push_back(std::move(here));
+constexpr api_field type_fields[] = {
+  text("type", "tcp, ssl, ws, wss or unix").must(),
+  text("ids", "Its listeners").many().must(),
+  boolean("enable", "Whether all of them run").must(),
+  object("status", "On all nodes together", status_fields).must(),
+  object("node_status", "On each node", node_fields).many().must(),
+};
+constexpr api_field settings =
+  any({}, "An object: type and name, and the settings of a section "
+          "[listeners.TYPE.NAME]. Answers add the fields of the list");
+
+// ---- looking ---------------------------------------------------------------
+
+using row_groups = std::map<std::string, json::array>;
+
+row_groups grouped(const json::array& rows, std::string_view by) {
+  row_groups all;
+  for (const auto& x : rows)
+    all[text_in(x.as_object(), by)].push_back(x);
+  return all;
+}
+
+json::object status_of(const json::array& rows) {
+  bool running = true;
+  bool limited = true;
+  std::uint64_t most = 0;
+  std::uint64_t current = 0;
+  for (const auto& x : rows) {
+    running = running && x.at("running").as_bool();
+    limited = limited && x.at("max_connections").is_number();
+    most += number_in(x.as_object(), "max_connections");
+    current += number_in(x.as_object(), "current_connections");
   }
-  return found;
+  return {
+    {"running", running},
+    {"max_connections", limited ? json::value(most) : json::value("infinity")},
+    {"current_connections", current}};
+}
+
+/// Rows of several nodes as one. @param same  fields that they have in common.
+json::object summary_of(const json::array& rows,
+                        std::initializer_list<std::string_view> same) {
+  json::object made;
+  for (const auto key : same)
+    made[key] = rows.front().at(key);
+  const auto status = status_of(rows);
+  made["enable"] = status.at("running");
+  made["status"] = status;
+  auto& nodes = made["node_status"].emplace_array();
+  for (const auto& [node, its] : grouped(rows, "node"))
+    nodes.push_back(json::object{{"node", node}, {"status", status_of(its)}});
+  return made;
+}
+
+/// Listeners with `enable = false`, which the node does not know of.
+json::array disabled_listeners(broker& of) {
+  json::array rows;
+  config::for_each_kind(
+    of.settings().listeners, [&](auto kind, const auto& all) {
+      for (const auto& [name, x] : all) {
+        if (x.common.enable)
+          continue;
+        const auto id = config::listener_id(kind, name);
+        auto row =
+          *values_of(of.settings(), config::listener_section(kind, name));
+        row.insert({{"id", id},
+                    {"type", id.substr(0, id.find(':'))},
+                    {"name", name},
+                    {"running", false},
+                    {"node", of.settings().node.name}});
+        rows.push_back(std::move(row));
+      }
+    });
+  return rows;
+}
+
+node_rows all_listeners(api_server& api, const api_request& request) {
+  auto said = ask_all(api, request, "listeners list");
+  for (auto& x : api.on_control(disabled_listeners))
+    said.rows.push_back(std::move(x));
+  return said;
 }
 
 api_result list_listeners(api_server& api, const api_request& request) {
-  auto said = ask_all(api, request, "listeners list");
+  auto said = all_listeners(api, request);
   if (said.failure)
     return from_ctl(std::move(*said.failure));
   json::array rows;
-  for (auto& [id, x] : by_id(std::move(said)))
-    rows.push_back(std::move(x));
+  for (const auto& [id, its] : grouped(said.rows, "id"))
+    if (!request.has("type") || id.starts_with(request.parameter("type") + ':'))
+      rows.push_back(summary_of(its, {"id", "type", "name", "bind"}));
   return json::value(std::move(rows));
 }
 
+api_result list_types(api_server& api, const api_request& request) {
+  auto said = all_listeners(api, request);
+  if (said.failure)
+    return from_ctl(std::move(*said.failure));
+  json::array rows;
+  for (const auto& [type, its] : grouped(said.rows, "type")) {
+    auto row = summary_of(its, {"type"});
+    auto& ids = row["ids"].emplace_array();
+    for (const auto& x : grouped(its, "id"))
+      ids.emplace_back(x.first);
+    rows.push_back(std::move(row));
+  }
+  return json::value(std::move(rows));
+}
+
+api_result no_such_listener() {
+  return api_result::failure(
+    404, no_listener, "there is no such listener; GET /listeners has all");
+}
+
+/// Of `tcp:default`. Empty: no configuration could have this listener.
+std::string section_of(const std::string& id) {
+  const auto colon = id.find(':');
+  const auto type = id.substr(0, colon);
+  const auto name = colon == id.npos ? "" : id.substr(colon + 1);
+  const bool valid = std::ranges::count(config::listener_kinds, type) != 0
+                     && config::is_listener_name(name);
+  return valid ? "listeners." + type + '.' + name : "";
+}
+
+api_result describe(api_server& api, const api_request& request,
+                    const std::string& id) {
+  const auto rows = grouped(all_listeners(api, request).rows, "id")[id];
+  if (rows.empty())
+    return no_such_listener();
+  auto made = summary_of(rows, {"id", "type", "name", "bind"});
+  if (const auto values = values_in_force(api, section_of(id)))
+    for (const auto& x : with_nested_keys(*values))
+      made[x.key()] = x.value();
+  return json::value(std::move(made));
+}
+
 api_result show_listener(api_server& api, const api_request& request) {
-  auto all = by_id(ask_all(api, request, "listeners list"));
-  const auto at = all.find(request.parameter("id"));
-  if (at == all.end())
-    return api_result::failure(404, no_listener,
-                               "there is no such listener; GET /listeners has "
-                               "all");
-  return json::value(std::move(at->second));
+  return describe(api, request, request.parameter("id"));
+}
+
+// ---- changing --------------------------------------------------------------
+
+using refusal = std::optional<api_result>;
+
+/// Without what answers add, and what only tunes EMQX's own machinery.
+json::object settings_in(json::object body) {
+  for (const auto* key : {"id", "type", "name", "status", "node_status",
+                          "running", "current_connections", "acceptors"})
+    body.erase(key);
+  return with_dotted_keys(body);
+}
+
+api_result no_object() {
+  return api_result::failure(400, "BAD_REQUEST",
+                             "the body has to be an object with settings");
+}
+
+api_result create_listener(api_server& api, const api_request& request) {
+  const auto* body = request.body.if_object();
+  if (body == nullptr)
+    return no_object();
+  const auto id = body->contains("name")
+                    ? text_in(*body, "type") + ':' + text_in(*body, "name")
+                    : text_in(*body, "id");
+  const auto section = section_of(id);
+  if (section.empty())
+    return api_result::failure(
+      400, no_listener,
+      "type has to be tcp, ssl, ws, wss or unix, and name has 1 to 64 "
+      "lower-case letters, digits, - and single _");
+  const auto values = settings_in(*body);
+  auto no = change_settings(
+    api, request, [&](broker& of, changed_settings& all) -> refusal {
+      if (values_of(of.settings(), section))
+        return api_result::failure(400, "ALREADY_EXISTS",
+                                   "there is a listener " + id
+                                     + ": PUT changes it");
+      all.create(section, values);
+      return std::nullopt;
+    });
+  return no ? std::move(*no) : describe(api, request, id);
+}
+
+api_result change_listener(api_server& api, const api_request& request) {
+  const auto* body = request.body.if_object();
+  if (body == nullptr)
+    return no_object();
+  const auto& id = request.parameter("id");
+  const auto section = section_of(id);
+  if (section.empty())
+    return no_such_listener();
+  if ((body->contains("id") && text_in(*body, "id") != id)
+      || (body->contains("type")
+          && !id.starts_with(text_in(*body, "type") + ':'))
+      || (body->contains("name")
+          && !id.ends_with(':' + text_in(*body, "name"))))
+    return api_result::failure(
+      400, no_listener, "a listener keeps its type and name: make a new one");
+  const auto values = settings_in(*body);
+  auto no = change_settings(
+    api, request, [&](broker& of, changed_settings& all) -> refusal {
+      // As it is meant to be, also where a mistake keeps that from being in
+      // force.
+      std::vector<std::string> mistakes;
+      const auto now = values_of(
+        all.laid_over(of.api_settings().configured(), mistakes), section);
+      if (!now)
+        return no_such_listener();
+      all.change(section, differing_values(values, *now));
+      return std::nullopt;
+    });
+  return no ? std::move(*no) : describe(api, request, id);
+}
+
+api_result delete_listener(api_server& api, const api_request& request) {
+  const auto section = section_of(request.parameter("id"));
+  if (section.empty())
+    return no_such_listener();
+  auto no = change_settings(
+    api, request, [&](broker& of, changed_settings& all) -> refusal {
+      const auto before = all;
+      if (values_of(of.api_settings().configured(), section))
+        all.remove(section);
+      else
+        all.forget(section);
+      return all.differences(before).empty() ? no_such_listener() : refusal{};
+    });
+  return no ? std::move(*no) : api_result::nothing();
 }
 
 /// On each node.
@@ -106,8 +294,18 @@ api_result restart_listener(api_server& api, const api_request& request) {
 
 constexpr api_outcome all[] = {
   {200, "All listeners", object(listener_fields).many()}};
-constexpr api_outcome one[] = {{200, "The listener", object(listener_fields)},
+constexpr api_outcome one[] = {{200, "The listener", settings},
                                {404, "There is none"}};
+constexpr api_outcome types[] = {
+  {200, "Each type that has listeners", object(type_fields).many()}};
+constexpr api_outcome changed[] = {
+  {200, "The listener as it is now", settings},
+  {400, "It cannot be so; nothing was changed"},
+  {404, "There is none"},
+  {500, "It is kept, but another node cannot have it so"}};
+constexpr api_outcome deleted[] = {{204, "Its connections have ended"},
+                                   {404, "There is none"}};
+constexpr api_field of_type[] = {text("type", "Only those of this type")};
 constexpr api_outcome done[] = {{200, "Done on all nodes"},
                                 {404, "There is none"}};
 
@@ -117,6 +315,7 @@ constexpr api_call calls[] = {
    .summary = "List the listeners of MQTT",
    .access = api_access::read,
    .answer = &list_listeners,
+   .parameters = of_type,
    .outcomes = all},
   {.method = api_method::get,
    .path = "/listeners/{id}",
@@ -142,6 +341,32 @@ constexpr api_call calls[] = {
    .access = api_access::change,
    .answer = &restart_listener,
    .outcomes = done},
+  {.method = api_method::post,
+   .path = "/listeners",
+   .summary = "Make a listener on all nodes",
+   .access = api_access::change,
+   .answer = &create_listener,
+   .outcomes = changed,
+   .body = &settings},
+  {.method = api_method::put,
+   .path = "/listeners/{id}",
+   .summary = "Change a listener on all nodes; what is left out stays",
+   .access = api_access::change,
+   .answer = &change_listener,
+   .outcomes = changed,
+   .body = &settings},
+  {.method = api_method::del,
+   .path = "/listeners/{id}",
+   .summary = "Remove a listener from all nodes",
+   .access = api_access::change,
+   .answer = &delete_listener,
+   .outcomes = deleted},
+  {.method = api_method::get,
+   .path = "/listeners_status",
+   .summary = "Count connections by type of listener",
+   .access = api_access::read,
+   .answer = &list_types,
+   .outcomes = types},
 };
 
 } // namespace

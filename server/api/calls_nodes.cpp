@@ -96,6 +96,29 @@ api_result node_stats(api_server& api, const api_request& request) {
   return x ? api_result{std::move(x->at("stats"))} : no_such_node(request);
 }
 
+/// Adds the figures of a node to those of others. Each has a replica of what is
+/// stored, which counts once: of sessions only the connected ones are its own.
+void add_numbers(json::object& to, const json::object& from) {
+  for (const auto& one : from) {
+    const std::string key{one.key()};
+    if (!one.value().is_number() || key == "time_stamp")
+      continue;
+    const auto name = key.ends_with(".count") || key.ends_with(".max")
+                        ? key.substr(0, key.rfind('.'))
+                        : key;
+    auto more = number_in(from, key);
+    if (to.contains(key)) {
+      if (name == "retained" || name == "retained_msg_count"
+          || name == "delayed")
+        continue;
+      if (name == "connections" || name == "sessions"
+          || name == "cluster_sessions")
+        more = number_in(from, "live_connections" + key.substr(name.size()));
+    }
+    to[key] = number_in(to, key) + more;
+  }
+}
+
 /// One part of what nodes say: of each, or the sums.
 api_result part_of_all(api_server& api, const api_request& request,
                        std::string_view part) {
@@ -108,9 +131,7 @@ api_result part_of_all(api_server& api, const api_request& request,
   for (auto& x : all.rows) {
     auto& its = x.as_object().at(part).as_object();
     if (sums) {
-      for (const auto& one : its)
-        sum[one.key()] =
-          number_in(sum, one.key()) + one.value().to_number<std::uint64_t>();
+      add_numbers(sum, its);
       continue;
     }
     its["node"] = x.at("node");
@@ -123,13 +144,6 @@ api_result all_metrics_of(api_server& api, const api_request& request) {
 }
 api_result all_stats(api_server& api, const api_request& request) {
   return part_of_all(api, request, "stats");
-}
-
-void add_numbers(json::object& to, const json::object& from) {
-  for (const auto& one : from)
-    if (one.value().is_number() && one.key() != "time_stamp")
-      to[one.key()] =
-        number_in(to, one.key()) + one.value().to_number<std::uint64_t>();
 }
 
 api_result monitor_current(api_server& api, const api_request& request) {
@@ -164,22 +178,10 @@ api_result monitor_samples(api_server& api, const api_request& request) {
 }
 
 api_result sessions_count(api_server& api, const api_request& request) {
-  const auto all = ask_figures(api, request, "current");
-  std::uint64_t sum = 0;
-  for (const auto& x : all.rows)
-    sum += number_in(x.as_object(), "connections");
-  return json::value(sum);
-}
-
-api_result show_cluster(api_server& api, const api_request& request) {
-  const auto names = node_names(api);
-  json::object made{{"name", "troupe"},
-                    {"self", api.node().options().name},
-                    {"nodes", json::array(names.begin(), names.end())}};
-  if (auto said = api.ask(request, "cluster status");
-      std::holds_alternative<json::value>(said))
-    made["status"] = std::move(std::get<json::value>(said));
-  return json::value(std::move(made));
+  auto all = monitor_current(api, request);
+  if (all.status != 200)
+    return all;
+  return json::value(number_in(all.body->as_object(), "connections"));
 }
 
 api_result list_alarms(api_server& api, const api_request& request) {
@@ -255,12 +257,6 @@ constexpr api_field alarm_fields[] = {
   text("deactivate_at", "Until when").or_null(),
   integer("duration", "Milliseconds"),
 };
-constexpr api_field cluster_fields[] = {
-  text("name", "For programs that look at it"),
-  text("self", "The node that answers").must(),
-  text("nodes", "All names").many().must(),
-  any("status", "Who leads what, and what is wrong"),
-};
 
 constexpr api_field aggregate[] = {
   boolean("aggregate", "Sums in place of a row for each node")};
@@ -284,8 +280,6 @@ constexpr api_outcome samples[] = {
 constexpr api_outcome current[] = {
   {200, "All nodes together", object(current_fields)}};
 constexpr api_outcome count[] = {{200, "The number", integer({}, "")}};
-constexpr api_outcome cluster[] = {
-  {200, "The cluster", object(cluster_fields)}};
 constexpr api_outcome forgotten[] = {{204, "Alarms that are on stay"}};
 constexpr api_field ended_fields[] = {text("name", "Of the alarm").must()};
 constexpr api_field ended_body = object(ended_fields);
@@ -311,7 +305,6 @@ constexpr api_call calls[] = {
       numbers_or_none),
   get("/nodes/{node}/stats", "How much a node has", &node_stats,
       numbers_or_none),
-  get("/cluster", "Show the cluster", &show_cluster, cluster),
   get("/metrics", "Counters of all nodes", &all_metrics_of, numbers, aggregate),
   get("/stats", "How much there is on all nodes", &all_stats, numbers,
       aggregate),

@@ -1,18 +1,15 @@
-// What the configuration says; metrics for Prometheus; decisions of rules.
-//
-// Settings are changed in the configuration alone: it is where the next start
-// reads them, and one place says each thing. Who tries it here is told where.
+// Settings of retained messages and of access; what the API has changed.
 
 #include "config/text.hpp"
+#include "server/api/all_nodes.hpp"
 #include "server/api/api_server.hpp"
+#include "server/api/audit_log.hpp"
 #include "server/api/calls.hpp"
+#include "server/api/setting_changes.hpp"
 #include "server/broker.hpp"
-#include "server/metrics.hpp"
-#include "server/text.hpp"
+#include "server/shared_settings.hpp"
 
 #include <boost/json.hpp>
-
-#include <cstdlib>
 
 namespace troupe::server {
 
@@ -21,17 +18,6 @@ namespace json = boost::json;
 namespace {
 
 // ---- settings --------------------------------------------------------------
-
-api_result in_configuration(api_server& api, const std::string& section) {
-  const auto file =
-    api.on_control([](broker& of) { return of.sources().file; });
-  return api_result::failure(
-    409, "CONFLICT",
-    "settings are not changed over the API: change [" + section + "] in "
-      + (file.empty() ? "a configuration file (troupe serve --config FILE)"
-                      : printable(file))
-      + ", and troupe ctl reload");
-}
 
 api_result show_retainer(api_server& api, const api_request&) {
   const auto its =
@@ -44,16 +30,45 @@ api_result show_retainer(api_server& api, const api_request&) {
                   {"storage_type", "disc"},
                   {"max_retained_messages", its.max_retained_messages}}}});
 }
-api_result change_retainer(api_server& api, const api_request&) {
-  return in_configuration(api, "retainer");
+
+api_result change_retainer(api_server& api, const api_request& request) {
+  const auto body = with_dotted_keys(request.body.as_object());
+  json::object wanted;
+  for (const std::string_view key :
+       {"enable", "max_payload_size", "backend.max_retained_messages"})
+    if (const auto* x = body.if_contains(key))
+      wanted[key.substr(key.find('.') + 1)] = *x;
+  auto no =
+    change_settings(api, request, [&](broker& of, changed_settings& all) {
+      all.change("retainer", differing_values(
+                               wanted, *values_of(of.settings(), "retainer")));
+      return std::nullopt;
+    });
+  return no ? std::move(*no) : show_retainer(api, request);
 }
 
-api_result change_listener(api_server& api, const api_request& request) {
-  auto name = request.parameter("id"); // tcp:default
-  if (const auto colon = name.find(':'); colon != name.npos)
-    name[colon] = '.';
-  return in_configuration(api,
-                          "listeners." + (name.empty() ? "tcp.NAME" : name));
+api_result list_changes(api_server& api, const api_request& request) {
+  const auto record =
+    api.node().shared().records.find(shared_settings::record_key);
+  const auto all =
+    record ? changed_settings{record->value} : changed_settings{};
+  auto nodes = ask_all(api, request, "metrics", {{"figures", "settings"}});
+  return json::value(json::object{{"sections", without_secrets(all.sections())},
+                                  {"nodes", std::move(nodes.rows)},
+                                  {"missing", std::move(nodes.missing)}});
+}
+
+api_result reset_changes(api_server& api, const api_request& request) {
+  const auto& section = request.parameter("section");
+  if (section != "retainer" && !(section + '.').starts_with("listeners."))
+    return api_result::failure(400, "BAD_REQUEST",
+                               "the section has to be retainer, listeners, or "
+                               "one such as listeners.tcp.default");
+  auto no = change_settings(api, request, [&](broker&, changed_settings& all) {
+    all.forget(section);
+    return std::nullopt;
+  });
+  return no ? std::move(*no) : list_changes(api, request);
 }
 
 json::object authenticator(std::string_view mechanism, bool enable) {
@@ -105,40 +120,6 @@ api_result forget_decisions_of(api_server& api, const api_request& request) {
            : from_ctl(std::move(said), "CLIENTID_NOT_FOUND");
 }
 
-// ---- metrics ---------------------------------------------------------------
-
-std::optional<api_result> read_metrics(api_server& api, api_request& request) {
-  request.body =
-    api.on_control([](broker& of) { return prometheus_text(of.look()); });
-  return std::nullopt;
-}
-
-/// Samples by name and labels.
-json::value samples_in(std::string_view text) {
-  json::object all;
-  while (!text.empty()) {
-    const auto line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(text.size(), line.size() + 1));
-    const auto end = line.rfind(' ');
-    if (line.empty() || line.front() == '#' || end == line.npos)
-      continue;
-    all[line.substr(0, end)] =
-      std::strtod(std::string{line.substr(end + 1)}.c_str(), nullptr);
-  }
-  return all;
-}
-
-void show_metrics(api_server& api, api_request&& request,
-                  const http_reply& to) {
-  api.after(read_metrics, std::move(request), to, [to](api_request&& read) {
-    const std::string_view text{read.body.as_string()};
-    if (read.wants_json)
-      return to(to_http(samples_in(text)));
-    to({.content_type = "text/plain; version=0.0.4; charset=utf-8",
-        .body = std::string{text}});
-  });
-}
-
 // ---- declarations ----------------------------------------------------------
 
 constexpr api_field backend_fields[] = {
@@ -168,14 +149,29 @@ constexpr api_field sources_fields[] = {
     .must()
     .many(),
 };
-constexpr api_field anything = any({}, "Settings");
-constexpr api_field mode[] = {
-  text("mode", "Each node has its own").one_of("node")};
+constexpr api_field new_retainer_fields[] = {
+  boolean("enable", "Whether messages are retained"),
+  any("max_payload_size", "Larger ones are not: bytes, or a size such as 1MB"),
+  object("backend", "Where they are", backend_fields),
+};
+constexpr api_field new_retainer = object(new_retainer_fields);
+constexpr api_field state_fields[] = {
+  text("node", "Name").must(),
+  integer("revision", "Of the changes that it has seen").must(),
+  text("problems", "Why they are not in force there").many().must(),
+};
+constexpr api_field changes_fields[] = {
+  any("sections",
+      "By name: whether it is changed, created or removed, and its values")
+    .must(),
+  object("nodes", "Those that answer", state_fields).many().must(),
+  any("missing", "The others").many().must(),
+};
 
 constexpr api_outcome retainer[] = {
   {200, "Settings of retained messages", object(retainer_fields)}};
-constexpr api_outcome refused[] = {
-  {409, "Always: the message names the file to change"}};
+constexpr api_outcome changes[] = {
+  {200, "What is laid over the configuration", object(changes_fields)}};
 constexpr api_outcome authenticators[] = {
   {200, "How clients log in", object(authenticator_fields).many()}};
 constexpr api_outcome sources[] = {
@@ -185,15 +181,6 @@ constexpr api_outcome forgotten[] = {
 constexpr api_outcome forgotten_of[] = {
   {204, "Decisions end with the rules that they were made by"},
   {404, "Neither the client nor a session of it is there"}};
-constexpr api_outcome metrics[] = {
-  {200, "Text, or numbers by name for who accepts application/json",
-   any({}, "")}};
-
-constexpr api_call refusing(api_method method, std::string_view path,
-                            std::string_view summary, api_patient answer,
-                            const api_field* body = &anything) {
-  return {method, path, summary, api_access::change, answer, {}, refused, body};
-}
 
 constexpr api_call calls[] = {
   {.method = api_method::get,
@@ -202,15 +189,25 @@ constexpr api_call calls[] = {
    .access = api_access::read,
    .answer = &show_retainer,
    .outcomes = retainer},
-  refusing(api_method::put, "/mqtt/retainer",
-           "Tells where the settings of retained messages are changed",
-           &change_retainer),
-  refusing(api_method::post, "/listeners", "Tells where listeners are made",
-           &change_listener),
-  refusing(api_method::put, "/listeners/{id}",
-           "Tells where a listener is changed", &change_listener),
-  refusing(api_method::del, "/listeners/{id}",
-           "Tells where a listener is removed", &change_listener, nullptr),
+  {.method = api_method::put,
+   .path = "/mqtt/retainer",
+   .summary = "Change them on all nodes; what is left out stays",
+   .access = api_access::change,
+   .answer = &change_retainer,
+   .outcomes = retainer,
+   .body = &new_retainer},
+  {.method = api_method::get,
+   .path = "/configs_changed",
+   .summary = "List the settings that were changed over this API",
+   .access = api_access::read,
+   .answer = &list_changes,
+   .outcomes = changes},
+  {.method = api_method::post,
+   .path = "/configs_reset/{section}",
+   .summary = "Take the changes of a section back",
+   .access = api_access::change,
+   .answer = &reset_changes,
+   .outcomes = changes},
   {.method = api_method::get,
    .path = "/authentication",
    .summary = "List the ways to log in",
@@ -235,13 +232,6 @@ constexpr api_call calls[] = {
    .access = api_access::change,
    .answer = &forget_decisions_of,
    .outcomes = forgotten_of},
-  {.method = api_method::get,
-   .path = "/prometheus/stats",
-   .summary = "Metrics of this node, as /metrics has them",
-   .access = api_access::read,
-   .answer = &show_metrics,
-   .parameters = mode,
-   .outcomes = metrics},
 };
 
 } // namespace

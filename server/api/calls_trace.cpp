@@ -1,13 +1,15 @@
 // Traces: what a client does, and what becomes of messages.
 
-#include "server/api/api_server.hpp"
+#include "server/api/all_nodes.hpp"
 #include "server/api/calls.hpp"
+#include "server/api/zip_archive.hpp"
 #include "server/json_fields.hpp"
 #include "server/wall_time.hpp"
 
 #include <boost/json.hpp>
 
 #include <algorithm>
+#include <map>
 
 namespace troupe::server {
 
@@ -16,7 +18,7 @@ namespace json = boost::json;
 namespace {
 
 constexpr api_field new_fields[] = {
-  text("name", "Of the trace and its file").must(),
+  text("name", "Of the trace and its file").must().in(1, 256),
   text("type", "What is followed").one_of("clientid|topic|ip_address").must(),
   text("clientid", "With this type: whom"),
   text("topic", "With this type: which filter"),
@@ -32,8 +34,13 @@ constexpr api_field trace_fields[] = {
   text("name", "Of the trace and its file").must(),
   text("type", "What is followed").must(),
   text("follows", "Whom or what"),
+  text("clientid", "Likewise, with this type"),
+  text("topic", "Likewise"),
+  text("ip_address", "Likewise"),
+  text("user", "Likewise"),
   text("status", "running or stopped").must(),
-  integer("bytes", "Of its file"),
+  integer("bytes", "Of its files"),
+  any("log_size", "Likewise, by node"),
   integer("lines_lost", "Which came faster than the disk takes them"),
   integer("seconds_left", "Until it ends by itself"),
   text("ended", "Why, if it has"),
@@ -43,17 +50,40 @@ constexpr api_field log_fields[] = {
   any("meta", "position: where to read on; running: more may come"),
 };
 constexpr api_field node_parameter =
-  text("node", "Whose trace; the node that answers unless said otherwise");
+  text("node", "Only on this node; on all by default");
+constexpr api_field file_fields[] = {
+  text("node", "Which has it").must(),
+  integer("size", "Bytes").must(),
+};
 constexpr api_field log_parameters[] = {
   integer("position", "Bytes to leave out").in(0, 1LL << 50),
   integer("bytes", "Passed over: whole lines, some 256 KB").outdated(),
-  node_parameter,
+  text("node", "Whose lines; by default those of the node that answers"),
 };
 
-/// A trace is of one node.
-ctl_answer ask_node(api_server& api, const api_request& request,
-                    std::string_view command, json::object with = {}) {
-  return api.ask(request, command, std::move(with), request.parameter("node"));
+/// The files of the traces that a request is about: each node has its own.
+node_rows files_of(api_server& api, const api_request& request,
+                   const std::string& name = {}) {
+  auto all =
+    ask_node_or_all(api, request, "trace list", {}, request.parameter("node"));
+  if (name.empty() || all.failure)
+    return all;
+  all.rows.erase(std::remove_if(all.rows.begin(), all.rows.end(),
+                                [&](const json::value& x) {
+                                  return text_in(x.as_object(), "name") != name;
+                                }),
+                 all.rows.end());
+  if (all.rows.empty())
+    all.failure = {exit_failure, "there is no such trace; GET /trace has all"};
+  return all;
+}
+
+ctl_answer ask_about(api_server& api, const api_request& request,
+                     const json::value& file, std::string_view command,
+                     json::object with = {}) {
+  with["name"] = file.at("name");
+  return api.ask(request, command, std::move(with),
+                 text_in(file.as_object(), "node"));
 }
 
 std::string_view as_emqx(std::string_view kind) {
@@ -63,17 +93,54 @@ std::string_view as_emqx(std::string_view kind) {
 }
 
 api_result list_traces(api_server& api, const api_request& request) {
-  auto said = ask_node(api, request, "trace list");
-  if (std::holds_alternative<ctl_failure>(said))
-    return from_ctl(std::move(said));
-  auto& rows = std::get<json::value>(said).as_array();
-  for (auto& row : rows) {
-    auto& x = row.as_object();
-    x["type"] = as_emqx(text_in(x, "type"));
-    if (text_in(x, "status") != "running")
-      x["status"] = "stopped";
+  auto files = files_of(api, request);
+  if (files.failure)
+    return from_ctl(std::move(*files.failure));
+  std::map<std::string, json::object> all;
+  for (const auto& file : files.rows) {
+    const auto& x = file.as_object();
+    const auto [at, is_new] = all.try_emplace(text_in(x, "name"), x);
+    auto& to = at->second;
+    if (is_new) {
+      const std::string type{as_emqx(text_in(x, "type"))};
+      to.erase("node");
+      to["type"] = type;
+      if (!type.empty())
+        to[type] = x.at("follows");
+      to["status"] = "stopped";
+      to["log_size"].emplace_object();
+    } else {
+      for (const auto* key : {"bytes", "lines_lost"})
+        to[key] = number_in(to, key) + number_in(x, key);
+    }
+    if (text_in(x, "status") == "running")
+      to["status"] = "running";
+    to["log_size"].as_object()[text_in(x, "node")] = x.at("bytes");
   }
-  return from_ctl(std::move(said));
+  json::array rows;
+  for (auto& [name, x] : all)
+    rows.push_back(std::move(x));
+  return json::value(std::move(rows));
+}
+
+/// @returns the answer of a node where it runs, with those `missing` where it
+/// does not.
+ctl_answer start_on_nodes(api_server& api, const api_request& request,
+                          const json::object& with) {
+  const auto& only = request.parameter("node");
+  ctl_answer best = ctl_failure{};
+  json::array missing;
+  for (const auto& node : only.empty() ? node_names(api) : std::vector{only}) {
+    auto said = api.ask(request, "trace start", with, node);
+    if (const auto* why = std::get_if<ctl_failure>(&said))
+      missing.push_back(json::object{{"node", node}, {"reason", why->text}});
+    if (std::holds_alternative<ctl_failure>(best))
+      best = std::move(said);
+  }
+  if (auto* x = std::get_if<json::value>(&best);
+      x != nullptr && !missing.empty())
+    x->as_object()["missing"] = std::move(missing);
+  return best;
 }
 
 api_result start_trace(api_server& api, const api_request& request) {
@@ -83,12 +150,9 @@ api_result start_trace(api_server& api, const api_request& request) {
   if (follows.empty())
     return api_result::failure(400, "BAD_REQUEST",
                                type + " is missing: it says what is followed");
-  auto known = ask_node(api, request, "trace list");
-  if (auto* rows = std::get_if<json::value>(&known))
-    for (const auto& x : rows->as_array())
-      if (text_in(x.as_object(), "name") == text_in(body, "name"))
-        return api_result::failure(409, "ALREADY_EXISTS",
-                                   "there is a trace of this name");
+  if (!files_of(api, request, text_in(body, "name")).failure)
+    return api_result::failure(409, "ALREADY_EXISTS",
+                               "there is a trace of this name");
   json::object with{{"name", text_in(body, "name")},
                     {type == "clientid" ? "client"
                      : type == "topic"  ? "topic"
@@ -107,7 +171,7 @@ api_result start_trace(api_server& api, const api_request& request) {
     with["payload_limit"] = text_in(body, "payload_limit");
   if (const auto how = text_in(body, "payload_encode"); !how.empty())
     with["payload"] = how == "hidden" ? "none" : how;
-  auto said = ask_node(api, request, "trace start", std::move(with));
+  auto said = start_on_nodes(api, request, with);
   if (auto* x = std::get_if<json::value>(&said)) {
     x->as_object()["type"] = type;
     x->as_object()["status"] = "running";
@@ -115,27 +179,86 @@ api_result start_trace(api_server& api, const api_request& request) {
   return from_ctl(std::move(said));
 }
 
+/// Of the trace in the path; of all if there is none.
+api_result for_each_file(api_server& api, const api_request& request,
+                         std::string_view command, api_result done) {
+  auto files = files_of(api, request, request.parameter("name"));
+  for (const auto& x : files.rows) {
+    auto said = ask_about(api, request, x, command);
+    if (auto* why = std::get_if<ctl_failure>(&said);
+        why != nullptr && why->code != exit_failure) // that one: it had ended
+      files.failure = std::move(*why);
+  }
+  return files.failure ? from_ctl(std::move(*files.failure)) : std::move(done);
+}
+
 api_result stop_trace(api_server& api, const api_request& request) {
-  const auto& name = request.parameter("name");
-  auto said = ask_node(api, request, "trace stop", {{"name", name}});
-  if (std::holds_alternative<ctl_failure>(said))
-    return from_ctl(std::move(said));
-  return json::value{{"enable", false}, {"name", name}};
+  return for_each_file(
+    api, request, "trace stop",
+    json::value{{"enable", false}, {"name", request.parameter("name")}});
 }
 
 api_result delete_trace(api_server& api, const api_request& request) {
-  auto said = ask_node(api, request, "trace delete",
-                       {{"name", request.parameter("name")}});
-  if (std::holds_alternative<json::value>(said))
-    return api_result::nothing();
-  return from_ctl(std::move(said));
+  return for_each_file(api, request, "trace delete", api_result::nothing());
+}
+
+api_result list_files(api_server& api, const api_request& request) {
+  auto files = files_of(api, request, request.parameter("name"));
+  if (files.failure)
+    return from_ctl(std::move(*files.failure));
+  for (auto& x : files.rows)
+    x = json::object{{"node", x.at("node")}, {"size", x.at("bytes")}};
+  return json::value(std::move(files.rows));
+}
+
+/// As far as the file went when it was listed.
+std::optional<ctl_failure> read_file(api_server& api,
+                                     const api_request& request,
+                                     const json::value& file,
+                                     std::string& into) {
+  while (into.size() < number_in(file.as_object(), "bytes")) {
+    auto said = ask_about(api, request, file, "trace show",
+                          {{"from", std::to_string(into.size())}});
+    if (auto* why = std::get_if<ctl_failure>(&said))
+      return std::move(*why);
+    const auto part = text_in(std::get<json::value>(said).as_object(), "text");
+    if (part.empty())
+      break;
+    into += part;
+  }
+  return std::nullopt;
+}
+
+api_result download_trace(api_server& api, const api_request& request) {
+  constexpr std::size_t size_max = std::size_t{64} << 20; // it is in memory
+  const auto& name = request.parameter("name");
+  auto files = files_of(api, request, name);
+  if (files.failure)
+    return from_ctl(std::move(*files.failure));
+  zip_archive archive;
+  for (const auto& x : files.rows) {
+    if (archive.size() + number_in(x.as_object(), "bytes") > size_max)
+      return api_result::failure(400, "BAD_REQUEST",
+                                 "the trace has more than 64MB: GET "
+                                 "/trace/{name}/log reads it in parts");
+    std::string content;
+    if (auto why = read_file(api, request, x, content))
+      return from_ctl(std::move(*why));
+    archive.add(text_in(x.as_object(), "node") + '-' + name + ".log", content);
+  }
+  auto made =
+    api_result::bytes("application/x-zip", std::move(archive).finish());
+  made.headers.emplace_back("Content-Disposition",
+                            "attachment; filename=trace.zip");
+  return made;
 }
 
 api_result read_trace(api_server& api, const api_request& request) {
   const auto from = request.number("position", 0);
-  auto said = ask_node(
-    api, request, "trace show",
-    {{"name", request.parameter("name")}, {"from", std::to_string(from)}});
+  auto said = api.ask(
+    request, "trace show",
+    {{"name", request.parameter("name")}, {"from", std::to_string(from)}},
+    request.parameter("node"));
   auto* x = std::get_if<json::value>(&said);
   if (x == nullptr)
     return from_ctl(std::move(said));
@@ -148,20 +271,28 @@ api_result read_trace(api_server& api, const api_request& request) {
 }
 
 constexpr api_outcome all[] = {
-  {200, "All traces of the node", object(trace_fields).many()}};
+  {200, "All traces", object(trace_fields).many()}};
 constexpr api_outcome started[] = {{200, "It runs", any({}, "")},
                                    {409, "There is one of this name"}};
 constexpr api_outcome stopped[] = {{200, "Its file is kept", any({}, "")},
                                    {404, "There is none"}};
 constexpr api_outcome deleted[] = {{204, "It and its file are gone"},
                                    {404, "There is none"}};
+constexpr api_outcome none_left[] = {{204, "They and their files are gone"}};
+constexpr api_outcome sizes[] = {
+  {200, "A file for each node", object(file_fields).many()},
+  {404, "There is none"}};
+constexpr api_outcome zipped[] = {
+  {200, "A ZIP archive with a file for each node"},
+  {400, "It has more than 64MB"},
+  {404, "There is none"}};
 constexpr api_outcome lines[] = {{200, "The next lines", object(log_fields)},
                                  {404, "There is none"}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,
    .path = "/trace",
-   .summary = "List the traces of a node",
+   .summary = "List the traces",
    .access = api_access::read,
    .answer = &list_traces,
    .parameters = {&node_parameter, 1},
@@ -195,6 +326,27 @@ constexpr api_call calls[] = {
    .answer = &read_trace,
    .parameters = log_parameters,
    .outcomes = lines},
+  {.method = api_method::get,
+   .path = "/trace/{name}/log_detail",
+   .summary = "List the files of a trace",
+   .access = api_access::read,
+   .answer = &list_files,
+   .parameters = {&node_parameter, 1},
+   .outcomes = sizes},
+  {.method = api_method::get,
+   .path = "/trace/{name}/download",
+   .summary = "Download the files of a trace",
+   .access = api_access::change,
+   .answer = &download_trace,
+   .parameters = {&node_parameter, 1},
+   .outcomes = zipped},
+  {.method = api_method::del,
+   .path = "/trace",
+   .summary = "End all traces and delete their files",
+   .access = api_access::change,
+   .answer = &delete_trace,
+   .parameters = {&node_parameter, 1},
+   .outcomes = none_left},
 };
 
 } // namespace

@@ -22,6 +22,7 @@ namespace {
 /// So many messages go to a reactor at once: it has others to serve.
 constexpr std::size_t batch_max = 512;
 constexpr std::size_t text_max = 0xFFFF; ///< bytes of a text in a packet
+constexpr std::size_t result_size = 42;  ///< bytes of `{"id":"…"},`
 
 std::string_view view_of(const json::string& x) { return {x.data(), x.size()}; }
 
@@ -111,6 +112,7 @@ std::string write_properties(const json::object& from, std::string& to) {
 
 std::variant<http_publication, publish_refusal>
 read_publication(const json::object& from, const actors::mqtt_options& limits,
+                 std::chrono::steady_clock::time_point now,
                  std::chrono::steady_clock::time_point received_at) {
   protocol::publish_packet in;
   std::string decoded;
@@ -167,6 +169,8 @@ read_publication(const json::object& from, const actors::mqtt_options& limits,
   made.message_expiry_interval = protocol::expiry_of(
     in.message_expiry_interval, limits.message_expiry_interval);
   made.received_at = received_at;
+  if (answer.delay_seconds == 0)
+    made.received_part = protocol::message::part_of(now, received_at);
   return http_publication{protocol::message::make(made), answer.delay_seconds};
 }
 
@@ -195,7 +199,7 @@ void http_publisher::publish(const json::value& body, bool bulk,
   const auto received_at = node_.shared().as_stored(now);
   std::vector<http_publication> all;
   const auto take = [&](const json::value& x) {
-    auto read = read_publication(x.get_object(), limits_, received_at);
+    auto read = read_publication(x.get_object(), limits_, now, received_at);
     if (const auto* why = std::get_if<publish_refusal>(&read)) {
       refuse(400, *why, all.size());
       return false;
@@ -268,12 +272,12 @@ void http_publisher::take_answers() {
   }
 }
 
-std::string http_publisher::id_of(std::uint64_t number) const {
+void http_publisher::append_id(std::string& to, std::uint64_t number) const {
   constexpr std::string_view digits = "0123456789ABCDEF";
-  std::string made(16, '0');
+  std::array<char, 16> made{};
   for (std::size_t i = 16; i-- != 0; number >>= 4)
     made[i] = digits[number & 15];
-  return ids_begin_ + made;
+  to.append(ids_begin_).append(made.data(), made.size());
 }
 
 void http_publisher::answer(request& x) {
@@ -281,13 +285,14 @@ void http_publisher::answer(request& x) {
   // 503 is worse than 202, and that is worse than 200.
   unsigned status = 200;
   std::string body = x.bulk ? "[" : "";
+  body.reserve(x.said.size() * result_size + 1);
   for (std::size_t i = 0; i < x.said.size(); ++i) {
     const auto said = x.said[i];
     if (i != 0)
       body += ',';
     if (said == reason_code::success) {
       body += "{\"id\":\"";
-      body += id_of(x.first_id + i);
+      append_id(body, x.first_id + i);
       body += "\"}";
       continue;
     }

@@ -30,10 +30,11 @@ struct http_publication {
 };
 
 /// Reads an object that was checked against the declaration of `/publish`.
-/// @param received_at  as the node stores times.
+/// @param received_at  `now`, as the node stores times.
 std::variant<http_publication, publish_refusal>
 read_publication(const boost::json::object& from,
                  const actors::mqtt_options& limits,
+                 std::chrono::steady_clock::time_point now,
                  std::chrono::steady_clock::time_point received_at);
 
 /// Takes requests to publish and answers them when what a PUBACK promises
@@ -78,7 +79,7 @@ private:
   void take_answers();
   void answer(request& x);
   void give_up();
-  std::string id_of(std::uint64_t number) const;
+  void append_id(std::string& to, std::uint64_t number) const;
 
   actors::node& node_;
   actors::mqtt_options limits_;

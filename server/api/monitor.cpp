@@ -13,6 +13,23 @@ namespace troupe::server {
 
 namespace json = boost::json;
 
+namespace {
+
+json::object stats_of(const node_sums& now) {
+  return {
+    {"connections.count", now.sessions},
+    {"live_connections.count", now.connections},
+    {"sessions.count", now.sessions},
+    {"cluster_sessions.count", now.sessions},
+    {"topics.count", now.topics},
+    {"subscriptions.count", now.subscriptions},
+    {"retained.count", now.retained},
+    {"delayed.count", now.delayed},
+  };
+}
+
+} // namespace
+
 node_sums sums_of(actors::node& of) {
   node_sums all;
   const auto& shared = of.shared();
@@ -35,8 +52,22 @@ node_sums sums_of(actors::node& of) {
   return all;
 }
 
+void monitor::add_peaks(json::object& stats) {
+  const std::lock_guard lock(mutex_);
+  for (const auto& x : stats) {
+    auto& peak =
+      peaks_[std::string{x.key().substr(0, x.key().rfind('.'))} + ".max"];
+    if (peak.is_null() || peak.as_int64() < x.value().as_int64())
+      peak = x.value();
+  }
+  for (const auto& x : peaks_)
+    stats[x.key()] = x.value();
+}
+
 void monitor::sample(std::int64_t wall_ms) {
   const auto now = sums_of(node_);
+  auto stats = stats_of(now);
+  add_peaks(stats);
   const std::lock_guard lock(mutex_);
   // The first is at the start; the others are at the same times everywhere.
   all_.push_back({all_.empty() ? wall_ms : wall_ms / 10'000 * 10'000, now});
@@ -101,16 +132,6 @@ json::object figures_of(actors::node& of) {
   counters["messages.sent"] = now.sent;
   counters["messages.publish"] = now.received;
   counters["messages.dropped"] = now.dropped;
-  json::object stats{
-    {"connections.count", now.sessions},
-    {"live_connections.count", now.connections},
-    {"sessions.count", now.sessions},
-    {"cluster_sessions.count", now.sessions},
-    {"topics.count", now.topics},
-    {"subscriptions.count", now.subscriptions},
-    {"retained.count", now.retained},
-    {"delayed.count", now.delayed},
-  };
   rlimit files{};
   ::getrlimit(RLIMIT_NOFILE, &files);
   double load[3] = {0, 0, 0};
@@ -137,7 +158,7 @@ json::object figures_of(actors::node& of) {
           {"memory_used", total - free},
           {"process_used", resident_bytes()},
           {"counters", std::move(counters)},
-          {"stats", std::move(stats)}};
+          {"stats", stats_of(now)}};
 }
 
 } // namespace troupe::server

@@ -1,8 +1,10 @@
 #include "server/api/troubles.hpp"
 
 #include "actors/operations.hpp"
+#include "cluster/sink_names.hpp"
 #include "server/ctl/table.hpp"
 #include "server/json_fields.hpp"
+#include "server/refused_logins.hpp"
 
 #include <boost/json.hpp>
 
@@ -39,6 +41,21 @@ void describe(json::object& row, const actors::client_info& x) {
   if (!x.user_name.empty())
     row["username"] = x.user_name;
   row["ip_address"] = x.peer.substr(0, x.peer.rfind(':'));
+}
+
+void add_refusal(entry& to, const refused_logins::refusal& x,
+                 actors::node& of) {
+  const auto live = actors::operations(of).client(x.client_id);
+  if (live && std::chrono::steady_clock::now() - live->connected_for >= x.at)
+    return; // it has got in since
+  to.row["connected"] = live.has_value();
+  if (!x.user_name.empty())
+    to.row["username"] = x.user_name;
+  to.row["ip_address"] = x.peer.substr(0, x.peer.rfind(':'));
+  to.reasons.push_back(
+    {"login", x.times, x.why,
+     "Look at its user name, password and certificate, and at the bans",
+     static_cast<double>(x.times)});
 }
 
 json::object finished(entry&& x) {
@@ -95,7 +112,8 @@ double weight_of(const json::object& row) {
   return kind == "drops" || kind == "refused" ? 1e9 + value : value;
 }
 
-json::array troubles::find(actors::node& of, std::size_t most) {
+json::array troubles::find(actors::node& of, const refused_logins& refused,
+                           std::size_t most) {
   const std::lock_guard lock(mutex_);
   const auto now = std::chrono::steady_clock::now();
   if (at_ != std::chrono::steady_clock::time_point{} && now < at_ + fresh) {
@@ -120,7 +138,8 @@ json::array troubles::find(actors::node& of, std::size_t most) {
   };
   // Sessions whose client is away, as of the last sweep.
   for (const auto& x : of.pins()) {
-    if (x.what.client_id.empty() || x.what.messages < queued_least)
+    if (x.what.client_id.empty() || x.what.messages < queued_least
+        || cluster::is_sink_holder(x.what.client_id))
       continue;
     const auto count = std::to_string(x.what.messages);
     auto& to = known(x.what.client_id).reasons;
@@ -156,6 +175,8 @@ json::array troubles::find(actors::node& of, std::size_t most) {
          "Two devices may have the same identifier, or its network is bad",
          1e6});
   });
+  for (const auto& x : refused.latest(now))
+    add_refusal(known(x.client_id), x, of);
   std::vector<entry> rows;
   for (auto& [client, x] : all)
     if (!x.reasons.empty())

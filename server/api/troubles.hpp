@@ -12,9 +12,11 @@
 
 namespace troupe::server {
 
+class refused_logins;
+
 /// One reason, as the API has it.
 struct trouble_reason {
-  std::string_view kind; ///< backlog, drops, flapping, slow or refused
+  std::string_view kind; ///< backlog, drops, flapping, slow, refused or login
   std::uint64_t value = 0;
   std::string text;
   std::string_view advice;
@@ -36,7 +38,8 @@ public:
   static constexpr std::chrono::seconds fresh{5};
 
   /// The worst first.
-  boost::json::array find(actors::node& of, std::size_t most);
+  boost::json::array find(actors::node& of, const refused_logins& refused,
+                          std::size_t most);
 
 private:
   std::mutex mutex_;

@@ -54,6 +54,10 @@ ctl_answer api_key_create(actors::node& of, const json::object& with) {
                                    "2027-07-01T12:00:00Z, or infinity, not "
                                      + printable(text_in(with, "expires"))};
   made.expires_ms = *expires;
+  if (with.contains("scopes"))
+    if (auto wrong = read_scopes(text_in(with, "scopes"), made.scopes);
+        !wrong.empty())
+      return ctl_failure{exit_usage, std::move(wrong)};
   made.description = text_in(with, "note");
   made.enabled = text_in(with, "enable") != "false";
   made.created_ms = wall_ms();

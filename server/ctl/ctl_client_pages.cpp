@@ -76,6 +76,13 @@ bool takes_away(const operations::client_query& x) {
   return names.takes_all();
 }
 
+std::int64_t count_away(actors::node& of) {
+  std::int64_t all = 0;
+  for (const auto& x : of.shared().reactors)
+    all += x->numbers().offline_sessions.load();
+  return all;
+}
+
 json::object away_page(actors::node& of, const operations::client_query& which,
                        std::size_t skip, std::size_t most, bool counts) {
   operations ask(of);
@@ -93,26 +100,54 @@ json::object away_page(actors::node& of, const operations::client_query& which,
       more = true;
     return !more;
   };
+  // A search is a turn of the reactors for each shard: not where the counter
+  // has the answer.
+  const auto away = count_away(of);
   if (!which.client_ids.empty()) {
     for (const auto& id : which.client_ids)
       if (auto x = ask.offline(id); x && !take(std::move(*x)))
         break;
-  } else if (takes_away(which)) {
+  } else if (which.takes_all() && most == 0 && skip == 0) {
+    more = away > 0;
+  } else if (away > 0 && takes_away(which)) {
     ask.for_each_offline(take);
   }
   json::object made;
-  if (counts) {
-    std::int64_t all = 0;
-    if (which.takes_all())
-      for (const auto& x : of.shared().reactors)
-        all += x->numbers().offline_sessions.load();
-    made["count"] =
-      which.takes_all() ? all : static_cast<std::int64_t>(passed + rows.size());
-  }
+  if (counts)
+    made["count"] = which.takes_all()
+                      ? away
+                      : static_cast<std::int64_t>(passed + rows.size());
   made["data"] = std::move(rows);
   made["passed"] = passed;
   made["more"] = more;
   return made;
+}
+
+/// Those of a client, connected or away.
+std::variant<std::vector<actors::open_message>, ctl_failure>
+find_messages(actors::node& of, const json::object& with, std::size_t skip,
+              std::size_t most) {
+  constexpr std::size_t of_absent_max = 1'000; // all before a page are read
+  const auto id = text_in(with, "id");
+  const auto which = text_in(with, "messages") == "mqueue_messages"
+                       ? actors::open_messages::queued
+                       : actors::open_messages::in_flight;
+  if (auto all = actors::messages_of(of, id, which, skip, most))
+    return std::move(*all);
+  operations ask(of);
+  const auto away = with.contains("live") ? std::nullopt : ask.offline(id);
+  if (!away)
+    return ctl_failure{exit_failure,
+                       "no client \"" + printable(id)
+                         + "\" is connected, and no session of it is kept"};
+  auto all =
+    ask.messages_for(*away, which, std::min(skip + most, of_absent_max));
+  if (!all)
+    return ctl_failure{exit_unavailable, "a shard has not answered in time"};
+  all->erase(all->begin(),
+             all->begin()
+               + static_cast<std::ptrdiff_t>(std::min(skip, all->size())));
+  return std::move(*all);
 }
 
 } // namespace
@@ -137,6 +172,7 @@ json::object object_of(const actors::client_info& x, const std::string& node) {
           {"listener", x.listener},
           {"ip_address", std::move(address)},
           {"port", port},
+          {"peerport", port},
           {"proto_name", x.version == protocol::protocol_version::mqtt_3_1
                            ? "MQIsdp"
                            : "MQTT"},
@@ -145,6 +181,7 @@ json::object object_of(const actors::client_info& x, const std::string& node) {
           {"keepalive", x.keep_alive},
           {"clean_start", x.clean_start},
           {"expiry_interval", x.expiry_interval},
+          {"is_persistent", x.expiry_interval != 0},
           {"connected_for", x.connected_for.count()},
           {"mountpoint", text_or_null(x.mountpoint)},
           {"is_superuser", x.superuser},
@@ -169,6 +206,7 @@ json::object object_of(const operations::offline_session& x) {
           {"username", nullptr},
           {"connected", false},
           {"expiry_interval", x.expiry_interval},
+          {"is_persistent", x.expiry_interval != 0},
           {"expires_in", x.expires_in ? json::value(x.expires_in->count())
                                       : json::value(nullptr)},
           {"has_will", x.has_will},
@@ -206,23 +244,16 @@ ctl_answer clients_page(actors::node& of, const json::object& with) {
 }
 
 ctl_answer client_messages(actors::node& of, const json::object& with) {
-  const auto id = text_in(with, "id");
   const auto number = [&](std::string_view key) {
     return std::strtoull(text_in(with, key).c_str(), nullptr, 10);
   };
   const auto from = number("position");
   const auto payload_max = number("max_payload_bytes");
   const auto form = text_in(with, "payload");
-  const auto all =
-    actors::messages_of(of, id,
-                        text_in(with, "messages") == "mqueue_messages"
-                          ? actors::open_messages::queued
-                          : actors::open_messages::in_flight,
-                        from, number("limit"));
-  if (!all)
-    return ctl_failure{exit_failure, "no client \"" + printable(id)
-                                       + "\" is connected: what waits for one "
-                                         "that is away is in its shards"};
+  const auto found = find_messages(of, with, from, number("limit"));
+  const auto* all = std::get_if<std::vector<actors::open_message>>(&found);
+  if (all == nullptr)
+    return std::get<ctl_failure>(found);
   const auto now = std::chrono::steady_clock::now();
   json::array rows;
   for (std::size_t i = 0; i < all->size(); ++i) {

@@ -15,6 +15,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 from operators_test import Cluster, wait_until  # noqa: E402
 
 from api import Api  # noqa: E402
+from ports import free_port  # noqa: E402
 
 
 class Http(Cluster):
@@ -70,6 +71,54 @@ class Http(Cluster):
         status = {x["node"]: x["node_status"] for x in apis[0].get("/nodes")}
         self.assertEqual({"a": "running", "b": "stopped", "c": "running"},
                          status)
+
+
+class Together(Cluster):
+    api = Http.api
+
+    def test_settings_traces_and_sums_are_of_all_nodes(self):
+        key = self.ctl(0, "api-key", "create", "shop").stdout.strip()
+        apis = [self.api(at, key) for at in range(3)]
+        for api in apis:
+            wait_until(lambda: api.ask("GET", "/clients")[0] == 200)
+        self.check_settings(*apis)
+        self.check_traces(*apis)
+        self.check_sums(apis[0])
+
+    def check_settings(self, a, b, c):
+        def running():
+            return [x["node"] for x in a.get("/listeners/tcp:new")["node_status"]
+                    if x["status"]["running"]]
+        a.post("/listeners", {"type": "tcp", "name": "new", "bind": "127.0.0.1:0"})
+        wait_until(lambda: running() == ["a", "b", "c"])
+        # On one machine only one of them can have a given port.
+        said = b.put("/listeners/tcp:new", {"bind": f"127.0.0.1:{free_port()}"}, 500)
+        self.assertIn("listener tcp:new cannot listen", said["message"])
+        wait_until(lambda: running() == ["b"])
+        c.delete("/listeners/tcp:new")
+        wait_until(lambda: a.ask("GET", "/listeners/tcp:new")[0] == 404)
+
+    def check_traces(self, a, b, c):
+        a.post("/trace", {"name": "t", "type": "clientid", "clientid": "far"})
+        self.client(2, "far")
+        wait_until(lambda: "far" in b.get("/trace/t/log?node=c")["items"])
+        trace, = b.get("/trace")
+        self.assertEqual({"a", "b", "c"}, set(trace["log_size"]))
+        c.delete("/trace")
+        self.assertEqual([], a.get("/trace"))
+
+    def check_sums(self, api):
+        def metrics(mode):
+            return api.ask("GET", f"/prometheus/stats?mode=all_nodes_{mode}",
+                           headers={"Accept": "application/json"})[1]
+        self.client(1, "near")
+        api.post("/publish", {"topic": "r", "payload": "x", "qos": 1, "retain": True})
+        wait_until(lambda: [x["retained.count"] for x in api.get("/stats")] == [1] * 3)
+        self.assertEqual(1, api.get("/stats?aggregate=true")["retained.count"])
+        self.assertEqual(2, metrics("aggregated")["troupe_connections_count"])
+        each = metrics("unaggregated")
+        self.assertEqual(1, each['troupe_connections_count{node="c"}'])
+        self.assertIn('troupe_cluster_replica_lag_entries{node="a",peer="b"}', each)
 
 
 if __name__ == "__main__":

@@ -17,6 +17,7 @@ HERE = pathlib.Path(__file__).parent
 ROOT = HERE.parent.parent
 sys.path[:0] = [str(HERE.parent / "server"), str(ROOT / "scripts")]
 import cluster  # noqa: E402
+from api import Api  # noqa: E402
 from broker import PATIENCE, Client, troupe, wait_until  # noqa: E402
 from cluster_test import Publisher  # noqa: E402
 
@@ -260,6 +261,24 @@ class Members(Running):
         self.assertIn("there would be no majority", answer.stderr)
         self.publisher.end()
         self.check_kept(self.d.mqtt_port, [self.publisher])
+
+    def test_a_node_joins_and_leaves_over_http(self):
+        self.publisher.end()
+        key = self.asked(self.a, "api-key", "create", "k").strip()
+        invite = f"/cluster/d/invite?address=127.0.0.1:{self.d.cluster_port}"
+        with Api(self.a, key) as api:
+            api.put("/cluster/d/invite", None, 400)
+            self.assertIn("node c has the number 3",
+                          api.put(invite + "&number=3", None, 400)["message"])
+            api.put(invite)
+        self.edit(self.d, self.nodes)
+        self.start(self.d)
+        with Api(self.a, key) as api:
+            self.assertEqual(list("abcd"), [
+                x["core_node"] for x in api.get("/cluster/topology")])
+            api.delete("/cluster/x/force_leave", 404)
+            self.assertIn(api.ask("DELETE", "/cluster/b/force_leave")[0], (202, 204))
+            wait_until(lambda: api.get("/cluster")["nodes"] == list("acd"), "b stays")
 
     def leaders(self):
         return {x["leader"] for x in self.status(self.a)["shards"]}

@@ -1,9 +1,12 @@
 """What programs written for EMQX look at and do over HTTP."""
 
 import http.client
+import io
 import json
 import resource
+import time
 import unittest
+import zipfile
 
 from api import Api, administrator
 from broker import Broker, Client, wait_until
@@ -60,6 +63,13 @@ class Reading(unittest.TestCase):
         schema = said["content"]["application/json"]["schema"]
         self.assertEqual("", matches(schema, answer, self.document), name)
         return answer
+
+    def bytes_of(self, path):
+        self.api.connection.request("GET", "/api/v5" + path,
+                                    headers=self.api.headers)
+        answer = self.api.connection.getresponse()
+        self.assertEqual(200, answer.status)
+        return answer.read()
 
     def clients(self, *names, **more):
         made = []
@@ -120,6 +130,19 @@ class Reading(unittest.TestCase):
                         template="/clients/{clientid}/subscriptions")
         self.assertEqual(("t/#", 1, True),
                          (row["topic"], row["qos"], row["durable"]))
+        for i in range(12):  # topics of several shards, at times that differ
+            self.api.post("/publish", {"topic": f"t/{i}", "payload": str(i),
+                                       "qos": 1})
+            time.sleep(0.003)
+        waiting = self.get(
+            "/clients/away%2F1/mqueue_messages?payload=plain&position=2&limit=9",
+            template="/clients/{clientid}/mqueue_messages")
+        self.assertEqual(list(range(2, 11)),
+                         [int(x["payload"]) for x in waiting["data"]])
+        self.assertAlmostEqual(time.time(),
+                               waiting["data"][0]["publish_at"] / 1e3, delta=120)
+        back, = self.clients("away/1", clean=False, expiry=600)
+        self.assertEqual(12, len(set(back.take(12))))  # looking takes none
         self.api.delete("/clients/away%2F1")
         self.api.get("/clients/away%2F1", 404)
 
@@ -229,19 +252,12 @@ class Reading(unittest.TestCase):
         self.api.delete("/mqtt/retainer/messages")
         self.assertEqual([], self.get("/mqtt/retainer/messages")["data"])
 
-    def test_settings_are_shown_and_their_file_is_named(self):
+    def test_settings_are_shown(self):
         shown = self.get("/mqtt/retainer")
         self.assertEqual((True, "1MB"),
                          (shown["enable"], shown["max_payload_size"]))
-        for method, path, body, section in (
-                ("PUT", "/mqtt/retainer", {"enable": False}, "[retainer]"),
-                ("POST", "/listeners", {"type": "tcp"}, "[listeners.tcp.NAME]"),
-                ("PUT", "/listeners/tcp:default", {}, "[listeners.tcp.default]"),
-                ("DELETE", "/listeners/ws%3Aa", None, "[listeners.ws.a]")):
-            said = self.api.expect(409, method, path, body)
-            self.assertEqual("CONFLICT", said["code"])
-            self.assertIn(section, said["message"])
-            self.assertIn("troupe ctl reload", said["message"])
+        self.assertEqual({}, self.get("/configs_changed")["sections"])
+        self.assertEqual("tcp", self.get("/listeners_status")[0]["type"])
 
     def test_who_decides_about_clients(self):
         self.assertEqual("password_based:built_in_database",
@@ -266,7 +282,29 @@ class Reading(unittest.TestCase):
             "GET", "/prometheus/stats?mode=node",
             headers={"Accept": "application/json"})
         self.assertEqual((200, 1), (status, numbers["troupe_connections_count"]))
-        self.api.get("/prometheus/stats?mode=all_nodes_aggregated", 400)
+        self.api.get("/prometheus/stats?mode=some", 400)
+        auth = self.bytes_of("/prometheus/auth?mode=all_nodes_unaggregated")
+        self.assertIn(b'\ntroupe_authentication_failure{node="', auth)
+        self.assertNotIn(b"troupe_connections_count", auth)
+        self.assertEqual(b"", self.bytes_of("/prometheus/schema_validation"))
+
+    def test_data_rules_answer_as_the_document_says(self):
+        other = self.enterContext(Broker())
+        named = {"type": "mqtt", "name": "m"}
+        user = {**named, "connector": "m", "parameters": {"topic": "t"}}
+        for kind, name, body in (
+                ("/connectors", "mqtt:m", {**named, "server": f"127.0.0.1:{other.port}"}),
+                ("/actions", "mqtt:m", user), ("/sources", "mqtt:m", user),
+                ("/rules", "r", {"id": "r", "sql": 'SELECT * FROM "ruled"',
+                                 "actions": ["mqtt:m", {"function": "console"}]})):
+            self.api.post(kind, body, 201)
+            self.addCleanup(self.api.delete, f"{kind}/{name}")
+            for path, calls in self.document["paths"].items():
+                if path.startswith(kind[:-1]) and "get" in calls:
+                    self.get(path.replace("{id}", name), template=path)
+        page = self.bytes_of("/prometheus/data_integration")
+        self.assertIn(b"\ntroupe_rule_matched{", page)
+        self.assertNotIn(b"troupe_connections_count", page)
 
     def test_balancers_ask_without_a_key(self):
         with Api(self.broker) as anybody:
@@ -335,6 +373,12 @@ class Reading(unittest.TestCase):
         self.assertEqual(1, self.get("/sessions_count"))
         self.get("/monitor?latest=60")
         self.assertEqual([node["node"]], self.get("/cluster")["nodes"])
+        self.assertEqual(node["node"],
+                         self.get("/cluster/topology")[0]["core_node"])
+        self.assertIn("is alone", self.api.put("/cluster/b@127.0.0.1/invite",
+                                               None, 400)["message"])
+        self.api.delete("/clients/a")
+        self.assertGreaterEqual(self.get("/stats")[0]["live_connections.max"], 1)
         self.assertEqual([], self.get("/alarms?activated=true")["data"])
 
     def test_a_trace(self):
@@ -350,7 +394,19 @@ class Reading(unittest.TestCase):
         json.loads(got[-1]["items"].splitlines()[0])
         self.assertEqual("running", self.get("/trace")[0]["status"])
         self.api.put("/trace/t1/stop")
+        file, = self.get("/trace/t1/log_detail",
+                         template="/trace/{name}/log_detail")
+        archive = zipfile.ZipFile(io.BytesIO(self.bytes_of("/trace/t1/download")))
+        lines = archive.read(f"{file['node']}-t1.log").decode()
+        self.assertTrue(lines.startswith(got[-1]["items"]))
+        self.assertGreaterEqual(file["size"], len(got[-1]["items"]))
         self.api.delete("/trace/t1")
+        self.api.get("/trace/t1/log_detail", 404)
+        for name in ("t2", "t3"):
+            self.api.post("/trace", {"name": name, "type": "topic",
+                                     "topic": name})
+        self.assertEqual(["t2", "t3"], [x["topic"] for x in self.get("/trace")])
+        self.api.delete("/trace")
         self.assertEqual([], self.get("/trace"))
 
     def test_clients_in_trouble(self):
@@ -372,6 +428,39 @@ class Reading(unittest.TestCase):
         row, = self.get("/troubles")["data"]
         self.assertEqual(("slow", "backlog"),
                          (row["clientid"], row["reasons"][0]["kind"]))
+
+
+class Troubles(unittest.TestCase):
+    def setUp(self):
+        self.broker = self.enterContext(Broker(
+            "log.level=error", "slow_subs.enable=true",
+            "slow_subs.threshold=100ms", http=True))
+        self.api = self.enterContext(Api(self.broker, administrator(self.broker)))
+
+    def test_a_refused_client_is_listed_until_it_gets_in(self):
+        self.api.post("/authentication/password_based:built_in_database/users",
+                      {"user_id": "ann", "password": "right"}, 201)
+        for _ in range(2):
+            with Client(self.broker.port) as client:
+                client.connect("till", user="ann", password="wrong", code=0x86)
+        row, = self.api.get("/troubles")["data"]
+        reason, = row["reasons"]
+        self.assertEqual(("till", "ann", "127.0.0.1", "login", 2),
+                         (row["clientid"], row["username"], row["ip_address"],
+                          reason["kind"], reason["value"]))
+        with Client(self.broker.port) as client:
+            client.connect("till", user="ann", password="right")
+            wait_until(lambda: not self.api.get("/troubles")["data"], "it stays")
+
+    def test_publications_over_http_show_slow_subscribers(self):
+        with Client(self.broker.port).connect("late") as client:
+            client.subscribe("t", 1)
+            self.api.post("/publish", {"topic": "t", "payload": "", "qos": 1})
+            time.sleep(0.2)
+            client.take(1)
+            client.ping()
+            row, = self.api.get("/troubles")["data"]
+            self.assertEqual("slow", row["reasons"][0]["kind"])
 
 
 class AlarmsTest(unittest.TestCase):

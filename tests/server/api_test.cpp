@@ -3,6 +3,7 @@
 #include "server/api/api_input.hpp"
 #include "server/api/api_keys.hpp"
 #include "server/api/api_server.hpp"
+#include "server/refused_logins.hpp"
 
 #include <boost/json.hpp>
 #include <boost/test/unit_test.hpp>
@@ -295,4 +296,44 @@ BOOST_AUTO_TEST_CASE(the_end_of_a_key_is_a_time) {
   BOOST_TEST(*read_expiry("1814443200000") == 1'814'443'200'000);
   for (const auto* x : {"soon", "-1", "0", "12x"})
     BOOST_TEST(!read_expiry(x), x);
+}
+
+BOOST_AUTO_TEST_CASE(
+  scopes_of_a_key_come_from_its_line_and_stay_in_its_record) {
+  std::vector<std::string> problems;
+  const auto all = read_key_file(
+    "a:1:viewer:audit,monitoring\nb:2\nc:3:viewer:\nd:4:viewer:all", "keys",
+    problems);
+  BOOST_TEST_REQUIRE(problems.size() == 1U);
+  BOOST_TEST(problems[0].starts_with("keys:4: there is no scope all"));
+  const auto stored = [&](std::size_t i) {
+    return api_key_from(to_record(all.at(i)))->scopes;
+  };
+  BOOST_TEST(allows(stored(0), "/trace/{name}"));
+  BOOST_TEST(!allows(stored(0), "/clients"));
+  BOOST_TEST(allows(stored(1), "/clients"));
+  BOOST_TEST(!allows(stored(2), "/clients"));
+}
+
+BOOST_AUTO_TEST_CASE(no_call_is_of_the_scope_system_by_oversight) {
+  for (const auto& subject : api_subjects())
+    for (const auto& x : subject.calls)
+      if (x.access != api_access::anybody && x.access != api_access::people
+          && scope_of(x.path) == "system")
+        BOOST_TEST((x.path.starts_with("/listeners")
+                    || x.path.starts_with("/configs")
+                    || subject.name == "People"),
+                   x.path);
+}
+
+BOOST_AUTO_TEST_CASE(refusals_are_counted_bounded_and_forgotten) {
+  refused_logins all;
+  const refused_logins::time_point now{};
+  for (int i = 0; i != 1'000; ++i) {
+    all.add({"stranger-" + std::to_string(i), "", "", "", now});
+    all.add({"till", "", "", "", now});
+  }
+  BOOST_TEST(all.latest(now).size() == refused_logins::clients_max);
+  BOOST_TEST(all.latest(now).front().times == 1'000U);
+  BOOST_TEST(all.latest(now + refused_logins::remembered).empty());
 }

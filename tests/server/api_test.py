@@ -111,6 +111,26 @@ class Keys(unittest.TestCase):
         self.assertEqual([], self.broker.ask("api-key", "list"))
 
 
+class Scopes(unittest.TestCase):
+    def test_a_key_is_kept_to_its_scopes(self):
+        with Broker(http=True) as broker, log_in(broker) as person:
+            for wrong in (["everything"], "publish", [1]):
+                person.post("/api_key", {"name": "k", "scopes": wrong}, 400)
+            made = person.post("/api_key", {"name": "k", "scopes": ["monitoring"]})
+            self.assertEqual(["monitoring"], made["scopes"])
+            with Api(broker, f"{made['api_key']}:{made['api_secret']}") as api:
+                api.get("/stats")
+                self.assertIn("monitoring", [
+                    x["name"] for x in api.get("/api_key_scopes")["scopes"]])
+                person.put("/api_key/k", {"desc": "scopes stay"})
+                self.assertIn("connections", api.get("/clients", 403)["message"])
+                api.post("/publish", {"topic": "t", "payload": ""}, 403)
+                person.put("/api_key/k", {"scopes": []})
+                api.get("/stats", 403)
+                person.put("/api_key/k", {"scopes": "unset"})
+                api.get("/clients")
+
+
 class KeyFile(unittest.TestCase):
     def test_keys_of_a_file_are_read_again_and_stay_as_they_are(self):
         with ConfiguredBroker(None, "api_key.rate_limit=1000/s",
