@@ -27,6 +27,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+import waiting_rule
 from device import (FOREVER, IDENTIFIER, PUBREC, PUBREL, USER_PROPERTY, Device,
                     Message, Owed, Publication, Will)
 from broker import Broker, string, troupe, wait_until
@@ -250,6 +251,8 @@ class Maker:
         with self.broker("storage.flush_interval=100ms") as broker:
             early = Story(broker, "early")
             early.happen()
+            waiting_rule.make(broker)
+            ruled = waiting_rule.feed(broker, "early")
             broker.ask("ban", "add", "clientid", "thief", "--reason", "why")
             wait_until_flushed(broker)
         held = self.subscribe_until_killed()
@@ -259,6 +262,7 @@ class Maker:
         with self.broker("storage.flush_interval=10m") as broker:
             late = Story(broker, "late")
             late.happen()
+            ruled += waiting_rule.feed(broker, "late")
         entries = self.rows()["last_entry"] - settled["last_entry"]
         assert entries > 100, f"the log has {entries} entries more"
         assert self.rows() == settled | {"last_entry": settled["last_entry"]
@@ -272,6 +276,7 @@ class Maker:
             "delayed": 2,
             "banned": ["thief"],
             "restless": held,
+            "ruled": ruled,
         }
 
 

@@ -12,6 +12,7 @@ import time
 import unittest
 from typing import Any
 
+import waiting_rule
 from device import FOREVER, Device, Message, Owed, Publication
 from broker import Broker, troupe
 
@@ -49,7 +50,7 @@ class Opened:
     def start(self) -> Broker:
         # An hour counts of all that has passed since the data was written.
         made = Broker(*self.known["settings"], "durability.max_clock_jump=1h",
-                      data_dir=self.data)
+                      data_dir=self.data, http=True)
         self.case.addCleanup(made.close)
         return made
 
@@ -87,6 +88,8 @@ class FixtureTest(unittest.TestCase):
                 self.take_all(client, owed)
         self.nothing_more(clients)
         self.exclusive(data, broker)
+        if ruled := data.known.get("ruled"):
+            self.assertCountEqual(ruled, waiting_rule.take(broker, len(ruled)))
         # Nobody is served a second time, whatever happens to the broker. For
         # QoS 1 that holds from the end of a connection on: these take over.
         data.connect_all(broker)

@@ -22,7 +22,8 @@ struct reason {
 };
 
 constexpr std::string_view no_rules =
-  "rules and connections to other systems are not taken over";
+  "rules and connections to other systems are not taken over: the same "
+  "sections work when they are written as TOML, see docs/rules.md";
 
 /// Sections without a counterpart of the same name; others are told so.
 constexpr auto not_carried = std::to_array<reason>(

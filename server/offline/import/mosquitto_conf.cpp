@@ -139,9 +139,9 @@ private:
     if (word == "connection") {
       bridge_ = true;
       into_.leave_out(x.at, "bridge " + x.value
-                              + ": this broker makes no connections to others; "
-                                "a Mosquitto with this section alone can go on "
-                                "as a client of both");
+                              + ": make a connector of the type mqtt, with an "
+                                "action for what goes out and a source for "
+                                "what comes in, see docs/connectors.md");
     } else if (word == "listener") {
       begin_listener(x);
     } else if (word.starts_with("bridge_") || word.starts_with("local_")
