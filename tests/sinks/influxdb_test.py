@@ -13,7 +13,7 @@ import suite
 from broker import PATIENCE
 from daemon import Daemon
 from free_ports import free_port
-from target import PASSWORD, WRONG_PASSWORD, Arrival, Fault, Json, Target, trusting
+from target import PASSWORD, WRONG_PASSWORD, Arrival, Fault, Json, Target
 from threaded_server import Answer, Request, web_server
 from web_target import basic
 
@@ -79,7 +79,7 @@ class InfluxDB(Target):
         return self.connector(password=WRONG_PASSWORD)
 
     def tls_connector(self, ca: pathlib.Path) -> Json:
-        return {"server": f"127.0.0.1:{self.gateway.port}", **trusting(ca),
+        return {"server": f"127.0.0.1:{self.gateway.port}", **self.mutual_tls(ca),
                 "parameters": {"org": "R&D", "bucket": "plant", "token": PASSWORD}}
 
     def prepare(self, place: str) -> Json:

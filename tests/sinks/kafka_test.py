@@ -11,7 +11,7 @@ import suite
 from kafka_mock import POISON, KafkaMock, front
 from publisher import TOPICS
 from sink import eventually
-from target import PASSWORD, WRONG_PASSWORD, Arrival, Fault, Json, Target, trusting
+from target import PASSWORD, WRONG_PASSWORD, Arrival, Fault, Json, Target
 from threaded_server import ThreadedServer
 
 UNKNOWN_TOPIC, NOT_ENOUGH_REPLICAS, TOPIC_AUTHORIZATION_FAILED = 3, 19, 29
@@ -34,11 +34,11 @@ class Kafka(Target):
                 "authentication": {"username": "writer", "password": password}}
 
     def refused_connector(self) -> Json:
-        return self.connector(WRONG_PASSWORD)
+        return {**self.connector(WRONG_PASSWORD), "connect_timeout": "30s"}
 
     def tls_connector(self, ca: pathlib.Path) -> Json:
         return {**self.connector(), "bootstrap_hosts": f"127.0.0.1:{self.secure.port}",
-                "connect_timeout": "30s", **trusting(ca)}
+                "connect_timeout": "30s", **self.mutual_tls(ca)}
 
     def prepare(self, place: str) -> Json:
         self.mock.ask("create", place)
@@ -97,6 +97,9 @@ class Tests(suite.Suite):
             eventually(lambda: sink.metrics()["success"], sink.state)
         # The try during which the fault ended may have been given up too.
         self.assertIn(len(self.target.arrived(sink.place)), (1, 2))
+
+    def test_a_probe_says_that_it_is_the_password(self) -> None:
+        self.assertIn("SASL authentication error", self.refusal_of(self.target.refused_connector()))
 
     def test_a_message_that_is_too_large_is_a_dead_letter(self) -> None:
         with self.flow("too_large") as (sink, publisher):

@@ -16,7 +16,7 @@ from free_ports import free_ports
 from publisher import TOPICS, Publisher
 from sink import eventually
 from tally import Tally
-from target import PASSWORD, WRONG_PASSWORD, Arrival, Fault, Json, Target, trusting
+from target import PASSWORD, WRONG_PASSWORD, Arrival, Fault, Json, Target
 
 CONFIGURATION = """
 persistence true
@@ -30,6 +30,8 @@ listener {port} 127.0.0.1
 listener {tls_port} 127.0.0.1
 certfile {tls.certificate}
 keyfile {tls.key}
+cafile {tls.ca}
+require_certificate true
 """
 ACL = "topic readwrite #\nuser bridge\ntopic {} #\n"
 
@@ -82,7 +84,7 @@ class Mosquitto(Target):
         return {**self.connector(), "password": WRONG_PASSWORD}
 
     def tls_connector(self, ca: pathlib.Path) -> Json:
-        return {**self.connector(), "server": f"127.0.0.1:{self.tls_port}", **trusting(ca)}
+        return {**self.connector(), "server": f"127.0.0.1:{self.tls_port}", **self.mutual_tls(ca)}
 
     def prepare(self, place: str) -> Json:
         subscriber(self.port, place).socket.close()
@@ -146,12 +148,12 @@ class Tests(suite.Suite):
     def wait_for_source(self, name: str, connected: bool = True) -> None:
         def state() -> Json:
             return dict(self.operator.expect(200, "GET", f"/sources/mqtt:{name}"))
-        eventually(lambda: (state()["status"] == "connected") == connected, state)
+        eventually(lambda: bool(state()["status"] == "connected") == connected, state)
 
     def wait_until_it_receives(self, name: str) -> None:
         def metrics() -> Json:
             return dict(self.operator.expect(200, "GET", f"/sources/mqtt:{name}/metrics"))
-        eventually(lambda: metrics()["metrics"]["received"] >= TOPICS, metrics)
+        eventually(lambda: int(metrics()["metrics"]["received"]) >= TOPICS, metrics)
 
     def test_each_version_and_qos_arrives(self) -> None:
         for version, qos in (("v3", 1), ("v4", 1), ("v4", 2), ("v5", 2)):
@@ -160,6 +162,17 @@ class Tests(suite.Suite):
                 # So that batches are larger than any window.
                 with self.target.silent(sink.place):
                     publisher.go_on(10)
+
+    def test_acknowledgements_may_come_in_any_order(self) -> None:
+        """As those of Troupe do, for topics of different shards."""
+        place, port = "into_troupe", self.operator.broker.port
+        subscriber(port, f"{place}/#").socket.close()
+        with self.sink(place, {"topic": place + "/${topic}", "payload": "${payload}"},
+                       {"server": f"127.0.0.1:{port}", "max_inflight": 5}) as sink:
+            with Publisher(port, place) as publisher:
+                publisher.go_on(10)
+            self.compare_here(place, publisher)
+            self.assertEqual(sink.metrics()["retried"], 0)
 
     def test_a_retained_message_at_qos_0_arrives_with_its_id(self) -> None:
         with self.sink("kept", {"topic": "kept", "qos": 0, "retain": True}) as sink:

@@ -17,7 +17,7 @@ from tally import Tally
 from target import Fault, Json, Target
 from tls_files import TlsFiles
 
-ROW = "| {:<12} | {:<18} | {:>6} | {:>7} | {:>7} |"
+ROW = "| {:<14} | {:<18} | {:>6} | {:>7} | {:>7} |"
 
 
 class Suite(unittest.TestCase):

@@ -99,6 +99,11 @@ class Target(abc.ABC):
         """Settings for TLS that trust `ca`. The server shows `tls.certificate`."""
         raise unittest.SkipTest("this server has no TLS")
 
+    def mutual_tls(self, ca: pathlib.Path) -> Json:
+        """As `trusting`, with a certificate to show: that of the server's authority."""
+        return {"ssl": {**trusting(ca)["ssl"], "certfile": str(self.tls.ca),
+                        "keyfile": str(self.tls.directory / "ca.key")}}
+
     def refused_connector(self) -> Json:
         """Settings with WRONG_PASSWORD."""
         raise unittest.SkipTest("this server asks for no credentials")

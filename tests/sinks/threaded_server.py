@@ -15,7 +15,7 @@ Conversation = Callable[[socket.socket], object]
 
 
 class ThreadedServer(socketserver.ThreadingTCPServer):
-    """Serves until it is left. A conversation ends when its client does."""
+    """Serves until it is left. With TLS it demands a certificate of its clients."""
 
     daemon_threads = True
     request_queue_size = 128
@@ -28,6 +28,8 @@ class ThreadedServer(socketserver.ThreadingTCPServer):
         if tls:
             self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             self.context.load_cert_chain(tls.certificate, tls.key)
+            self.context.load_verify_locations(tls.ca)
+            self.context.verify_mode = ssl.CERT_REQUIRED
         threading.Thread(target=self.serve_forever, args=(0.1,), daemon=True).start()
 
     def finish_request(self, request: object, client_address: object) -> None:

@@ -7,7 +7,7 @@ import contextlib
 import pathlib
 from collections.abc import Iterator
 
-from target import PASSWORD, WRONG_PASSWORD, Arrival, Fault, Json, Target, trusting
+from target import PASSWORD, WRONG_PASSWORD, Arrival, Fault, Json, Target
 from threaded_server import Answer, Request, web_server
 
 
@@ -51,7 +51,8 @@ class WebTarget(Target):
         return self.settings(f"http://{self.network.address}", WRONG_PASSWORD)
 
     def tls_connector(self, ca: pathlib.Path) -> Json:
-        return {**self.settings(f"https://127.0.0.1:{self.secure.port}", PASSWORD), **trusting(ca)}
+        return {**self.settings(f"https://127.0.0.1:{self.secure.port}", PASSWORD),
+                **self.mutual_tls(ca)}
 
     def arrived(self, place: str) -> list[Arrival]:
         return list(self.arrivals[place])
