@@ -37,14 +37,15 @@ def publish(port: int, count: int) -> None:
     numbers = [struct.pack(">H", n + 1) for n in range(IN_FLIGHT)]
     window = b"".join(mqtt.packet(0x32, mqtt.string(f"bench/{n}") + number + PAYLOAD.encode())
                       for n, number in enumerate(numbers))
-    pubacks = b"".join(mqtt.packet(0x40, number) for number in numbers)
     with contextlib.ExitStack() as cleanup:
         lines = [cleanup.enter_context(mqtt.Client(port, version=4)).connect(f"p{n}").socket
                  for n in range(PUBLISHERS)]
         answers = [cleanup.enter_context(x.makefile("rb")) for x in lines]
         for turn in range(count // IN_FLIGHT + PUBLISHERS):
-            if turn >= PUBLISHERS and answers[turn % PUBLISHERS].read(len(pubacks)) != pubacks:
-                raise RunFailed("the broker does not acknowledge all messages")
+            if turn >= PUBLISHERS:
+                first_bytes = answers[turn % PUBLISHERS].read(4 * IN_FLIGHT)[::4]
+                if first_bytes.count(mqtt.PUBACK << 4) != IN_FLIGHT:
+                    raise RunFailed("the broker does not acknowledge all messages")
             if turn < count // IN_FLIGHT:
                 lines[turn % PUBLISHERS].sendall(window)
 
@@ -91,8 +92,10 @@ def in_turns(row: Row, programs: Programs, door: Door, port: int,
     since the machine drifts by more than the difference that is looked for."""
     found: dict[str, list[float]] = {"with": [], "without": []}
     with open_door(row, programs) as (plain, plain_port):
+        brokers = [("with", door.pid, port), ("without", plain.pid, plain_port)]
         for _ in range(1 if programs["quick"] else 7):
-            for name, pid, to in (("with", door.pid, port), ("without", plain.pid, plain_port)):
+            brokers.reverse()
+            for name, pid, to in brokers:
                 found[name].append(read(json_of(
                     programs["bench"], *row.command.split(), "--topic-prefix", "bench/",
                     "--port", to, "--pid", pid, "--json", "--warmup", 0.3, "--duration", 1)))

@@ -31,6 +31,8 @@ def of_tests(name: str) -> typing.Any:
     for folder in ("sinks", "server", "support", "clients"):
         if str(TESTS / folder) not in sys.path:
             sys.path.insert(0, str(TESTS / folder))
+            # Tests have a module of this name too; scripts have imported theirs by now.
+            sys.modules.pop("cluster", None)
     return importlib.import_module(name)
 
 
