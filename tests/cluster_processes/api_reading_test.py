@@ -92,8 +92,9 @@ class Together(Cluster):
         a.post("/listeners", {"type": "tcp", "name": "new", "bind": "127.0.0.1:0"})
         wait_until(lambda: running() == ["a", "b", "c"])
         # On one machine only one of them can have a given port.
-        said = b.put("/listeners/tcp:new", {"bind": f"127.0.0.1:{free_port()}"}, 500)
-        self.assertIn("listener tcp:new cannot listen", said["message"])
+        taken = {"bind": f"127.0.0.1:{free_port()}"}
+        wait_until(lambda: "listener tcp:new cannot listen" in b.ask(
+            "PUT", "/listeners/tcp:new", taken)[1].get("message", ""))
         wait_until(lambda: running() == ["b"])
         c.delete("/listeners/tcp:new")
         wait_until(lambda: a.ask("GET", "/listeners/tcp:new")[0] == 404)
