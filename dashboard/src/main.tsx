@@ -4,13 +4,16 @@ import { render, type JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import "./style.css";
 import { call, CallError } from "./api";
-import { Shell } from "./parts/Shell";
+import { listOf, Shell } from "./parts/Shell";
 import { Empty } from "./parts/Notice";
+import { AccessRules } from "./pages/AccessRules";
 import { Alarms } from "./pages/Alarms";
 import { Audit } from "./pages/Audit";
 import { Bans } from "./pages/Bans";
 import { ClientPage } from "./pages/Client";
 import { Clients } from "./pages/Clients";
+import { DataRulePage } from "./pages/DataRule";
+import { DataRules } from "./pages/DataRules";
 import { Groups } from "./pages/Groups";
 import { Keys } from "./pages/Keys";
 import { Listeners } from "./pages/Listeners";
@@ -18,8 +21,8 @@ import { Log } from "./pages/Log";
 import { Login } from "./pages/Login";
 import { Nodes } from "./pages/Nodes";
 import { Overview } from "./pages/Overview";
+import { Resources } from "./pages/Resources";
 import { Retained } from "./pages/Retained";
-import { Rules } from "./pages/Rules";
 import { Tool } from "./pages/Tool";
 import { Topics } from "./pages/Topics";
 import { Troubles } from "./pages/Troubles";
@@ -40,8 +43,13 @@ const pages: Record<string, [() => JSX.Element | null, TextKey]> = {
   retained: [Retained, "retained.title"],
   groups: [Groups, "groups.title"],
   tool: [Tool, "tool.title"],
+  "data-rules": [DataRules, "data_rules.title"],
+  "data-rule": [DataRulePage, "data_rule.add"],
+  connectors: [() => <Resources kind="connectors" />, "connectors.title"],
+  actions: [() => <Resources kind="actions" />, "actions.title"],
+  sources: [() => <Resources kind="sources" />, "sources.title"],
   users: [Users, "users.title"],
-  rules: [Rules, "rules.title"],
+  rules: [AccessRules, "rules.title"],
   bans: [Bans, "bans.title"],
   keys: [Keys, "keys.title"],
   nodes: [Nodes, "nodes.title"],
@@ -58,7 +66,7 @@ function Page() {
   }, [name]);
   return (
     <Shell>
-      {page !== "client" && <h1>{t(title)}</h1>}
+      {!listOf[page] && <h1>{t(title)}</h1>}
       {Shown ? <Shown key={`${page}/${subject}`} /> : <Empty>{t("error.no_page_help")}</Empty>}
     </Shell>
   );

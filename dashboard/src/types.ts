@@ -166,6 +166,7 @@ export interface Change {
 }
 
 export interface Key {
+  scopes?: string[];
   name: string;
   api_key?: string;
   api_secret?: string;

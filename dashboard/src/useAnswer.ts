@@ -8,6 +8,8 @@ export interface Answer<T> {
   value: T | undefined;
   error: Error | undefined;
   again: () => void;
+  /** With what a change has answered; an older question that is under way is dropped. */
+  replace: (value: T) => void;
 }
 
 /** @param to     path and query; undefined: nothing is asked.
@@ -50,5 +52,9 @@ export function useAnswer<T>(to: string | undefined, every = 0): Answer<T> {
     };
   }, [to, every, turn]);
   const again = useCallback(() => setTurn((x) => x + 1), []);
-  return { value: got.value, error: got.to === to ? got.error : undefined, again };
+  const replace = (value: T) => {
+    setGot({ to, value });
+    again();
+  };
+  return { value: got.value, error: got.to === to ? got.error : undefined, again, replace };
 }

@@ -7,6 +7,7 @@ works on them, and prints where, and who may log in.
 from __future__ import annotations
 
 import pathlib
+import socket
 import sys
 import threading
 import time
@@ -42,6 +43,7 @@ class Fleet:
     def __init__(self, api: Api, ports: list[int]) -> None:
         self.api, self.ports = api, ports
         self.clients: dict[str, Any] = {}
+        self.deaf = socket.socket()  # has a port, and refuses who connects
 
     def join(self, name: str, **how: Any) -> Any:
         port = self.ports[len(self.clients) % len(self.ports)]
@@ -94,7 +96,19 @@ class Fleet:
         archive.subscribe("$share/archive/plant/#", 1)
         archive.socket.close()
 
+    def data_rule(self) -> None:
+        """Whose target is away."""
+        self.deaf.bind(("127.0.0.1", 0))
+        named = {"type": "mqtt", "name": "branch", "description": MARKUP}
+        self.api.post("/connectors", {
+            **named, "server": f"127.0.0.1:{self.deaf.getsockname()[1]}"}, 201)
+        self.api.post("/actions", {
+            **named, "connector": "branch", "parameters": {"topic": "up/${topic}"}}, 201)
+        self.api.post("/rules", {"id": "to-branch", "sql": 'SELECT * FROM "branch/#"',
+                                 "actions": ["mqtt:branch"], "description": CHINESE}, 201)
+
     def close(self) -> None:
+        self.deaf.close()
         for client in self.clients.values():
             client.socket.close()
 
@@ -118,6 +132,7 @@ def everybody(api: Api, ports: list[int]) -> Fleet:
     made.slow()
     made.flapping()
     made.groups()
+    made.data_rule()
     api.post(f"{RULES}/users", [{"username": "outlet-17", "rules": [
         {"topic": "outlet/17/#", "permission": "allow", "action": "all"},
         {"topic": "outlet/#", "permission": "deny", "action": "subscribe"}]}], 204)

@@ -55,7 +55,7 @@ class Files(unittest.TestCase):
 
     def test_all_together_are_small(self) -> None:
         sizes = {x.name: len(gzip.compress(x.read_bytes(), 9)) for x in FOLDER.iterdir()}
-        self.assertLess(sum(sizes.values()), 60_000, sizes)
+        self.assertLess(sum(sizes.values()), 75_000, sizes)
 
 
 class FirstPaint(Pages):

@@ -72,7 +72,6 @@ function Subscriptions({ id }: { id: string }) {
   );
 }
 
-/** Only its session knows them: there is none while the client is away. */
 function Messages({ id, kind }: { id: string; kind: "mqueue_messages" | "inflight_messages" }) {
   const { value, error, again } = useAnswer<{ data: OpenMessage[] }>(
     `${path`clients/${id}/`}${kind}?limit=100&payload=base64&max_payload_bytes=200`, 5_000);
@@ -104,7 +103,7 @@ function Banned({ of: x, done }: { of: Ban; done: () => void }) {
 
 /** Of clients that are connected, away and not known. */
 const tabs: [tab: string, title: TextKey, at: string][] = [
-  ["", "client.subscriptions", "connected away"], ["queue", "client.queued", "connected"],
+  ["", "client.subscriptions", "connected away"], ["queue", "client.queued", "connected away"],
   ["flight", "client.in_flight", "connected"], ["trace", "trace.title", "connected away gone"]];
 
 export function ClientPage() {

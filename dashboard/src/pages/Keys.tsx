@@ -36,14 +36,16 @@ function Programs() {
         actions={<Act label="key.add" done={again} fields={[
           { name: "name", label: "key.name" }, roles("viewer", "publisher", "administrator"),
           { name: "days", label: "key.days", kind: "number", optional: true, help: "key.days_help" },
+          { name: "scopes", label: "key.scopes", optional: true, help: "key.scopes_help", placeholder: "publish, monitoring" },
           { name: "desc", label: "key.description", optional: true },
-        ]} act={async ({ name, role, days, desc }) => tell(await call<Key>("POST", "api_key", {
-          name, role, desc, enable: true,
+        ]} act={async ({ name, role, days, scopes, desc }) => tell(await call<Key>("POST", "api_key", {
+          name, role, desc, enable: true, scopes: `${scopes}`.match(/[^\s,，]+/g) ?? undefined,
           expired_at: days ? new Date(Date.now() + Number(days) * 86_400_000).toISOString() : "infinity",
         }))} />}
         columns={[
           { title: "key.name", kind: "wide", cell: (x) => <span class="name">{x.name}</span> },
           { title: "key.role", cell: (x) => known(`role.${x.role}`) ?? x.role ?? "" },
+          { title: "key.scopes", minor: true, cell: (x) => x.scopes?.join(", ") ?? t("filter.all") },
           { title: "key.state", cell: (x) => (x.expired ? <State of="expired" tone="bad" />
             : <State of={x.enable ? "enabled" : "disabled"} tone={x.enable ? "good" : "calm"} />) },
           { title: "key.expires", minor: true, cell: (x) => {

@@ -8,14 +8,14 @@ import { known, t } from "../texts";
 import type { Alarm, Reason, Trouble } from "../types";
 import { useAnswer } from "../useAnswer";
 
-const tones: Record<string, Tone> = { drops: "bad", refused: "bad", backlog: "warn", slow: "warn", flapping: "warn" };
+const tones: Record<string, Tone> = { drops: "bad", refused: "bad", login: "bad", backlog: "warn", slow: "warn", flapping: "warn" };
 
 const sentence = (text: string) => text.replace(/^\p{Ll}/u, (x) => x.toUpperCase()).replace(/[^.!?]$/, "$&.");
 
 /** The server says it in English, and with more detail; the dictionaries say it for others. */
 function words(of: Reason, connected: boolean): [text: string, advice: string] {
-  if (language.get() === "en" && of.text) return [sentence(of.text), sentence(of.advice)];
-  return [known(`trouble.${of.kind}.text`, { n: of.value }) ?? of.text,
+  if (language.get() === "en" && of.text && of.kind !== "login") return [sentence(of.text), sentence(of.advice)];
+  return [known(`trouble.${of.kind}.text`, { n: of.value, why: of.text }) ?? of.text,
     known(`trouble.${of.kind}.advice${connected ? "" : "_away"}`) ?? known(`trouble.${of.kind}.advice`) ?? of.advice];
 }
 
@@ -23,7 +23,7 @@ function One({ of }: { of: Trouble }) {
   return (
     <li>
       <div class="who">
-        <a class="name" href={link("client", of.clientid)}>{of.clientid}</a>{" "}
+        {of.clientid ? <a class="name" href={link("client", of.clientid)}>{of.clientid}</a> : t("troubles.nameless")}{" "}
         {!of.connected && <Badge tone="calm">{t("state.disconnected")}</Badge>}
         <p>{[of.username, of.ip_address, of.node].filter(Boolean).join(" · ")}</p>
       </div>

@@ -1,19 +1,23 @@
 // Questions before something is changed, and forms. The browser's own <dialog> keeps
 // the focus inside and closes with Escape.
 
-import type { ComponentChildren } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { ComponentChildren, JSX } from "preact";
+import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { mayChange } from "../session";
 import { t, type TextKey } from "../texts";
 import { Failure } from "./Notice";
 
+/** A text of the dictionaries, or one of the server. */
+type Words = TextKey | JSX.Element;
+const words = (x: Words) => (typeof x === "string" ? t(x) : x);
+
 export interface Field {
   name: string;
-  label: TextKey;
+  label: Words;
   kind?: "text" | "password" | "number" | "check" | "area";
   options?: [value: string, label: string][];
   value?: string | boolean;
-  help?: TextKey;
+  help?: Words;
   optional?: boolean;
   placeholder?: string;
 }
@@ -40,9 +44,23 @@ export function FieldInput({ field }: { field: Field }) {
       placeholder={field.placeholder} autocomplete={kind === "password" ? "new-password" : "off"} />;
   return (
     <label class={kind === "check" ? "check" : "field"}>
-      <span>{t(field.label)}</span>
+      <span>{words(field.label)}</span>
       {input}
-      {field.help && <small id={`help-${name}`}>{t(field.help)}</small>}
+      {field.help && <small id={`help-${name}`}>{words(field.help)}</small>}
+    </label>
+  );
+}
+
+/** A choice that changes what else is shown. */
+export function Choice({ label, value, options, choose }: {
+  label: TextKey; value: string; options: [value: string, label: string][]; choose: (value: string) => void;
+}) {
+  return (
+    <label class="field">
+      <span>{t(label)}</span>
+      <select value={value} onChange={(event) => choose(event.currentTarget.value)}>
+        {options.map(([key, text]) => <option key={key} value={key}>{text}</option>)}
+      </select>
     </label>
   );
 }
@@ -53,17 +71,19 @@ export function read(form: HTMLFormElement, fields: Field[]): Entered {
     name, kind === "check" ? data.has(name) : `${data.get(name) ?? ""}`]));
 }
 
-export function Dialog({ title, danger, button, fields = [], children, act, close }: {
+export function Dialog({ title, danger, wide, button, fields = [], children, act, close }: {
   title: string;
   danger?: boolean;
+  wide?: boolean;
   button: string;
   fields?: Field[];
   children?: ComponentChildren;
   /** What it throws is shown, and the dialog stays open. */
-  act: (entered: Entered) => Promise<unknown>;
+  act: (entered: Entered, form: HTMLFormElement) => Promise<unknown>;
   close: () => void;
 }) {
   const dialog = useRef<HTMLDialogElement>(null);
+  const titleId = useId();
   const [error, fail] = useState<Error>();
   const [busy, work] = useState(false);
   // At once: a person who types on does so into the dialog.
@@ -78,7 +98,8 @@ export function Dialog({ title, danger, button, fields = [], children, act, clos
     work(true);
     fail(undefined);
     try {
-      await act(read(event.currentTarget as HTMLFormElement, fields));
+      const form = event.currentTarget as HTMLFormElement;
+      await act(read(form, fields), form);
       close();
     } catch (problem) {
       fail(problem as Error);
@@ -86,9 +107,9 @@ export function Dialog({ title, danger, button, fields = [], children, act, clos
     }
   };
   return (
-    <dialog ref={dialog} onClose={close} aria-labelledby="dialog-title">
+    <dialog ref={dialog} class={wide ? "wide" : ""} onClose={close} aria-labelledby={titleId}>
       <form onSubmit={submit}>
-        <h2 id="dialog-title">{title}</h2>
+        <h2 id={titleId}>{title}</h2>
         {children}
         {fields.map((field) => <FieldInput field={field} />)}
         {error && <Failure error={error} />}

@@ -20,6 +20,9 @@ const menu: [TextKey, [page: string, title: TextKey, key: string][]][] = [
     ["clients", "clients.title", "c"], ["topics", "topics.title", "t"],
     ["retained", "retained.title", "r"], ["groups", "groups.title", "g"],
     ["tool", "tool.title", "p"]]],
+  ["menu.data", [
+    ["data-rules", "data_rules.title", "q"], ["actions", "actions.title", "x"],
+    ["sources", "sources.title", "f"], ["connectors", "connectors.title", "e"]]],
   ["menu.access", [
     ["users", "users.title", "u"], ["rules", "rules.title", "s"],
     ["bans", "bans.title", "b"], ["keys", "keys.title", "k"]]],
@@ -27,6 +30,9 @@ const menu: [TextKey, [page: string, title: TextKey, key: string][]][] = [
     ["nodes", "nodes.title", "n"], ["listeners", "listeners.title", "i"],
     ["audit", "audit.title", "d"]]],
 ];
+
+/** Pages about one thing, which write their own heading, and the list that each belongs to. */
+export const listOf: Record<string, string> = { client: "clients", "data-rule": "data-rules" };
 
 function Figure({ name, value, tone }: { name: TextKey; value?: number; tone?: string }) {
   return (
@@ -146,7 +152,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
   const [help, ask] = useState(false);
   useKeys(() => ask(true));
   useEffect(() => show(false), [page]);
-  const here = page === "client" ? "clients" : page;
+  const here = listOf[page] ?? page;
   return (
     <>
       <a class="skip" href="#main" onClick={(event) => {

@@ -107,7 +107,7 @@ function OfNames({ kind, turn, again }: { kind: string; turn: number; again: () 
   );
 }
 
-export function Rules() {
+export function AccessRules() {
   const { query } = route.use();
   const kind = query.of ?? "users";
   const [turn, next] = useState(0);

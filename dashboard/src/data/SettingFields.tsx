@@ -1,0 +1,79 @@
+// Forms that are made from declarations of settings, and what is read from them.
+
+import { FieldInput, read, type Field } from "../parts/Dialog";
+import { known, t } from "../texts";
+import type { Json, Setting } from "./types";
+
+const valueAt = (of: unknown, name: string) =>
+  name.split(".").reduce((at, part) => (at as Json | undefined)?.[part], of);
+
+function setAt(into: Json, [first = "", ...rest]: string[], value: unknown): void {
+  if (rest.length === 0) into[first] = value;
+  else if (typeof into[first] === "object") setAt(into[first] = { ...into[first] as Json }, rest, value);
+  else if (value !== undefined) setAt(into[first] = {}, rest, value);
+}
+
+/** What its field holds at first. */
+function shown(setting: Setting, of: Json): string | boolean {
+  const value = valueAt(of, setting.name) ?? setting.default;
+  if (setting.type === "boolean") return value === true;
+  if (value === undefined || value === null) return "";
+  if (setting.type === "texts" && Array.isArray(value)) return value.join("\n");
+  return typeof value === "object" ? JSON.stringify(value) : `${value}`;
+}
+
+function parsed(setting: Setting, entered: string | boolean): unknown {
+  const { type, name } = setting;
+  if (typeof entered === "boolean") return entered;
+  // An empty text is meant where it replaces a default.
+  if (entered === "") return setting.default && (type === "text" || type === "text_template") ? "" : undefined;
+  if (type === "integer" || (type === "duration" && /^\d+$/.test(entered))) return Number(entered);
+  if (type === "texts") return entered.split("\n").filter((line) => line !== "");
+  if (type !== "map" && type !== "any") return entered;
+  try {
+    return JSON.parse(entered);
+  } catch (problem) {
+    if (type === "any" && !/^\s*[[{]/.test(entered)) return entered;
+    throw new Error(`${t("form.no_json", { name })} ${(problem as Error).message}`);
+  }
+}
+
+function kindOf({ type, name }: Setting, value: string | boolean): Field["kind"] {
+  if (type === "boolean") return "check";
+  if (type === "secret") return "password";
+  if (type === "integer") return "number";
+  const long = /(^|\.)(sql|body|payload|write_syntax)$/.test(name) || `${value}`.includes("\n");
+  return long || type === "texts" || type === "map" ? "area" : "text";
+}
+
+function fieldOf(setting: Setting, of: Json): Field {
+  const { name, type, choices = [] } = setting;
+  const own = name.replace(/^(parameters|resource_opts)\./, "");
+  const value = shown(setting, of);
+  const title = known(`setting.${own}`) ?? known(`setting.${own.split(".").pop()}`);
+  return {
+    name, value,
+    kind: kindOf(setting, value),
+    label: <>{title} {title?.toLowerCase().replace(" ", "") !== own && <code>{own}</code>}</>,
+    help: setting.help ? <>{setting.help}</> : undefined,
+    optional: !setting.required,
+    placeholder: type === "texts" ? t("form.lines") : type === "map" ? '{"name": "value"}' : undefined,
+    options: choices.length > 0 ? [...new Set([`${value}`, ...choices])].map((x) => [x, x]) : undefined,
+  };
+}
+
+/** `of` with what was changed in the form: all else keeps its exact value, or its default.
+ * @throws Error that names the field */
+export function readSettings(form: HTMLFormElement, settings: Setting[], of: Json): Json {
+  const entered = read(form, settings.map((x) => fieldOf(x, of)));
+  const made = { ...of };
+  for (const x of settings) {
+    const value = entered[x.name] ?? "";
+    if (value !== shown(x, of)) setAt(made, x.name.split("."), parsed(x, value));
+  }
+  return made;
+}
+
+export function SettingFields({ settings, of }: { settings: Setting[]; of: Json }) {
+  return <>{settings.map((x) => <FieldInput key={x.name} field={fieldOf(x, of)} />)}</>;
+}
