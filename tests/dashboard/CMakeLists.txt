@@ -22,6 +22,8 @@ foreach(subject ${subjects})
     SKIP_RETURN_CODE 77 ENVIRONMENT
     "PYTHONDONTWRITEBYTECODE=1;TROUPE_PROGRAM=$<TARGET_FILE:troupe>;TROUPE_DASHBOARD_FOLDER=${CMAKE_BINARY_DIR}/dashboard")
 endforeach()
+# It measures the time to the first paint.
+set_tests_properties(dashboard_served PROPERTIES RUN_SERIAL TRUE)
 if(TEST dashboard_story)
   set(tests ${PROJECT_SOURCE_DIR}/tests)
   set_property(TEST dashboard_story APPEND PROPERTY ENVIRONMENT

@@ -10,7 +10,7 @@ from fleet import SETTINGS
 from pages import HERE, Pages, main
 
 sys.path.insert(0, str(HERE.parent / "clients"))
-from cluster import Cluster  # type: ignore[attr-defined]  # noqa: E402
+from cluster import Cluster  # noqa: E402
 
 from broker import DISCONNECT, wait_until  # noqa: E402
 
