@@ -43,11 +43,11 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
     said.reason = decided.reason;
     return said;
   }
-  // The name that EMQX gives such a publisher.
-  if ((to.ruled || delay_seconds != 0) && message->origin().empty())
-    message = protocol::with_origin(*message, {.client_id = "http_api",
-                                               .node = on.shared().options.name,
-                                               .serial = next_serial()});
+  if ((to.ruled || delay_seconds != 0) && message->origin().empty()) {
+    auto from = new_origin(on.shared(), on.now());
+    from.client_id = "http_api"; // as EMQX calls such a publisher
+    message = protocol::with_origin(*message, from);
+  }
   if (decided.what != way::shard) {
     if (to.ruled)
       on.tell_rules(message, to);

@@ -34,7 +34,7 @@ struct outcome {
   std::string reason{}; ///< for operators: valid UTF-8, without secrets
   /// Unless `done`: so many of the first records are acknowledged all the same.
   std::size_t taken = 0;
-  /// With `rejected`, from a target that goes on after a bad record: the
+  /// From a target that goes on after a record that it does not take: the
   /// indices of those, ascending. Unless empty, all others are acknowledged.
   std::vector<std::size_t> culprits{};
 };

@@ -18,6 +18,10 @@ struct position {
   /// When the message was received, in milliseconds of the shard's time. After
   /// a backup was restored sequences are given again, but later.
   std::int64_t received_ms = 0;
+  std::int64_t clock_lead_ms = 0; ///< as `protocol::origin` has it
+
+  /// The same moment by the wall clock.
+  std::int64_t timestamp_ms() const { return received_ms + clock_lead_ms; }
 };
 
 struct record {

@@ -17,6 +17,7 @@ enum class part : std::uint8_t {
   subject,
   facts,
   serial,
+  clock_lead,
 };
 
 void put(std::string& to, part what, std::string_view text) {
@@ -26,6 +27,22 @@ void put(std::string& to, part what, std::string_view text) {
     to += static_cast<char>(size | 0x80U);
   to += static_cast<char>(size);
   to += text;
+}
+
+void put_number(std::string& to, part what, std::uint64_t x) {
+  if (x == 0)
+    return;
+  std::array<char, sizeof x> bytes{};
+  for (std::size_t i = 0; i < bytes.size(); ++i)
+    bytes[bytes.size() - 1 - i] = static_cast<char>(x >> 8 * i);
+  put(to, what, {bytes.data(), bytes.size()});
+}
+
+std::uint64_t number_of(std::string_view bytes) noexcept {
+  std::uint64_t x = 0;
+  for (const char byte : bytes)
+    x = x << 8U | static_cast<std::uint8_t>(byte);
+  return x;
 }
 
 /// Cuts a text with its length off the front of `from`.
@@ -70,12 +87,9 @@ std::string encode_origin(const origin& x) {
   put_known(part::rules, x.rules);
   put_known(part::subject, x.subject);
   put_known(part::facts, x.facts);
-  if (x.serial != 0) {
-    std::array<char, sizeof x.serial> bytes{};
-    for (std::size_t i = 0; i < bytes.size(); ++i)
-      bytes[bytes.size() - 1 - i] = static_cast<char>(x.serial >> 8 * i);
-    put(made, part::serial, {bytes.data(), bytes.size()});
-  }
+  put_number(made, part::serial, x.serial);
+  put_number(made, part::clock_lead,
+             static_cast<std::uint64_t>(x.clock_lead_ms));
   return made;
 }
 
@@ -113,8 +127,10 @@ origin decode_origin(std::string_view bytes) noexcept {
       made.facts = *text;
       break;
     case part::serial:
-      for (const char byte : *text)
-        made.serial = made.serial << 8U | static_cast<std::uint8_t>(byte);
+      made.serial = number_of(*text);
+      break;
+    case part::clock_lead:
+      made.clock_lead_ms = static_cast<std::int64_t>(number_of(*text));
       break;
     }
   }

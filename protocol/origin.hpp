@@ -18,6 +18,9 @@ struct origin {
   std::string_view node{}; ///< that received it
   bool dup = false;
   std::uint64_t serial = 0; ///< tells it from others of its millisecond
+  /// How far the wall clock was ahead of the shards' time, which does not
+  /// follow its jumps; 0: by less than a second.
+  std::int64_t clock_lead_ms = 0;
   /// Those that it has come out of, a space behind each: loops end by this.
   std::string_view rules{};
   // Of a copy that is stored for one rule, under a topic of that rule:

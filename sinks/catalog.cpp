@@ -115,21 +115,20 @@ void catalog::remove(const definition& x, waiting what) {
 
 void catalog::change_rule(definition before, definition& after, waiting what) {
   plan_holds(after, before);
-  // While the sinks get through with the old filters they hold the new ones,
-  // too: what both match is not lost in between.
-  auto both = before;
-  for (const auto& x : after.held)
-    if (std::find(both.held.begin(), both.held.end(), x) == both.held.end())
-      both.held.push_back(x);
-  const bool widens = both.held != before.held;
-  const bool narrows = both.held.size() != after.held.size();
+  const auto changes = holds_between(before, after);
+  const bool widens = !changes.empty() && changes.front().holds;
+  const bool narrows = !changes.empty() && !changes.back().holds;
   if (widens)
     announce(after);
-  if (widens && narrows)
+  // What is new holds before what is old gets through with its messages: none
+  // falls between two filters, or between two actions.
+  auto both = before;
+  if (widens && narrows) {
+    both = with_holds_of(before, after);
+    both.changed_by = port_.node_name();
     write(before, both);
-  else
-    both = before;
-  const bool refused = what == waiting::refuse && !drains(both, after);
+  }
+  const bool refused = what == waiting::refuse && !drains(before, after);
   if (!refused)
     write(both, after);
   else if (both.revision != before.revision)
@@ -138,6 +137,15 @@ void catalog::change_rule(definition before, definition& after, waiting what) {
     port_.records().put(coming_key(port_), std::nullopt, any_revision, {});
   if (refused)
     throw messages_wait(before);
+}
+
+void catalog::undo_unfinished() {
+  const std::lock_guard lock(mutex_);
+  for (auto x : all(subject::rule))
+    if (x.changed_by == port_.node_name())
+      change_rule(x, x, waiting::discard);
+  if (port_.records().find(coming_key(port_)))
+    port_.records().put(coming_key(port_), std::nullopt, any_revision, {});
 }
 
 void catalog::announce(const definition& rule) {
@@ -151,7 +159,8 @@ void catalog::announce(const definition& rule) {
     std::this_thread::sleep_for(reaches_others);
 }
 
-bool catalog::drains(const definition& before, const definition& after) {
+bool catalog::drains(definition before, const definition& after) {
+  before.sinks.resize(before.working_sinks());
   struct mark {
     std::uint64_t looked_at = 0;
     std::optional<std::uint64_t> last{}; ///< of the shard, at first

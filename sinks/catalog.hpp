@@ -53,13 +53,16 @@ public:
                  waiting what);
   /// @throws refusal
   void remove(const definition& x, waiting what);
+  /// Takes back changes that this node was in the middle of when it ended.
+  /// @throws refusal
+  void undo_unfinished();
 
 private:
   void change_rule(definition before, definition& after, waiting what);
   /// Messages get their origin before any of them is kept for the rule.
   void announce(const definition& rule);
   /// Whether the sinks that lose a filter are through with what they have now.
-  bool drains(const definition& before, const definition& after);
+  bool drains(definition before, const definition& after);
   /// @param after  without an id: it is erased. Gets its revision.
   void write(const definition& before, definition& after);
 

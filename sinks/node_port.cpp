@@ -94,8 +94,8 @@ void node_port::advance(const std::string& holder, std::uint16_t shard,
   });
 }
 
-std::size_t node_port::publish(std::span<const publication> what,
-                               std::stop_token stop) {
+std::vector<std::size_t> node_port::publish(std::span<const publication> what,
+                                            std::stop_token stop) {
   const auto bell = std::make_shared<answers<bool>>(1);
   actors::outside_messages door{node_, [bell] { bell->add(true); }};
   std::vector<std::shared_ptr<actors::outside_batch>> batches(
@@ -121,8 +121,11 @@ std::size_t node_port::publish(std::span<const publication> what,
         static_cast<unsigned>(of->items[i].reason) < 0x80;
       --open;
     }
-  return static_cast<std::size_t>(std::find(kept.begin(), kept.end(), false)
-                                  - kept.begin());
+  std::vector<std::size_t> left;
+  for (std::size_t i = 0; i < kept.size(); ++i)
+    if (!kept[i])
+      left.push_back(i);
+  return left;
 }
 
 protocol::time_point node_port::now() const {
@@ -130,7 +133,11 @@ protocol::time_point node_port::now() const {
 }
 
 std::int64_t node_port::received_ms(const protocol::message& of) const {
-  return actors::received_ms(node_.shared(), of);
+  return actors::shard_ms(node_.shared(), of.received_at());
+}
+
+protocol::origin node_port::new_origin() const {
+  return actors::new_origin(node_.shared(), now());
 }
 
 std::string_view node_port::node_name() const { return node_.options().name; }
@@ -149,8 +156,7 @@ std::int64_t node_port::wall_ms() const {
 }
 
 std::int64_t node_port::shard_ms() const {
-  const auto* times = node_.shared().times;
-  return times != nullptr ? times->to_stored(now()) : wall_ms();
+  return actors::shard_ms(node_.shared(), now());
 }
 
 actors::record_board& node_port::records() { return node_.shared().records; }

@@ -26,14 +26,15 @@ public:
                          std::size_t limit, std::stop_token stop) override;
   void advance(const std::string& holder, std::uint16_t shard,
                std::uint64_t sequence) override;
-  std::size_t publish(std::span<const publication> what,
-                      std::stop_token stop) override;
+  std::vector<std::size_t> publish(std::span<const publication> what,
+                                   std::stop_token stop) override;
   protocol::time_point now() const override;
   std::int64_t received_ms(const protocol::message& of) const override;
-  std::string_view node_name() const override;
+  protocol::origin new_origin() const override;
   void log(bool warning, std::string_view cause,
            std::string_view text) override;
 
+  std::string_view node_name() const;
   bool clustered() const;
   std::int64_t wall_ms() const;
   /// Now, as `received_ms` counts.

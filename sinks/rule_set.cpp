@@ -90,8 +90,8 @@ void rule_set::follow(std::vector<definition> rules, targets& actions) {
   follow_definitions(rules_, std::move(rules), [&](rule& x, bool changed) {
     if (changed)
       make(x);
-    for (std::size_t i = 0; x.defined.enabled() && i < x.defined.sinks.size();
-         ++i)
+    for (std::size_t i = 0;
+         x.defined.enabled() && i < x.defined.working_sinks(); ++i)
       next[x.defined.sinks[i]] = plan(x, i, actions);
   });
   planned_.swap(next);
@@ -120,7 +120,8 @@ bool rule_set::add_taps(actors::rule_taps& to) const {
     if (!x.defined.enabled())
       continue;
     const auto made = std::make_shared<tap>(x.running->counters);
-    for (const auto& sink_id : x.defined.sinks) {
+    for (const auto& sink_id :
+         std::span{x.defined.sinks}.first(x.defined.working_sinks())) {
       const auto& one = planned_.at(sink_id);
       made->add(one.inbox, one.plan.action.get());
     }

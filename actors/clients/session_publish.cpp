@@ -5,6 +5,7 @@
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
+#include "actors/rules/rule_taps.hpp"
 #include "protocol/publish_rules.hpp"
 
 #include <algorithm>
@@ -104,6 +105,8 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   at.disk_full = here().shared().disk_full.load(std::memory_order_relaxed);
   at.behind_others = extras_ && !extras_->outstanding.empty()
                      && waits_in(here().shard_of(topic));
+  // Behind the copies of those before it, so that the disk sets its pace.
+  at.behind_others |= to.ruled && here().rules().store_qos0(to);
   protocol::choose_way(answer, in, at);
   if (answer.what == way::refuse) {
     if (version_ == protocol_version::mqtt_5_0 || in.qos == qos::at_most_once)

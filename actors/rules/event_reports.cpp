@@ -83,7 +83,8 @@ json::object of_login(reactor& on, const connection& who, const login& how) {
 
 void add_message(reactor& on, const protocol::message& what, json::object& to) {
   const auto from = protocol::decode_origin(what.origin());
-  const auto received = received_ms(on.shared(), what);
+  const auto received =
+    shard_ms(on.shared(), what.received_at()) + from.clock_lead_ms;
   to["id"] = message_id(what, from, received);
   to["topic"] = what.topic();
   to["qos"] = static_cast<int>(what.qos());

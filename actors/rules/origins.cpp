@@ -23,28 +23,6 @@ std::string_view text_of(const net::endpoint& peer) {
   return text;
 }
 
-protocol::origin of_client(reactor& on, const connection& who) {
-  const auto known = who.identity();
-  return {.client_id = known.client_id,
-          .user_name = known.user_name,
-          .peer = text_of(who.remote()),
-          .node = on.shared().options.name};
-}
-
-} // namespace
-
-std::string origin_of(reactor& on, const connection& who, bool dup) {
-  auto made = of_client(on, who);
-  made.dup = dup;
-  made.serial = next_serial();
-  return protocol::encode_origin(made);
-}
-
-message_ptr with_origin(reactor& on, const protocol::message& will,
-                        const connection& who) {
-  return protocol::with_origin(will, of_client(on, who));
-}
-
 std::uint64_t next_serial() {
   thread_local std::uint64_t last = [] {
     std::random_device from;
@@ -53,12 +31,44 @@ std::uint64_t next_serial() {
   return ++last;
 }
 
-std::int64_t received_ms(const shared_state& node, const protocol::message& x) {
+protocol::origin of_client(reactor& on, const connection& who) {
+  const auto known = who.identity();
+  auto made = new_origin(on.shared(), on.now());
+  made.client_id = known.client_id;
+  made.user_name = known.user_name;
+  made.peer = text_of(who.remote());
+  return made;
+}
+
+} // namespace
+
+std::string origin_of(reactor& on, const connection& who, bool dup) {
+  auto made = of_client(on, who);
+  made.dup = dup;
+  return protocol::encode_origin(made);
+}
+
+message_ptr with_origin(reactor& on, const protocol::message& will,
+                        const connection& who) {
+  auto made = of_client(on, who);
+  made.serial = 0; // nothing random in the log of a simulated node
+  return protocol::with_origin(will, made);
+}
+
+protocol::origin new_origin(const shared_state& node,
+                            protocol::time_point now) {
+  const auto lead = node.options.world.wall_ms() - shard_ms(node, now);
+  return {.node = node.options.name,
+          .serial = next_serial(),
+          .clock_lead_ms = std::abs(lead) < 1'000 ? 0 : lead};
+}
+
+std::int64_t shard_ms(const shared_state& node, protocol::time_point at) {
   if (node.times != nullptr)
-    return node.times->to_stored(x.received_at());
+    return node.times->to_stored(at);
   static const cluster::time_base of_process{std::chrono::steady_clock::now(),
                                              node.options.world.wall_ms()};
-  return of_process.to_stored(x.received_at());
+  return of_process.to_stored(at);
 }
 
 std::string message_id(const protocol::message& x, const protocol::origin& from,

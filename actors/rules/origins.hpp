@@ -19,11 +19,11 @@ protocol::message_ptr with_origin(reactor& on, const protocol::message& will,
 
 // Any thread:
 
-/// For `origin::serial`.
-std::uint64_t next_serial();
-/// When a message was received, in milliseconds of the shards' time: the same
-/// on every node and after a restart.
-std::int64_t received_ms(const shared_state& node, const protocol::message& x);
+/// Of a message that this node receives or makes `now`, without its publisher.
+protocol::origin new_origin(const shared_state& node, protocol::time_point now);
+/// In milliseconds of the shards' time: the same on every node and after a
+/// restart.
+std::int64_t shard_ms(const shared_state& node, protocol::time_point at);
 /// 32 hexadecimal digits, alike for a message and the events about it.
 std::string message_id(const protocol::message& x, const protocol::origin& from,
                        std::int64_t received);

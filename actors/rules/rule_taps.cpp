@@ -2,6 +2,7 @@
 
 #include "actors/routing/reactor.hpp"
 #include "actors/rules/event_reports.hpp"
+#include "actors/rules/origins.hpp"
 
 #include <algorithm>
 #include <array>
@@ -15,9 +16,27 @@ constexpr rule_events about_messages =
   bit_of(rule_event::message_delivered) | bit_of(rule_event::message_acked)
   | bit_of(rule_event::message_dropped) | bit_of(rule_event::delivery_dropped);
 
+/// Events about messages may be many times what was published, and nobody can
+/// be slowed down for them: so much of all commands may wait for the disk.
+bool has_room(reactor& on, std::size_t bytes) {
+  constexpr std::int64_t most = std::int64_t{64} << 20;
+  // Shards have not counted those of this turn yet.
+  thread_local protocol::time_point turn;
+  thread_local std::int64_t of_turn = 0;
+  if (std::exchange(turn, on.now()) != on.now())
+    of_turn = 0;
+  auto waiting = of_turn;
+  for (const auto& x : on.shared().reactors)
+    waiting += x->numbers().uncommitted_bytes.load(std::memory_order_relaxed);
+  of_turn += static_cast<std::int64_t>(bytes);
+  return waiting < most;
+}
+
 void store(reactor& on, const rule_taps::rule& of, std::uint16_t shard,
            const protocol::message* about, const protocol::origin& from) {
-  if (on.shared().disk_full.load(std::memory_order_relaxed)) {
+  if (on.shared().disk_full.load(std::memory_order_relaxed)
+      || (about != nullptr
+          && !has_room(on, about->memory() + from.facts.size()))) {
     of.tap->missed();
     return;
   }
@@ -80,6 +99,11 @@ void rule_taps::match(std::string_view topic, match_result& into) const {
   into.ruled = !found.empty() || (events_ & about_messages) != 0;
 }
 
+bool rule_taps::store_qos0(const match_result& of) const {
+  return std::any_of(of.rules.begin(), of.rules.end(),
+                     [&](auto place) { return all_[place].stores_qos0; });
+}
+
 void rule_taps::published(reactor& on, const message_ptr& what,
                           const match_result& to, std::uint16_t shard,
                           bool wanted) const {
@@ -109,8 +133,7 @@ void rule_taps::published(reactor& on, const message_ptr& what,
 void rule_taps::happened(reactor& on, rule_event what, std::string_view key,
                          std::string_view facts,
                          const protocol::message* about) const {
-  protocol::origin from;
-  from.node = on.shared().options.name;
+  auto from = new_origin(on.shared(), on.now());
   if (about != nullptr)
     from.rules = protocol::decode_origin(about->origin()).rules;
   from.subject = topic_of(what);

@@ -26,7 +26,7 @@ public:
   virtual void stored(std::uint16_t shard) = 0;
   /// A message that no shard keeps, as it has QoS 0.
   virtual void passing(std::uint16_t shard, protocol::message_ptr what) = 0;
-  /// A copy for the rule was not stored: the disk is full.
+  /// A copy for the rule was not stored: the disk is full, or far behind.
   virtual void missed() = 0;
 };
 
@@ -54,6 +54,8 @@ public:
   rule_events events() const noexcept { return events_; }
   /// Sets `rules` and `ruled`.
   void match(std::string_view topic, match_result& into) const;
+  /// Whether one of those that match does.
+  bool store_qos0(const match_result& of) const;
 
   /// A message that is `ruled` goes to its receivers: once in a cluster.
   /// @param wanted  false: it has none.

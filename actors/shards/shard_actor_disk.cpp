@@ -5,6 +5,7 @@
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/log_codec.hpp"
 #include "cluster/raft/raft_records.hpp"
+#include "cluster/sink_names.hpp"
 #include "cluster/state/row_codec.hpp"
 
 namespace troupe::actors {
@@ -155,7 +156,7 @@ void shard_actor::update_shares(shard_backlog&& kept) {
     here().log({.level = log_level::warning,
                 .cause = "storage.share",
                 .text = text,
-                .client = x.client_id,
+                .client = cluster::shown_holder(x.client_id),
                 .user = x.user});
   }
 }

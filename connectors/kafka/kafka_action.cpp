@@ -98,7 +98,7 @@ void kafka_action::render(const sql::value& output, sql::arena& memory,
       "the key, which key_dispatch needs, is missing in the rule's output"};
   parts[value] = value_.render(output, memory);
   const auto time = integer_in(value_of(timestamp_, output, memory), memory);
-  parts[timestamp] = std::to_string(time > 0 ? *time : to.at.received_ms);
+  parts[timestamp] = std::to_string(time > 0 ? *time : to.at.timestamp_ms());
   add_headers(output, memory, to);
   std::size_t size = 0;
   for (const auto& one : parts)

@@ -180,9 +180,9 @@ struct series {
     const auto x = value_of(timestamp, output, memory);
     const auto text = sql::to_text(x);
     if (is_missing(x) || text == "now" || text == "now_ms")
-      return at.received_ms;
+      return at.timestamp_ms();
     if (text == "now_us" || text == "now_ns")
-      return at.received_ms * (text == "now_us" ? 1'000 : 1'000'000);
+      return at.timestamp_ms() * (text == "now_us" ? 1'000 : 1'000'000);
     if (const auto number = integer_in(x, memory))
       return *number;
     throw unfit_output{cited(text) + " is no timestamp"};

@@ -223,7 +223,7 @@ std::int64_t point_time_ns(const position& at) {
     at.sequence == 0
       ? unstored++
       : at.sequence + std::uint64_t{at.item} * 2'503 + at.shard / parts * 7'919;
-  return at.received_ms * 1'000'000
+  return at.timestamp_ms() * 1'000'000
          + static_cast<std::int64_t>(at.shard % parts * part_ns
                                      + count % part_ns);
 }

@@ -58,26 +58,25 @@ void rule_service::run() {
 
 bool rule_service::carry_out(const std::vector<definition>& all) {
   bool done = true;
-  const auto attempt = [&](const definition& x, const auto& f) {
+  const auto attempt = [&](const std::string& what, const auto& f) {
     try {
       if (!stop_.stop_requested())
         f();
     } catch (const std::exception& e) {
       done = false;
-      port_.log(true, "rules",
-                x.title() + " is not yet as the configuration file has it: "
-                  + e.what());
+      port_.log(true, "rules", what + " has to wait: " + e.what());
     }
   };
+  attempt("an unfinished change", [&] { catalog_.undo_unfinished(); });
   for (const auto& x : all)
-    attempt(x, [&] { declare(x); });
+    attempt(x.title() + " of the configuration file", [&] { declare(x); });
   for (auto of = sinks::all_subjects.rbegin(); of != sinks::all_subjects.rend();
        ++of)
     for (const auto& x : catalog_.all(*of))
       if (std::none_of(all.begin(), all.end(), [&](const auto& y) {
             return y.of == x.of && y.id == x.id;
           }))
-        attempt(x, [&] { withdraw(x); });
+        attempt(x.title() + " of the configuration file", [&] { withdraw(x); });
   return done;
 }
 

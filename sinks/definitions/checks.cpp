@@ -75,7 +75,7 @@ constexpr auto of_actions = joined(
             false,
             {},
             0,
-            60'000},
+            2'000},
     setting{"resource_opts.worker_pool_size",
             kind::integer,
             "Sends at once",
@@ -124,6 +124,8 @@ void check_name(const std::string& where, std::string_view name) {
 }
 
 void check_dead_letter_topic(const json::object& in) {
+  if (text_of(in, "dead_letter_topic").starts_with("$delayed/"))
+    throw bad_setting{"dead_letter_topic: must not begin with $delayed/"};
   if (const auto why = wrong_with_topic(text_of(in, "dead_letter_topic"));
       !why.empty())
     throw bad_setting{"dead_letter_topic: " + std::string{why}};

@@ -33,6 +33,7 @@ definition read(subject of, std::string id,
   made.warnings = texts_in(x.at("warnings"));
   made.sinks = texts_in(x.at("sinks"));
   made.held = texts_in(x.at("held"));
+  made.changed_by = connectors::text_of(x.as_object(), "changed_by");
   return made;
 }
 
@@ -50,6 +51,8 @@ std::string definition::value() const {
               {"warnings", to_array(warnings)},
               {"sinks", to_array(sinks)},
               {"held", to_array(held)}});
+  if (!changed_by.empty())
+    x["changed_by"] = changed_by;
   return json::serialize(x);
 }
 
@@ -66,6 +69,10 @@ std::string definition::connector() const {
 
 const json::array& definition::actions() const {
   return settings.at("actions").as_array();
+}
+
+std::size_t definition::working_sinks() const {
+  return sinks.empty() ? 0 : std::max<std::size_t>(1, actions().size());
 }
 
 bool definition::uses(const definition& other) const {

@@ -34,7 +34,10 @@ struct definition {
   std::vector<std::string> warnings{};
   std::vector<std::string> sinks{}; ///< of each action; one if there is none
   std::vector<std::string> held{};  ///< filters that each sink holds
-  std::uint64_t revision = 0;       ///< of its record; 0: it has none
+  /// The node that is in the middle of a change; mostly empty. Till its end
+  /// `sinks` and `held` have those of the new version too, behind the others.
+  std::string changed_by{};
+  std::uint64_t revision = 0; ///< of its record; 0: it has none
 
   std::string key() const;
   std::string value() const;
@@ -45,6 +48,8 @@ struct definition {
   std::string connector() const;
   /// Of a rule: ids, and objects for those that are built in.
   const boost::json::array& actions() const;
+  /// The first of `sinks`: those that have an action, or count.
+  std::size_t working_sinks() const;
   bool uses(const definition& other) const;
 };
 

@@ -50,7 +50,7 @@ void plan_holds(definition& rule, const definition& before) {
   rule.sinks.assign(now.size(), {});
   const auto pair_up = [&](const auto& alike) {
     for (std::size_t i = 0; i < now.size(); ++i)
-      for (std::size_t k = 0; k < left.size(); ++k)
+      for (std::size_t k = 0; k < then.size(); ++k)
         if (rule.sinks[i].empty() && alike(now[i], then[k]))
           rule.sinks[i].swap(left[k]);
   };
@@ -60,6 +60,7 @@ void plan_holds(definition& rule, const definition& before) {
     if (x.empty())
       x = random_id();
 
+  rule.changed_by.clear();
   rule.held.clear();
   if (!rule.enabled())
     return;
@@ -68,6 +69,16 @@ void plan_holds(definition& rule, const definition& before) {
   if (from.events != 0 || !from.sources.empty()
       || rule.settings.at("store_qos0").as_bool())
     rule.held.emplace_back(own_copies);
+}
+
+definition with_holds_of(definition before, const definition& after) {
+  for (const auto& x : after.sinks)
+    if (!has(before.sinks, x))
+      before.sinks.push_back(x);
+  for (const auto& x : after.held)
+    if (!has(before.held, x))
+      before.held.push_back(x);
+  return before;
 }
 
 std::vector<cluster::hold_command> holds_between(const definition& before,

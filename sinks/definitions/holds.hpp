@@ -14,6 +14,9 @@ inline constexpr std::string_view own_copies = "$events";
 /// @param before  without sinks: the rule is new.
 void plan_holds(definition& rule, const definition& before);
 
+/// The rule in the middle of a change, see `definition::changed_by`.
+definition with_holds_of(definition before, const definition& after);
+
 /// Those that are new come first, so that no message falls between two filters.
 std::vector<cluster::hold_command> holds_between(const definition& before,
                                                  const definition& after);

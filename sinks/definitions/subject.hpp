@@ -7,11 +7,12 @@
 
 namespace troupe::sinks {
 
-/// Each may name those before it.
 enum class subject : std::uint8_t { connector, action, source, rule };
 
+/// In the order in which they are made: a source begins when its rules are
+/// there.
 inline constexpr std::array all_subjects{subject::connector, subject::action,
-                                         subject::source, subject::rule};
+                                         subject::rule, subject::source};
 
 constexpr std::string_view name_of(subject x) {
   constexpr std::array names{"connector", "action", "source", "rule"};

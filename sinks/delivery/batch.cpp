@@ -1,6 +1,5 @@
 #include "sinks/delivery/batch.hpp"
 
-#include "actors/rules/origins.hpp"
 #include "auth/secrets.hpp"
 #include "protocol/safe_text.hpp"
 #include "sinks/input/message_columns.hpp"
@@ -18,6 +17,12 @@ constexpr std::size_t message_bytes_max = std::size_t{64} << 20;
 /// One large message does not stop a rule; so many in a row do.
 constexpr unsigned most_at_bound = 20;
 
+/// Rules that read each other's outputs multiply a message with each step.
+constexpr std::ptrdiff_t longest_chain = 4;
+
+/// In `origin::rules`, before one that has made a dead letter of the message.
+constexpr std::string_view letter_mark = "!";
+
 bool came_out_of(const protocol::origin& from, const std::string& rule) {
   return !from.rules.empty()
          && (' ' + std::string{from.rules}).find(' ' + rule + ' ')
@@ -27,12 +32,13 @@ bool came_out_of(const protocol::origin& from, const std::string& rule) {
 /// Of a message that a rule makes of another one. As with EMQX, the rule is its
 /// publisher.
 std::string origin_behind(const protocol::origin& before,
-                          const std::string& rule, std::string_view node) {
-  const auto rules = std::string{before.rules} + rule + ' ';
-  return protocol::encode_origin({.client_id = rule,
-                                  .node = node,
-                                  .serial = actors::next_serial(),
-                                  .rules = rules});
+                          const std::string& rule, const shard_port& node,
+                          std::string_view mark = {}) {
+  const auto rules = std::string{before.rules}.append(mark) + rule + ' ';
+  auto made = node.new_origin();
+  made.client_id = rule;
+  made.rules = rules;
+  return protocol::encode_origin(made);
 }
 
 } // namespace
@@ -42,9 +48,10 @@ void batch::add(const item& what) {
   thread_local sql::arena memory;
   thread_local std::vector<value> outputs;
   auto& rule = *plan_.rule;
+  const auto received = port_.received_ms(*what.message);
+  const message_columns input{*what.message, rule.id, received};
   const connectors::position at{what.shard, 0, what.stored ? what.number : 0,
-                                port_.received_ms(*what.message)};
-  const message_columns input{*what.message, rule.id, at.received_ms};
+                                received, input.from().clock_lead_ms};
   if (!rule.from.reads(input.kind(), input.subject()))
     return; // it was stored for another FROM
   const auto done = rule.statement->evaluate(input, world_, memory, outputs);
@@ -98,11 +105,14 @@ void batch::render(const item& what, const message_columns& input,
         throw std::invalid_argument{
           "it has come out of this rule already, and would go round for ever: "
           "publish to a topic that FROM does not match"};
+      if (action.publishes
+          && std::ranges::count(input.from().rules, ' ') >= longest_chain)
+        throw std::invalid_argument{
+          "it has come through 4 rules already, which is the most"};
       connectors::record made{at, input.subject(), {}};
       action.templates->render(outputs[at.item], memory, made);
       if (action.publishes)
-        made.parts.emplace_back(
-          origin_behind(input.from(), rule, port_.node_name()));
+        made.parts.emplace_back(origin_behind(input.from(), rule, port_));
       for (const auto& part : made.parts)
         bytes_ += part ? part->size() : 0;
       records_.push_back(std::move(made));
@@ -125,8 +135,10 @@ void batch::write_letter(const protocol::message& about,
   port_.log(true, "action.failed", "rule " + rule + ": " + text);
   plan_.rule->counters->last_failure.set(std::move(text));
   plan_.count(&delivery_counters::failed, 1);
-  if (came_out_of(from, rule))
-    return; // its letter might come back here as well
+  // No letter about a letter, and none for a loop: it might come back, too.
+  if (from.rules.find(letter_mark) != std::string_view::npos
+      || (action.publishes && came_out_of(from, rule)))
+    return;
 
   const std::string_view payload{
     reinterpret_cast<const char*>(about.payload().data()),
@@ -142,7 +154,7 @@ void batch::write_letter(const protocol::message& about,
      {"reason", value::text(reason)},
      {"topic", value::text(input.subject())},
      {"clientid", value::text(from.client_id)},
-     {"timestamp", value::integer(at.received_ms)},
+     {"timestamp", value::integer(at.timestamp_ms())},
      {"item", value::integer(at.item + 1)},
      {"columns", parse_json(from.facts, memory).value_or(value::null())},
      {"payload_encoding", value::text(plain ? "plain" : "base64")},
@@ -154,7 +166,7 @@ void batch::write_letter(const protocol::message& about,
                  letter.size()},
      .qos = protocol::qos::at_least_once,
      .received_at = port_.now(),
-     .origin = origin_behind(from, rule, port_.node_name())})});
+     .origin = origin_behind(from, rule, port_, letter_mark)})});
 }
 
 void batch::acknowledge(std::size_t count) {
@@ -171,21 +183,35 @@ void batch::give_up(std::string_view reason) {
   acknowledge(1);
 }
 
-void batch::forget(std::uint16_t shard) {
-  // Those that stay move to the end, in their order.
-  auto to = records_.size();
-  for (auto i = to; i-- > first_;)
-    if (records_[i].at.shard != shard || records_[i].at.sequence == 0) {
-      --to;
-      std::swap(records_[i], records_[to]);
-      std::swap(messages_[i], messages_[to]);
-    }
-  acknowledge(to - first_);
+void batch::acknowledge(std::size_t count, std::span<const std::size_t> but) {
+  // Those that stay move behind the others, in their order.
+  auto to = first_ + count;
+  for (auto i = but.size(); i-- != 0;) {
+    --to;
+    std::swap(records_[first_ + but[i]], records_[to]);
+    std::swap(messages_[first_ + but[i]], messages_[to]);
+  }
+  acknowledge(count - but.size());
 }
 
-void batch::published(std::size_t letters) {
-  letters_.erase(letters_.begin(),
-                 letters_.begin() + static_cast<std::ptrdiff_t>(letters));
+void batch::forget(std::uint16_t shard) {
+  const auto all = records();
+  std::vector<std::size_t> others;
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (all[i].at.shard != shard || all[i].at.sequence == 0)
+      others.push_back(i);
+  acknowledge(all.size(), others);
+}
+
+void batch::give_back(sink_inbox& to) const {
+  for (auto i = records_.size(); i-- > first_;)
+    if (records_[i].at.sequence == 0
+        && (i == first_ || messages_[i].get() != messages_[i - 1].get()))
+      to.put_back({messages_[i], records_[i].at.shard, false});
+}
+
+void batch::publish_dead_letters(const std::stop_token& stop) {
+  port_.publish_from(letters_, stop);
   if (empty())
     bytes_ = 0;
 }

@@ -33,6 +33,8 @@ public:
   }
   /// Takes the first ones of `records` away.
   void acknowledge(std::size_t count);
+  /// Likewise, but for those at these places, ascending.
+  void acknowledge(std::size_t count, std::span<const std::size_t> but);
   /// Makes a dead letter of the first one.
   void give_up(std::string_view reason);
   /// Takes those of stored messages of a shard away.
@@ -40,10 +42,10 @@ public:
 
   /// They are published before any further record is sent: a target that knows
   /// what it has had would pass over the rejected one after a crash.
-  std::span<const shard_port::publication> dead_letters() const noexcept {
-    return letters_;
-  }
-  void published(std::size_t letters);
+  bool has_dead_letters() const noexcept { return !letters_.empty(); }
+  void publish_dead_letters(const std::stop_token& stop);
+  /// At the end: messages that no shard keeps wait for the next sink.
+  void give_back(sink_inbox& to) const;
 
 private:
   void count(const sql::evaluation& done, const message_columns& of);

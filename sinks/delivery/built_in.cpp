@@ -213,12 +213,12 @@ outcome publish(shard_port& to, std::span<const record> what,
           .origin = *x[part::origin]}),
        when.delay_seconds});
   }
-  const auto taken = to.publish(all, stop);
-  if (taken == all.size())
+  auto left = to.publish(all, stop);
+  if (left.empty())
     return {};
   return {outcome::kind::unavailable,
-          "there is no room for the message, or the cluster has no majority",
-          taken};
+          "there is no room for the message, or the cluster has no majority", 0,
+          std::move(left)};
 }
 
 class console final : public connectors::action {

@@ -90,6 +90,12 @@ bool feed::has_news() const {
                      [&](const cursor& x) { return inbox_.has_news(x.shard); });
 }
 
+bool feed::has_batch() const {
+  return std::any_of(cursors_.begin(), cursors_.end(), [&](const cursor& x) {
+    return inbox_.has_batch(x.shard);
+  });
+}
+
 void feed::done(std::uint16_t shard, std::uint64_t sequence) {
   auto& x = cursor_of(shard);
   x.done = std::max(x.done, sequence);

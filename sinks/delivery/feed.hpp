@@ -24,6 +24,8 @@ public:
   bool has_more() const;
   /// Whether word has come since `refill` looked.
   bool has_news() const;
+  /// Likewise, and of enough for a whole batch.
+  bool has_batch() const;
   std::size_t size() const noexcept { return read_.size(); }
 
   /// The sink is done with all messages of the shard up to `sequence`.

@@ -31,6 +31,7 @@ lane::lane(const sink_plan& plan, sink_inbox& inbox, shard_port& port,
            sql::context& world, std::span<const std::uint16_t> shards,
            std::stop_token stop)
   : plan_(plan),
+    inbox_(inbox),
     port_(port),
     world_(world),
     stop_(std::move(stop)),
@@ -41,9 +42,7 @@ lane::lane(const sink_plan& plan, sink_inbox& inbox, shard_port& port,
 
 lane::~lane() {
   feed_.advance();
-  for (const auto& x : batch_.records())
-    if (x.at.sequence == 0)
-      plan_.count(&delivery_counters::dropped, 1);
+  batch_.give_back(inbox_);
 }
 
 clock::time_point lane::run() noexcept {
@@ -70,7 +69,7 @@ clock::time_point lane::step() {
   if (!batch_.empty() && !waits()) {
     recoveries_ = plan_.action->pool->recoveries();
     note_sizes();
-    if (batch_.dead_letters().empty())
+    if (!batch_.has_dead_letters())
       send();
     else
       publish_dead_letters();
@@ -86,7 +85,7 @@ clock::time_point lane::step() {
   }
   if (!batch_.empty())
     return waits() ? std::min(retry_at_, now + look_interval) : now;
-  if (!plan_.rule->stopped && feed_.has_more())
+  if (!plan_.rule->stopped && (feed_.has_more() || feed_.has_batch()))
     return now;
   const auto due = feed_.is_ahead() ? advance_at_ : worker_pool::never;
   // Word that came while older messages were sent does not come again.
@@ -118,8 +117,8 @@ void lane::fill() {
 }
 
 void lane::publish_dead_letters() {
-  batch_.published(port_.publish(batch_.dead_letters(), stop_));
-  if (batch_.dead_letters().empty())
+  batch_.publish_dead_letters(stop_);
+  if (!batch_.has_dead_letters())
     note_answer({}, {});
   else
     note_answer({outcome::kind::unavailable,
@@ -154,12 +153,15 @@ void lane::send() {
 
 void lane::sort_out(std::size_t sent, const outcome& answer) {
   const auto& culprits = answer.culprits;
-  for (std::size_t i = 0; i < sent; ++i)
-    if (std::binary_search(culprits.begin(), culprits.end(), i))
-      batch_.give_up(answer.reason);
-    else
-      batch_.acknowledge(1);
   plan_.count(&delivery_counters::success, sent - culprits.size());
+  batch_.acknowledge(sent, culprits);
+  if (answer.what != outcome::kind::rejected) {
+    plan_.count(&delivery_counters::retried, culprits.size());
+    note_answer(answer, retries_.answered(sent, answer, world_.random()).wait);
+    return;
+  }
+  for (std::size_t i = 0; i < culprits.size(); ++i)
+    batch_.give_up(answer.reason);
   note_answer({}, {});
 }
 

@@ -47,13 +47,14 @@ private:
   void fill();
   void publish_dead_letters();
   void send();
-  /// The target has named what it rejects, and taken the rest.
+  /// The target has named what it has not taken.
   void sort_out(std::size_t sent, const connectors::outcome& answer);
   void note_answer(const connectors::outcome& answer,
                    std::chrono::milliseconds wait);
   void note_sizes();
 
   const sink_plan& plan_;
+  sink_inbox& inbox_;
   shard_port& port_;
   sql::context& world_;
   const std::stop_token stop_;

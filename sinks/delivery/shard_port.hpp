@@ -2,6 +2,7 @@
 // What sinks ask of the shards of their node.
 
 #include "protocol/client_session.hpp"
+#include "protocol/origin.hpp"
 
 #include <span>
 #include <stop_token>
@@ -42,15 +43,24 @@ public:
   /// not wait: if it is lost, messages come again.
   virtual void advance(const std::string& holder, std::uint16_t shard,
                        std::uint64_t sequence) = 0;
-  /// @returns for how many of the first ones the promise of a PUBACK holds.
-  virtual std::size_t publish(std::span<const publication> what,
-                              std::stop_token stop) = 0;
+  /// Waits until the promise of a PUBACK holds.
+  /// @returns the places of those for which it does not, ascending.
+  virtual std::vector<std::size_t> publish(std::span<const publication> what,
+                                           std::stop_token stop) = 0;
+  /// Likewise; only these stay in `what`.
+  void publish_from(std::vector<publication>& what, std::stop_token stop) {
+    std::vector<publication> left;
+    for (const auto i : publish(what, std::move(stop)))
+      left.push_back(what[i]);
+    what.swap(left);
+  }
 
   /// For `message_options::received_at`.
   virtual protocol::time_point now() const = 0;
   /// As `connectors::position::received_ms`.
   virtual std::int64_t received_ms(const protocol::message& of) const = 0;
-  virtual std::string_view node_name() const = 0;
+  /// For a message that is made now; the publisher is missing.
+  virtual protocol::origin new_origin() const = 0;
   /// @param cause  a fixed text: the rate of lines is limited for each.
   virtual void log(bool warning, std::string_view cause,
                    std::string_view text) = 0;

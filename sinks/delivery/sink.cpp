@@ -14,10 +14,13 @@ sink::sink(sink_plan plan, std::shared_ptr<sink_inbox> inbox, shard_port& port,
     lanes_.push_back(std::make_unique<lane>(plan_, *inbox_, port, world, shards,
                                             stop_.get_token()));
   }
-  inbox_->listen([this](std::uint16_t shard) {
-    workers().schedule(*lanes_[shard % lanes_.size()],
-                       clock::now() + plan_.action->batch_time);
-  });
+  inbox_->listen(
+    [this](std::uint16_t shard, bool enough) {
+      const auto now = clock::now();
+      workers().schedule(*lanes_[shard % lanes_.size()],
+                         enough ? now : now + plan_.action->batch_time);
+    },
+    plan_.action->batch_size);
   for (const auto& x : lanes_)
     workers().schedule(*x, clock::now());
 }

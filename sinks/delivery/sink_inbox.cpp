@@ -4,19 +4,21 @@
 
 namespace troupe::sinks {
 
-void sink_inbox::listen(std::function<void(std::uint16_t)> told) {
+void sink_inbox::listen(listener told, std::size_t batch_size) {
+  batch_size_ = static_cast<std::int64_t>(batch_size);
   const std::lock_guard lock(mutex_);
   told_ = std::move(told);
 }
 
 void sink_inbox::stored(std::uint16_t shard, std::int64_t count) {
   auto& at = shards_[shard];
-  at.unread.fetch_add(count, std::memory_order_relaxed);
-  if (at.news.load() || at.news.exchange(true))
+  const bool enough = (at.unread += count) == batch_size_;
+  const bool known = at.news.load() || at.news.exchange(true);
+  if (known && !enough)
     return;
   const std::lock_guard lock(mutex_);
   if (told_)
-    told_(shard);
+    told_(shard, enough);
 }
 
 bool sink_inbox::pass(item&& what) {
@@ -24,12 +26,32 @@ bool sink_inbox::pass(item&& what) {
   const std::lock_guard lock(mutex_);
   if (bytes_ >= bytes_max)
     return false;
-  bytes_ += what.message->memory();
   auto& line = shards_[shard].passing;
+  const bool were_enough = are_enough(line);
+  bytes_ += what.message->memory();
   line.push_back(std::move(what));
-  if (line.size() == 1 && told_)
-    told_(shard);
+  if (const bool enough = are_enough(line);
+      told_ && (line.size() == 1 || (enough && !were_enough)))
+    told_(shard, enough);
   return true;
+}
+
+void sink_inbox::put_back(item&& what) {
+  const std::lock_guard lock(mutex_);
+  bytes_ += what.message->memory();
+  auto& line = shards_[what.shard].passing;
+  line.push_front(std::move(what));
+}
+
+bool sink_inbox::are_enough(const std::list<item>& passing) const {
+  return std::ssize(passing) >= batch_size_
+         || (!passing.empty() && bytes_ >= bytes_max / 8);
+}
+
+bool sink_inbox::has_batch(std::uint16_t shard) const {
+  const auto& at = shards_[shard];
+  const std::lock_guard lock(mutex_);
+  return (at.news && at.unread >= batch_size_) || are_enough(at.passing);
 }
 
 bool sink_inbox::has_news(std::uint16_t shard) const {

@@ -29,15 +29,20 @@ public:
 
   explicit sink_inbox(std::size_t shards) : shards_(shards) {}
 
-  /// @param told  that there is something in a shard; it must not wait. Empty:
-  ///              nobody is told, and none of the calls before still runs.
-  void listen(std::function<void(std::uint16_t)> told);
+  /// Is told of the first message in a shard, and again when they are enough
+  /// for a batch. It must not wait.
+  using listener = std::function<void(std::uint16_t shard, bool enough)>;
+  /// @param told  empty: nobody is, and none of the calls before still runs.
+  void listen(listener told, std::size_t batch_size = 1);
 
   /// The shard keeps so many messages more; 0: it is worth a look.
   void stored(std::uint16_t shard, std::int64_t count);
   /// @returns false: there is no room.
   bool pass(item&& what);
+  /// One that was taken is the first again.
+  void put_back(item&& what);
 
+  bool has_batch(std::uint16_t shard) const;
   /// Whether one of the next two has something.
   bool has_news(std::uint16_t shard) const;
   /// Whether `stored` was called since the last time.
@@ -58,9 +63,12 @@ private:
     std::list<item> passing; ///< guarded by mutex_
   };
 
+  bool are_enough(const std::list<item>& passing) const;
+
   std::vector<of_shard> shards_;
+  std::atomic<std::int64_t> batch_size_{1};
   mutable std::mutex mutex_; ///< guards all that follows
-  std::function<void(std::uint16_t)> told_;
+  listener told_;
   std::size_t bytes_ = 0;
 };
 

@@ -1,6 +1,5 @@
 #include "sinks/input/intake.hpp"
 
-#include "actors/rules/origins.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "cluster/sink_names.hpp"
 #include "sinks/delivery/built_in.hpp"
@@ -14,6 +13,13 @@ namespace {
 
 constexpr std::chrono::milliseconds first_wait{100};
 constexpr std::chrono::milliseconds longest_wait{5'000};
+
+void pause(const std::stop_token& stop, std::chrono::milliseconds time) {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any{}.wait_for(lock, stop, time,
+                                         [] { return false; });
+}
 
 protocol::bytes_view bytes_of(std::string_view x) {
   return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
@@ -55,9 +61,7 @@ void intake::run(const std::stop_token& stop) {
     if (stop.stop_requested())
       return;
     note_trouble(std::move(ended.reason));
-    std::unique_lock lock(mutex_);
-    std::condition_variable_any{}.wait_for(lock, stop, wait,
-                                           [] { return false; });
+    pause(stop, wait);
   }
 }
 
@@ -66,8 +70,16 @@ bool intake::take(std::span<const connectors::arrival> all,
   std::vector<shard_port::publication> made;
   for (const auto& x : all)
     add(x, made);
-  if (port_.publish(made, stop) != made.size())
-    return false;
+  // Not refused as a whole: the other broker would send all of them again.
+  for (port_.publish_from(made, stop); !made.empty();
+       port_.publish_from(made, stop)) {
+    note_trouble(
+      "there is no room for its messages, or the cluster has no majority");
+    pause(stop, std::chrono::seconds{1});
+    if (stop.stop_requested())
+      return false;
+  }
+  note_trouble({});
   plan_.counters->matched += all.size();
   return true;
 }
@@ -75,9 +87,8 @@ bool intake::take(std::span<const connectors::arrival> all,
 void intake::add(const connectors::arrival& what,
                  std::vector<shard_port::publication>& to) {
   const auto name = std::string{source_prefix} + plan_.id;
-  protocol::origin from{.client_id = name,
-                        .node = port_.node_name(),
-                        .serial = actors::next_serial()};
+  auto from = port_.new_origin();
+  from.client_id = name;
   const auto wrong = wrong_with_topic(what.local_topic);
   const auto message = protocol::message::make(
     {.topic = wrong.empty() ? what.local_topic : what.topic,
@@ -98,8 +109,10 @@ void intake::add(const connectors::arrival& what,
   }
 
   const std::lock_guard lock(mutex_);
-  if (readers_.empty())
+  if (readers_.empty()) {
+    plan_.counters->failed += what.local_topic.empty() ? 1 : 0; // nobody has it
     return;
+  }
   const auto facts =
     boost::json::serialize(boost::json::object{{"server", plan_.server},
                                                {"topic", what.topic},

@@ -57,12 +57,13 @@ value properties_of(const protocol::message& x, sql::arena& memory) {
 } // namespace
 
 message_columns::message_columns(const protocol::message& of,
-                                 std::string_view rule, std::int64_t timestamp)
+                                 std::string_view rule,
+                                 std::int64_t received_ms)
   : message_(of),
     from_(protocol::decode_origin(of.origin())),
     kind_(from_.subject.empty() ? message_kind() : kind_of_copy(from_.subject)),
     rule_(rule),
-    timestamp_(timestamp) {}
+    timestamp_(received_ms + from_.clock_lead_ms) {}
 
 value message_columns::get(std::string_view name, sql::arena& memory) const {
   if (from_.facts.empty())

@@ -10,9 +10,9 @@ namespace troupe::sinks {
 /// A column is made only when it is asked for. Borrows all that it is given.
 class message_columns final : public sql::columns {
 public:
-  /// @param timestamp  when it was received, in milliseconds since 1970.
+  /// @param received_ms  as `shard_port` has it.
   message_columns(const protocol::message& of, std::string_view rule,
-                  std::int64_t timestamp);
+                  std::int64_t received_ms);
 
   const input_kind& kind() const noexcept { return kind_; }
   const protocol::origin& from() const noexcept { return from_; }

@@ -31,7 +31,8 @@ endif()
 
 sink_test(tally)
 troupe_test(sinks_lane SOURCES lane_test.cpp DEPENDS troupe::sinks LABELS sinks)
-sink_test(rules TROUPE_NODE__REACTORS=4)
+sink_test(rules TROUPE_NODE__REACTORS=4
+  TROUPE_TEST_FAULTS_LIBRARY=$<TARGET_FILE:server_faults>)
 sink_test(events)
 sink_test(changes TROUPE_NODE__REACTORS=2)
 

@@ -7,11 +7,13 @@ import signal
 import time
 import unittest
 
+from api import Api
 from broker import PUBACK, Broker, Client, ConfiguredBroker, string, troupe
 from cluster import Cluster
 from publisher import Publisher
 from rules_case import RulesCase, republish
 from sink import eventually
+from target import Json
 
 MANUAL = pathlib.Path(__file__).parents[2] / "docs" / "rules.md"
 LATER = "mqtt:later"
@@ -63,13 +65,27 @@ class Waiting(Case):
         device = self.client("a")
         for topic in "ab":
             device.publish_acked(topic)
-        for change in ({"enable": False}, {"actions": []}, {"sql": 'SELECT qos FROM "a", "c"'}):
-            self.assertEqual(self.expect(409, "PUT", "/rules/r", dict(change))["code"],
+        changes: list[Json] = [
+            {"enable": False}, {"actions": []}, {"sql": 'SELECT qos FROM "a", "c"'}]
+        for change in changes:
+            self.assertEqual(self.expect(409, "PUT", "/rules/r", change)["code"],
                              "MESSAGES_WAITING")
         self.assertEqual(device.publish_acked("c"), 0x10)
         self.expect(200, "PUT", "/rules/r?discard=true", {"sql": 'SELECT topic FROM "a"'})
         self.assertEqual(self.outputs(self.let_through(), 1), [{"topic": "a"}])
         self.counted({"matched": 1, "actions.success": 1})
+
+    def test_a_kill_in_the_middle_of_a_change_takes_it_back(self) -> None:
+        self.rule('SELECT topic FROM "a"', actions=[LATER])
+        device = self.client("a")
+        device.publish_acked("a")
+        with Api(self.broker, self.operator.key) as api:
+            api.connection.request("PUT", "/api/v5/rules/r", headers=api.headers,
+                                   body=b'{"sql":"SELECT qos FROM \'b\'","actions":[]}')
+            eventually(lambda: device.publish_acked("b") == 0, self.broker.log)
+            self.restart()
+        self.assertEqual(self.client("a").publish_acked("b"), 0x10)
+        self.assertEqual(self.outputs(self.let_through(), 1), [{"topic": "a"}])
 
     def test_a_disabled_action_keeps_its_messages(self) -> None:
         reader = self.let_through()
@@ -96,6 +112,11 @@ class UnderLoad(Case):
     def publishers_port(self) -> int | None:
         return self.broker.port
 
+    def change(self, to: Json) -> None:
+        """Again if the machine is so slow that messages still wait."""
+        with Api(self.broker, self.operator.key) as api:
+            eventually(lambda: api.ask("PUT", "/rules/r", to)[0] == 200, self.broker.log)
+
     def test_nothing_falls_between_two_filters(self) -> None:
         reader = self.reader()
         sql = 'SELECT payload.n AS n, clientid FROM "sinks/%s"'
@@ -103,7 +124,7 @@ class UnderLoad(Case):
         with Publisher(self.publishers_port(), "x") as flow:
             for other in ("x/+", "+/+", "#"):
                 flow.go_on()
-                self.expect(200, "PUT", "/rules/r", {
+                self.change({
                     "sql": sql % other, "actions": [republish("out", retain=other == "#")]})
             flow.go_on()
         owed = set(flow.acknowledged)
@@ -111,6 +132,19 @@ class UnderLoad(Case):
             got, = self.outputs(reader, 1)
             self.assertEqual(got["clientid"], "publisher-x")
             owed.discard(got["n"])
+
+    def test_nothing_falls_between_two_actions(self) -> None:
+        reader = self.let_through()
+        twin = {**self.expect(200, "GET", f"/actions/{LATER}"), "name": "twin"}
+        self.expect(201, "POST", "/actions", twin)
+        self.rule('SELECT payload.n AS n FROM "sinks/#"', actions=[LATER])
+        with Publisher(self.publishers_port(), "x") as flow:
+            for action in ["mqtt:twin", LATER] * 6:
+                flow.go_on(1)
+                self.change({"actions": [action]})
+        owed = set(flow.acknowledged)
+        while owed:
+            owed.discard(self.outputs(reader, 1)[0]["n"])
 
 
 @unittest.skipUnless(os.environ.get("TROUPE_TEST_RAFT") == "1", "built without the cluster")
@@ -154,6 +188,16 @@ class File(Case):
         self.assertEqual(reader.take(1), [("hot/atm-3", b"-1")])
         self.configured.reload("")
         eventually(lambda: not self.broker.ask("rules", "list"), self.broker.log)
+
+    def test_a_source_begins_when_its_rules_are_there(self) -> None:
+        other = self.enterContext(Broker())
+        self.enterContext(Client(other.port)).connect("a").publish_acked("t", b"x", retain=True)
+        self.configured.reload(f"""
+            connectors.mqtt.c.server = "127.0.0.1:{other.port}"
+            sources.mqtt.s = {{ connector = "c", parameters.topic = "t" }}
+            rule_engine.rules.r.sql = 'SELECT * FROM "$bridges/mqtt:s"'
+            """)
+        self.counted({"passed": 1})
 
     def test_all_mistakes_are_named_with_their_lines(self) -> None:
         self.configured.reload(

@@ -66,6 +66,14 @@ class Events(RulesCase):
         self.hear(reader, {"reason_code": "success", "is_anonymous": False},
                   {"action": "publish", "topic": "secret", "result": "deny"})
 
+    def test_a_large_message_for_many_does_not_fill_the_memory(self) -> None:
+        self.rule('SELECT qos FROM "$events/message/delivered"', actions=[])
+        self.restart(signal.SIGTERM, "node.reactors=1")
+        for i in range(100):
+            self.client(f"c{i}").subscribe("firmware")
+        self.client("a").publish_acked("firmware", bytes(1_000_000))
+        self.counted({"matched": 68, "actions.discarded": 32})
+
     def test_alarms(self) -> None:
         reader = self.reader()
         self.rule("SELECT * FROM \"$events/sys/+\" WHERE name = 'sink_stalled:http:x'")

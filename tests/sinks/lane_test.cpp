@@ -51,23 +51,24 @@ struct shards_of_test final : shard_port {
     if (hears)
       all[x].cursor = std::max(all[x].cursor, to);
   }
-  std::size_t publish(std::span<const publication> what,
-                      std::stop_token) override {
-    if (!takes_letters)
-      return 0;
+  std::vector<std::size_t> publish(std::span<const publication> what,
+                                   std::stop_token) override {
+    std::vector<std::size_t> left;
+    while (!takes_letters && left.size() != what.size())
+      left.push_back(left.size());
     sql::arena memory;
-    for (const auto& x : what) {
+    for (const auto& x : what.subspan(left.size())) {
       const std::string text{x.message->payload().begin(),
                              x.message->payload().end()};
       dead.emplace(parse_json(text, memory)->find("reason").as_text());
     }
-    return what.size();
+    return left;
   }
   protocol::time_point now() const override { return {}; }
   std::int64_t received_ms(const protocol::message&) const override {
     return 1;
   }
-  std::string_view node_name() const override { return "a"; }
+  protocol::origin new_origin() const override { return {}; }
   void log(bool, std::string_view, std::string_view) override {}
 };
 
@@ -217,6 +218,26 @@ BOOST_FIXTURE_TEST_CASE(what_another_node_leads_by_now_is_left_to_it, stage) {
   port.all[0].led = true;
   run(1);
   BOOST_TEST(its->look().inflight == 1U);
+}
+
+BOOST_FIXTURE_TEST_CASE(qos_0_in_a_batch_waits_for_the_next_sink, stage) {
+  store(0, "[1,2]");
+  port.all[0].cursor = 1;
+  inbox.pass({port.all[0].messages[0], 0, false, 1});
+  run(1);
+  start();
+  run(1);
+  BOOST_TEST(its->look().inflight == 2U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_whole_batch_does_not_wait_for_more, stage) {
+  run(1);
+  std::string told;
+  inbox.listen([&](auto, bool enough) { told += enough ? "now " : "soon "; },
+               8);
+  for (int i = 0; i < 9; ++i)
+    store(0, "[1]");
+  BOOST_TEST(told == "soon now ");
 }
 
 BOOST_AUTO_TEST_CASE(waits_grow_to_half_a_minute_and_nothing_is_given_up) {

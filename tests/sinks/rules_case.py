@@ -29,9 +29,9 @@ class RulesCase(unittest.TestCase):
     def broker(self) -> Broker:
         return self.operator.broker
 
-    def restart(self, how: signal.Signals = signal.SIGKILL, *settings: str) -> None:
+    def restart(self, how: signal.Signals = signal.SIGKILL, *settings: str, **more: object) -> None:
         self.assertEqual(self.broker.end(how), -how if how == signal.SIGKILL else 0)
-        self.operator.broker = Broker(*settings, directory=self.broker.directory, http=True)
+        self.operator.broker = Broker(*settings, directory=self.broker.directory, http=True, **more)
 
     def client(self, name: str, **more: object) -> Client:
         made: Client = self.enterContext(Client(self.broker.port))

@@ -1,8 +1,11 @@
 """Rules of a running broker: what they read, what they publish, what they refuse."""
 
 import json
+import os
 import pathlib
 import re
+import signal
+import struct
 import time
 import unittest
 
@@ -51,6 +54,20 @@ class Messages(RulesCase):
             "pub_props": {"Content-Type": "text/plain", "User-Property": {"fw": "2.1"},
                           "User-Property-Pairs": [{"key": "fw", "value": "2.1"}]}})
 
+    def test_the_timestamp_follows_a_jump_of_the_wall_clock(self) -> None:
+        clock = self.broker.directory / "clock"
+        clock.write_bytes(bytes(24))
+        self.restart(env={"LD_PRELOAD": os.environ["TROUPE_TEST_FAULTS_LIBRARY"],
+                          "TROUPE_TEST_FAULTS": str(clock),
+                          "ASAN_OPTIONS": "verify_asan_link_order=0"})
+        reader = self.reader()
+        self.rule('SELECT timestamp FROM "t", "$events/client/connected"')
+        with open(clock, "r+b") as file:
+            file.write(struct.pack("q", 3600))
+        self.client("a").publish_acked("t")
+        for got in self.outputs(reader, 2):
+            self.assertAlmostEqual(got["timestamp"] / 1000, time.time() + 3600, delta=60)
+
     def test_every_way_of_publishing_names_its_publisher(self) -> None:
         reader = self.reader()
         dying = self.client("dying", will="t/will")  # before there is a rule
@@ -84,6 +101,21 @@ class Messages(RulesCase):
         self.client("a").publish_acked("a")
         self.counted({"matched": 2, "actions.success": 1, "actions.failed": 1})
         self.counted({"matched": 1}, "/rules/back")
+
+    def test_a_message_goes_through_four_rules_at_most(self) -> None:
+        dead = self.reader("$dead/#")
+        for i in range(5):
+            self.rule(f'SELECT qos FROM "{i}"', id=f"r{i}", actions=[republish(str(i + 1))])
+        self.client("a").publish_acked("0")
+        self.assertEqual(self.outputs(dead, 1)[0]["rule"], "r4")
+
+    def test_only_what_found_no_room_is_published_again(self) -> None:
+        self.restart(signal.SIGTERM, "delayed.max_delayed_messages=1")
+        reader = self.reader()
+        self.rule('FOREACH payload DO item FROM "t"', actions=[republish("${item}")])
+        topics = ["$delayed/1/out", "$delayed/2/out", "out"]
+        self.client("a").publish_acked("t", json.dumps(topics).encode())
+        self.assertCountEqual([x["item"] for x in self.outputs(reader, 3)], topics)
 
     def test_an_output_that_makes_no_message_is_a_dead_letter(self) -> None:
         reader, dead = self.reader("out/#"), self.reader("$dead/#")
