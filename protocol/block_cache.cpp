@@ -8,7 +8,8 @@ namespace troupe::protocol {
 
 namespace {
 
-constexpr std::array<std::size_t, 6> sizes{128, 192, 320, 640, 1'280, 4'608};
+constexpr std::array<std::size_t, 8> sizes{128, 192, 320,   400,
+                                           512, 640, 1'280, 4'608};
 constexpr std::size_t bytes_per_list = 160 * 1'024;
 
 struct free_block {

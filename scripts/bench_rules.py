@@ -93,12 +93,12 @@ def in_turns(row: Row, programs: Programs, door: Door, port: int,
     found: dict[str, list[float]] = {"with": [], "without": []}
     with open_door(row, programs) as (plain, plain_port):
         brokers = [("with", door.pid, port), ("without", plain.pid, plain_port)]
-        for _ in range(1 if programs["quick"] else 7):
+        for _ in range(1 if programs["quick"] else 41):
             brokers.reverse()
             for name, pid, to in brokers:
                 found[name].append(read(json_of(
                     programs["bench"], *row.command.split(), "--topic-prefix", "bench/",
-                    "--port", to, "--pid", pid, "--json", "--warmup", 0.3, "--duration", 1)))
+                    "--port", to, "--pid", pid, "--json", "--warmup", 0.1, "--duration", 0.25)))
     return {"ok": True, **found,
             "ratio": statistics.median(a / b for a, b in zip(found["with"], found["without"]))}
 

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <iterator>
 #include <limits>
+#include <memory_resource>
 
 namespace troupe::cluster {
 
@@ -188,9 +189,9 @@ public:
       return false;
     const auto granted = std::min(message->qos(), of.options.maximum_qos);
     const bool retain = of.options.retain_as_published && message->retain();
-    auto [place, fresh] = merged_.try_emplace(sequence);
-    auto& out = place->second;
-    if (fresh) {
+    // They ascend, unless filters overlap.
+    auto& out = merged_.try_emplace(merged_.end(), sequence)->second;
+    if (!out.message) {
       out.message = message;
       out.position = {shard_, sequence};
       out.qos = granted;
@@ -218,6 +219,7 @@ public:
       page.complete = false;
       page.up_to = std::prev(merged_.end())->first;
     }
+    page.messages.reserve(merged_.size());
     for (auto& [sequence, out] : merged_)
       page.messages.push_back(std::move(out));
     // What lies behind this page is looked at again with the next one.
@@ -230,7 +232,8 @@ private:
   std::uint64_t self_;
   std::uint16_t shard_;
   time_point now_;
-  std::map<std::uint64_t, protocol::outbound> merged_;
+  std::pmr::monotonic_buffer_resource memory_;
+  std::pmr::map<std::uint64_t, protocol::outbound> merged_{&memory_};
   std::set<std::uint64_t> expired_;
 };
 

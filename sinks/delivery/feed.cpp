@@ -4,6 +4,18 @@
 
 namespace troupe::sinks {
 
+namespace {
+
+/// Header, topic, origin and a small payload; another processor has written
+/// them.
+void prefetch(const protocol::message& x) {
+  constexpr std::size_t line = 64;
+  for (std::size_t at = 0; at < 6 * line; at += line)
+    __builtin_prefetch(reinterpret_cast<const char*>(&x) + at);
+}
+
+} // namespace
+
 feed::feed(shard_port& port, sink_inbox& inbox, std::string holder,
            std::span<const std::uint16_t> shards, std::size_t page_size)
   : port_(port),
@@ -74,6 +86,8 @@ std::optional<item> feed::next() {
     return std::nullopt;
   auto first = std::move(read_.front());
   read_.pop_front();
+  if (constexpr std::size_t ahead = 4; read_.size() > ahead)
+    prefetch(*read_[ahead].message);
   cursor_of(first.shard).taken = first.number;
   return first;
 }
@@ -102,8 +116,16 @@ void feed::done(std::uint16_t shard, std::uint64_t sequence) {
 }
 
 void feed::all_done() {
-  for (auto& x : cursors_)
+  // Under load at once: a shard writes to pages what it does not know to be
+  // done.
+  constexpr std::uint64_t many = 512;
+  for (auto& x : cursors_) {
     x.done = x.taken;
+    if (x.done - x.advanced >= many) {
+      x.advanced = x.done;
+      port_.advance(holder_, x.shard, x.done);
+    }
+  }
 }
 
 bool feed::is_ahead() const {

@@ -11,11 +11,21 @@
 #include <librdkafka/rdkafka.h>
 #include <librdkafka/rdkafka_mock.h>
 #include <map>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <span>
 #include <sstream>
 #include <vector>
 
 namespace {
+
+/// Kafka answers without Nagle's algorithm. The mock does not, and the second
+/// answer of each batch waits 40 ms. Connections inherit this of the listener.
+void answer_at_once() {
+  const int on = 1;
+  for (int fd = 3; fd < 64; ++fd) // the library does not tell which it is
+    ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+}
 
 constexpr int partitions = 4;
 constexpr int patience_ms = 60'000;
@@ -151,6 +161,7 @@ int main() {
   std::ios::sync_with_stdio(false);
   auto* owner = make_client(RD_KAFKA_PRODUCER, "");
   auto* cluster = rd_kafka_mock_cluster_new(owner, 1);
+  answer_at_once();
   std::cout << rd_kafka_mock_cluster_bootstraps(cluster) << std::endl;
   for (std::string line; std::getline(std::cin, line);) {
     obey(cluster, line);
