@@ -27,10 +27,10 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-import waiting_rule
 from device import (FOREVER, IDENTIFIER, PUBREC, PUBREL, USER_PROPERTY, Device,
                     Message, Owed, Publication, Will)
 from broker import Broker, string, troupe, wait_until
+import waiting_rule
 from data_test import wait_until_flushed
 
 BEGIN = 1_735_689_600  # 2025-01-01 00:00:00 UTC

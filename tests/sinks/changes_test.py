@@ -82,7 +82,7 @@ class Waiting(Case):
         with Api(self.broker, self.operator.key) as api:
             api.connection.request("PUT", "/api/v5/rules/r", headers=api.headers,
                                    body=b'{"sql":"SELECT qos FROM \'b\'","actions":[]}')
-            eventually(lambda: device.publish_acked("b") == 0, self.broker.log)
+            eventually(lambda: bool(device.publish_acked("b") == 0), self.broker.log)
             self.restart()
         self.assertEqual(self.client("a").publish_acked("b"), 0x10)
         self.assertEqual(self.outputs(self.let_through(), 1), [{"topic": "a"}])
@@ -115,7 +115,7 @@ class UnderLoad(Case):
     def change(self, to: Json) -> None:
         """Again if the machine is so slow that messages still wait."""
         with Api(self.broker, self.operator.key) as api:
-            eventually(lambda: api.ask("PUT", "/rules/r", to)[0] == 200, self.broker.log)
+            eventually(lambda: bool(api.ask("PUT", "/rules/r", to)[0] == 200), self.broker.log)
 
     def test_nothing_falls_between_two_filters(self) -> None:
         reader = self.reader()
@@ -160,7 +160,9 @@ class ThreeNodes(UnderLoad):
         reader = self.reader()
         self.rule('SELECT event, node FROM "t/#", "$events/client/connected"')
         for i, node in enumerate(self.nodes):
-            self.enterContext(Client(node.port)).connect(f"c{i}").publish(f"t/{i}")
+            device = self.enterContext(Client(node.port)).connect(f"c{i}")
+            for n in range(16):  # one may meet a shard that changes its leader
+                device.publish(f"t/{n}")
         owed = {(x, y) for x in ("message.publish", "client.connected") for y in "abc"}
         while owed:
             got, = self.outputs(reader, 1)
