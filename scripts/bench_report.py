@@ -185,11 +185,12 @@ def render_rules(stored: dict) -> list[str]:
             "to the target's last acknowledgement. A backlog is as many that have",
             "waited. PostgreSQL syncs its commits; `COPY` alone is one statement",
             "with such rows. Memory is compared with that after 1,000,000",
-            "messages which the target took.", "",
+            "messages which the target took. The mock of Kafka has TCP_NODELAY,",
+            "as Kafka has.", "",
             *machine_lines(stored["machine"]), "",
             *summary(rules_rows(), stored["rows"]), "",
             "### Loads of the rules' rows", "",
-            "Seven turns of a second each, with rules and without; the figure is",
+            "41 turns of 0.25 s each, with rules and without; the figure is",
             "the median of their ratios.", "",
             *(command_line(row, row.command) for row in rules_rows()
               if " " in row.command)]

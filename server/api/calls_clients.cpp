@@ -1,5 +1,6 @@
 // Clients: who is there, and what becomes of them.
 
+#include "auth/token_bucket.hpp"
 #include "server/api/all_nodes.hpp"
 #include "server/api/calls.hpp"
 #include "server/ctl/ctl_client_pages.hpp"
@@ -10,6 +11,8 @@
 #include <boost/json.hpp>
 
 #include <algorithm>
+#include <mutex>
+#include <thread>
 
 namespace troupe::server {
 
@@ -207,6 +210,18 @@ private:
   json::array missing_; ///< nodes without an answer
 };
 
+/// A reactor describes the clients of a page while their messages wait, some
+/// 0.1 ms. Who asks in a loop would have a tenth of its time.
+void pace_pages() {
+  using clock = std::chrono::steady_clock;
+  constexpr std::chrono::milliseconds pause{15};
+  static std::mutex mutex;
+  static auth::token_bucket pages{{.tokens = 5, .burst = 200}, clock::now()};
+  if (const std::lock_guard lock(mutex); pages.take(1, clock::now()))
+    return;
+  std::this_thread::sleep_for(pause);
+}
+
 api_result list_clients(api_server& api, const api_request& request) {
   json::object query;
   if (auto wrong = query_of(request, query); !wrong.empty())
@@ -219,6 +234,8 @@ api_result list_clients(api_server& api, const api_request& request) {
   if (nodes.empty())
     return api_result::failure(400, "BAD_REQUEST",
                                "there is no node " + printable(wanted));
+  if (!request.has("clientid")) // that takes no search
+    pace_pages();
   gathered_clients all(api, request, std::move(query));
   const auto& here = api.node().options().name;
   if (state.empty() || state == "connected")
