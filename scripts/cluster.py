@@ -209,8 +209,10 @@ def prepare(at: pathlib.Path, nodes: list[Node]) -> None:
         x.folder.mkdir(exist_ok=True)
         file = x.folder / "troupe.toml"
         if not file.exists():
-            file.write_text(CONFIGURATION.format(
+            fresh = file.with_suffix(".new")  # a start may be killed here
+            fresh.write_text(CONFIGURATION.format(
                 **dataclasses.asdict(x), certs=certs, nodes=listed))
+            fresh.replace(file)
 
 
 def start(at: pathlib.Path, count: int | None) -> list[Node]:
