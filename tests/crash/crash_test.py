@@ -31,7 +31,7 @@ import processes  # noqa: E402
 from checker import (DOUBLED, KINDS, KINDS_ELSEWHERE, LOST,  # noqa: E402
                      OUT_OF_ORDER, Checker, describe_wait, missing,
                      missing_of_groups)
-from history import History  # noqa: E402
+from history import FOREVER, History, matches  # noqa: E402
 from node import Node  # noqa: E402
 from roles import (Browser, Filter, Publisher, Reader, Role,  # noqa: E402
                    Subscriber, Watcher, Wills)
@@ -152,6 +152,19 @@ async def salvo(everybody: list[Role], pick: random.Random) -> None:
             for _ in range(pick.randint(0, 4)):
                 x.publish()
     await asyncio.sleep(pick.choice((0, 0.002, 0.005, 0.01, 0.02, 0.04)))
+
+
+async def wait_for_live_clients(history: History, nodes: Sequence[Node]) -> None:
+    """Until one that is still there is owed a message. On a slow machine the
+    last life may be too short for that, and nothing of the kind is judged."""
+    until = history.now() + STUCK
+    while history.now() < until and not any(
+            x.granted < p.sent and p.accepted < FOREVER
+            for member in history.members.values() if not member.durable
+            for x in member.subscriptions if x.ended == FOREVER and not x.share
+            for topic in history.topics.values() if matches(x.filter, topic.name)
+            for p in topic.publications):
+        await processes.sleep(nodes, 0.5)
 
 
 async def drain(world: World, nodes: Sequence[Node],
@@ -296,6 +309,8 @@ async def run(history: History, nodes: Sequence[Node], ordeal: Ordeal,
     try:
         await ordeal(Faults(world, everybody, pick))
         await beginning
+        if judges:
+            await wait_for_live_clients(history, nodes)
         await drain(world, nodes, everybody)
         for _ in range(20):
             if not (unbalanced := ledger(nodes)):
