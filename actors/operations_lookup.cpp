@@ -106,14 +106,20 @@ operations::client_page operations::clients(const client_query& which,
   }
   found.rows.reserve(std::min(most, places_at_once)); // not on a reactor
   const bool all = which.takes_all();
+  // Messages wait while clients are described, so a page takes several turns.
+  const auto rows_at_once = std::max<std::size_t>(8, most / 12);
   for (std::size_t i = 0; i < shared_.reactors.size() && !found.more; ++i) {
     bool behind = true; // there are further places
-    for (std::size_t from = 0; behind && !found.more; from += places_at_once)
+    for (std::size_t from = 0; behind && !found.more;)
       on_one(i, [&](reactor& on) {
+        const auto enough = found.rows.size() + rows_at_once;
+        std::optional<std::size_t> rest; // the first place for the next turn
         behind = on.for_each_connection(
           from, places_at_once, [&](const connection& x) {
+            if (!rest && found.rows.size() == enough)
+              rest = x.self().slot;
             // Parts of this program are shown to who looks for their names.
-            if (found.more || x.its_session() == nullptr
+            if (rest || found.more || x.its_session() == nullptr
                 || (is_inside(x.scope())
                     && !which.like_client_id.starts_with('$')))
               return;
@@ -134,6 +140,8 @@ operations::client_page operations::clients(const client_query& which,
             else
               found.more = true;
           });
+        behind |= rest.has_value();
+        from = rest.value_or(from + places_at_once);
       });
   }
   return found;
