@@ -12,3 +12,5 @@ foreach(subject
 endforeach()
 troupe_knows_paths(formats_test.cpp)
 add_subdirectory(raft)
+# Every changed byte of every kind of entry takes minutes under the sanitizers.
+set_tests_properties(cluster_log_codec PROPERTIES TIMEOUT 900)
