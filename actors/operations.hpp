@@ -112,6 +112,7 @@ public:
 
   struct offline_session {
     std::string client_id;
+    std::string user_name;
     std::uint32_t expiry_interval = 0;
     /// Until it ends; nullopt: never.
     std::optional<std::chrono::seconds> expires_in;

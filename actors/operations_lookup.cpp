@@ -15,6 +15,9 @@ namespace {
 
 /// So many places of a reactor are looked at in one turn.
 constexpr std::size_t places_at_once = 2'048;
+/// Likewise for a page, and so many of them are described: a few microseconds.
+constexpr std::size_t page_places_at_once = 128;
+constexpr std::size_t described_at_once = 4;
 
 bool is_one_of(const std::vector<std::string>& all, const std::string& x) {
   return all.empty() || std::find(all.begin(), all.end(), x) != all.end();
@@ -37,6 +40,93 @@ bool may_pass(const operations::client_query& which, const connection& x) {
              || (user != nullptr && is_one_of(which.user_names, *user)))
          && (which.listener.empty() || x.scope().id() == which.listener);
 }
+
+/// Calls `step` once in each turn of the reactor until it returns false. The
+/// reactor goes on by itself: to wake the caller, and be woken, costs it more
+/// than a step.
+void in_turns(reactor& on, const std::function<bool()>& step) {
+  std::promise<void> done;
+  auto finished = done.get_future();
+  std::function<void()> turn = [&] {
+    try {
+      if (step())
+        on.post(turn);
+      else
+        std::promise{std::move(done)}.set_value(); // the caller's may be gone
+    } catch (...) {
+      std::promise{std::move(done)}.set_exception(std::current_exception());
+    }
+  };
+  on.post(turn);
+  finished.get();
+}
+
+/// Fills one page of clients.
+struct page_search {
+  const operations::client_query& which;
+  std::size_t skip;
+  std::size_t most;
+  bool takes_all = which.takes_all();
+  operations::client_page found{};
+
+  void add(std::optional<client_info>&& x) {
+    if (!x || !which.takes(*x))
+      return;
+    if (found.passed < skip)
+      ++found.passed;
+    else if (found.rows.size() < most)
+      found.rows.push_back(std::move(*x));
+    else
+      found.more = true;
+  }
+
+  /// @returns whether it had to be described.
+  bool look_at(const connection& x) {
+    // Parts of this program are shown to who looks for their names.
+    if (x.its_session() == nullptr
+        || (is_inside(x.scope()) && !which.like_client_id.starts_with('$')))
+      return false;
+    if (takes_all && found.passed < skip) {
+      ++found.passed;
+      return false;
+    }
+    if (!takes_all && !may_pass(which, x))
+      return false;
+    add(x.describe());
+    return true;
+  }
+
+  /// One turn's share, from `place` on.
+  /// @param scale  multiplies the share.
+  /// @returns false: the page or the reactor is at its end.
+  bool step(reactor& on, std::size_t& place, std::size_t scale) {
+    const auto end = place + scale * page_places_at_once;
+    std::size_t described = 0;
+    const auto look = [&](const connection& x) {
+      described += look_at(x) ? 1U : 0U;
+    };
+    while (place < end && described < scale * described_at_once)
+      if (!on.for_each_connection(place++, 1, look) || found.more)
+        return false;
+    return true;
+  }
+
+  /// Messages wait during a step, so steps are small. They grow with the time
+  /// that the search has taken, else a reactor with long turns would never end
+  /// it.
+  void go_through(reactor& on) {
+    constexpr std::chrono::milliseconds growth{1};
+    constexpr std::int64_t scale_max = 64;
+    const auto began = std::chrono::steady_clock::now();
+    std::size_t place = 0;
+    in_turns(on, [&] {
+      const auto scale =
+        1 + (std::chrono::steady_clock::now() - began) / growth;
+      return step(on, place,
+                  static_cast<std::size_t>(std::min(scale, scale_max)));
+    });
+  }
+};
 
 } // namespace
 
@@ -91,60 +181,17 @@ std::optional<client_info> operations::client(const std::string& client_id) {
 operations::client_page operations::clients(const client_query& which,
                                             std::size_t skip,
                                             std::size_t most) {
-  client_page found;
+  page_search page{which, skip, most};
   if (!which.client_ids.empty()) { // whoever names them needs no search
     for (const auto& id : which.client_ids)
-      if (auto x = client(id); x && which.takes(*x)) {
-        if (found.passed < skip)
-          ++found.passed;
-        else if (found.rows.size() < most)
-          found.rows.push_back(std::move(*x));
-        else
-          found.more = true;
-      }
-    return found;
+      page.add(client(id));
+    return std::move(page.found);
   }
-  found.rows.reserve(std::min(most, places_at_once)); // not on a reactor
-  const bool all = which.takes_all();
-  // Messages wait while clients are described, so a page takes several turns.
-  const auto rows_at_once = std::max<std::size_t>(8, most / 12);
-  for (std::size_t i = 0; i < shared_.reactors.size() && !found.more; ++i) {
-    bool behind = true; // there are further places
-    for (std::size_t from = 0; behind && !found.more;)
-      on_one(i, [&](reactor& on) {
-        const auto enough = found.rows.size() + rows_at_once;
-        std::optional<std::size_t> rest; // the first place for the next turn
-        behind = on.for_each_connection(
-          from, places_at_once, [&](const connection& x) {
-            if (!rest && found.rows.size() == enough)
-              rest = x.self().slot;
-            // Parts of this program are shown to who looks for their names.
-            if (rest || found.more || x.its_session() == nullptr
-                || (is_inside(x.scope())
-                    && !which.like_client_id.starts_with('$')))
-              return;
-            // Who is passed over need not be described.
-            if (all && found.passed < skip) {
-              ++found.passed;
-              return;
-            }
-            if (!all && !may_pass(which, x))
-              return;
-            auto row = x.describe();
-            if (!row || !which.takes(*row))
-              return;
-            if (found.passed < skip)
-              ++found.passed;
-            else if (found.rows.size() < most)
-              found.rows.push_back(std::move(*row));
-            else
-              found.more = true;
-          });
-        behind |= rest.has_value();
-        from = rest.value_or(from + places_at_once);
-      });
-  }
-  return found;
+  page.found.rows.reserve(std::min(most, places_at_once)); // not on a reactor
+  for (const auto& on : shared_.reactors)
+    if (!page.found.more)
+      page.go_through(*on);
+  return std::move(page.found);
 }
 
 std::vector<client_info> operations::behind(std::size_t queued,

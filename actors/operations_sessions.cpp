@@ -58,6 +58,8 @@ operations::describe(const std::string& client_id,
                      const cluster::session_row& row) const {
   offline_session x;
   x.client_id = client_id;
+  if (row.user)
+    x.user_name = row.user->name;
   x.expiry_interval = row.expiry_interval;
   if (row.expires != cluster::never)
     x.expires_in = std::max(std::chrono::seconds{0},

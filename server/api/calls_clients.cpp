@@ -2,11 +2,11 @@
 
 #include "auth/token_bucket.hpp"
 #include "server/api/all_nodes.hpp"
+#include "server/api/api_time.hpp"
 #include "server/api/calls.hpp"
 #include "server/ctl/ctl_client_pages.hpp"
 #include "server/json_fields.hpp"
 #include "server/text.hpp"
-#include "server/wall_time.hpp"
 
 #include <boost/json.hpp>
 
@@ -51,6 +51,8 @@ constexpr api_field client_fields[] = {
   text("node", "Where it is connected"),
   text("connected_at", "Since when"),
   text("created_at", "Likewise"),
+  text("disconnected_at", "When it left; null if its session never expires")
+    .or_null(),
   text("listener", "That it came through"),
   text("ip_address", "Where it came from"),
   integer("port", "Likewise"),
@@ -62,6 +64,7 @@ constexpr api_field client_fields[] = {
   boolean("clean_start", "As CONNECT had it"),
   integer("expiry_interval", "Of the session, in seconds"),
   boolean("is_persistent", "Whether the session outlasts its connection"),
+  boolean("durable", "Likewise"),
   integer("expires_in", "Seconds until a session without client ends")
     .or_null(),
   boolean("has_will", "Of a session without client"),
@@ -93,14 +96,9 @@ json::array texts(const std::vector<std::string>& from) {
 /// Seconds that a client connected at `moment` is there now.
 /// @returns nullopt: it is no time
 std::optional<std::int64_t> age_at(const std::string& moment) {
-  auto at = read_time(moment);
-  if (!at) { // seconds or milliseconds since 1970
-    char* end = nullptr;
-    const auto number = std::strtoll(moment.c_str(), &end, 10);
-    if (moment.empty() || *end != '\0' || number <= 0)
-      return std::nullopt;
-    at = number < 100'000'000'000 ? number * 1'000 : number;
-  }
+  const auto at = read_api_time(moment);
+  if (!at)
+    return std::nullopt;
   return (wall_ms() - *at) / 1'000;
 }
 
@@ -134,26 +132,20 @@ std::string query_of(const api_request& from, json::object& to) {
   return {};
 }
 
-/// Leaves the wanted fields.
-void choose_fields(json::array& rows, std::string_view wanted) {
-  if (wanted.empty() || wanted == "all")
-    return;
-  std::vector<std::string_view> names;
+/// @param wanted  names with commas
+json::object some_fields(const json::object& row, std::string_view wanted) {
+  json::object kept;
   while (!wanted.empty()) {
-    const auto end = wanted.find(',');
-    names.push_back(wanted.substr(0, end));
-    wanted.remove_prefix(end == wanted.npos ? wanted.size() : end + 1);
+    const auto name = wanted.substr(0, wanted.find(','));
+    if (const auto* x = row.if_contains(name))
+      kept[name] = *x;
+    wanted.remove_prefix(std::min(wanted.size(), name.size() + 1));
   }
-  for (auto& row : rows) {
-    json::object kept;
-    for (const auto name : names)
-      if (auto* x = row.as_object().if_contains(name))
-        kept[name] = std::move(*x);
-    row = std::move(kept);
-  }
+  return kept;
 }
 
-/// Puts the pages of nodes together, one after the other.
+/// Puts the pages of nodes together, one after the other. Each row becomes text
+/// at once: as values, a page would push the reactors' data out of the cache.
 class gathered_clients {
 public:
   gathered_clients(api_server& api, const api_request& request,
@@ -169,42 +161,69 @@ public:
       return; // nothing is missing
     auto query = query_;
     query["skip"] = skip_;
-    query["most"] = request_.limit() - rows_.size();
+    query["most"] = request_.limit() - rows_;
     if (counts_)
       query["count"] = true;
     if (away)
       query["away"] = true;
-    json::object with{{"query", json::serialize(query)}};
-    auto said = is_here ? clients_page(api_.node(), with)
-                        : api_.ask(request_, "clients list", with, node);
+    if (is_here)
+      return note(clients_page(api_.node(), query,
+                               [this](const json::object& x) { take(x); }));
+    const auto said = api_.ask(request_, "clients list",
+                               {{"query", json::serialize(query)}}, node);
     if (const auto* why = std::get_if<ctl_failure>(&said)) {
       missing_.push_back(json::object{{"node", node}, {"reason", why->text}});
       return;
     }
-    auto& x = std::get<json::value>(said).as_object();
-    skip_ -= std::min(skip_, std::size_t{number_in(x, "passed")});
-    for (auto& row : x.at("data").as_array())
-      rows_.push_back(std::move(row));
-    more_ = more_ || x.at("more").as_bool();
-    count_ += number_in(x, "count");
+    const auto& x = std::get<json::value>(said).as_object();
+    for (const auto& row : x.at("data").as_array())
+      take(row.as_object());
+    note(x);
   }
 
-  json::value page() {
-    choose_fields(rows_, request_.parameter("fields"));
-    auto made = api_page(std::move(rows_), request_,
-                         counts_ ? std::optional{count_} : std::nullopt, more_);
+  api_result page() && {
+    auto meta = api_page({}, request_,
+                         counts_ ? std::optional{count_} : std::nullopt, more_)
+                  .at("meta");
     if (!missing_.empty())
-      made.as_object()["meta"].as_object()["missing"] = std::move(missing_);
+      meta.as_object()["missing"] = std::move(missing_);
+    text_.append(R"(],"meta":)" + json::serialize(meta) + '}');
+    api_result made{json::value(std::move(text_))};
+    made.content_type = "application/json";
     return made;
   }
 
 private:
+  void take(const json::object& row) {
+    if (rows_++ != 0)
+      text_.push_back(',');
+    const auto& wanted = request_.parameter("fields");
+    if (wanted.empty() || wanted == "all")
+      write(row);
+    else
+      write(some_fields(row, wanted));
+  }
+
+  void write(const json::object& row) {
+    char part[2'048];
+    for (writer_.reset(&row); !writer_.done();)
+      text_.append(writer_.read(part));
+  }
+
+  void note(const json::object& page) {
+    skip_ -= std::min(skip_, std::size_t{number_in(page, "passed")});
+    more_ = more_ || page.at("more").as_bool();
+    count_ += number_in(page, "count");
+  }
+
   api_server& api_;
   const api_request& request_;
   json::object query_;
   std::size_t skip_;
   bool counts_;
-  json::array rows_;
+  json::serializer writer_;
+  json::string text_{R"({"data":[)"};
+  std::size_t rows_ = 0;
   std::size_t count_ = 0;
   bool more_ = false;
   json::array missing_; ///< nodes without an answer
@@ -244,7 +263,7 @@ api_result list_clients(api_server& api, const api_request& request) {
   // Each node knows of all sessions without a client.
   if ((state.empty() && wanted.empty()) || state == "disconnected")
     all.add(here, true, true);
-  return all.page();
+  return std::move(all).page();
 }
 
 api_result show_client(api_server& api, const api_request& request) {

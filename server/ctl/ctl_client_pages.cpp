@@ -40,7 +40,8 @@ std::vector<std::string> texts_in(const json::object& from,
   std::vector<std::string> all;
   if (const auto* x = from.if_contains(key))
     for (const auto& one : x->as_array())
-      all.emplace_back(one.as_string());
+      if (std::string text{one.as_string()}; std::ranges::count(all, text) == 0)
+        all.push_back(std::move(text));
   return all;
 }
 
@@ -68,11 +69,13 @@ operations::client_query query_in(const json::object& from) {
   return x;
 }
 
-/// Of a session without a client only the name is known.
+/// Of a session without a client only its name and its user's are known.
 bool takes_away(const operations::client_query& x) {
   auto names = x;
   names.client_ids.clear();
   names.like_client_id.clear();
+  names.user_names.clear();
+  names.like_user_name.clear();
   return names.takes_all();
 }
 
@@ -84,42 +87,38 @@ std::int64_t count_away(actors::node& of) {
 }
 
 json::object away_page(actors::node& of, const operations::client_query& which,
-                       std::size_t skip, std::size_t most, bool counts) {
+                       std::size_t skip, std::size_t most, bool counts,
+                       const client_row_taker& take) {
   operations ask(of);
-  json::array rows;
-  std::size_t passed = 0;
-  bool more = false;
-  const auto take = [&](operations::offline_session&& x) {
-    if (x.client_id.find(which.like_client_id) == std::string::npos)
+  std::size_t found = 0;
+  const bool to_the_end = counts && !which.takes_all();
+  const auto look_at = [&](const operations::offline_session& x) {
+    actors::client_info names;
+    names.client_id = x.client_id;
+    names.user_name = x.user_name;
+    if (!which.takes(names))
       return true;
-    if (passed < skip)
-      ++passed;
-    else if (rows.size() < most)
-      rows.push_back(object_of(x));
-    else
-      more = true;
-    return !more;
+    if (++found > skip && found <= skip + most)
+      take(object_of(x));
+    return to_the_end || found <= skip + most;
   };
   // A search is a turn of the reactors for each shard: not where the counter
   // has the answer.
-  const auto away = count_away(of);
-  if (!which.client_ids.empty()) {
+  const auto away =
+    static_cast<std::size_t>(std::max<std::int64_t>(0, count_away(of)));
+  if (which.takes_all() && most == 0 && skip == 0) {
+    found = away;
+  } else if (takes_away(which)) {
     for (const auto& id : which.client_ids)
-      if (auto x = ask.offline(id); x && !take(std::move(*x)))
-        break;
-  } else if (which.takes_all() && most == 0 && skip == 0) {
-    more = away > 0;
-  } else if (away > 0 && takes_away(which)) {
-    ask.for_each_offline(take);
+      if (const auto x = ask.offline(id))
+        look_at(*x);
+    if (which.client_ids.empty() && away > 0)
+      ask.for_each_offline(look_at);
   }
-  json::object made;
+  json::object made{{"passed", std::min(found, skip)},
+                    {"more", found > skip + most}};
   if (counts)
-    made["count"] = which.takes_all()
-                      ? away
-                      : static_cast<std::int64_t>(passed + rows.size());
-  made["data"] = std::move(rows);
-  made["passed"] = passed;
-  made["more"] = more;
+    made["count"] = which.takes_all() ? away : found;
   return made;
 }
 
@@ -150,9 +149,37 @@ find_messages(actors::node& of, const json::object& with, std::size_t skip,
   return std::move(*all);
 }
 
-} // namespace
+/// Gives the same fields of an object new values, row after row: to make each
+/// row anew takes most of the time of a page.
+class row_writer {
+public:
+  explicit row_writer(json::object& row) : row_(row) {}
 
-json::object object_of(const actors::client_info& x, const std::string& node) {
+  /// In the same order for each row.
+  template <class T>
+  void put(std::string_view key, const T& x) {
+    if (next_ == row_.size())
+      row_.emplace(key, nullptr);
+    auto& to = (row_.begin() + next_++)->value();
+    if constexpr (std::is_same_v<T, std::string>)
+      (to.is_string() ? to.get_string() : to.emplace_string()) = x;
+    else
+      to = x;
+  }
+  void put_or_null(std::string_view key, const std::string& x) {
+    if (x.empty())
+      put(key, nullptr);
+    else
+      put(key, x);
+  }
+
+private:
+  json::object& row_;
+  std::size_t next_ = 0;
+};
+
+void write_row(const actors::client_info& x, const std::string& node,
+               row_writer to) {
   const auto colon = x.peer.rfind(':');
   std::uint64_t port = 0;
   std::string address = x.peer;
@@ -163,47 +190,61 @@ json::object object_of(const actors::client_info& x, const std::string& node) {
       address = address.substr(1, address.size() - 2);
   }
   const auto since = print_time(wall_ms() - x.connected_for.count() * 1'000);
-  return {{"clientid", x.client_id},
-          {"username", text_or_null(x.user_name)},
-          {"node", node},
-          {"connected", true},
-          {"connected_at", since},
-          {"created_at", since},
-          {"listener", x.listener},
-          {"ip_address", std::move(address)},
-          {"port", port},
-          {"peerport", port},
-          {"proto_name", x.version == protocol::protocol_version::mqtt_3_1
-                           ? "MQIsdp"
-                           : "MQTT"},
-          {"proto_ver", static_cast<int>(x.version)},
-          {"protocol", name_of(x.version)},
-          {"keepalive", x.keep_alive},
-          {"clean_start", x.clean_start},
-          {"expiry_interval", x.expiry_interval},
-          {"is_persistent", x.expiry_interval != 0},
-          {"connected_for", x.connected_for.count()},
-          {"mountpoint", text_or_null(x.mountpoint)},
-          {"is_superuser", x.superuser},
-          {"paced", x.paced},
-          {"cert_common_name", text_or_null(x.certificate_name)},
-          {"cert_subject", text_or_null(x.certificate_subject)},
-          {"tls_version", text_or_null(x.tls_version)},
-          {"tls_cipher", text_or_null(x.tls_cipher)},
-          {"subscriptions_cnt", x.subscriptions},
-          {"inflight_cnt", x.in_flight},
-          {"mqueue_len", x.queued},
-          {"awaiting_rel_cnt", x.awaiting_release},
-          {"recv_msg", x.received},
-          {"send_msg", x.sent},
-          {"recv_oct", x.bytes_received},
-          {"send_oct", x.bytes_sent},
-          {"blocked_ms", x.blocked_for.count()}};
+  to.put("clientid", x.client_id);
+  to.put_or_null("username", x.user_name);
+  to.put("node", node);
+  to.put("connected", true);
+  to.put("connected_at", since);
+  to.put("created_at", since);
+  to.put("listener", x.listener);
+  to.put("ip_address", address);
+  to.put("port", port);
+  to.put("peerport", port);
+  to.put("proto_name",
+         x.version == protocol::protocol_version::mqtt_3_1 ? "MQIsdp" : "MQTT");
+  to.put("proto_ver", static_cast<int>(x.version));
+  to.put("protocol", name_of(x.version));
+  to.put("keepalive", x.keep_alive);
+  to.put("clean_start", x.clean_start);
+  to.put("expiry_interval", x.expiry_interval);
+  to.put("is_persistent", x.expiry_interval != 0);
+  to.put("durable", x.expiry_interval != 0);
+  to.put("connected_for", x.connected_for.count());
+  to.put_or_null("mountpoint", x.mountpoint);
+  to.put("is_superuser", x.superuser);
+  to.put("paced", x.paced);
+  to.put_or_null("cert_common_name", x.certificate_name);
+  to.put_or_null("cert_subject", x.certificate_subject);
+  to.put_or_null("tls_version", x.tls_version);
+  to.put_or_null("tls_cipher", x.tls_cipher);
+  to.put("subscriptions_cnt", x.subscriptions);
+  to.put("inflight_cnt", x.in_flight);
+  to.put("mqueue_len", x.queued);
+  to.put("awaiting_rel_cnt", x.awaiting_release);
+  to.put("recv_msg", x.received);
+  to.put("send_msg", x.sent);
+  to.put("recv_oct", x.bytes_received);
+  to.put("send_oct", x.bytes_sent);
+  to.put("blocked_ms", x.blocked_for.count());
+}
+
+} // namespace
+
+json::object object_of(const actors::client_info& x, const std::string& node) {
+  json::object made;
+  write_row(x, node, row_writer{made});
+  return made;
 }
 
 json::object object_of(const operations::offline_session& x) {
+  json::value left_at; // only the end of a session is stored
+  if (x.expires_in)
+    left_at = print_time(wall_ms()
+                         - (x.expiry_interval - x.expires_in->count()) * 1'000);
   return {{"clientid", x.client_id},
-          {"username", nullptr},
+          {"username", text_or_null(x.user_name)},
+          {"disconnected_at", left_at},
+          {"durable", x.expiry_interval != 0},
           {"connected", false},
           {"expiry_interval", x.expiry_interval},
           {"is_persistent", x.expiry_interval != 0},
@@ -219,25 +260,33 @@ ctl_answer clients_page(actors::node& of, const json::object& with) {
   const auto read = json::parse(text_in(with, "query"), error);
   if (error || !read.is_object())
     return ctl_failure{exit_usage, "the query is no JSON object"};
-  const auto& from = read.get_object();
-  const auto which = query_in(from);
-  const auto skip = number_in(from, "skip");
-  const auto most = number_in(from, "most");
-  const bool counts = from.contains("count");
-  if (from.contains("away"))
-    return away_page(of, which, skip, most, counts);
-  operations ask(of);
-  auto found = ask.clients(which, skip, most);
   json::array rows;
-  rows.reserve(found.rows.size());
-  for (const auto& x : found.rows)
-    rows.push_back(object_of(x, of.options().name));
+  auto made = clients_page(of, read.get_object(),
+                           [&](const json::object& x) { rows.push_back(x); });
+  made["data"] = std::move(rows);
+  return made;
+}
+
+json::object clients_page(actors::node& of, const json::object& query,
+                          const client_row_taker& take) {
+  const auto which = query_in(query);
+  const auto skip = number_in(query, "skip");
+  const auto most = number_in(query, "most");
+  const bool counts = query.contains("count");
+  if (query.contains("away"))
+    return away_page(of, which, skip, most, counts, take);
+  operations ask(of);
+  const auto found = ask.clients(which, skip, most);
+  json::object row;
+  for (const auto& x : found.rows) {
+    write_row(x, of.options().name, row_writer{row});
+    take(row);
+  }
   json::object made;
   if (counts)
     made["count"] = found.more || which.takes_all()
                       ? ask.count_clients(which)
                       : found.passed + found.rows.size();
-  made["data"] = std::move(rows);
   made["passed"] = found.passed;
   made["more"] = found.more;
   return made;

@@ -18,6 +18,12 @@ boost::json::object object_of(const actors::operations::offline_session& x);
 /// @returns `{"data":[…],"passed":N,"more":false}` and perhaps `count`.
 ctl_answer clients_page(actors::node& of, const boost::json::object& with);
 
+/// Likewise without `data`: `take` gets each row, which lasts for that call.
+using client_row_taker = std::function<void(const boost::json::object&)>;
+boost::json::object clients_page(actors::node& of,
+                                 const boost::json::object& query,
+                                 const client_row_taker& take);
+
 /// What the client `id` is to have still: `with.messages` is `mqueue_messages`
 /// or `inflight_messages`, beside `position`, `limit`, `payload` and
 /// `max_payload_bytes` as the API has them.

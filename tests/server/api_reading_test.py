@@ -1,5 +1,6 @@
 """What programs written for EMQX look at and do over HTTP."""
 
+import datetime
 import http.client
 import io
 import json
@@ -145,6 +146,28 @@ class Reading(unittest.TestCase):
         self.assertEqual(12, len(set(back.take(12))))  # looking takes none
         self.api.delete("/clients/away%2F1")
         self.api.get("/clients/away%2F1", 404)
+
+    def test_sessions_that_are_away_are_filtered_and_counted(self):
+        for x in (*self.clients("a", "b", "c", user="fleet", clean=False, expiry=6000),
+                  *self.clients("d", user="other", clean=False, expiry=6000)):
+            x.socket.close()
+        wait_until(lambda: len(self.get("/clients?conn_state=disconnected")["data"]) == 4,
+                   "they do not go")
+        for query in ("clientid=a&clientid=b&clientid=c&clientid=a", "username=fleet"):
+            got = self.get(f"/clients?{query}&limit=1")
+            self.assertEqual((3, True), (got["meta"]["count"], got["meta"]["hasnext"]))
+        self.assertEqual([], self.get("/clients?clientid=a&username=other")["data"])
+        row, = self.get("/clients?like_username=oth")["data"]
+        self.assertEqual(("d", "other"), (row["clientid"], row["username"]))
+        left = datetime.datetime.fromisoformat(row["disconnected_at"])
+        self.assertAlmostEqual(time.time(), left.timestamp(), delta=120)
+
+    def test_a_row_has_nothing_of_the_one_before(self):
+        users = {"first": "a long name of a user", "2": None, "third": "u"}
+        for name, user in users.items():
+            self.clients(name, user=user)
+        self.assertEqual(users, {x["clientid"]: x["username"]
+                                 for x in self.get("/clients")["data"]})
 
     def test_a_client_is_shown_and_kicked(self):
         client, = self.clients("c:1")
