@@ -4,6 +4,7 @@
 #include "actors/rules/origins.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/sink_names.hpp"
+#include "protocol/hash.hpp"
 
 #include <condition_variable>
 
@@ -56,6 +57,24 @@ void at_shard(actors::node& of, std::uint16_t shard, F f) {
   on.post([&on, shard, f = std::move(f)] {
     f(on, *on.shared().shard_actors[shard]);
   });
+}
+
+std::string line_of(const rule_step& x, std::string_view rule,
+                    std::int64_t wall_ms, actors::trace_payload form,
+                    std::size_t payload_max) {
+  actors::trace_event line{wall_ms, x.event};
+  line.text("rule", rule)
+    .some("action", x.action)
+    .some("topic", x.topic)
+    .some("client", x.client)
+    .some("cause", x.cause);
+  if (x.records != 0)
+    line.number("records", static_cast<std::int64_t>(x.records));
+  if (!x.payload.empty() && form != actors::trace_payload::none)
+    line.payload({reinterpret_cast<const std::uint8_t*>(x.payload.data()),
+                  x.payload.size()},
+                 form == actors::trace_payload::hex, payload_max);
+  return line.take();
 }
 
 } // namespace
@@ -147,6 +166,26 @@ void node_port::log(bool warning, std::string_view cause,
   using actors::log_level;
   node_.shared().log(
     {warning ? log_level::warning : log_level::info, cause, text});
+}
+
+rule_trace node_port::trace_of(const std::string& rule) {
+  const auto which =
+    node_.tracer().watched(protocol::hash64(cluster::sink_holder(rule, {})));
+  if (which == 0)
+    return {};
+  const auto asked = std::make_shared<answers<actors::trace_set>>(1);
+  at_shard(node_, 0, [asked](reactor& on, const actors::shard_actor&) {
+    asked->add(on.traces());
+  });
+  auto found = asked->wait(answer_within);
+  if (found.empty())
+    return {};
+  return
+    [this, rule, which, all = std::move(found.front())](const rule_step& x) {
+      all.for_each_form(which, [&](auto some, auto form, auto limit) {
+        node_.tracer().write(some, line_of(x, rule, wall_ms(), form, limit));
+      });
+    };
 }
 
 bool node_port::clustered() const { return node_.shared().clustered(); }

@@ -33,6 +33,7 @@ public:
   protocol::origin new_origin() const override;
   void log(bool warning, std::string_view cause,
            std::string_view text) override;
+  rule_trace trace_of(const std::string& rule) override;
 
   std::string_view node_name() const;
   bool clustered() const;

@@ -104,6 +104,9 @@ std::string tracer::start(const trace_options& how) {
   // Fewer than `most` are known, so there is a free one.
   while (slots_[next_slot_] != nullptr)
     next_slot_ = (next_slot_ + 1) % slots_.size();
+  // The threads of rules have no `trace_set`: they ask `watched`.
+  if (const auto publisher = x->what.publisher(); publisher != 0)
+    watched_[publisher] |= trace_mask{1} << next_slot_;
   slots_[next_slot_] = std::move(x);
   next_slot_ = (next_slot_ + 1) % slots_.size();
   ended_.erase(how.name);

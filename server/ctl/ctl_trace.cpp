@@ -1,10 +1,12 @@
 #include "server/ctl/ctl_trace.hpp"
 
 #include "actors/node.hpp"
+#include "cluster/sink_names.hpp"
 #include "config/text.hpp"
 #include "server/ctl/table.hpp"
 #include "server/json_fields.hpp"
 #include "server/text.hpp"
+#include "server/wall_time.hpp"
 
 #include <algorithm>
 #include <cstdio>
@@ -42,10 +44,15 @@ std::optional<ctl_failure> take_kind(const json::object& with,
       to.kind = static_cast<actors::trace_kind>(i);
       to.wanted = std::move(value);
     }
+  // A rule is traced as a client, under the name that shards know it by.
+  if (const auto rule = text_in(with, "rule"); !rule.empty()) {
+    ++found;
+    to.wanted = cluster::sink_holder(rule, {});
+  }
   if (found == 1)
     return std::nullopt;
   return usage("a trace follows one thing: give one of --client, --topic, "
-               "--address and --user");
+               "--address, --user and --rule");
 }
 
 std::optional<ctl_failure> take_limits(const json::object& with,
@@ -83,25 +90,52 @@ std::optional<ctl_failure> take_limits(const json::object& with,
   return std::nullopt;
 }
 
+std::optional<ctl_failure> take_options(const json::object& with,
+                                        trace_options& to) {
+  to.name = text_in(with, "name");
+  if (auto why = take_kind(with, to))
+    return why;
+  if (auto why = take_limits(with, to))
+    return why;
+  const auto made = actors::trace_set::entry::make(to);
+  if (const auto* wrong = std::get_if<std::string>(&made))
+    return usage(*wrong);
+  return std::nullopt;
+}
+
+/// Empty for a trace of an earlier start.
+std::string_view type_of(const trace_options& x) {
+  if (x.wanted.empty())
+    return "";
+  return cluster::is_sink_holder(x.wanted)
+           ? "rule"
+           : actors::trace_kind_names.at(static_cast<std::size_t>(x.kind));
+}
+
+std::string followed_by(const trace_options& x) {
+  return cluster::is_sink_holder(x.wanted)
+           ? x.wanted.substr(1, x.wanted.size() - 2)
+           : x.wanted;
+}
+
 } // namespace
+
+std::optional<ctl_failure> check_trace(const json::object& with) {
+  trace_options how;
+  return take_options(with, how);
+}
 
 ctl_answer trace_start(actors::node& of, const json::object& with) {
   trace_options how;
-  how.name = text_in(with, "name");
-  if (auto why = take_kind(with, how))
+  if (auto why = take_options(with, how))
     return *why;
-  if (auto why = take_limits(with, how))
-    return *why;
-  const auto made = actors::trace_set::entry::make(how);
-  if (const auto* wrong = std::get_if<std::string>(&made))
-    return usage(*wrong);
   if (auto wrong = of.tracer().start(how); !wrong.empty())
     return ctl_failure{exit_failure, std::move(wrong)};
   return json::object{
     {"name", how.name},
     {"file", (of.options().trace_directory / (how.name + ".log")).string()},
-    {"type", actors::trace_kind_names.at(static_cast<std::size_t>(how.kind))},
-    {"follows", how.wanted},
+    {"type", type_of(how)},
+    {"follows", followed_by(how)},
     {"seconds",
      std::chrono::duration_cast<std::chrono::seconds>(how.lasts).count()}};
 }
@@ -140,17 +174,19 @@ std::string print_trace_deleted(const json::value& answer) {
 ctl_answer trace_list(actors::node& of, const json::object&) {
   json::array rows;
   for (const auto& x : of.tracer().list()) {
-    const auto kind = static_cast<std::size_t>(x.what.kind);
-    const bool known = !x.what.wanted.empty();
     rows.push_back(json::object{
       {"name", x.what.name},
       {"status", x.running ? "running" : "ended"},
-      {"type", known ? actors::trace_kind_names.at(kind) : ""},
-      {"follows", x.what.wanted},
+      {"type", type_of(x.what)},
+      {"follows", followed_by(x.what)},
       {"bytes", x.size},
       {"lines_lost", x.lost},
       {"seconds_left", std::max<std::int64_t>(0, x.left_ms / 1'000)},
       {"ended", x.ended}});
+    if (const auto end_ms = wall_ms() + x.left_ms; x.running)
+      rows.back().as_object().insert(
+        {{"start_at", print_time(end_ms - x.what.lasts.count())},
+         {"end_at", print_time(end_ms)}});
   }
   return rows;
 }
@@ -183,13 +219,16 @@ ctl_answer trace_show(actors::node& of, const json::object& with) {
     return x.what.name == name && x.running;
   });
   std::string text;
-  auto most = part;
+  auto most = with.contains("bytes")
+                ? std::clamp<std::size_t>(number_in(with, "bytes"), 1, part)
+                : part;
+  const auto asked = most;
   do {
     if (!of.tracer().read(name, from, most, text))
       return no_such_trace(name);
     // Whole lines, so that no character is cut; what follows is for next time.
     const auto had = text.size();
-    text.resize(text.rfind('\n') + 1);
+    text.resize((most == asked ? text.rfind('\n') : text.find('\n')) + 1);
     if (!text.empty() || had < most)
       break;
     most *= 2; // a line with a large payload

@@ -5,6 +5,8 @@
 
 namespace troupe::server {
 
+/// What `trace_start` would refuse on any node.
+std::optional<ctl_failure> check_trace(const boost::json::object& with);
 ctl_answer trace_start(actors::node& of, const boost::json::object& with);
 std::string print_trace_started(const boost::json::value& answer);
 ctl_answer trace_stop(actors::node& of, const boost::json::object& with);
@@ -29,6 +31,7 @@ inline constexpr ctl_argument trace_start_arguments[] = {
   {"--topic", "topic", "Follow messages that this topic filter matches"},
   {"--address", "address", "Follow clients of this address or network"},
   {"--user", "user", "Follow clients with this user name"},
+  {"--rule", "rule", "Follow the data rule with this id"},
   {"--for", "for", "How long, such as 1h (10m)"},
   {"--size", "size", "Most bytes of the file, such as 1GB (128MB)"},
   {"--payload", "payload", "How payloads are shown: none, text or hex (text)"},

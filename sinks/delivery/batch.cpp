@@ -20,6 +20,9 @@ constexpr unsigned most_at_bound = 20;
 /// Rules that read each other's outputs multiply a message with each step.
 constexpr std::ptrdiff_t longest_chain = 4;
 
+/// Of one message.
+constexpr std::size_t traced_outputs_max = 100;
+
 /// In `origin::rules`, before one that has made a dead letter of the message.
 constexpr std::string_view letter_mark = "!";
 
@@ -41,6 +44,11 @@ std::string origin_behind(const protocol::origin& before,
   return protocol::encode_origin(made);
 }
 
+std::string_view payload_of(const protocol::message& x) {
+  return {reinterpret_cast<const char*>(x.payload().data()),
+          x.payload().size()};
+}
+
 } // namespace
 
 void batch::add(const item& what) {
@@ -57,6 +65,8 @@ void batch::add(const item& what) {
   const auto done = rule.statement->evaluate(input, world_, memory, outputs);
   if (rule.counters->is_first(what.shard, what.stored, what.number))
     count(done, input);
+  if (trace_)
+    trace(what, input, done, outputs);
   if (!done.at_bound && rule.at_bound != 0)
     rule.at_bound = 0;
   if (done.verdict == sql::verdict::exceeded
@@ -84,6 +94,38 @@ void batch::count(const sql::evaluation& done, const message_columns& of) {
     numbers.last_failure.set(std::move(text));
     ++numbers.exception;
   }
+}
+
+void batch::trace(const item& what, const message_columns& input,
+                  const sql::evaluation& done,
+                  std::span<const value> outputs) const {
+  const auto tell = [&](std::string_view event, std::string_view payload) {
+    trace_({event, plan_.action->id, input.subject(), input.from().client_id,
+            payload, done.reason});
+  };
+  if (done.verdict != sql::verdict::passed)
+    return tell(done.verdict == sql::verdict::no_result ? "no result"
+                                                        : "failed",
+                payload_of(*what.message));
+  tell("passed", payload_of(*what.message));
+  try {
+    for (const auto& x :
+         outputs.first(std::min(outputs.size(), traced_outputs_max)))
+      tell("output", to_json(x));
+  } catch (const std::exception& e) { // a trace must not stop its rule
+    trace_({.event = "output", .action = plan_.action->id, .cause = e.what()});
+  }
+}
+
+void batch::trace_answer(std::size_t sent, const connectors::outcome& answer) {
+  look_for_traces(); // a batch may wait for hours
+  if (trace_)
+    trace_({.event = answer.what == connectors::outcome::kind::done
+                       ? "sent"
+                       : "not sent",
+            .action = plan_.action->id,
+            .cause = answer.reason,
+            .records = sent});
 }
 
 void batch::render(const item& what, const message_columns& input,
@@ -135,14 +177,15 @@ void batch::write_letter(const protocol::message& about,
   port_.log(true, "action.failed", "rule " + rule + ": " + text);
   plan_.rule->counters->last_failure.set(std::move(text));
   plan_.count(&delivery_counters::failed, 1);
+  if (trace_)
+    trace_(
+      {"given up", action.id, input.subject(), from.client_id, {}, reason});
   // No letter about a letter, and none for a loop: it might come back, too.
   if (from.rules.find(letter_mark) != std::string_view::npos
       || (action.publishes && came_out_of(from, rule)))
     return;
 
-  const std::string_view payload{
-    reinterpret_cast<const char*>(about.payload().data()),
-    about.payload().size()};
+  const auto payload = payload_of(about);
   const bool plain = sql::is_utf8(payload);
   const auto encoded =
     plain ? std::string{} : auth::to_base64(payload, auth::base64::padded);

@@ -21,6 +21,10 @@ public:
       port_(port),
       world_(world) {}
 
+  /// Traces that have begun since the last call are told from now on.
+  void look_for_traces() { trace_ = port_.trace_of(plan_.rule->id); }
+  void trace_answer(std::size_t sent, const connectors::outcome& answer);
+
   /// Evaluates the rule, and renders its outputs.
   void add(const item& what);
   bool full() const noexcept {
@@ -49,6 +53,9 @@ public:
 
 private:
   void count(const sql::evaluation& done, const message_columns& of);
+  void trace(const item& what, const message_columns& input,
+             const sql::evaluation& done,
+             std::span<const sql::value> outputs) const;
   void render(const item& what, const message_columns& input,
               std::span<const sql::value> outputs, connectors::position at,
               sql::arena& memory);
@@ -58,6 +65,7 @@ private:
   const sink_plan& plan_;
   shard_port& port_;
   sql::context& world_;
+  rule_trace trace_;
   std::vector<connectors::record> records_;
   std::vector<protocol::message_ptr> messages_; ///< of each record
   std::size_t first_ = 0;                       ///< those before it are done

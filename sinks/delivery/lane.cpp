@@ -103,6 +103,7 @@ void lane::fill() {
   if (plan_.rule->stopped)
     return;
   feed_.refill(stop_);
+  batch_.look_for_traces();
   const auto until = clock::now() + longest_fill;
   while (!batch_.full() && !plan_.rule->stopped) {
     if (const auto next = feed_.next())
@@ -133,6 +134,7 @@ void lane::send() {
     batch_.records().first(retries_.next(batch_.records().size()));
   const auto answer =
     action.pool->send(*action.templates, plan_.id, some, stop_);
+  batch_.trace_answer(some.size(), answer);
   if (!answer.culprits.empty()) {
     sort_out(some.size(), answer);
     return;

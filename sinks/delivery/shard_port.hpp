@@ -3,6 +3,7 @@
 
 #include "protocol/client_session.hpp"
 #include "protocol/origin.hpp"
+#include "sinks/delivery/rule_trace.hpp"
 
 #include <span>
 #include <stop_token>
@@ -64,6 +65,8 @@ public:
   /// @param cause  a fixed text: the rate of lines is limited for each.
   virtual void log(bool warning, std::string_view cause,
                    std::string_view text) = 0;
+  /// Writes to the traces that follow the rule now.
+  virtual rule_trace trace_of(const std::string& /*rule*/) { return {}; }
 };
 
 } // namespace troupe::sinks
