@@ -88,11 +88,11 @@ class Image(InFolder):
         self.assertEqual({"data"}, set(told["volumes"]))
         mounts = dict(x.split(":")[:2][::-1] for x in service["volumes"])
         self.assertEqual({instruction("VOLUME"): "data",
-                          "/etc/troupe/users": "./users"}, mounts)
+                          "/etc/troupe/auth": "./auth"}, mounts)
         for x in service["ports"]:
             self.assertIn(x.rpartition(":")[2], instruction("EXPOSE").split())
         self.check((IMAGE / "troupe.toml").read_text(), service["environment"],
-                   {"/etc/troupe/users": self.folder / "users"})
+                   {"/etc/troupe/auth": self.folder})
 
 
 class Kubernetes(InFolder):
