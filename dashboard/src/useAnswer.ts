@@ -26,8 +26,8 @@ export function useAnswer<T>(to: string | undefined, every = 0): Answer<T> {
     let asked = 0;
     const ask = async () => {
       const mine = ++asked;
-      // Nobody sees a page in the background: it asks when it is shown again.
-      if (!document.hidden) {
+      // Nobody sees a page in the background: it repeats its question when it is shown again.
+      if (!document.hidden || every === 0) {
         try {
           const value = await call<T>("GET", to, undefined, stop.signal);
           setGot({ to, value });

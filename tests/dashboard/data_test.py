@@ -28,6 +28,17 @@ class InEnglish(DataPages):
             self.click("act.test")
             self.read(".trial [role=status]", said)
 
+    def test_a_rule_that_is_opened_in_the_background_can_be_tested(self) -> None:
+        self.browser.run("void Object.defineProperty(document, 'hidden',"
+                         " {value: true, configurable: true})")
+        self.go("data-rule")
+        self.read("main", self.texts["data_rule.save"])
+        self.browser.fill("textarea[name=sql]", "SELECT")
+        self.read(".notice.bad", "line 1")  # by now the page has asked what it will
+        self.browser.run("delete document.hidden;"
+                         "document.dispatchEvent(new Event('visibilitychange'))")
+        self.read(".trial", self.texts["act.test"])
+
     def test_each_event_is_recognised_and_its_sample_passes(self) -> None:
         self.begin_rule("events", "")
         for event in self.api.get("/rule_events")[::-1]:
