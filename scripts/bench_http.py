@@ -2,6 +2,7 @@
 `bench_http_rows.py` reads its figures from."""
 
 import base64
+import concurrent.futures
 import contextlib
 import http.client
 import json
@@ -24,6 +25,7 @@ Programs = dict[str, typing.Any]
 LOAD_DEADLINE_S = 120
 CONNECT_DEADLINE_S = 180
 BROWSERS = 10
+TURNS = 25
 # What a page asks again and again, and how often: the frame around all pages,
 # and the one with the clients.
 ASKED = (("monitor_current", 5.0), ("alarms?activated=true&limit=100", 10.0),
@@ -139,10 +141,12 @@ def measure_clients(row: Row, programs: Programs, _: list[str]) -> Result:
                                     "max": max(took)}}
 
 
-def look(door: Door, stop: threading.Event) -> None:
-    """What one browser with the list of clients asks."""
+def look(door: Door, stop: threading.Event, looked_s: float) -> None:
+    """What one browser with the list of clients asks, from so many seconds
+    after it was opened."""
     way = http.client.HTTPConnection("127.0.0.1", door.port)
-    due = [(time.monotonic(), path, every) for path, every in ASKED]
+    due = [(time.monotonic() + -looked_s % every, path, every)
+           for path, every in ASKED]
     while not stop.is_set():
         at, path, every = min(due)
         if stop.wait(max(0.0, at - time.monotonic())):
@@ -151,39 +155,49 @@ def look(door: Door, stop: threading.Event) -> None:
         due[due.index((at, path, every))] = (at + every, path, every)
 
 
-def measure_browsers(row: Row, programs: Programs, _: list[str]) -> Result:
-    """MQTT at a steady rate, calm and then while people look."""
-    realtime = REALTIME if programs["realtime"] else []
-    seconds = "3" if programs["quick"] else "15"
-    with open_door(row, programs) as (door, mqtt):
-        def paced() -> Result:
-            done = subprocess.run(
-                [*realtime, str(programs["bench"]), *row.command.split(),
-                 "--port", str(mqtt), "--pid", str(door.pid), "--json",
-                 "--warmup", "1", "--duration", seconds],
-                capture_output=True, text=True, timeout=LOAD_DEADLINE_S)
-            if done.returncode not in (0, 1):
-                raise RunFailed(done.stderr)
-            return json.loads(done.stdout)
-        calm = paced()
-        stop = threading.Event()
-        browsers = [threading.Thread(target=look, args=(door, stop))
-                    for _ in range(BROWSERS)]
-        for each in browsers:
-            each.start()
-        loop = subprocess.Popen(
+@contextlib.contextmanager
+def looked_at(door: Door, programs: Programs, turn: int) -> typing.Iterator[None]:
+    """Browsers that were opened a second after each other, and the loop."""
+    stop = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(BROWSERS) as threads, Generator(
             [*IN_THE_BACKGROUND, str(programs["http_load"]), "--http",
              str(door.port), "--pid", str(door.pid), "--key", door.key,
              "--seconds", "600", "--connections", "1", "--get",
-             "/api/v5/clients"], stdout=subprocess.DEVNULL)
+             "/api/v5/clients"]) as loop:
+        # Half a second: they ask while latency is measured, not before.
+        browsers = [threads.submit(look, door, stop, turn + i + 0.5)
+                    for i in range(BROWSERS)]
         try:
-            busy = paced()
-            if loop.poll() is not None:
-                raise RunFailed("GET /clients did not go on")
+            yield
         finally:
-            loop.kill()
-            loop.wait()
             stop.set()
-            for each in browsers:
-                each.join()
-    return {**busy, "calm": calm, "ok": busy["ok"] and calm["ok"]}
+        if loop.process.poll() is not None:
+            raise RunFailed("GET /clients did not go on")
+        for each in browsers:
+            each.result()
+
+
+def measure_browsers(row: Row, programs: Programs, _: list[str]) -> Result:
+    """MQTT at a steady rate, calm and while people look, a second each by
+    turns: the machine drifts by more than they differ. The result is the pair
+    with the median ratio."""
+    realtime = REALTIME if programs["realtime"] else []
+    with open_door(row, programs) as (door, mqtt):
+        def paced() -> Result:
+            with Generator([*realtime, str(programs["bench"]), *row.command.split(),
+                            "--port", str(mqtt), "--pid", str(door.pid), "--json",
+                            "--warmup", "0.2", "--duration", "1"]) as run:
+                return run.finish()
+        pairs = []
+        for turn in range(3 if programs["quick"] else TURNS):
+            calm = paced()
+            with looked_at(door, programs, turn):
+                pairs.append({**paced(), "calm": calm})
+    return {**sorted(pairs, key=of_calm)[len(pairs) // 2],
+            "turns_p99_us": [[x["calm"]["latency_us"]["p99"], x["latency_us"]["p99"]]
+                             for x in pairs],
+            "ok": all(x["ok"] and x["calm"]["ok"] for x in pairs)}
+
+
+def of_calm(result: Result) -> float:
+    return result["latency_us"]["p99"] / result["calm"]["latency_us"]["p99"]

@@ -3,7 +3,7 @@
 import math
 
 from bench_durable_rows import absolute, multiple
-from bench_http import measure_browsers, measure_clients, measure_load
+from bench_http import measure_browsers, measure_clients, measure_load, of_calm
 from bench_rows import TROUPE, Figure, Result, Row
 
 
@@ -16,10 +16,6 @@ def of_rabbitmq(result: Result) -> float:
     other = result["rabbitmq"]
     return (math.nan if "trouble" in other
             else per_cpu_second(result) / per_cpu_second(other))
-
-
-def of_calm(result: Result) -> float:
-    return result["latency_us"]["p99"] / result["calm"]["latency_us"]["p99"]
 
 
 def http_rows() -> list[Row]:
