@@ -88,6 +88,7 @@ troupe_library(server SOURCES
   api/prometheus_page.cpp
   api/setting_changes.cpp
   api/static_files.cpp
+  api/trace_plans.cpp
   api/troubles.cpp
   api/zip_archive.cpp
   ctl/ctl_alarms.cpp

@@ -57,6 +57,15 @@ node_rows ask_node_or_all(api_server& api, const api_request& by,
   return made;
 }
 
+api_result naming_missing(api_result answer, const node_rows& of) {
+  std::string names;
+  for (const auto& x : of.missing)
+    names += (names.empty() ? "" : ", ") + text_in(x.as_object(), "node");
+  if (!names.empty())
+    answer.headers.emplace_back("Troupe-Missing-Nodes", std::move(names));
+  return answer;
+}
+
 api_result page_of_all(node_rows&& all, const api_request& request) {
   if (all.failure)
     return from_ctl(std::move(*all.failure));

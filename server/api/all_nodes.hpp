@@ -28,6 +28,9 @@ node_rows ask_node_or_all(api_server& api, const api_request& by,
                           std::string_view command, boost::json::object with,
                           const std::string& node);
 
+/// For answers without `meta`: a header names the nodes that are missing.
+api_result naming_missing(api_result answer, const node_rows& of);
+
 /// A page of all rows. Says which nodes are missing.
 api_result page_of_all(node_rows&& all, const api_request& request);
 

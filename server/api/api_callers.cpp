@@ -140,7 +140,9 @@ api_callers::permission api_callers::check(const http_request& request,
     found.refusal = api_result::failure(
       401, "API_KEY_NOT_ALLOW",
       "this is for people: log in by POST /login, and send the token");
-  if (!found.refusal && !may(found.who.role, wanted))
+  // That call sees to it that a viewer changes no password but their own.
+  const bool for_each_role = call.path == "/users/{username}/change_pwd";
+  if (!found.refusal && !for_each_role && !may(found.who.role, wanted))
     found.refusal = api_result::failure(
       403, "UNAUTHORIZED_ROLE",
       "this is not for the role " + std::string{to_string(found.who.role)});

@@ -8,11 +8,13 @@
 #include "server/api/device_asker.hpp"
 #include "server/api/group_consumers.hpp"
 #include "server/api/http_publisher.hpp"
+#include "server/api/trace_plans.hpp"
 #include "server/broker.hpp"
 #include "server/text.hpp"
 #include "server/wall_time.hpp"
 
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
 #include <boost/json.hpp>
 
@@ -81,6 +83,16 @@ bool is_noted(const api_call& x) {
          && (x.access == api_access::change || x.access == api_access::people);
 }
 
+/// What a call has made: its answer, or if it has none what it was given.
+json::value made_by(const api_request& request, const api_result& result) {
+  // A probe makes nothing, and only answers hide the secrets of a connector.
+  if (result.status >= 300 || request.call->path.ends_with("_probe"))
+    return nullptr;
+  if (result.body)
+    return without_secrets(*result.body);
+  return request.body.is_structured() ? without_secrets(request.body) : nullptr;
+}
+
 } // namespace
 
 struct api_server::state {
@@ -99,6 +111,32 @@ struct api_server::state {
       changes(std::filesystem::path{settings.node.data_dir} / "audit.jsonl"),
       threads(workers) {}
 
+  /// Looks at the planned traces again and again, as long as there are some.
+  void follow_trace_plans(api_server& api) {
+    if (follows_plans || joined
+        || api.node().shared().records.all(trace_plan_records).empty())
+      return;
+    follows_plans = true;
+    asio::post(threads, [this, &api] {
+      give_way();
+      try {
+        start_due_traces(api);
+      } catch (const std::exception& e) {
+        of.log().error("api", std::string{"planned traces: "} + e.what());
+      }
+      api.later([this, &api] { await_trace_plans(api); });
+    });
+  }
+  void await_trace_plans(api_server& api) {
+    plan_timer.expires_after(trace_plan_step);
+    plan_timer.async_wait([this, &api](const boost::system::error_code& error) {
+      if (error)
+        return;
+      follows_plans = false;
+      follow_trace_plans(api);
+    });
+  }
+
   asio::io_context& io;
   asio::io_context& control;
   broker& of;
@@ -115,6 +153,8 @@ struct api_server::state {
   std::optional<device_asker> devices;
   std::optional<group_consumers> consumers;
   audit_log changes;
+  asio::steady_timer plan_timer{io};
+  bool follows_plans = false;
   std::atomic<std::size_t> patient{0};
   std::atomic<bool> joined{false};
   asio::thread_pool threads;
@@ -167,6 +207,10 @@ void api_server::start(std::vector<api_key> of_file,
                                                 : std::optional{now->value}] {
                     keys.changed(key, value ? &*value : nullptr);
                   });
+                });
+  records.watch(std::string{trace_plan_records},
+                [this](const auto&, const auto*) {
+                  later([this] { state_->follow_trace_plans(*this); });
                 });
 }
 
@@ -335,8 +379,7 @@ api_result api_server::note(api_patient what, const api_request& request) {
     {"method", to_string(request.call->method)},
     {"path", request.path},
     {"before", before ? without_secrets(*before) : json::value(nullptr)},
-    {"after", result.body && result.status < 300 ? without_secrets(*result.body)
-                                                 : json::value(nullptr)},
+    {"after", made_by(request, result)},
     {"status", result.status}};
   if (const auto why = state_->changes.add(std::move(change)); !why.empty())
     state_->of.log().error("audit", "a change is not in the audit log: " + why);

@@ -2,6 +2,7 @@
 
 #include "files/text_file.hpp"
 #include "files/whole_file.hpp"
+#include "protocol/safe_text.hpp"
 
 #include <boost/json.hpp>
 
@@ -108,7 +109,7 @@ json::value without_secrets(const json::value& x) {
   }
   if (const auto* text = x.if_string();
       text != nullptr && text->size() > value_max)
-    return json::value(json::string_view{text->data(), value_max});
+    return json::value(protocol::shortened(*text, value_max));
   return x;
 }
 

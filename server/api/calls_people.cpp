@@ -168,6 +168,9 @@ api_result change_one(api_server& api, const api_request& request) {
 api_result change_password(api_server& api, const api_request& request) {
   const auto& name = request.parameter("username");
   const auto& body = request.body.as_object();
+  if (request.who.role != api_role::administrator && name != request.who.name)
+    return api_result::failure(403, "UNAUTHORIZED_ROLE",
+                               "a viewer changes no password but their own");
   if (auto no = has_to_wait(name, request.from))
     return std::move(*no);
   const auto who = find_user(api.node(), name);
@@ -257,7 +260,7 @@ constexpr api_call calls[] = {
    .outcomes = deleted},
   {.method = api_method::post,
    .path = "/users/{username}/change_pwd",
-   .summary = "Change a password",
+   .summary = "Change a password; a viewer only their own",
    .access = api_access::people,
    .answer = &change_password,
    .outcomes = password_changed,

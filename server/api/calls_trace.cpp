@@ -1,10 +1,11 @@
 // Traces: what a client does, and what becomes of messages.
 
+#include "actors/observation/trace_rules.hpp"
 #include "server/api/all_nodes.hpp"
 #include "server/api/calls.hpp"
+#include "server/api/trace_plans.hpp"
 #include "server/api/zip_archive.hpp"
 #include "server/json_fields.hpp"
-#include "server/wall_time.hpp"
 
 #include <boost/json.hpp>
 
@@ -19,11 +20,14 @@ namespace {
 
 constexpr api_field new_fields[] = {
   text("name", "Of the trace and its file").must().in(1, 256),
-  text("type", "What is followed").one_of("clientid|topic|ip_address").must(),
+  text("type", "What is followed")
+    .one_of("clientid|topic|ip_address|ruleid")
+    .must(),
   text("clientid", "With this type: whom"),
   text("topic", "With this type: which filter"),
   text("ip_address", "With this type: where from"),
-  any("start_at", "Passed over: it begins at once").outdated(),
+  text("ruleid", "With this type: which data rule"),
+  any("start_at", "When it begins, RFC 3339 or since 1970; now by default"),
   any("end_at", "When it ends; after ten minutes unless said otherwise"),
   text("payload_encode", "How payloads are written").one_of("text|hex|hidden"),
   integer("payload_limit", "Bytes of each").in(0, 1'048'576),
@@ -38,7 +42,10 @@ constexpr api_field trace_fields[] = {
   text("topic", "Likewise"),
   text("ip_address", "Likewise"),
   text("user", "Likewise"),
-  text("status", "running or stopped").must(),
+  text("ruleid", "Likewise"),
+  text("status", "waiting, running or stopped").must(),
+  text("start_at", "Unless it has stopped"),
+  text("end_at", "Likewise"),
   integer("bytes", "Of its files"),
   any("log_size", "Likewise, by node"),
   integer("lines_lost", "Which came faster than the disk takes them"),
@@ -57,7 +64,8 @@ constexpr api_field file_fields[] = {
 };
 constexpr api_field log_parameters[] = {
   integer("position", "Bytes to leave out").in(0, 1LL << 50),
-  integer("bytes", "Passed over: whole lines, some 256 KB").outdated(),
+  integer("bytes", "Whole lines up to this size, or 256 KB; one line at least")
+    .in(0, 1LL << 31),
   text("node", "Whose lines; by default those of the node that answers"),
 };
 
@@ -86,10 +94,16 @@ ctl_answer ask_about(api_server& api, const api_request& request,
                  text_in(file.as_object(), "node"));
 }
 
-std::string_view as_emqx(std::string_view kind) {
-  return kind == "client"    ? "clientid"
-         : kind == "address" ? "ip_address"
-                             : kind;
+/// Traces that wait. @param name  empty: all.
+std::vector<trace_plan> plans_of(api_server& api, const api_request& request,
+                                 const std::string& name = {}) {
+  const auto& node = request.parameter("node");
+  auto all = trace_plans(api);
+  std::erase_if(all, [&](const trace_plan& x) {
+    return (!name.empty() && x.name != name)
+           || (!node.empty() && !x.node.empty() && x.node != node);
+  });
+  return all;
 }
 
 api_result list_traces(api_server& api, const api_request& request) {
@@ -102,7 +116,7 @@ api_result list_traces(api_server& api, const api_request& request) {
     const auto [at, is_new] = all.try_emplace(text_in(x, "name"), x);
     auto& to = at->second;
     if (is_new) {
-      const std::string type{as_emqx(text_in(x, "type"))};
+      const std::string type{api_trace_type(text_in(x, "type"))};
       to.erase("node");
       to["type"] = type;
       if (!type.empty())
@@ -117,79 +131,61 @@ api_result list_traces(api_server& api, const api_request& request) {
       to["status"] = "running";
     to["log_size"].as_object()[text_in(x, "node")] = x.at("bytes");
   }
+  for (const auto& x : plans_of(api, request))
+    all.try_emplace(x.name, object_of(x, "waiting"));
   json::array rows;
   for (auto& [name, x] : all)
     rows.push_back(std::move(x));
-  return json::value(std::move(rows));
-}
-
-/// @returns the answer of a node where it runs, with those `missing` where it
-/// does not.
-ctl_answer start_on_nodes(api_server& api, const api_request& request,
-                          const json::object& with) {
-  const auto& only = request.parameter("node");
-  ctl_answer best = ctl_failure{};
-  json::array missing;
-  for (const auto& node : only.empty() ? node_names(api) : std::vector{only}) {
-    auto said = api.ask(request, "trace start", with, node);
-    if (const auto* why = std::get_if<ctl_failure>(&said))
-      missing.push_back(json::object{{"node", node}, {"reason", why->text}});
-    if (std::holds_alternative<ctl_failure>(best))
-      best = std::move(said);
-  }
-  if (auto* x = std::get_if<json::value>(&best);
-      x != nullptr && !missing.empty())
-    x->as_object()["missing"] = std::move(missing);
-  return best;
+  return naming_missing(json::value(std::move(rows)), files);
 }
 
 api_result start_trace(api_server& api, const api_request& request) {
   const auto& body = request.body.as_object();
-  const auto type = text_in(body, "type");
-  const auto follows = text_in(body, type);
-  if (follows.empty())
-    return api_result::failure(400, "BAD_REQUEST",
-                               type + " is missing: it says what is followed");
-  if (!files_of(api, request, text_in(body, "name")).failure)
-    return api_result::failure(409, "ALREADY_EXISTS",
-                               "there is a trace of this name");
-  json::object with{{"name", text_in(body, "name")},
-                    {type == "clientid" ? "client"
-                     : type == "topic"  ? "topic"
-                                        : "address",
-                     follows}};
-  if (const auto end = text_in(body, "end_at"); !end.empty()) {
-    const auto at = read_time(end);
-    const auto ms = at ? *at : std::strtoll(end.c_str(), nullptr, 10) * 1'000;
-    if (ms <= wall_ms())
-      return api_result::failure(400, "BAD_REQUEST",
-                                 "end_at has to be a time that comes, such as "
-                                 "2027-07-01T12:00:00Z");
-    with["for"] = std::to_string((ms - wall_ms()) / 1'000 + 1) + 's';
+  trace_plan plan{.name = text_in(body, "name"),
+                  .node = request.parameter("node")};
+  if (const auto wrong = read_plan(body, plan); !wrong.empty())
+    return api_result::failure(400, "BAD_REQUEST", wrong);
+  auto known = list_traces(api, request);
+  if (known.status != 200)
+    return known;
+  for (const auto& x : known.body->as_array())
+    if (text_in(x.as_object(), "name") == plan.name)
+      return api_result::failure(409, "ALREADY_EXISTS",
+                                 "there is a trace of this name");
+  if (known.body->as_array().size() >= actors::trace_set::most)
+    return api_result::failure(400, "EXCEED_LIMIT",
+                               "there is no room for more traces: DELETE one");
+  if (!plan.is_due()) {
+    if (auto why = keep_plan(api, plan))
+      return from_ctl(std::move(*why));
+    return json::value(object_of(plan, "waiting"));
   }
-  if (body.contains("payload_limit"))
-    with["payload_limit"] = text_in(body, "payload_limit");
-  if (const auto how = text_in(body, "payload_encode"); !how.empty())
-    with["payload"] = how == "hidden" ? "none" : how;
-  auto said = start_on_nodes(api, request, with);
-  if (auto* x = std::get_if<json::value>(&said)) {
-    x->as_object()["type"] = type;
-    x->as_object()["status"] = "running";
-  }
+  auto said = start_on_nodes(api, request, plan);
+  if (auto* x = std::get_if<json::value>(&said))
+    for (const auto& field : object_of(plan, "running"))
+      x->as_object()[field.key()] = field.value();
   return from_ctl(std::move(said));
 }
 
 /// Of the trace in the path; of all if there is none.
 api_result for_each_file(api_server& api, const api_request& request,
                          std::string_view command, api_result done) {
-  auto files = files_of(api, request, request.parameter("name"));
+  const auto& name = request.parameter("name");
+  const auto plans = plans_of(api, request, name);
+  for (const auto& x : plans)
+    if (auto why = drop_plan(api, x))
+      return from_ctl(std::move(*why));
+  if (!name.empty() && !plans.empty())
+    return done;
+  auto files = files_of(api, request, name);
   for (const auto& x : files.rows) {
     auto said = ask_about(api, request, x, command);
     if (auto* why = std::get_if<ctl_failure>(&said);
         why != nullptr && why->code != exit_failure) // that one: it had ended
       files.failure = std::move(*why);
   }
-  return files.failure ? from_ctl(std::move(*files.failure)) : std::move(done);
+  return files.failure ? from_ctl(std::move(*files.failure))
+                       : naming_missing(std::move(done), files);
 }
 
 api_result stop_trace(api_server& api, const api_request& request) {
@@ -208,7 +204,7 @@ api_result list_files(api_server& api, const api_request& request) {
     return from_ctl(std::move(*files.failure));
   for (auto& x : files.rows)
     x = json::object{{"node", x.at("node")}, {"size", x.at("bytes")}};
-  return json::value(std::move(files.rows));
+  return naming_missing(json::value(files.rows), files);
 }
 
 /// As far as the file went when it was listed.
@@ -250,15 +246,21 @@ api_result download_trace(api_server& api, const api_request& request) {
     api_result::bytes("application/x-zip", std::move(archive).finish());
   made.headers.emplace_back("Content-Disposition",
                             "attachment; filename=trace.zip");
-  return made;
+  return naming_missing(std::move(made), files);
 }
 
 api_result read_trace(api_server& api, const api_request& request) {
   const auto from = request.number("position", 0);
-  auto said = api.ask(
-    request, "trace show",
-    {{"name", request.parameter("name")}, {"from", std::to_string(from)}},
-    request.parameter("node"));
+  if (!plans_of(api, request, request.parameter("name")).empty())
+    return json::value{
+      {"items", ""},
+      {"meta",
+       json::object{{"position", from}, {"bytes", 0}, {"running", true}}}};
+  auto said = api.ask(request, "trace show",
+                      {{"name", request.parameter("name")},
+                       {"from", std::to_string(from)},
+                       {"bytes", request.number("bytes", 1U << 31)}},
+                      request.parameter("node"));
   auto* x = std::get_if<json::value>(&said);
   if (x == nullptr)
     return from_ctl(std::move(said));
@@ -272,7 +274,7 @@ api_result read_trace(api_server& api, const api_request& request) {
 
 constexpr api_outcome all[] = {
   {200, "All traces", object(trace_fields).many()}};
-constexpr api_outcome started[] = {{200, "It runs", any({}, "")},
+constexpr api_outcome started[] = {{200, "It runs, or waits", any({}, "")},
                                    {409, "There is one of this name"}};
 constexpr api_outcome stopped[] = {{200, "Its file is kept", any({}, "")},
                                    {404, "There is none"}};

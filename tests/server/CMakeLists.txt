@@ -34,7 +34,7 @@ target_compile_definitions(server_faults PRIVATE _GNU_SOURCE)
 target_link_libraries(server_faults PRIVATE ${CMAKE_DL_LIBS})
 
 foreach(subject access alarms api api_accounts api_consumers api_devices api_people
-    api_publish api_reading api_settings client_news ctl ctl_commands data description dials
+    api_publish api_reading api_settings api_trace client_news ctl ctl_commands data description dials
     disk_full faults files http https import large limits listeners log long_work overload
     passwd process proxy quick_start service session_owner takeover tls trace websocket)
   add_test(NAME server_${subject} COMMAND Python3::Interpreter

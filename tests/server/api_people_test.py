@@ -102,6 +102,30 @@ class People(unittest.TestCase):
             with Api(again, administrator(again)) as api:
                 self.assertEqual(6, len(api.get("/audit")["data"]))
 
+    def test_a_change_without_an_answer_is_noted_with_what_was_given(self):
+        root = self.log_in()
+        rules = [{"username": "u", "rules": [
+            {"topic": "a", "permission": "allow", "action": "all"}]}]
+        root.post("/authorization/sources/built_in_database/rules/users", rules, 204)
+        self.assertEqual(rules, root.get("/audit")["data"][0]["after"])
+
+    def test_a_viewer_changes_their_own_password_and_no_other(self):
+        root = self.log_in()
+        for name in ("bo", "cy"):
+            root.post("/users", {"username": name, "password": "a secret of old", "role": "viewer"})
+        with Api(self.broker) as api:
+            token = api.post("/login", {"username": "bo", "password": "a secret of old"})["token"]
+        with Api(self.broker, token=token) as api:
+            for name, status in (("cy", 403), ("bo", 204)):
+                api.post(f"/users/{name}/change_pwd",
+                         {"old_pwd": "a secret of old", "new_pwd": "a secret of today"}, status)
+        self.assertNotIn("a secret", (self.broker.data_dir / "audit.jsonl").read_text())
+
+    def test_a_long_text_does_not_hide_a_change(self):
+        root = self.log_in()
+        root.post("/rules", {"sql": f"SELECT 'x{'温' * 2000}' AS a FROM \"t\""}, 201)
+        self.assertEqual("/rules", root.get("/audit")["data"][0]["path"])
+
 
 class WithoutKey(unittest.TestCase):
     def test_reading_is_free_until_somebody_is_known(self):
