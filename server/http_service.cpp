@@ -108,6 +108,10 @@ boost::json::array http_service::figures(std::string_view which,
   if (which == "current")
     return {monitor_->current(wall_ms())};
   auto all = figures_of(broker_.node());
+  const auto& log = broker_.settings().log.file;
+  std::error_code no_directory;
+  all["log_path"] =
+    std::filesystem::absolute(log, no_directory).parent_path().string();
   monitor_->add_peaks(all["stats"].as_object());
   return {std::move(all)};
 }

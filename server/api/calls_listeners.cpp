@@ -131,7 +131,7 @@ api_result list_listeners(api_server& api, const api_request& request) {
   for (const auto& [id, its] : grouped(said.rows, "id"))
     if (!request.has("type") || id.starts_with(request.parameter("type") + ':'))
       rows.push_back(summary_of(its, {"id", "type", "name", "bind"}));
-  return json::value(std::move(rows));
+  return naming_missing(json::value(std::move(rows)), said);
 }
 
 api_result list_types(api_server& api, const api_request& request) {
@@ -146,7 +146,7 @@ api_result list_types(api_server& api, const api_request& request) {
       ids.emplace_back(x.first);
     rows.push_back(std::move(row));
   }
-  return json::value(std::move(rows));
+  return naming_missing(json::value(std::move(rows)), said);
 }
 
 api_result no_such_listener() {
@@ -166,14 +166,17 @@ std::string section_of(const std::string& id) {
 
 api_result describe(api_server& api, const api_request& request,
                     const std::string& id) {
-  const auto rows = grouped(all_listeners(api, request).rows, "id")[id];
+  auto said = all_listeners(api, request);
+  if (said.failure)
+    return from_ctl(std::move(*said.failure));
+  const auto rows = grouped(said.rows, "id")[id];
   if (rows.empty())
     return no_such_listener();
   auto made = summary_of(rows, {"id", "type", "name", "bind"});
   if (const auto values = values_in_force(api, section_of(id)))
     for (const auto& x : with_nested_keys(*values))
       made[x.key()] = x.value();
-  return json::value(std::move(made));
+  return naming_missing(json::value(std::move(made)), said);
 }
 
 api_result show_listener(api_server& api, const api_request& request) {
@@ -270,26 +273,35 @@ api_result delete_listener(api_server& api, const api_request& request) {
   return no ? std::move(*no) : api_result::nothing();
 }
 
-/// On each node.
+/// Node after node, so that a restart leaves the others open, and a node that
+/// fails keeps none from its turn.
 api_result carry_out(api_server& api, const api_request& request,
-                     std::string_view command) {
+                     std::initializer_list<std::string_view> commands) {
+  const auto& id = request.parameter("id");
+  if (grouped(api.on_control(disabled_listeners), "id").contains(id))
+    return api_result::failure(
+      400, "BAD_REQUEST", R"(it is disabled: PUT {"enable":true} opens it)");
+  std::optional<ctl_failure> failed;
   for (const auto& node : node_names(api))
-    if (auto said =
-          api.ask(request, command, {{"id", request.parameter("id")}}, node);
-        std::holds_alternative<ctl_failure>(said))
-      return from_ctl(std::move(said), no_listener);
-  return {200, std::nullopt};
+    for (const auto command : commands) {
+      // Also after a stop without an answer, which may be carried out late.
+      const auto said = api.ask(request, command, {{"id", id}}, node);
+      if (const auto* why = std::get_if<ctl_failure>(&said))
+        failed = {why->code, (failed ? failed->text + '\n' : "")
+                               + std::string{command} + " on " + node + ": "
+                               + why->text};
+    }
+  return failed ? from_ctl(std::move(*failed), no_listener)
+                : api_result{200, std::nullopt};
 }
 api_result start_listener(api_server& api, const api_request& request) {
-  return carry_out(api, request, "listeners start");
+  return carry_out(api, request, {"listeners start"});
 }
 api_result stop_listener(api_server& api, const api_request& request) {
-  return carry_out(api, request, "listeners stop");
+  return carry_out(api, request, {"listeners stop"});
 }
 api_result restart_listener(api_server& api, const api_request& request) {
-  auto stopped = stop_listener(api, request);
-  return stopped.status == 200 ? start_listener(api, request)
-                               : std::move(stopped);
+  return carry_out(api, request, {"listeners stop", "listeners start"});
 }
 
 constexpr api_outcome all[] = {
@@ -307,6 +319,8 @@ constexpr api_outcome deleted[] = {{204, "Its connections have ended"},
                                    {404, "There is none"}};
 constexpr api_field of_type[] = {text("type", "Only those of this type")};
 constexpr api_outcome done[] = {{200, "Done on all nodes"},
+                                {400, "It is disabled"},
+                                {503, "Done but on the nodes that are named"},
                                 {404, "There is none"}};
 
 constexpr api_call calls[] = {

@@ -35,6 +35,7 @@ constexpr api_field node_fields[] = {
   integer("memory_total", "Bytes of the machine"),
   integer("memory_used", "Bytes of the machine"),
   integer("process_used", "Bytes of the process"),
+  text("log_path", "The folder of log.file; empty: standard error"),
   text("reason", "Why it does not answer"),
 };
 
@@ -137,7 +138,8 @@ api_result part_of_all(api_server& api, const api_request& request,
     its["node"] = x.at("node");
     rows.push_back(std::move(its));
   }
-  return sums ? json::value(std::move(sum)) : json::value(std::move(rows));
+  return naming_missing(
+    sums ? json::value(std::move(sum)) : json::value(std::move(rows)), all);
 }
 api_result all_metrics_of(api_server& api, const api_request& request) {
   return part_of_all(api, request, "counters");
@@ -153,7 +155,7 @@ api_result monitor_current(api_server& api, const api_request& request) {
   json::object sum;
   for (const auto& x : all.rows)
     add_numbers(sum, x.as_object());
-  return json::value(std::move(sum));
+  return naming_missing(json::value(std::move(sum)), all);
 }
 
 api_result monitor_samples(api_server& api, const api_request& request) {
@@ -174,14 +176,14 @@ api_result monitor_samples(api_server& api, const api_request& request) {
   json::array rows;
   for (auto& [at, x] : by_time)
     rows.push_back(std::move(x));
-  return json::value(std::move(rows));
+  return naming_missing(json::value(std::move(rows)), all);
 }
 
 api_result sessions_count(api_server& api, const api_request& request) {
   auto all = monitor_current(api, request);
-  if (all.status != 200)
-    return all;
-  return json::value(number_in(all.body->as_object(), "connections"));
+  if (all.status == 200)
+    all.body = number_in(all.body->as_object(), "connections");
+  return all;
 }
 
 api_result list_alarms(api_server& api, const api_request& request) {

@@ -32,6 +32,12 @@ api_result show_retainer(api_server& api, const api_request&) {
 }
 
 api_result change_retainer(api_server& api, const api_request& request) {
+  if (const auto* size =
+        request.body.as_object().if_contains("max_payload_size");
+      size != nullptr && size->is_object())
+    return api_result::failure(
+      400, "BAD_REQUEST",
+      "max_payload_size has to be a size such as 1MB, not an object");
   const auto body = with_dotted_keys(request.body.as_object());
   json::object wanted;
   for (const std::string_view key :

@@ -27,7 +27,9 @@ http_answer refusal(const boost::system::error_code& error) {
     made.body = "the header is too large\n";
   } else if (error == http::error::body_limit) {
     made.status = 413;
-    made.body = "the body is too large: nothing here takes one\n";
+    made.content_type = "application/json";
+    made.body = R"({"code":"PAYLOAD_TOO_LARGE","message":"the body is larger )"
+                R"(than http.max_body_size, or this call takes none"})";
   } else {
     made.status = 400;
     made.body = "this is no HTTP request: " + error.message() + '\n';

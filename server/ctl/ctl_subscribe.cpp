@@ -64,6 +64,7 @@ ctl_answer clients_subscribe(actors::node& of, const json::object& with) {
   return answer_of(done, id, filter,
                    {{"clientid", id},
                     {"topic", filter},
+                    {"node", of.options().name},
                     {"qos", qos},
                     {"nl", no_local ? 1 : 0},
                     {"rap", as_published ? 1 : 0},

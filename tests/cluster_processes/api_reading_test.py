@@ -8,6 +8,7 @@ import os
 import pathlib
 import signal
 import sys
+import time
 import types
 import unittest
 
@@ -54,7 +55,7 @@ class Http(Cluster):
         subscriber = self.client(2, "far")
         made = apis[0].post("/clients/far/subscribe", {"topic": "to/far",
                                                        "qos": 1})
-        self.assertEqual("far", made["clientid"])
+        self.assertEqual(("far", "c"), (made["clientid"], made["node"]))
         apis[1].post("/publish", {"topic": "to/far", "payload": "x", "qos": 1})
         self.assertEqual([("to/far", b"x")], subscriber.take(1))
         apis[1].delete("/clients/far")
@@ -84,6 +85,18 @@ class Together(Cluster):
         self.check_settings(*apis)
         self.check_traces(*apis)
         self.check_sums(apis[0])
+        self.check_without_b(apis[0])
+
+    def check_without_b(self, api):
+        os.kill(self.nodes[1]["pid"], signal.SIGKILL)
+        wait_until(lambda: api.get("/nodes")[1]["node_status"] == "stopped")
+        said = api.post("/listeners/tcp:default/restart", status=503)
+        self.assertEqual([("a", True), ("c", True)],
+                         [(x["node"], x["status"]["running"])
+                          for x in api.get("/listeners/tcp:default")["node_status"]])
+        self.assertIn("on b:", said["message"])
+        for path in ("/stats", "/monitor_current", "/listeners", "/trace"):
+            self.assertEqual("b", api.ask("GET", path)[2]["Troupe-Missing-Nodes"])
 
     def check_settings(self, a, b, c):
         def running():
@@ -105,6 +118,9 @@ class Together(Cluster):
         wait_until(lambda: "far" in b.get("/trace/t/log?node=c")["items"])
         trace, = b.get("/trace")
         self.assertEqual({"a", "b", "c"}, set(trace["log_size"]))
+        a.post("/trace", {"name": "u", "type": "topic", "topic": "u",
+                          "start_at": int(time.time()) + 3})
+        wait_until(lambda: [len(x.get("log_size", ())) for x in b.get("/trace")] == [3, 3])
         c.delete("/trace")
         self.assertEqual([], a.get("/trace"))
 

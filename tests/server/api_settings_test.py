@@ -96,6 +96,14 @@ class Settings(unittest.TestCase):
             self.assertEqual({"tcp:default", "tcp:new"}, set(self.ports()))
             client.ping()
 
+    def test_who_starts_a_disabled_listener_is_told_how(self) -> None:
+        self.create(enable=False)
+        said = self.api.post("/listeners/tcp:new/start", status=400)
+        self.assertIn('{"enable":true}', said["message"])
+
+    def test_an_object_is_no_size(self) -> None:
+        self.api.put("/mqtt/retainer", {"max_payload_size": {"MB": 1}}, 400)
+
     def test_mistakes_are_named_and_change_nothing(self) -> None:
         taken = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         cases: list[tuple[dict[str, Any], str]] = [

@@ -215,8 +215,9 @@ class Requests(unittest.TestCase):
         with log_in(self.broker, "large") as api:
             key = api.headers["Authorization"].encode()
             head += b"Authorization: " + key + b"\r\n"
-            self.assertTrue(self.raw(head + b"\r\n")
-                            .startswith("HTTP/1.1 413 "))
+            header, said = self.raw(head + b"\r\n").split("\r\n\r\n")
+            self.assertTrue(header.startswith("HTTP/1.1 413 "))
+            self.assertIn("http.max_body_size", json.loads(said)["message"])
             # As curl asks before it sends a large one.
             body = json.dumps({"name": "x" * 300_000}).encode()
             status, answer, _ = api.ask("POST", "/api_key", body,
