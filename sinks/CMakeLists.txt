@@ -8,6 +8,7 @@ troupe_library(sinks SOURCES
   definitions/checks.cpp
   definitions/definition.cpp
   definitions/holds.cpp
+  delivery/action_health.cpp
   delivery/batch.cpp
   delivery/built_in.cpp
   delivery/connection_pool.cpp

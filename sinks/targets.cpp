@@ -41,6 +41,14 @@ figures::row health_of(subject of, const std::string& id,
   return {of, id, well ? connected : disconnected, health->reason};
 }
 
+figures::row health_of(const running_action& x) {
+  auto row = health_of(subject::action, x.id, *x.pool);
+  if (auto trouble = x.health->trouble();
+      row.status == connected && !trouble.empty())
+    return {subject::action, x.id, disconnected, std::move(trouble)};
+  return row;
+}
+
 } // namespace
 
 void targets::follow(std::vector<definition> connectors,
@@ -88,17 +96,21 @@ void targets::make(action& x) {
   x.running = nullptr;
   x.why_not = its.why_not;
   x.paused = its.paused;
+  if (!its.running)
+    return;
   try {
-    if (its.running)
-      x.running = std::make_shared<running_action>(running_action{
-        .id = x.defined.id,
-        .pool = its.running,
-        .templates = make_action(x.defined, its.running->connector()),
-        .counters = counters,
-        .dead_letter_topic = text_of(settings, "dead_letter_topic"),
-        .batch_size = size_of(settings, "resource_opts.batch_size"),
-        .batch_time = duration_of(settings, "resource_opts.batch_time"),
-        .lanes = size_of(settings, "resource_opts.worker_pool_size")});
+    const auto made = std::make_shared<running_action>(running_action{
+      .id = x.defined.id,
+      .pool = its.running,
+      .templates = make_action(x.defined, its.running->connector()),
+      .counters = counters,
+      .dead_letter_topic = text_of(settings, "dead_letter_topic"),
+      .batch_size = size_of(settings, "resource_opts.batch_size"),
+      .batch_time = duration_of(settings, "resource_opts.batch_time"),
+      .lanes = size_of(settings, "resource_opts.worker_pool_size")});
+    made->health = std::make_unique<action_health>(
+      *made->pool, *made->templates, counters->success);
+    x.running = made;
   } catch (const std::exception& e) {
     x.why_not = e.what();
   }
@@ -145,7 +157,7 @@ figures::row targets::state_of(const std::string& id,
     return {subject::action, id, disconnected,
             sinks.trouble,   {}, sinks.alarm_at <= clock::now()};
   if (at != actions_.end())
-    return health_of(subject::action, id, *at->second.running->pool);
+    return health_of(*at->second.running);
   if (id.find(':') == std::string::npos) // built in
     return {subject::action, id};
   return {subject::action,

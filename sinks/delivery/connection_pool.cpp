@@ -53,6 +53,12 @@ outcome connection_pool::send(const connectors::action& how,
   return answer;
 }
 
+outcome connection_pool::check(const connectors::action& of,
+                               const std::stop_token& stop) {
+  return with_connection(
+    [&](connectors::connection& to) { return to.check(of, stop); });
+}
+
 std::optional<outcome> connection_pool::health() const {
   const std::lock_guard lock(mutex_);
   return health_;

@@ -20,11 +20,15 @@ public:
 
   const connectors::connector& connector() const { return *connector_; }
   worker_pool& workers() { return workers_; }
+  std::chrono::milliseconds check_interval() const { return check_interval_; }
 
   /// `connection::send`; for tasks of `workers`.
   connectors::outcome send(const connectors::action& how, std::string_view sink,
                            std::span<const connectors::record> what,
                            const std::stop_token& stop);
+  /// `connection::check`, likewise.
+  connectors::outcome check(const connectors::action& of,
+                            const std::stop_token& stop);
 
   /// What the last check said; nullopt: the first one is under way.
   std::optional<connectors::outcome> health() const;

@@ -1,8 +1,7 @@
 #pragma once
 // A rule and an action as they run on this node, and a sink: one of each.
 
-#include "sinks/delivery/connection_pool.hpp"
-#include "sinks/delivery/counters.hpp"
+#include "sinks/delivery/action_health.hpp"
 #include "sinks/input/input_kinds.hpp"
 #include "sql/statement.hpp"
 
@@ -45,6 +44,8 @@ struct running_action {
   std::size_t lanes = 4;
   /// It makes messages here: the last part of each record is their origin.
   bool publishes = false;
+  /// Null if it is built in. The last member, since it uses others.
+  std::unique_ptr<action_health> health{};
 };
 
 struct sink_plan {

@@ -113,6 +113,12 @@ class Suite(suite.Suite):
             sink.dead_letters(1)
             self.expect_rows(sink, "SELECT t FROM no_text", [["good"]])
 
+    def test_an_idle_action_tells_that_its_table_is_missing(self) -> None:
+        with self.sink("idle", self.target.prepare("idle")) as sink:
+            with self.target.wrong("idle"):
+                sink.wait_for_trouble("exist")
+            eventually(lambda: not sink.trouble(), sink.state)
+
     def test_cursors_are_kept_in_the_table_that_is_named(self) -> None:
         connector = {**self.target.connector(), "cursor_table": "how_far"}
         with self.sink("named", self.target.prepare("named"), connector) as sink:
