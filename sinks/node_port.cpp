@@ -5,6 +5,7 @@
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/sink_names.hpp"
 #include "protocol/hash.hpp"
+#include "sinks/definitions/definition.hpp"
 
 #include <condition_variable>
 
@@ -145,6 +146,22 @@ std::vector<std::size_t> node_port::publish(std::span<const publication> what,
     if (!kept[i])
       left.push_back(i);
   return left;
+}
+
+bool node_port::is_newest(const std::string& rule, std::uint64_t revision,
+                          std::stop_token stop) {
+  using board = actors::record_board;
+  if (clustered()) {
+    // Erases nothing; when it is applied here, so is all that came before it.
+    const auto said = std::make_shared<answers<board::outcome>>(1);
+    records().put(std::string{record_prefix}, std::nullopt,
+                  cluster::put_record_command::any,
+                  [said](board::answer x) { said->add(x.what); });
+    if (said->wait(board::patience, stop) != std::vector{board::outcome::done})
+      return false;
+  }
+  const auto record = records().find(definition{subject::rule, rule}.key());
+  return record && record->revision == revision;
 }
 
 protocol::time_point node_port::now() const {

@@ -28,6 +28,8 @@ public:
                std::uint64_t sequence) override;
   std::vector<std::size_t> publish(std::span<const publication> what,
                                    std::stop_token stop) override;
+  bool is_newest(const std::string& rule, std::uint64_t revision,
+                 std::stop_token stop) override;
   protocol::time_point now() const override;
   std::int64_t received_ms(const protocol::message& of) const override;
   protocol::origin new_origin() const override;

@@ -59,6 +59,7 @@ void rule_set::make(rule& x) const {
     x.defined.id, inputs{x.defined.from},
     x.running ? x.running->counters
               : std::make_shared<rule_counters>(port_.shards()));
+  x.running->revision = x.defined.revision;
   try {
     x.running->statement =
       sql::statement::parse(x.defined.settings.at("sql").as_string());

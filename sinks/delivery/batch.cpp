@@ -51,7 +51,7 @@ std::string_view payload_of(const protocol::message& x) {
 
 } // namespace
 
-void batch::add(const item& what) {
+bool batch::add(const item& what) {
   // Of the thread, so that sinks without work hold no memory.
   thread_local sql::arena memory;
   thread_local std::vector<value> outputs;
@@ -61,7 +61,7 @@ void batch::add(const item& what) {
   const connectors::position at{what.shard, 0, what.stored ? what.number : 0,
                                 received, input.from().clock_lead_ms};
   if (!rule.from.reads(input.kind(), input.subject()))
-    return; // it was stored for another FROM
+    return false;
   const auto done = rule.statement->evaluate(input, world_, memory, outputs);
   if (rule.counters->is_first(what.shard, what.stored, what.number))
     count(done, input);
@@ -79,6 +79,7 @@ void batch::add(const item& what) {
     render(what, input, outputs, at, memory);
   }
   memory.reset();
+  return true;
 }
 
 void batch::count(const sql::evaluation& done, const message_columns& of) {

@@ -26,7 +26,8 @@ public:
   void trace_answer(std::size_t sent, const connectors::outcome& answer);
 
   /// Evaluates the rule, and renders its outputs.
-  void add(const item& what);
+  /// @returns false: FROM does not name the message.
+  bool add(const item& what);
   bool full() const noexcept {
     return records().size() >= plan_.action->batch_size || bytes_ >= bytes_max;
   }

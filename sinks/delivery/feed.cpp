@@ -55,6 +55,7 @@ void feed::refill(const std::stop_token& stop) {
   }
   if (asked.empty())
     return;
+  ++reads_;
   for (auto& page : port_.read(holder_, asked, page_size_, stop)) {
     auto& x = cursor_of(page.shard);
     x.behind = !page.complete;
@@ -90,6 +91,11 @@ std::optional<item> feed::next() {
     prefetch(*read_[ahead].message);
   cursor_of(first.shard).taken = first.number;
   return first;
+}
+
+void feed::put_back(item&& what) {
+  cursor_of(what.shard).taken = what.number - 1;
+  read_.push_front(std::move(what));
 }
 
 bool feed::has_more() const {

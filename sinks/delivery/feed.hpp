@@ -20,6 +20,10 @@ public:
   void refill(const std::stop_token& stop);
   /// Nullopt: nothing more until `refill`.
   std::optional<item> next();
+  /// The stored message that `next` has just given comes again.
+  void put_back(item&& what);
+  /// Counts the times that shards were asked.
+  std::uint64_t reads() const noexcept { return reads_; }
   /// Whether there is more than was taken, for which no word will come.
   bool has_more() const;
   /// Whether word has come since `refill` looked.
@@ -59,6 +63,7 @@ private:
   const std::size_t page_size_;
   std::vector<cursor> cursors_; ///< by shard, ascending
   std::deque<item> read_;
+  std::uint64_t reads_ = 0;
   std::size_t backlog_turn_ = 0; ///< in `cursors_`
   std::size_t passing_turn_ = 0; ///< likewise
   bool may_pass_ = true;         ///< the inbox was not seen to be empty

@@ -85,6 +85,8 @@ clock::time_point lane::step() {
   }
   if (!batch_.empty())
     return waits() ? std::min(retry_at_, now + look_interval) : now;
+  if (awaits_rule_)
+    return now + look_interval;
   if (!plan_.rule->stopped && (feed_.has_more() || feed_.has_batch()))
     return now;
   const auto due = feed_.is_ahead() ? advance_at_ : worker_pool::never;
@@ -100,14 +102,15 @@ bool lane::waits() const {
 }
 
 void lane::fill() {
+  awaits_rule_ = false;
   if (plan_.rule->stopped)
     return;
   feed_.refill(stop_);
   batch_.look_for_traces();
   const auto until = clock::now() + longest_fill;
-  while (!batch_.full() && !plan_.rule->stopped) {
-    if (const auto next = feed_.next())
-      batch_.add(*next);
+  while (!batch_.full() && !plan_.rule->stopped && !awaits_rule_) {
+    if (auto next = feed_.next())
+      take(std::move(*next));
     else if (feed_.has_more()) // a backlog fills batches beyond a page
       feed_.refill(stop_);
     else
@@ -115,6 +118,18 @@ void lane::fill() {
     if (clock::now() > until)
       return;
   }
+}
+
+/// A message that FROM does not name was stored for an older FROM, or for a
+/// newer one that this node has yet to hear of: shards do not wait for shard 0.
+void lane::take(item&& what) {
+  if (batch_.add(what) || !what.stored || confirmed_reads_ == feed_.reads())
+    return;
+  awaits_rule_ = !port_.is_newest(plan_.rule->id, plan_.rule->revision, stop_);
+  if (awaits_rule_)
+    feed_.put_back(std::move(what));
+  else
+    confirmed_reads_ = feed_.reads();
 }
 
 void lane::publish_dead_letters() {

@@ -45,6 +45,7 @@ private:
   clock::time_point step();
   bool waits() const;
   void fill();
+  void take(item&& what);
   void publish_dead_letters();
   void send();
   /// The target has named what it has not taken.
@@ -64,7 +65,10 @@ private:
   clock::time_point retry_at_{};
   std::uint64_t recoveries_ = 0; ///< of the pool, before the last send
   clock::time_point advance_at_{};
-  bool failed_ = false; ///< `step` has thrown
+  /// `feed::reads` when the rule was last found to be the newest.
+  std::uint64_t confirmed_reads_ = 0;
+  bool awaits_rule_ = false; ///< the next message may be for a newer FROM
+  bool failed_ = false;      ///< `step` has thrown
   mutable std::mutex mutex_;
   progress shown_; ///< guarded by mutex_
 };

@@ -56,6 +56,11 @@ public:
     what.swap(left);
   }
 
+  /// Whether no node had a newer revision of the rule when this was called.
+  /// Waits for a commit; false also if none comes in time.
+  virtual bool is_newest(const std::string& rule, std::uint64_t revision,
+                         std::stop_token stop) = 0;
+
   /// For `message_options::received_at`.
   virtual protocol::time_point now() const = 0;
   /// As `connectors::position::received_ms`.

@@ -18,6 +18,7 @@ struct running_rule {
   const std::string id;
   const inputs from;
   const std::shared_ptr<rule_counters> counters;
+  std::uint64_t revision = 0;                ///< of its definition
   std::optional<sql::statement> statement{}; ///< nullopt only if `stopped`
   /// Nothing more is evaluated, and messages wait.
   std::atomic<bool> stopped{false};

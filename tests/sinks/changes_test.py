@@ -133,6 +133,13 @@ class UnderLoad(Case):
             self.assertEqual(got["clientid"], "publisher-x")
             owed.discard(got["n"])
 
+    def test_events_that_from_names_no_longer_hold_nothing_up(self) -> None:
+        self.rule('SELECT event FROM "$events/client/+"', actions=[LATER])
+        device = self.client("a")
+        self.change({"sql": 'SELECT event FROM "$events/client/ping"'})
+        device.ping()
+        self.assertEqual(self.outputs(self.let_through(), 1), [{"event": "client.ping"}])
+
     def test_nothing_falls_between_two_actions(self) -> None:
         reader = self.let_through()
         twin = {**self.expect(200, "GET", f"/actions/{LATER}"), "name": "twin"}

@@ -28,6 +28,8 @@ struct shards_of_test final : shard_port {
   std::set<std::string> dead; ///< by the reasons of their letters
   bool hears = true;          ///< of cursors
   bool takes_letters = true;
+  std::uint64_t newest_revision = 0;
+  int asked_for_revision = 0;
 
   std::size_t shards() const override { return all.size(); }
   bool leads(std::uint16_t x) const override { return all[x].led; }
@@ -63,6 +65,11 @@ struct shards_of_test final : shard_port {
       dead.emplace(parse_json(text, memory)->find("reason").as_text());
     }
     return left;
+  }
+  bool is_newest(const std::string&, std::uint64_t revision,
+                 std::stop_token) override {
+    ++asked_for_revision;
+    return revision == newest_revision;
   }
   protocol::time_point now() const override { return {}; }
   std::int64_t received_ms(const protocol::message&) const override {
@@ -100,11 +107,6 @@ struct target final : connectors::connector,
 
 struct stage {
   stage() {
-    const auto statement =
-      sql::statement::parse("FOREACH payload DO item FROM \"t\"");
-    plan.rule = std::make_shared<running_rule>(
-      "r", inputs{statement.from()}, std::make_shared<rule_counters>(2));
-    plan.rule->statement = statement;
     plan.action = std::make_shared<running_action>(
       running_action{.id = "x",
                      .pool = std::make_shared<connection_pool>(
@@ -112,17 +114,26 @@ struct stage {
                      .templates = std::make_unique<target>(answer),
                      .dead_letter_topic = "dead",
                      .batch_size = 8});
+    follow_rule("'t'");
+  }
+  void follow_rule(const std::string& from) {
+    const auto statement =
+      sql::statement::parse("FOREACH payload DO item FROM " + from);
+    plan.rule = std::make_shared<running_rule>(
+      "r", inputs{statement.from()}, std::make_shared<rule_counters>(2));
+    plan.rule->statement = statement;
+    plan.rule->revision = port.newest_revision;
     start();
   }
   void start() {
     its.emplace(plan, inbox, port, world, std::array<std::uint16_t, 2>{0, 1},
                 std::stop_token{});
   }
-  void store(std::uint16_t shard, const std::string& list) {
-    port.all[shard].messages.push_back(protocol::message::make(
-      {.topic = "t",
-       .payload = {reinterpret_cast<const std::uint8_t*>(list.data()),
-                   list.size()}}));
+  void store(std::uint16_t shard, const std::string& list,
+             protocol::message_options made = {.topic = "t"}) {
+    made.payload = {reinterpret_cast<const std::uint8_t*>(list.data()),
+                    list.size()};
+    port.all[shard].messages.push_back(protocol::message::make(made));
     inbox.stored(shard, 1);
   }
   void run(int times) {
@@ -218,6 +229,28 @@ BOOST_FIXTURE_TEST_CASE(what_another_node_leads_by_now_is_left_to_it, stage) {
   port.all[0].led = true;
   run(1);
   BOOST_TEST(its->look().inflight == 1U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_message_for_a_newer_from_waits_for_it, stage) {
+  std::string arrived;
+  answer = [&](std::span<const record> all) {
+    for (const auto& x : all)
+      arrived += *x.parts[0];
+    return outcome{};
+  };
+  store(0, "[0]", {.topic = "old"});
+  store(0, "[0]", {.topic = "old"});
+  store(0, "[1]");
+  run(9);
+  BOOST_TEST(port.asked_for_revision == 1);
+  ++port.newest_revision;
+  store(0, "[2]", {.topic = "new"});
+  store(0, "[3]");
+  run(9);
+  BOOST_TEST(arrived == "1");
+  follow_rule("'t', 'new'");
+  run(9);
+  BOOST_TEST(arrived == "123");
 }
 
 BOOST_FIXTURE_TEST_CASE(qos_0_in_a_batch_waits_for_the_next_sink, stage) {
