@@ -1,6 +1,7 @@
 #pragma once
 // One output of a rule on its way to a target.
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -22,6 +23,11 @@ struct position {
 
   /// The same moment by the wall clock.
   std::int64_t timestamp_ms() const { return received_ms + clock_lead_ms; }
+  /// By the clock that is ahead. The shard's time is behind after an old backup
+  /// was restored, the wall clock after it was put back.
+  std::int64_t later_ms() const {
+    return std::max(received_ms, timestamp_ms());
+  }
 };
 
 struct record {
@@ -31,6 +37,9 @@ struct record {
   std::string_view topic;
   /// What the action has made of the output; nullopt: missing, NULL.
   std::vector<std::optional<std::string>> parts;
+  /// The greatest `later_ms` of this message and of those that were read before
+  /// it in its shard, also of those that have led to no record.
+  std::int64_t latest_ms = 0;
 };
 
 /// What a target knows a repeated record by:

@@ -37,21 +37,25 @@ std::vector<const record*> cursors::advance(std::span<const record> batch) {
   std::vector<const record*> fresh;
   fresh.reserve(batch.size());
   for (const auto& one : batch)
-    if (one.at.sequence == 0 || admit(one.at))
+    if (one.at.sequence == 0 || admit(one))
       fresh.push_back(&one);
   return fresh;
 }
 
 // An old sequence with a later time is a new message of a broker that was
-// restored from a backup: the cursor follows it backwards.
-bool cursors::admit(const position& at) {
+// restored from a backup: the cursor follows it backwards. Times do not ascend
+// with sequences, so the cursor's time has to cover the messages that gave no
+// row as well: one of them may give a row when it comes again.
+bool cursors::admit(const record& one) {
+  const auto& at = one.at;
   auto& cursor = by_shard_[at.shard];
   if (std::tie(at.sequence, at.item) <= std::tie(cursor.sequence, cursor.item)
-      && at.received_ms <= cursor.received_ms)
+      && at.later_ms() <= cursor.received_ms)
     return false;
   cursor.sequence = at.sequence;
   cursor.item = at.item;
-  cursor.received_ms = std::max(cursor.received_ms, at.received_ms);
+  cursor.received_ms =
+    std::max({cursor.received_ms, at.later_ms(), one.latest_ms});
   return true;
 }
 

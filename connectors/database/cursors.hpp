@@ -35,10 +35,11 @@ public:
   std::vector<std::string> conditions() const;
 
 private:
-  bool admit(const position& at);
+  bool admit(const record& one);
 
   std::string sink_; ///< hexadecimal digits, which need no escaping
-  /// The last record written, but with the greatest `received_ms` so far.
+  /// The last record written, but with the greatest `record::latest_ms` so far
+  /// as its `received_ms`.
   std::map<std::uint16_t, position> by_shard_;
 };
 

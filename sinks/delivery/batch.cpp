@@ -60,6 +60,8 @@ bool batch::add(const item& what) {
   const message_columns input{*what.message, rule.id, received};
   const connectors::position at{what.shard, 0, what.stored ? what.number : 0,
                                 received, input.from().clock_lead_ms};
+  if (what.stored)
+    latest_ms_[at.shard] = std::max(latest_ms_[at.shard], at.later_ms());
   if (!rule.from.reads(input.kind(), input.subject()))
     return false;
   const auto done = rule.statement->evaluate(input, world_, memory, outputs);
@@ -152,7 +154,7 @@ void batch::render(const item& what, const message_columns& input,
           && std::ranges::count(input.from().rules, ' ') >= longest_chain)
         throw std::invalid_argument{
           "it has come through 4 rules already, which is the most"};
-      connectors::record made{at, input.subject(), {}};
+      connectors::record made{at, input.subject(), {}, latest_ms_[at.shard]};
       action.templates->render(outputs[at.item], memory, made);
       if (action.publishes)
         made.parts.emplace_back(origin_behind(input.from(), rule, port_));

@@ -19,7 +19,8 @@ public:
   batch(const sink_plan& plan, shard_port& port, sql::context& world)
     : plan_(plan),
       port_(port),
-      world_(world) {}
+      world_(world),
+      latest_ms_(port.shards()) {}
 
   /// Traces that have begun since the last call are told from now on.
   void look_for_traces() { trace_ = port_.trace_of(plan_.rule->id); }
@@ -67,6 +68,7 @@ private:
   shard_port& port_;
   sql::context& world_;
   rule_trace trace_;
+  std::vector<std::int64_t> latest_ms_; ///< by shard, for `record::latest_ms`
   std::vector<connectors::record> records_;
   std::vector<protocol::message_ptr> messages_; ///< of each record
   std::size_t first_ = 0;                       ///< those before it are done

@@ -67,6 +67,12 @@ BOOST_AUTO_TEST_CASE(a_cursor_follows_a_restored_backup_backwards) {
              == "1 2 ('ab',3,6,0,900)");
 }
 
+BOOST_AUTO_TEST_CASE(a_backup_may_be_older_than_the_greatest_jump_of_a_clock) {
+  auto fresh = at(5, 0, 300);
+  fresh.at.clock_lead_ms = 600;
+  BOOST_TEST(after({fresh, fresh}) == "0 ('ab',3,5,0,900)");
+}
+
 BOOST_AUTO_TEST_CASE(each_shard_has_its_own_cursor) {
   BOOST_TEST(after({at(2, 0, 1, 7), at(2, 0, 1), at(1, 0, 1, 0)})
              == "0 2 ('ab',0,1,0,1),('ab',3,10,1,500),('ab',7,2,0,1)");

@@ -1,5 +1,6 @@
 // A lane between shards and a target that the test plays.
 
+#include "connectors/database/cursors.hpp"
 #include "protocol/origin.hpp"
 #include "sinks/delivery/lane.hpp"
 #include "sql/json.hpp"
@@ -72,8 +73,8 @@ struct shards_of_test final : shard_port {
     return revision == newest_revision;
   }
   protocol::time_point now() const override { return {}; }
-  std::int64_t received_ms(const protocol::message&) const override {
-    return 1;
+  std::int64_t received_ms(const protocol::message& x) const override {
+    return 1 + x.received_at().time_since_epoch() / 1ms;
   }
   protocol::origin new_origin() const override { return {}; }
   void log(bool, std::string_view, std::string_view) override {}
@@ -251,6 +252,29 @@ BOOST_FIXTURE_TEST_CASE(a_message_for_a_newer_from_waits_for_it, stage) {
   follow_rule("'t', 'new'");
   run(9);
   BOOST_TEST(arrived == "123");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_rejected_row_that_comes_again_doubles_none, stage) {
+  connectors::cursors committed{"ab", {}};
+  std::string rows;
+  std::string poison = "1";
+  answer = [&](std::span<const record> all) {
+    if (*all.front().parts[0] == poison)
+      return outcome{outcome::kind::rejected};
+    for (const auto* x : committed.advance(all))
+      rows += *x->parts[0];
+    return outcome{};
+  };
+  // From two nodes, so the first is the later one.
+  store(0, "[1]", {.topic = "t", .received_at = protocol::time_point{9ms}});
+  store(0, "[2]", {.topic = "t", .received_at = protocol::time_point{8ms}});
+  port.hears = false;
+  run(20);
+  BOOST_TEST(rows == "2");
+  poison.clear();
+  start();
+  run(20);
+  BOOST_TEST(rows == "2");
 }
 
 BOOST_FIXTURE_TEST_CASE(qos_0_in_a_batch_waits_for_the_next_sink, stage) {
