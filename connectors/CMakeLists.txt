@@ -48,6 +48,7 @@ troupe_connector(CURL libcurl libcurl4-openssl-dev
   time_series/insert_template.cpp
   time_series/iotdb.cpp
   time_series/line_template.cpp
+  time_series/rest_dialect.cpp
   time_series/tdengine.cpp)
 troupe_connector(KAFKA rdkafka librdkafka-dev
   kafka/kafka.cpp

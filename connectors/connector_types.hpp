@@ -26,4 +26,10 @@ std::span<const connector_type> connector_types();
 ///                      that was left out.
 const connector_type& connector_type_of(std::string_view name);
 
+/// `connector_type::make` for a class whose constructor takes the settings.
+template <class Connector>
+std::unique_ptr<connector> construct(const boost::json::object& checked) {
+  return std::make_unique<Connector>(checked);
+}
+
 } // namespace troupe::connectors

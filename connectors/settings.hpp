@@ -65,6 +65,17 @@ constexpr auto ignored(Names... names) {
   return std::array{setting{names, setting::kind::ignored}...};
 }
 
+/// A duration that cannot be 0.
+constexpr setting timeout_setting(std::string_view name, std::string_view help,
+                                  std::string_view otherwise,
+                                  std::int64_t least_ms = 1) {
+  return {.name = name,
+          .type = setting::kind::duration,
+          .help = help,
+          .otherwise = otherwise,
+          .least = least_ms};
+}
+
 /// What stands in the place of a secret.
 inline constexpr std::string_view hidden = "******";
 

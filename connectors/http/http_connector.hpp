@@ -8,16 +8,11 @@ namespace troupe::connectors {
 
 inline constexpr auto http_settings = joined(
   std::to_array<setting>({
-    {.name = "connect_timeout",
-     .type = setting::kind::duration,
-     .help = "How long connecting may take.",
-     .otherwise = R"("15s")",
-     .least = 1},
-    {.name = "request_timeout",
-     .type = setting::kind::duration,
-     .help = "After this time without an answer a request is made again.",
-     .otherwise = R"("30s")",
-     .least = 1},
+    timeout_setting("connect_timeout", "How long connecting may take.",
+                    R"("15s")"),
+    timeout_setting(
+      "request_timeout",
+      "After this time without an answer a request is made again.", R"("30s")"),
   }),
   tls_settings,
   ignored("pool_type", "enable_pipelining", "max_inactive", "max_retries",

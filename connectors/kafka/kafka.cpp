@@ -32,16 +32,12 @@ constexpr auto connector_settings = joined(
      .help = "Larger messages are dead letters.",
      .otherwise = "1000000",
      .least = 1'000},
-    {.name = "connect_timeout",
-     .type = kind::duration,
-     .help = "How long a health check may take.",
-     .otherwise = R"("5s")",
-     .least = 1},
-    {.name = "request_timeout",
-     .type = kind::duration,
-     .help = "After this time without acknowledgement a batch is sent again.",
-     .otherwise = R"("30s")",
-     .least = 1'000},
+    timeout_setting("connect_timeout", "How long a health check may take.",
+                    R"("5s")"),
+    timeout_setting(
+      "request_timeout",
+      "After this time without acknowledgement a batch is sent again.",
+      R"("30s")", 1'000),
   }),
   tls_settings,
   // `authentication` may also be the word `none`.
@@ -177,20 +173,12 @@ private:
   kafka_options options_;
 };
 
-std::unique_ptr<connector> make(const json::object& checked) {
-  return std::make_unique<kafka_connector>(checked);
-}
-
 } // namespace
 
 connector_type kafka_producer_type() {
-  return {"kafka_producer",
-          "Kafka",
-          connector_settings,
-          kafka_action::parameters(),
-          {},
-          2'000,
-          make};
+  return {"kafka_producer",           "Kafka", connector_settings,
+          kafka_action::parameters(), {},      2'000,
+          construct<kafka_connector>};
 }
 
 } // namespace troupe::connectors

@@ -44,16 +44,12 @@ constexpr auto connector_settings = joined(
      .otherwise = R"("60s")",
      .least = 1'000,
      .most = 65'535'000},
-    {.name = "connect_timeout",
-     .type = kind::duration,
-     .help = "How long connecting may take.",
-     .otherwise = R"("15s")",
-     .least = 1},
-    {.name = "request_timeout",
-     .type = kind::duration,
-     .help = "After this time without an answer the connection is made again.",
-     .otherwise = R"("30s")",
-     .least = 1},
+    timeout_setting("connect_timeout", "How long connecting may take.",
+                    R"("15s")"),
+    timeout_setting(
+      "request_timeout",
+      "After this time without an answer the connection is made again.",
+      R"("30s")"),
   }),
   tls_settings,
   ignored("clean_start", "retry_interval", "reconnect_interval", "mode",
@@ -120,10 +116,6 @@ private:
   mqtt_options options_;
 };
 
-std::unique_ptr<connector> make(const json::object& checked) {
-  return std::make_unique<mqtt_connector>(checked);
-}
-
 } // namespace
 
 connector_type mqtt_type() {
@@ -133,7 +125,7 @@ connector_type mqtt_type() {
           mqtt_action_parameters(),
           mqtt_source_parameters(),
           500,
-          make};
+          construct<mqtt_connector>};
 }
 
 } // namespace troupe::connectors

@@ -239,10 +239,6 @@ private:
   amqp_options options_;
 };
 
-std::unique_ptr<connector> make(const boost::json::object& checked) {
-  return std::make_unique<rabbitmq_connector>(checked);
-}
-
 } // namespace
 
 connector_type rabbitmq_type() {
@@ -250,7 +246,7 @@ connector_type rabbitmq_type() {
           .title = "RabbitMQ",
           .connector_settings = connector_settings,
           .action_parameters = action_parameters,
-          .make = make};
+          .make = construct<rabbitmq_connector>};
 }
 
 } // namespace troupe::connectors

@@ -187,10 +187,6 @@ private:
   redis_options options_;
 };
 
-std::unique_ptr<connector> make(const boost::json::object& checked) {
-  return std::make_unique<redis_connector>(checked);
-}
-
 } // namespace
 
 connector_type redis_type() {
@@ -198,7 +194,7 @@ connector_type redis_type() {
           .title = "Redis",
           .connector_settings = connector_settings,
           .action_parameters = action_parameters,
-          .make = make};
+          .make = construct<redis_connector>};
 }
 
 } // namespace troupe::connectors

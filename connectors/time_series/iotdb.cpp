@@ -1,6 +1,6 @@
 // The type `iotdb`: rows to `insertRecords` of Apache IoTDB's REST interface.
 #include "connectors/connector_types.hpp"
-#include "connectors/http/http_connector.hpp"
+#include "connectors/time_series/rest_dialect.hpp"
 
 #include <boost/json/object.hpp>
 
@@ -53,7 +53,6 @@ constexpr std::string_view lists[] = {"devices", "timestamps",
 constexpr std::string_view data_types[] = {"TEXT",  "BOOLEAN", "INT32",
                                            "INT64", "FLOAT",   "DOUBLE"};
 
-/// What is not known to be a record's fault is tried again: that loses nothing.
 outcome::kind kind_of_code(std::int64_t code, std::string_view message) {
   // An illegal path, a time that is too old, a value of another type; the last
   // also comes under general codes.
@@ -66,26 +65,8 @@ outcome::kind kind_of_code(std::int64_t code, std::string_view message) {
            : outcome::kind::unavailable;
 }
 
-/// @param proof  a member that the answer has if it is IoTDB's.
-void call(http_client& client, const std::string& target, std::string body,
-          std::string_view proof, const std::stop_token& stop) {
-  const auto response = client.ask(
-    {"POST", target, "Content-Type: application/json\n", std::move(body)},
-    stop);
-  sql::arena memory;
-  const auto answer =
-    sql::parse_json(response.body, memory).value_or(sql::value{});
-  const auto code = answer.find("code");
-  // Most errors come with the status 200.
-  if (code.is_integer() && code.as_integer() != 200) {
-    const auto message = sql::to_text(answer.find("message"));
-    throw failure{kind_of_code(code.as_integer(), message),
-                  "IoTDB, error " + sql::to_text(code) + ": " + message};
-  }
-  if (answer.find(proof).is_undefined() && response.status <= 400)
-    throw misconfigured("this is no answer of IoTDB: " + response.body);
-  response.demand_success();
-}
+constexpr rest_dialect iotdb{"IoTDB", "application/json", 200, "message",
+                             kind_of_code};
 
 void add_item(std::string& list, std::string_view item) {
   list.append(list.empty() ? "" : ",").append(item);
@@ -251,7 +232,7 @@ public:
         add_item(items, *one.parts[i]);
       add_item(members, json_string(lists[i]) + ":[" + items + "]");
     }
-    call(client, target_, "{" + members + "}", "code", stop);
+    iotdb.post(client, target_, "{" + members + "}", stop);
     return what.size();
   }
 
@@ -268,8 +249,8 @@ public:
 
   /// A query, since `/ping` does not look at credentials.
   void check(http_client& client, const std::stop_token& stop) const override {
-    call(client, options().base.path + "/rest/v2/query",
-         R"({"sql":"count databases"})", "values", stop);
+    iotdb.post(client, options().base.path + "/rest/v2/query",
+               R"({"sql":"count databases"})", stop, "values");
   }
 
   std::unique_ptr<action> make_action(const json::object& parameters,

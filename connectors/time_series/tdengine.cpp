@@ -1,7 +1,7 @@
 // The type `tdengine`: statements to the REST interface of TDengine 3.
 #include "connectors/connector_types.hpp"
-#include "connectors/http/http_connector.hpp"
 #include "connectors/time_series/insert_template.hpp"
+#include "connectors/time_series/rest_dialect.hpp"
 
 namespace troupe::connectors {
 namespace {
@@ -34,8 +34,7 @@ constexpr auto action_parameters =
 
 constexpr std::size_t statement_max = 1'000'000; // TDengine takes 1 MiB
 
-/// What is not known to be a record's fault is tried again: that loses nothing.
-outcome::kind kind_of_code(std::int64_t code) {
+outcome::kind kind_of_code(std::int64_t code, std::string_view) {
   switch (code & 0xffff) {
   case 0x0216: // syntax of a value
   case 0x0224: // value out of range
@@ -54,23 +53,8 @@ outcome::kind kind_of_code(std::int64_t code) {
   }
 }
 
-void execute(http_client& client, const std::string& target,
-             std::string statement, const std::stop_token& stop) {
-  const auto response = client.ask(
-    {"POST", target, "Content-Type: text/plain\n", std::move(statement)}, stop);
-  sql::arena memory;
-  const auto answer =
-    sql::parse_json(response.body, memory).value_or(sql::value{});
-  const auto code = answer.find("code");
-  // Most errors come with the status 200.
-  if (code.is_integer() && code.as_integer() != 0)
-    throw failure{kind_of_code(code.as_integer()),
-                  "TDengine, error " + sql::to_text(code) + ": "
-                    + sql::to_text(answer.find("desc"))};
-  if (!code.is_integer() && response.status <= 400)
-    throw misconfigured("this is no answer of TDengine 3: " + response.body);
-  response.demand_success();
-}
+constexpr rest_dialect tdengine{"TDengine 3", "text/plain", 0, "desc",
+                                kind_of_code};
 
 class tdengine_action final : public http_action {
 public:
@@ -89,7 +73,7 @@ public:
 
   void check(http_client& client, const std::stop_token& stop) const override {
     // Needs the database, and has a short answer.
-    execute(client, target_, "SHOW STABLES LIKE 'troupe'", stop);
+    tdengine.post(client, target_, "SHOW STABLES LIKE 'troupe'", stop);
   }
 
   std::size_t send_first(http_client& client, std::string_view,
@@ -100,7 +84,7 @@ public:
     while (count < what.size()
            && rows.size() + what[count].parts.front()->size() <= statement_max)
       rows += *what[count++].parts.front();
-    execute(client, target_, "INSERT INTO" + rows, stop);
+    tdengine.post(client, target_, "INSERT INTO" + rows, stop);
     return count;
   }
 
@@ -114,8 +98,8 @@ public:
   using http_connector::http_connector;
 
   void check(http_client& client, const std::stop_token& stop) const override {
-    execute(client, options().base.path + "/rest/sql",
-            "SELECT SERVER_VERSION()", stop);
+    tdengine.post(client, options().base.path + "/rest/sql",
+                  "SELECT SERVER_VERSION()", stop);
   }
 
   std::unique_ptr<action> make_action(const json::object& parameters,

@@ -51,6 +51,10 @@ class Tests(suite.Suite):
     def test_a_page_of_another_server_is_no_acknowledgement(self) -> None:
         self.stands_still_during("other_server", lambda x: self.target.answering(x, (200, "<p>")))
 
+    def test_a_code_that_is_no_number_is_no_acknowledgement(self) -> None:
+        answer = 200, '{"code": "LOGIN_REQUIRED"}'
+        self.stands_still_during("gateway", lambda x: self.target.answering(x, answer))
+
 
 if __name__ == "__main__":
     unittest.main()
