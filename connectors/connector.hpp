@@ -80,6 +80,7 @@ struct arrival {
   std::uint8_t qos = 0;
   bool retain = false;
   bool dup = false;
+  std::optional<std::uint32_t> message_expiry_interval{}; ///< seconds
 };
 
 /// What another system has for this one. One thread.

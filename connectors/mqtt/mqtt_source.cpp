@@ -185,7 +185,8 @@ private:
       arrivals_.push_back(
         {std::string{message.topic}, wanted_.local_topic_of(message.topic),
          std::string{text_in(message.payload)}, std::move(properties),
-         static_cast<std::uint8_t>(message.qos), message.retain, message.dup});
+         static_cast<std::uint8_t>(message.qos), message.retain, message.dup,
+         message.message_expiry_interval});
   }
 
   /// No Local alone would not do: actions are other Clients than the source.

@@ -96,6 +96,7 @@ void intake::add(const connectors::arrival& what,
      .properties = {bytes_of(what.properties)},
      .qos = static_cast<protocol::qos>(what.qos),
      .retain = what.retain,
+     .message_expiry_interval = what.message_expiry_interval,
      .received_at = port_.now(),
      .origin = encode_origin(from)});
   if (wrong.empty()) {

@@ -220,6 +220,14 @@ class Tests(suite.Suite):
                 _, first_byte, body = here.receive()
                 self.assertEqual((first_byte, body[:7], body[9:]), (0x34, string("exact"), rest))
 
+    def test_a_source_keeps_the_message_expiry_interval(self) -> None:
+        head = string("brief") + b"\x05\x02\0\0"  # all but the low bytes of the interval
+        with (self.source("brief", {"topic": "brief"}),
+              subscriber(self.operator.broker.port, "brief") as here,
+              Client(self.target.port) as there):
+            there.connect("there").send(0x30, head + struct.pack(">H", 3600))
+            self.assertEqual(here.receive()[2][:-2], head)
+
     def test_what_an_action_has_sent_does_not_come_back(self) -> None:
         with (self.source("back", {"topic": "round"}), self.sink("forth", {"topic": "round"}) as to,
               subscriber(self.operator.broker.port, "round") as here,
