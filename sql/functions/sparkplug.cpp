@@ -30,6 +30,16 @@ value float_or_name(double x) {
   return value::text(std::isnan(x) ? "nan" : x > 0 ? "infinity" : "-infinity");
 }
 
+/// Undoes `float_or_name`; nullopt: it is neither.
+std::optional<double> float_in(value x) {
+  if (x.is_number())
+    return x.as_floating();
+  for (const double named : {double{NAN}, HUGE_VAL, -HUGE_VAL})
+    if (x.is_text() && x.as_text() == float_or_name(named).as_text())
+      return named;
+  return std::nullopt;
+}
+
 /// Throws `protozero::exception` for what is malformed.
 struct sparkplug_reader {
   const call& in;
@@ -105,7 +115,7 @@ bool can_hold(type holds, value x) {
     return x.is_boolean();
   case type::float32:
   case type::float64:
-    return x.is_number();
+    return float_in(x).has_value();
   case type::string:
   case type::bytes:
     return x.is_text();
@@ -136,9 +146,9 @@ struct sparkplug_writer {
     case type::boolean:
       return to.add_bool(number, x.as_boolean());
     case type::float32:
-      return to.add_float(number, x.as_floating());
+      return to.add_float(number, *float_in(x));
     case type::float64:
-      return to.add_double(number, x.as_floating());
+      return to.add_double(number, *float_in(x));
     case type::string:
       return to.add_string(number, std::string{x.as_text()});
     case type::bytes:
