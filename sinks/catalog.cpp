@@ -4,6 +4,7 @@
 #include "sinks/definitions/checks.hpp"
 #include "sinks/definitions/holds.hpp"
 #include "sinks/engine.hpp"
+#include "sinks/input/input_kinds.hpp"
 #include "sinks/node_port.hpp"
 
 #include <boost/json/serialize.hpp>
@@ -52,6 +53,17 @@ refusal messages_wait(const definition& of) {
               "change over HTTP with ?discard=true"};
 }
 
+/// No node knows what the clients of the others have subscribed to.
+void warn_of_cluster(definition& rule) {
+  const std::string text =
+    "in a cluster $events/message/dropped never has the reason no_subscribers; "
+    "to see those messages, name their topics in FROM";
+  std::erase(rule.warnings, text);
+  if ((inputs{rule.from}.events & bit_of(actors::rule_event::message_dropped))
+      != 0)
+    rule.warnings.push_back(text);
+}
+
 std::string coming_key(const node_port& of) {
   return std::string{coming_prefix} + std::string{of.node_name()};
 }
@@ -90,6 +102,8 @@ definition catalog::put(definition x, const std::optional<definition>& before,
   x.created_ms = before ? before->created_ms : x.modified_ms;
   const auto old = before.value_or(definition{x.of, x.id});
   if (x.of == subject::rule) {
+    if (port_.clustered())
+      warn_of_cluster(x);
     change_rule(old, x, what);
     return x;
   }

@@ -163,6 +163,10 @@ class ThreeNodes(UnderLoad):
     def publishers_port(self) -> int | None:
         return self.nodes[1].port
 
+    def test_a_reason_that_only_a_single_node_has_is_warned_of(self) -> None:
+        warning, = self.rule('SELECT * FROM "$events/message/dropped"')["warnings"]
+        self.assertIn("no_subscribers", warning)
+
     def test_qos_0_and_events_of_each_node_come_and_are_summed_up(self) -> None:
         reader = self.reader()
         self.rule('SELECT event, node FROM "t/#", "$events/client/connected"')
