@@ -14,7 +14,7 @@ foreach(subject configuration container install monitoring package unit)
     ${CMAKE_CURRENT_SOURCE_DIR}/${subject}_test.py)
   set_tests_properties(packaging_${subject} PROPERTIES
     LABELS packaging TIMEOUT 300 ENVIRONMENT
-    "PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/server;TROUPE_PROGRAM=$<TARGET_FILE:troupe>;TROUPE_SOURCE_DIR=${PROJECT_SOURCE_DIR};TROUPE_BUILD_DIR=${PROJECT_BINARY_DIR};TROUPE_CPACK=${CMAKE_CPACK_COMMAND}")
+    "PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/server;TROUPE_PROGRAM=$<TARGET_FILE:troupe>;TROUPE_SOURCE_DIR=${PROJECT_SOURCE_DIR};TROUPE_BUILD_DIR=${PROJECT_BINARY_DIR};TROUPE_TEST_JQ=$<BOOL:${TROUPE_JQ}>;TROUPE_CPACK=${CMAKE_CPACK_COMMAND}")
 endforeach()
 # Which installs the package into a file system of its own, where it may.
 set_tests_properties(packaging_install PROPERTIES

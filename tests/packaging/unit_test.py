@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 import sandbox
+from api import Api, administrator
 from broker import PROGRAM, Broker, Client, troupe
 from unit_file import SOURCE, UNIT, Unit
 
@@ -144,6 +145,18 @@ class SandboxTest(unittest.TestCase):
     def test_so_does_one_whose_reactors_have_file_tables_of_their_own(self):
         self.serves("node.own_file_tables=true", "node.pinning=true",
                     "node.reactors=2")
+
+    @unittest.skipIf(os.environ.get("TROUPE_TEST_JQ") == "0", "built without jq")
+    def test_jq_runs_in_its_process_and_is_stopped_there(self):
+        def rule(program):
+            return {"sql": f"SELECT jq('{program}', payload) AS x FROM 't'",
+                    "context": {"topic": "t", "payload": "[1,2]"}}
+        with (Broker(http=True, before=self.enter) as broker,
+              Api(broker, administrator(broker)) as api):
+            self.assertEqual({"x": [3]}, api.expect(200, "POST", "/rule_test",
+                                                    rule("add")))
+            endless = api.expect(400, "POST", "/rule_test", rule("def f: f; f"))
+            self.assertIn("the program needs more than", endless["message"])
 
 
 if __name__ == "__main__":
