@@ -115,7 +115,8 @@ node_storage::node_storage(const storage_options& options,
     state_(state_options(options, world)),
     clock_(agreed(read_clock(state_, log_, shards, options, world), world)),
     times_(cluster::time_base::going_on(world.now(), clock_)),
-    shares_(shards, options.shares) {}
+    shares_(shards, options.shares),
+    early_(shards, options.flush_bytes, options.tail_bytes) {}
 
 void node_storage::start(shared_state& shared) {
   shared_ = &shared;

@@ -3,6 +3,7 @@
 
 #include "actors/options.hpp"
 #include "actors/shards/backlog_shares.hpp"
+#include "actors/shards/early_flushes.hpp"
 #include "actors/shards/full_disks.hpp"
 #include "cluster/log/local_log.hpp"
 #include "cluster/state/row_reads.hpp"
@@ -52,6 +53,7 @@ public:
   full_disks& full() noexcept { return full_; }
   /// Who has too much of a disk that is getting full.
   backlog_shares& shares() noexcept { return shares_; }
+  early_flushes& early() noexcept { return early_; }
   /// Has `what` read on a thread of its own; the shard's actor gets the answer
   /// as `answered`, in the order of the questions but for those about cleaning.
   /// Any thread.
@@ -101,6 +103,7 @@ private:
   std::array<storage::reader, 3> readers_;
   storage::reader for_nodes_; ///< what other nodes need, and bring
   backlog_shares shares_;
+  early_flushes early_;
   full_disks full_;
   std::mutex trim_mutex_;
   bool hold_trims_ = false; ///< guarded by trim_mutex_: for a backup

@@ -170,12 +170,18 @@ void shard_actor::flush_if_due() {
   if (applied_ == flushed_ && stored_ != flushed_)
     return; // `stored` could not tell which rows of that entry are there
   const auto& how = storage_->options();
-  if (unflushed_bytes_ < how.flush_bytes
-      && here().now() - flush_at_ < how.flush_interval)
+  const auto logged = unflushed_bytes_;
+  const bool is_early =
+    logged < how.flush_bytes && here().now() - flush_at_ < how.flush_interval;
+  if (is_early
+      && !storage_->early().is_due(shard_, logged, state_->stored_bytes()))
     return;
   // The log keeps what the state database has no time for.
-  if (storage_->state().counters().queued < 64)
-    flush();
+  if (storage_->state().counters().queued >= 64)
+    return;
+  flush();
+  if (is_early && storage_->early().add_unsynced(logged))
+    storage_->state().sync_soon();
 }
 
 void shard_actor::flush() {
@@ -187,7 +193,9 @@ void shard_actor::flush() {
   cluster::row_collector rows{shard_, storage_->times()};
   rows.reserve(state_->change_count() + 1);
   state_->take_changes(applied_, rows);
-  storage_->state().write(shard_, applied_, rows.take());
+  auto changed = rows.take();
+  storage_->early().flushed(shard_, changed.size());
+  storage_->state().write(shard_, applied_, std::move(changed));
   if (applied_ == flushed_ && applied_ != 0)
     stored_ = applied_ - 1; // until it is told once more
   flushed_ = applied_;
