@@ -17,7 +17,7 @@ namespace {
 constexpr std::size_t places_at_once = 2'048;
 /// Likewise for a page, and so many of them are described: a few microseconds.
 constexpr std::size_t page_places_at_once = 128;
-constexpr std::size_t described_at_once = 4;
+constexpr std::size_t described_at_once = 2;
 
 bool is_one_of(const std::vector<std::string>& all, const std::string& x) {
   return all.empty() || std::find(all.begin(), all.end(), x) != all.end();
@@ -57,7 +57,8 @@ void in_turns(reactor& on, const std::function<bool()>& step) {
       std::promise{std::move(done)}.set_exception(std::current_exception());
     }
   };
-  on.post(turn);
+  // Sockets first: what came while the reactor was woken has waited already.
+  on.post([&] { on.post(turn); });
   finished.get();
 }
 

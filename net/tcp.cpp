@@ -17,6 +17,14 @@ namespace {
 
 std::error_code last_error() { return {errno, std::generic_category()}; }
 
+/// As inet_ntop, whose sprintf is slow for reactors that list their clients.
+std::string dotted_decimal(std::uint32_t address) {
+  auto text = std::to_string(address >> 24);
+  for (const int shift : {16, 8, 0})
+    text.append(1, '.').append(std::to_string((address >> shift) & 0xFFU));
+  return text;
+}
+
 /// The number of an interface that has one as its name, or this name; 0: there
 /// is none.
 unsigned zone_of(const std::string& text) {
@@ -126,7 +134,7 @@ std::string endpoint::address() const {
   if (storage_.any.sa_family == AF_INET6)
     ::inet_ntop(AF_INET6, &storage_.v6.sin6_addr, text, sizeof text);
   else if (storage_.any.sa_family == AF_INET)
-    ::inet_ntop(AF_INET, &storage_.v4.sin_addr, text, sizeof text);
+    return dotted_decimal(ntohl(storage_.v4.sin_addr.s_addr));
   return text;
 }
 

@@ -1,18 +1,20 @@
 // Clients: who is there, and what becomes of them.
 
-#include "auth/token_bucket.hpp"
 #include "server/api/all_nodes.hpp"
 #include "server/api/api_time.hpp"
 #include "server/api/calls.hpp"
+#include "server/api/monitor.hpp"
+#include "server/api/page_pace.hpp"
 #include "server/ctl/ctl_client_pages.hpp"
 #include "server/json_fields.hpp"
 #include "server/text.hpp"
 
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/container_hash/hash.hpp>
 #include <boost/json.hpp>
 
 #include <algorithm>
-#include <mutex>
-#include <thread>
 
 namespace troupe::server {
 
@@ -229,19 +231,8 @@ private:
   json::array missing_; ///< nodes without an answer
 };
 
-/// A reactor describes the clients of a page while their messages wait, some
-/// 0.1 ms. Who asks in a loop would have a tenth of its time.
-void pace_pages() {
-  using clock = std::chrono::steady_clock;
-  constexpr std::chrono::milliseconds pause{15};
-  static std::mutex mutex;
-  static auth::token_bucket pages{{.tokens = 5, .burst = 200}, clock::now()};
-  if (const std::lock_guard lock(mutex); pages.take(1, clock::now()))
-    return;
-  std::this_thread::sleep_for(pause);
-}
-
-api_result list_clients(api_server& api, const api_request& request) {
+std::optional<api_result> gather_clients(api_server& api,
+                                         api_request& request) {
   json::object query;
   if (auto wrong = query_of(request, query); !wrong.empty())
     return api_result::failure(400, "BAD_REQUEST", wrong);
@@ -253,8 +244,6 @@ api_result list_clients(api_server& api, const api_request& request) {
   if (nodes.empty())
     return api_result::failure(400, "BAD_REQUEST",
                                "there is no node " + printable(wanted));
-  if (!request.has("clientid")) // that takes no search
-    pace_pages();
   gathered_clients all(api, request, std::move(query));
   const auto& here = api.node().options().name;
   if (state.empty() || state == "connected")
@@ -264,6 +253,24 @@ api_result list_clients(api_server& api, const api_request& request) {
   if ((state.empty() && wanted.empty()) || state == "disconnected")
     all.add(here, true, true);
   return std::move(all).page();
+}
+
+/// Waits on a timer: asleep, four loops would have all threads of the API.
+void list_clients(api_server& api, api_request&& request,
+                  const http_reply& to) {
+  if (request.has("clientid")) // that takes no search
+    return api.after(gather_clients, std::move(request), to, {});
+  const auto now = std::chrono::steady_clock::now();
+  thread_local page_pace pace{now};
+  const auto sums = sums_of(api.node());
+  const auto timer = std::make_shared<boost::asio::steady_timer>(
+    api.io(), pace.wait_for(boost::hash_value(request.parameters),
+                            sums.received + sums.sent, now));
+  timer->async_wait([&api, timer, to, request = std::move(request)](
+                      const boost::system::error_code& error) mutable {
+    if (!error)
+      api.after(gather_clients, std::move(request), to, {});
+  });
 }
 
 api_result show_client(api_server& api, const api_request& request) {

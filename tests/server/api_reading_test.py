@@ -162,6 +162,15 @@ class Reading(unittest.TestCase):
         left = datetime.datetime.fromisoformat(row["disconnected_at"])
         self.assertAlmostEqual(time.time(), left.timestamp(), delta=120)
 
+    def test_a_loop_over_one_page_is_slowed_while_messages_flow(self):
+        with Broker(http=True) as broker, Api(broker, administrator(broker)) as api:
+            began = time.monotonic()
+            for _ in range(230):
+                api.post("/publish", {"topic": "t", "payload": "x", "qos": 1}, 202)
+                api.get("/clients")
+            # Beyond 200, each second has 5 free pages and 10 that wait.
+            self.assertGreater(time.monotonic() - began, 1.9)
+
     def test_a_row_has_nothing_of_the_one_before(self):
         users = {"first": "a long name of a user", "2": None, "third": "u"}
         for name, user in users.items():
