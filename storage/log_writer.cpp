@@ -5,6 +5,7 @@
 #include <rocksdb/db.h>
 
 #include <algorithm>
+#include <malloc.h>
 #include <pthread.h>
 #include <utility>
 
@@ -86,8 +87,11 @@ bool log_writer::write_group() {
     if (!add(task, batch))
       return false;
   untrimmed_ += bytes;
-  if (trims_are_due())
+  unmoved_ += bytes;
+  if (trims_are_due()) {
     add_trims(batch);
+    look_at_memtables();
+  }
   if (options_.how.broken.tells_before_it_writes)
     std::swap(batch, late_); // the group before this one
   else if (batch.Count() == 0)
@@ -230,10 +234,41 @@ void log_writer::forget_heavy(std::uint16_t shard, std::uint64_t up_to) {
   lighter_ = true;
 }
 
+/// Memtables wait for later ones to trim them. Once the first is nearly full
+/// and seven of eight entries are trimmed, more waiting spares few writes and
+/// costs much memory.
+void log_writer::look_at_memtables() {
+  using properties = rocksdb::DB::Properties;
+  const auto ask = [&](const std::string& what) {
+    std::uint64_t answer = 0;
+    db_->GetIntProperty(db_.family(log_family::entry), what, &answer);
+    return answer;
+  };
+  const auto enough = options_.memtable_bytes / 8 * 7;
+  if (unmoved_ < enough || ask(properties::kNumRunningFlushes) != 0)
+    return;
+  const auto bytes = ask(properties::kCurSizeAllMemTables);
+  const auto entries = ask(properties::kNumEntriesActiveMemTable)
+                       + ask(properties::kNumEntriesImmMemTables);
+  fullest_ = std::max(fullest_, bytes);
+  std::uint64_t kept = 0;
+  for (const auto& [shard, range] : ranges_)
+    kept += range.last + 1 - range.first;
+  if (bytes < enough || 8 * kept > entries)
+    return;
+  lighter_ = true;
+  // What larger memtables have left stays in this thread's arena otherwise.
+  if (fullest_ - bytes >= options_.memtable_bytes / 4 * 3) {
+    fullest_ = bytes;
+    ::malloc_trim(0);
+  }
+}
+
 bool log_writer::flush_if_light() {
   if (!lighter_ || !heavy_.empty())
     return true;
   lighter_ = false;
+  unmoved_ = 0;
   rocksdb::FlushOptions flush;
   flush.wait = false;
   flush.allow_write_stall = true; // the next write stalls instead

@@ -74,6 +74,7 @@ private:
   void note_trim(const log_task& task);
   void add_restart(const log_task& task, rocksdb::WriteBatch& batch);
   void forget_heavy(std::uint16_t shard, std::uint64_t up_to);
+  void look_at_memtables();
   bool flush_if_light();
   bool trims_are_due() const;
   void add_trims(rocksdb::WriteBatch& batch);
@@ -92,10 +93,12 @@ private:
   std::map<std::uint16_t, trim_request> trims_; ///< asked for, not written
   std::optional<clock::time_point> trims_due_;
   std::uint64_t untrimmed_ = 0; ///< bytes appended since trims were written
+  std::uint64_t unmoved_ = 0;   ///< bytes appended since `flush_if_light` moved
+  std::uint64_t fullest_ = 0; ///< bytes of memtables, since memory was returned
   /// By shard the last of its entries that `move_when_trimmed` is about, or
   /// that are so large themselves.
   std::map<std::uint16_t, std::uint64_t> heavy_;
-  bool lighter_ = false; ///< one of these was trimmed, and nothing moved yet
+  bool lighter_ = false;     ///< much was trimmed, and nothing moved yet
   rocksdb::WriteBatch late_; ///< see `broken_rules::tells_before_it_writes`
 
   counter groups_;

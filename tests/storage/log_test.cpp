@@ -439,6 +439,36 @@ BOOST_AUTO_TEST_CASE(a_checkpoint_while_running_holds_what_was_told) {
   BOOST_CHECK_THROW(log.checkpoint(home / "copy"), storage_error);
 }
 
+BOOST_AUTO_TEST_CASE(what_is_trimmed_at_once_does_not_fill_four_memtables) {
+  auto small = options();
+  small.memtable_bytes = 1 << 20;
+  log_store log{small};
+  log.start(told.listener());
+  for (std::uint64_t index = 1; index <= 250; ++index) {
+    log.trim(1, index - 1);
+    log.append(1, index, std::string(10'000, 'x'));
+    BOOST_REQUIRE(told.wait_for(index));
+  }
+  const auto is_light = [&] { return log.memory().memtables < 2U << 20; };
+  for (int looks = 0; looks < 6'000 && !is_light(); ++looks)
+    std::this_thread::sleep_for(std::chrono::milliseconds{10});
+  BOOST_TEST(is_light());
+  BOOST_TEST(read_all(log, 1, 250).size() == 1);
+}
+
+BOOST_AUTO_TEST_CASE(what_is_trimmed_late_waits_for_it_in_memory) {
+  auto small = options();
+  small.memtable_bytes = 1 << 20;
+  log_store log{small};
+  log.start(told.listener());
+  for (std::uint64_t index = 1; index <= 250; ++index) {
+    log.trim(1, index / 2);
+    log.append(1, index, std::string(10'000, 'x'));
+    BOOST_REQUIRE(told.wait_for(index));
+  }
+  BOOST_TEST(log.memory().memtables >= 2U << 20);
+}
+
 BOOST_AUTO_TEST_CASE(sizes_are_known) {
   log_store log{options()};
   log.append(1, 1, std::string(1 << 20, 'x'));
