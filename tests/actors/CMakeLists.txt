@@ -33,6 +33,8 @@ troupe_test(actors_busiest SOURCES busiest_test.cpp
 troupe_test(actors_backlog_shares SOURCES backlog_shares_test.cpp
   ${PROJECT_SOURCE_DIR}/actors/shards/backlog_shares.cpp
   DEPENDS troupe::auth troupe::cluster LABELS actors)
+troupe_test(actors_early_flushes SOURCES early_flushes_test.cpp
+  DEPENDS troupe::protocol LABELS actors)
 troupe_test(actors_ended_lives SOURCES ended_lives_test.cpp
   DEPENDS troupe::protocol LABELS actors)
 troupe_test(actors_shard_clock SOURCES shard_clock_test.cpp
