@@ -64,7 +64,7 @@ class Disk:
 
     def mount(self, megabytes, flags):
         call(libc.mount, b"none", self.at.encode(), b"tmpfs", flags,
-             b"size=%dm" % megabytes)
+             b"size=%d" % (megabytes * MEGABYTE))
 
     def resize(self, megabytes):
         self.mount(megabytes, MS_REMOUNT)
@@ -254,7 +254,7 @@ class WatermarkTest(OnSmallDisk):
     def test_a_backup_that_does_not_fit_leaves_nothing(self):
         self.fill()
         # A copy on the disk shares its files; one of another disk does not.
-        other = Disk(4)
+        other = Disk(0.5)  # less than the least that `fill` stores
         try:
             copy = pathlib.Path(other.at) / "copy"
             answer = self.broker.ctl("backup", copy)
