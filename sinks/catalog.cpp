@@ -188,6 +188,7 @@ bool catalog::drains(definition before, const definition& after) {
   const auto is_through = [&](auto& one) {
     auto& marks = one.second;
     std::vector<shard_port::place> asked;
+    asked.reserve(marks.size());
     for (const auto& [shard, x] : marks)
       asked.push_back({shard, x.looked_at});
     for (const auto& page : port_.read(one.first, asked, 1, stop_)) {
