@@ -118,7 +118,10 @@ void shard_state_machine::stored(std::uint64_t index, time_point now) {
   // What changed since `want_sessions` stays over one call: the disk may have
   // been read before.
   if (reading_sessions_ == 0 || !std::exchange(evicted_since_, true))
-    sessions_.evict(stored_);
+    sessions_.evict( // `for_each_claimed` reads no disk
+      stored_,
+      [](const auto&, const auto& row) { return row.claim != nullptr; },
+      [](const auto&...) {});
   places_.forget();
   if (!reads_owned_) // the page may have been read before
     owned_.evict(stored_);

@@ -48,6 +48,31 @@ BOOST_AUTO_TEST_CASE(a_silent_owner_is_not_waited_for) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(nor_when_rows_leave_the_memory_while_the_claim_waits) {
+  three_nodes all{{}, 0ms, [](std::uint32_t, troupe::actors::node_options& x) {
+                    x.storage->flush_interval = 10ms;
+                    x.storage->flush_bytes = 1;
+                  }};
+  const auto silent = leader(all) % three_nodes::count + 1;
+  const auto next = silent % three_nodes::count + 1;
+  begin(all, silent);
+  auto& busy = all.connect(next, {.id = "busy"});
+  for (int tenth = 0; tenth < 10;
+       ++tenth) { // the rows are synced once a second
+    all.connect(silent, same);
+    all.advance(100ms);
+    all.pause(silent);
+    auto& after = all.begin_connect(next, same);
+    for (int i = 0; i < 30; ++i) {
+      busy.publish(same.id, "into the shard of that session");
+      all.advance(10ms);
+    }
+    BOOST_TEST_REQUIRE(after.connacks == 1U);
+    all.pause(silent, false);
+    all.advance(700ms);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_slow_owner_that_lives_hands_over_what_is_in_flight) {
   three_nodes all;
   const auto slow = leader(all) % three_nodes::count + 1;
