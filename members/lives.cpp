@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 namespace troupe::members {
 
@@ -24,7 +25,8 @@ lives::tick(time_point now, bool leads,
   std::vector<cluster::node_life> over;
   for (const auto life : begun) {
     auto& its = all_[cluster::node_of(life)];
-    its.silent = leads ? its.silent + passed : std::chrono::nanoseconds{0};
+    const bool counts = !std::exchange(its.just_heard, false) && leads;
+    its.silent = counts ? its.silent + passed : std::chrono::nanoseconds{0};
     if (leads && (its.dead || its.silent > span_))
       over.push_back(life);
   }

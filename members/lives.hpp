@@ -24,7 +24,7 @@ public:
   explicit lives(std::chrono::milliseconds span) : span_(span) {}
 
   /// Anything came from that node.
-  void heard(std::uint32_t from) { all_[from] = {}; }
+  void heard(std::uint32_t from) { all_[from] = {.just_heard = true}; }
   /// Its process has ended, as a refused connection proves.
   void process_ended(std::uint32_t from) { all_[from].dead = true; }
 
@@ -42,6 +42,7 @@ private:
   struct node {
     std::chrono::nanoseconds silent{0};
     bool dead = false;
+    bool just_heard = false; ///< since the last tick, perhaps a moment ago
   };
   std::chrono::milliseconds span_;
   std::optional<time_point> ticked_;

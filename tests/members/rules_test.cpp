@@ -61,6 +61,18 @@ BOOST_AUTO_TEST_CASE(a_silent_node_is_given_up_after_its_lease) {
   BOOST_TEST(pass(all, now, 100ms, begun).empty());
 }
 
+BOOST_AUTO_TEST_CASE(the_time_before_a_node_was_heard_is_no_silence) {
+  lives all{10s};
+  auto now = start;
+  const lives_list begun{life_of(2, 5)};
+  pass(all, now, 1s, begun);
+  now += 300ms;
+  all.heard(2);
+  all.tick(now, true, begun);
+  BOOST_TEST(pass(all, now, 10s, begun).empty()); // its lease lasts so long
+  BOOST_TEST(pass(all, now, 100ms, begun).size() == 1U);
+}
+
 BOOST_AUTO_TEST_CASE(what_was_before_a_leader_led_does_not_count) {
   lives all{10s};
   auto now = start;
