@@ -23,6 +23,7 @@ type replica struct {
 	log        *tail
 	most       uint64         // ticks that mean something at once
 	held       *raft.Ready    // on its way to the disk; nil: nothing is
+	ready      raft.Ready     // room for it
 	waiting    []raftpb.Entry // committed, to be on the disk first
 	arrived    body           // a state to install when nothing is
 	said       status         // as the other side knows it
@@ -244,11 +245,30 @@ func (r *replica) synced(out *output) {
 	}
 	r.commit(r.waiting, out)
 	r.node.Advance(*r.held)
-	r.held, r.waiting = nil, nil
-	r.log.shrink(r.node.BasicStatus().Applied)
+	r.held, r.waiting, r.ready = nil, nil, raft.Ready{}
+	r.shrink()
 	if r.arrived != nil {
 		r.install(r.arrived, out)
 	}
+}
+
+// shrink lets go of applied entries. A leader keeps as many as it may of those that
+// a follower has yet to confirm.
+func (r *replica) shrink() {
+	if !r.log.exceeds(r.log.keep.spare()) {
+		return
+	}
+	now := r.node.BasicStatus()
+	everywhere := now.Applied
+	if now.RaftState == raft.StateLeader {
+		r.log.shrink(now.Applied, r.log.keep)
+		r.node.WithProgress(func(_ uint64, _ raft.ProgressType, of tracker.Progress) {
+			if of.Match < everywhere {
+				everywhere = of.Match
+			}
+		})
+	}
+	r.log.shrink(everywhere, r.log.keep.spare())
 }
 
 // report hands out what the core has to say, up to something for the disk.
@@ -268,6 +288,7 @@ func (r *replica) report(out *output) {
 			break
 		}
 		ready := r.node.Ready()
+		ready.Messages = merged(ready.Messages)
 		r.sayReads(ready.ReadStates, out)
 		if !ready.MustSync {
 			r.sayStatus(out)
@@ -277,7 +298,7 @@ func (r *replica) report(out *output) {
 			}
 			r.commit(ready.CommittedEntries, out)
 			r.node.Advance(ready)
-			r.log.shrink(r.node.BasicStatus().Applied)
+			r.shrink()
 			continue
 		}
 		before, now := r.log.hard, r.node.BasicStatus().HardState
@@ -308,7 +329,8 @@ func (r *replica) report(out *output) {
 			stored--
 		}
 		r.commit(ready.CommittedEntries[:stored], out)
-		r.held, r.waiting = &ready, ready.CommittedEntries[stored:]
+		r.ready = ready
+		r.held, r.waiting = &r.ready, ready.CommittedEntries[stored:]
 	}
 }
 
@@ -349,8 +371,8 @@ func (r *replica) commitStored(out *output) {
 // (Raft thesis, 10.2.1), and returns the rest. To a leader that is the only voter
 // these entries are committed already; learners hear of that later.
 func (r *replica) sendAppends(ready *raft.Ready, out *output) []raftpb.Message {
-	var rest []raftpb.Message
 	all := ready.Messages
+	rest := all[:0]
 	for i := range all {
 		if all[i].Type == raftpb.MsgApp {
 			if n := ready.Entries; len(n) > 0 && all[i].Commit >= n[0].Index {
@@ -375,7 +397,7 @@ func (r *replica) send(m *raftpb.Message, out *output) {
 			r.needless = false
 			return
 		}
-		r.replied = now
+		r.replied, r.needless = now, false
 	}
 	size := m.Size()
 	to := out.begin(outSend, r.slot, 8+size)

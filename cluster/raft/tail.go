@@ -14,6 +14,16 @@ type place struct{ index, term uint64 }
 // limits say how much of the log stays in memory once it is applied.
 type limits struct{ bytes, entries uint64 }
 
+// spare is what stays though no follower is known to need it: another leader may.
+// Little, so that the memory of entries is used again while caches have it.
+func (l limits) spare() limits {
+	const most = 32 << 10
+	if l.bytes > most {
+		l.bytes = most
+	}
+	return l
+}
+
 // entryCost is what an entry takes in memory besides its data, roughly.
 const entryCost = 64
 
@@ -78,14 +88,18 @@ func (t *tail) append(add []raftpb.Entry) {
 	}
 }
 
+func (t *tail) exceeds(keep limits) bool {
+	return t.size > keep.bytes || uint64(len(t.entries)) > keep.entries
+}
+
 // shrink lets go of applied entries beyond the limits.
-func (t *tail) shrink(applied uint64) {
+func (t *tail) shrink(applied uint64, keep limits) {
 	if t.needed != 0 && t.needed < applied {
 		applied = t.needed
 	}
 	n := 0
 	for ; n < len(t.entries) && t.entries[n].Index <= applied; n++ {
-		if t.size <= t.keep.bytes && uint64(len(t.entries)-n) <= t.keep.entries {
+		if t.size <= keep.bytes && uint64(len(t.entries)-n) <= keep.entries {
 			break
 		}
 		t.size -= cost(&t.entries[n])
