@@ -85,6 +85,15 @@ void put_time_first(std::vector<cluster::command>& next) {
     std::rotate(next.begin(), end, end + 1);
 }
 
+/// They have left the processor's cache while their entry was committed.
+void prefetch_messages(const cluster::log_entry& entry) noexcept {
+  for (const auto& x : entry.commands)
+    if (const auto* its = std::get_if<cluster::publish_command>(&x)) {
+      __builtin_prefetch(its->message.get());
+      __builtin_prefetch(its->message.get() + 1); // the topic
+    }
+}
+
 } // namespace
 
 shard_actor::shard_actor(caf::actor_config& config, reactor& on,
@@ -307,6 +316,7 @@ bool shard_actor::has_rows(const cluster::entry_ptr& entry) {
   if (has_rows_ == entry
       && (rows_at_ == entry->at || !lets_time_pass(entry->commands)))
     return true;
+  prefetch_messages(*entry);
   cluster::row_wants wants;
   wants.token = for_entry;
   for (const auto& x : entry->commands)

@@ -22,6 +22,18 @@ constexpr std::size_t page_bytes = std::size_t{128} << 10;
 /// A sink asks for many messages at once, whatever their size.
 constexpr std::size_t sink_read_bytes = std::size_t{512} << 10;
 
+/// Stored messages have left the processor's cache when they are written, and
+/// again when they are dropped. Each is asked for so many before its turn.
+constexpr std::uint64_t prefetch_distance = 8;
+
+[[gnu::always_inline]] inline void prefetch(const auto* stored) noexcept {
+  if (stored == nullptr)
+    return;
+  const auto* at = reinterpret_cast<const char*>(stored->value.message.get());
+  for (const auto line : {0, 64, 128, 192})
+    __builtin_prefetch(at + line);
+}
+
 } // namespace
 
 // ---- in memory -------------------------------------------------------------
@@ -118,6 +130,7 @@ void shard_state_machine::write_pages(row_writer& to) {
   };
   messages_.for_each_behind(written_.sequence, [&](const auto& at) {
     const auto sequence = at.sequence;
+    prefetch(messages_.find(sequence + prefetch_distance));
     const stored_message& x = at.value;
     const bool once = x.filters.size() == 1;
     if (!once) {
@@ -151,6 +164,7 @@ void shard_state_machine::evict_tail() {
          && messages_.front().sequence <= on_disk) {
     auto& oldest = messages_.front();
     floor_ = oldest.sequence;
+    prefetch(messages_.find(floor_ + prefetch_distance));
     for (const auto id : oldest.value.filters) {
       auto& listed = by_id_.at(id)->sequences;
       while (!listed.empty() && listed.front() <= floor_)
