@@ -31,7 +31,8 @@ node::node(node_options options, log_sink log) : started_(options.world.now()) {
                                               options.actors.shards);
   config_.set("scheduler.max-threads", options.actors.worker_threads);
   // They have little to do, and are woken for it. By default each one looks for
-  // more 100 times a second besides.
+  // more 500 times after each job, and 100 times a second besides.
+  config_.set("work-stealing.moderate-poll-attempts", 1);
   config_.set("work-stealing.relaxed-sleep-duration",
               caf::timespan{std::chrono::seconds{1}});
   system_ = std::make_unique<caf::actor_system>(config_);

@@ -84,8 +84,10 @@ void connection::has_read(boost::system::error_code error, std::size_t size) {
   const auto now = clock::now();
   tls_.feed(bytes_view{in_}.first(size));
   const auto room = plain_room();
-  while (const auto got = tls_.read(room))
+  for (auto got = room.size(); got == room.size();) {
+    got = tls_.read(room);
     link_.receive(room.first(got), now);
+  }
   tls_.feed({}); // `in_` may move
   check_tls();
   if (tls_.established() && in_.size() != large_read)

@@ -1,6 +1,7 @@
 #include "links/hub.hpp"
 
 #include "links/hub_core.hpp"
+#include "protocol/gathered_wake_ups.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
@@ -78,7 +79,10 @@ void hub::start(bool senders_write) {
   state_->thread = std::thread{[its = state_.get()] {
     ::pthread_setname_np(::pthread_self(), "links");
     its->later([its] { its->core.start(); });
-    its->io.run();
+    while (!its->io.stopped()) {
+      const protocol::gathered_wake_ups for_one_read;
+      its->io.run_one();
+    }
   }};
 }
 

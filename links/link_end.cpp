@@ -17,6 +17,9 @@ constexpr std::size_t frame_max = 1'048'576;
 constexpr std::size_t part_max = 131'072;
 /// What a waiting message takes beside its bytes, so that empty ones count.
 constexpr std::size_t allowance = 64;
+/// Whatever is sent is a sign of life. Once in so many intervals a ping goes
+/// all the same, to measure the round trip.
+constexpr int intervals_per_measurement = 16;
 
 bool is_aligned(const std::uint8_t* x) {
   return reinterpret_cast<std::uintptr_t>(x) % alignof(std::uint64_t) == 0;
@@ -207,7 +210,7 @@ void link_end::tick(time_point now) {
   // After a pause of this process it is not the peer who was silent.
   if (now - ticked_ > limits_.silence_max / 2)
     heard_ = std::max(heard_, now - limits_.silence_max / 2);
-  ticked_ = now;
+  const auto before = std::exchange(ticked_, now);
   if (has_ended())
     return;
   if (!is_up()) {
@@ -220,7 +223,9 @@ void link_end::tick(time_point now) {
     return end(cause::silent, "nothing came from " + who(*theirs_) + " for "
                                 + seconds(limits_.silence_max)
                                 + ": it hangs, or the network is cut");
-  if (now >= next_ping_) {
+  const auto period = intervals_per_measurement * limits_.ping_interval;
+  if (now >= next_ping_ || ping_ == 0
+      || (now - began_) / period != (before - began_) / period) {
     ping_due_ = true;
     next_ping_ = now + limits_.ping_interval;
   }
@@ -286,6 +291,8 @@ bool link_end::has_output() const noexcept {
 
 void link_end::output(std::vector<std::uint8_t>& to, std::size_t room,
                       time_point now) {
+  if (has_output())
+    next_ping_ = now + limits_.ping_interval;
   if (std::exchange(hello_due_, false))
     write_frame(to, own_);
   if (std::exchange(welcome_due_, false))

@@ -239,6 +239,8 @@ std::size_t tls_session::read(std::span<std::uint8_t> to) {
       break;
     }
     filled += size;
+    if (in_.empty() && SSL_has_pending(tls_.get()) == 0)
+      break;
   }
   return filled;
 }

@@ -1,5 +1,7 @@
 #include "net/reactor.hpp"
 
+#include "protocol/gathered_wake_ups.hpp"
+
 #include <boost/asio/post.hpp>
 
 #include <algorithm>
@@ -58,7 +60,9 @@ void reactor::post(std::function<void()> f) {
     posted_.push_back(std::move(f));
   }
   has_posted_.store(true, std::memory_order_release);
-  wake();
+  if (!protocol::gathered_wake_ups::takes(
+        [](void* x) { static_cast<reactor*>(x)->wake(); }, this))
+    wake();
 }
 
 void reactor::wake() {

@@ -1,6 +1,8 @@
 #pragma once
 // From many threads to one. Inside storage/ only.
 
+#include "protocol/gathered_wake_ups.hpp"
+
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
@@ -18,13 +20,14 @@ public:
 
   /// Any thread. A closed queue drops the value.
   void push(T x) {
+    const bool later = protocol::gathered_wake_ups::takes(&wake_taker, this);
     bool wake = false;
     {
       const std::lock_guard guard{mutex_};
       if (closed_)
         return;
       values_.push_back(std::move(x));
-      wake = std::exchange(sleeping_, false);
+      wake = !later && std::exchange(sleeping_, false);
     }
     if (wake)
       wake_up_.notify_one();
@@ -68,6 +71,16 @@ public:
   }
 
 private:
+  static void wake_taker(void* of) {
+    auto& queue = *static_cast<work_queue*>(of);
+    {
+      const std::lock_guard guard{queue.mutex_};
+      if (queue.values_.empty() || !std::exchange(queue.sleeping_, false))
+        return;
+    }
+    queue.wake_up_.notify_one();
+  }
+
   std::mutex mutex_;
   std::condition_variable wake_up_;
   std::vector<T> values_;
