@@ -2,6 +2,7 @@ troupe_library(members SOURCES
   cluster_clock.cpp
   growth.cpp
   introduction.cpp
+  kept_entries.cpp
   leader_spread.cpp
   life_watch.cpp
   lives.cpp

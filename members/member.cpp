@@ -29,6 +29,7 @@ links::hub_options links_of(const member_options& from) {
   made.own = from.own;
   made.bind = from.bind;
   made.certificates = from.certificates;
+  made.limits.ping_interval = made.limits.silence_max / 4;
   return made;
 }
 
@@ -180,21 +181,21 @@ std::optional<links::ending> member::admit(const links::hello& own,
 
 void member::on_up(links::lane x, const links::hello& theirs) {
   up_[theirs.node][static_cast<std::size_t>(x)] = true;
-  if (x != links::lane::bulk)
-    return; // what was lost there is Raft's, which repeats it
-  questions_.up(theirs.node);
-  std::optional<cluster_clock::telling> time;
-  {
-    const std::lock_guard lock(mutex_);
-    time = clock_.tells(std::chrono::steady_clock::now());
+  if (x == links::lane::bulk) {
+    questions_.up(theirs.node);
+    std::optional<cluster_clock::telling> time;
+    {
+      const std::lock_guard lock(mutex_);
+      time = clock_.tells(std::chrono::steady_clock::now());
+    }
+    if (time)
+      tell_time(theirs.node, *time);
   }
-  if (time)
-    tell_time(theirs.node, *time);
   if (!has_logs_.load())
     return;
-  for (const auto& its : replicas_)
+  for (const auto& its : replicas_) // proposals take both lanes
     if (its)
-      its->link_came_up(static_cast<cluster::node_id>(theirs.node));
+      its->link_came_up(static_cast<cluster::node_id>(theirs.node), x);
 }
 
 void member::on_down(links::node_id peer, links::lane x,

@@ -3,11 +3,12 @@
 #include "cluster/raft/raft_records.hpp"
 #include "cluster/record_error.hpp"
 #include "cluster/state/row_codec.hpp"
+#include "members/kept_entries.hpp"
 #include "members/state_receiver.hpp"
 #include "members/state_sender.hpp"
+#include "protocol/gathered_wake_ups.hpp"
 
 #include <algorithm>
-#include <deque>
 #include <map>
 #include <utility>
 
@@ -25,14 +26,17 @@ bool contains(const std::vector<node_id>& all, node_id x) {
   return std::find(all.begin(), all.end(), x) != all.end();
 }
 
-constexpr unsigned ticks_per_look = 5;
-/// A follower answers ten times a second.
+constexpr std::chrono::milliseconds between_looks{450};
+/// A follower answers ten times a second after an entry, such as a claim.
 constexpr std::chrono::milliseconds silence{180};
 /// A shard is told again after so many ticks that a life is over.
 constexpr unsigned told_again = 10;
 
-/// Raft's small messages must not wait for large ones.
-constexpr std::size_t most_consensus_bytes = std::size_t{64} << 10;
+/// Small letters must not wait for large ones, and share one write.
+links::lane lane_for(std::span<const std::uint8_t> letter) {
+  constexpr std::size_t small = std::size_t{64} << 10;
+  return letter.size() <= small ? links::lane::consensus : links::lane::bulk;
+}
 
 /// Of the log of each shard, for members that are close behind: fresh memory
 /// costs more than what a slow one reads from the disk.
@@ -63,14 +67,14 @@ public:
            parts.times, callbacks(parts)),
       sender_(place_, log_.raft(), of.states_),
       receiver_(place_, log_, actor_, of.options_.state_memory_bytes),
-      marks_{{log_.raft().trimmed(), 0}} {
+      kept_(place_, log_.raft(), of.options_.kept_bytes) {
     of_.logs_[shard_] = this;
     if (shard_ == cluster::shared_records::shard
         && of_.options_.node_timeout.count() != 0)
       of_.watch_ = std::make_unique<life_watch>(place_.on, log_.raft(),
                                                 of_.options_.node_timeout);
     committed_ = std::max(committed_, parts.applied);
-    actor_.trim_by([this](cluster::log_index up_to) { trim(up_to); });
+    actor_.trim_by([this](cluster::log_index up_to) { kept_.stored(up_to); });
     of_.schedule();
   }
   ~log() override {
@@ -84,6 +88,7 @@ public:
 
   bool leads() const noexcept override { return log_.leads(); }
   cluster::log_index propose(cluster::entry_ptr entry) override {
+    of_.stir();
     of_.schedule();
     return log_.propose(std::move(entry));
   }
@@ -93,11 +98,12 @@ public:
   }
   std::size_t take_size() noexcept override {
     const auto size = log_.take_size();
-    bytes_ += size;
+    kept_.committed(size);
     return size;
   }
   void appended(cluster::log_index index) override {
     log_.appended(index);
+    of_.stir();
     of_.schedule();
   }
   cluster::member_log& its() noexcept { return log_; }
@@ -123,15 +129,26 @@ public:
     made.applied = std::max(committed_, from.trimmed());
     return made;
   }
+  void life_ended() noexcept { kept_.life_ended(log_.raft().last_index()); }
+  /// Whether nothing but heartbeats waits for its ticks.
+  bool may_rest() const {
+    const auto& all = log_.raft().members();
+    return of_.hears(log_.raft().leader()) && outstanding() == 0
+           && to_remove_ == node_id::none && all.learners.empty()
+           && all.voters.size() == of_.options_.voters.size();
+  }
   void tick() {
     log_.retry();
     change_members();
     end_lives();
-    actor_.serve_without(
-      [this](cluster::node_life owner) { return of_.is_silent(owner); });
+    actor_.serve_without([this](cluster::node_life owner) {
+      of_.stir();
+      return of_.is_silent(owner);
+    });
     actor_.settle_ended_lives();
     sender_.tick();
     receiver_.tick();
+    kept_.tick();
   }
 
 private:
@@ -190,21 +207,6 @@ private:
     if (to != of_.self())
       log_.raft().transfer(to);
   }
-  /// How far the state on the disk was when so much had been logged.
-  struct mark {
-    cluster::log_index index;
-    std::uint64_t bytes;
-  };
-
-  void trim(cluster::log_index up_to) {
-    const auto kept = of_.options_.kept_bytes;
-    if (bytes_ - marks_.back().bytes >= kept / 64)
-      marks_.push_back({up_to, bytes_});
-    while (marks_.size() > 1 && bytes_ - marks_[1].bytes >= kept)
-      marks_.pop_front();
-    log_.raft().trim(marks_.front().index);
-    of_.schedule();
-  }
   cluster::raft_options options(const actors::log_parts& parts) const {
     cluster::raft_options made;
     made.shard = parts.shard;
@@ -226,20 +228,19 @@ private:
                        cluster::log_index index,
                        const cluster::entry_ptr& entry) {
       committed_ = index;
+      of_.stir();
       take(index, entry);
     };
     made.now = std::move(parts.now);
     made.send = [this](node_id to, std::span<const std::uint8_t> bytes) {
-      send(to, letter_kind::raft,
-           bytes.size() <= most_consensus_bytes ? links::lane::consensus
-                                                : links::lane::bulk,
-           bytes);
+      send(to, letter_kind::raft, lane_for(bytes), bytes);
     };
     made.hand_over = [this](node_id to, std::span<const std::uint8_t> bytes) {
-      send(to, letter_kind::proposal, links::lane::bulk, bytes);
+      send(to, letter_kind::proposal, lane_for(bytes), bytes);
     };
     made.fetch = [this](cluster::log_index from, cluster::log_index to) {
-      fetch(from, to);
+      of_.stir();
+      kept_.fetch(from, to);
     };
     made.send_state = [this](node_id to, cluster::log_index index,
                              std::uint64_t) {
@@ -253,6 +254,7 @@ private:
     return made;
   }
   void count_status() {
+    of_.stir();
     const auto term = log_.raft().term();
     const bool led =
       std::exchange(led_, log_.raft().role() == cluster::raft_role::leader);
@@ -260,25 +262,6 @@ private:
     if (const auto before = std::exchange(term_, term);
         before != 0 && term > before)
       of_.counted_.terms += term - before;
-  }
-  /// Entries that only the disk has, for a member that is behind.
-  void fetch(cluster::log_index from, cluster::log_index to) {
-    place_.disk.run_later([this, from, to, shard = shard_, on = &place_.on,
-                           store = &place_.disk.log(),
-                           alive = std::weak_ptr{alive_}] {
-      auto found = std::make_shared<cluster::older_entries>();
-      try {
-        *found = cluster::read_older(*store, shard, from, to);
-      } catch (const std::exception&) { // trimmed meanwhile: it asks again
-        found->from = from;
-      }
-      on->post([this, alive, found] {
-        if (alive.expired())
-          return;
-        log_.raft().fetched(*found);
-        of_.schedule();
-      });
-    });
   }
   void send(node_id to, letter_kind kind, links::lane by,
             std::span<const std::uint8_t> bytes) {
@@ -294,15 +277,13 @@ private:
   cluster::member_log log_;
   state_sender sender_;
   state_receiver receiver_;
-  std::deque<mark> marks_;  ///< the first one is where the log may begin
-  std::uint64_t bytes_ = 0; ///< logged since the start
-  std::size_t turn_ = 0;    ///< of `change_members`
+  kept_entries kept_;
+  std::size_t turn_ = 0; ///< of `change_members`
   node_id to_remove_ = node_id::none;
   cluster::log_index committed_ = 0; ///< the last entry that the shard got
   std::uint64_t term_ = 0; ///< as of the last change of status, like `led_`
   bool led_ = false;
   unsigned told_ = 0; ///< ticks until it may be told again
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 replicas::replicas(actors::reactor& on, const replica_options& options,
@@ -312,7 +293,8 @@ replicas::replicas(actors::reactor& on, const replica_options& options,
     out_(out),
     engine_(static_cast<node_id>(cluster::node_of(options.self)), on.now(),
             options.tick),
-    logs_(std::size_t{1} << shard_bits) {}
+    logs_(on.dials().shards),
+    pace_(options.tick, options.election_ticks, on.now()) {}
 
 std::unique_ptr<cluster::replicated_log>
 replicas::make_log(actors::log_parts&& parts) {
@@ -320,7 +302,9 @@ replicas::make_log(actors::log_parts&& parts) {
 }
 
 cluster::raft_log* replicas::raft(std::uint16_t shard) noexcept {
-  return logs_[shard] == nullptr ? nullptr : &logs_[shard]->its().raft();
+  return shard >= logs_.size() || logs_[shard] == nullptr
+           ? nullptr
+           : &logs_[shard]->its().raft();
 }
 
 // ---- from other threads ----------------------------------------------------
@@ -337,11 +321,12 @@ void replicas::receive(node_id from, std::uint16_t channel,
     on_.post([this] { take_received(); });
 }
 
-void replicas::link_came_up(node_id peer) {
-  on_.post([this, peer] {
+void replicas::link_came_up(node_id peer, links::lane in) {
+  on_.post([this, peer, in] {
     for (auto* x : logs_)
       if (x != nullptr) {
-        x->sender().lose(peer);
+        if (in == links::lane::bulk)
+          x->sender().lose(peer);
         if (x->its().raft().leader() == peer)
           x->its().hand_over_again();
       }
@@ -359,6 +344,7 @@ void replicas::disk_lost(node_id peer) {
 
 void replicas::process_ended(node_id peer, bool for_sure) {
   on_.post([this, peer, for_sure] {
+    stir();
     if (watch_ && for_sure)
       watch_->process_ended(peer);
     for (auto* x : logs_)
@@ -393,12 +379,25 @@ void replicas::transfer(std::uint16_t shard, node_id to) {
 
 // ---- on the reactor --------------------------------------------------------
 
+/// Time that has passed at rest is no silence behind the heartbeats that come
+/// now. After a pause of its own a leader counts the answers first.
+void replicas::tick_before_letters() {
+  const auto now = on_.now();
+  if (!armed() || !pace_.rests(now) || pace_.was_paused(now))
+    return;
+  if (pace_.is_near(now))
+    tick();
+  else
+    engine_.advance(now);
+}
+
 void replicas::take_received() {
   std::vector<received> all;
   {
     const std::lock_guard lock(mutex_);
     std::swap(all, received_);
   }
+  tick_before_letters();
   std::map<node_id, std::size_t> owed;
   for (const auto& x : all) {
     if (watch_)
@@ -414,7 +413,8 @@ void replicas::take_received() {
 }
 
 void replicas::hand_on(const received& x) {
-  auto* to = logs_[shard_in(x.channel)];
+  const auto shard = shard_in(x.channel);
+  auto* to = shard < logs_.size() ? logs_[shard] : nullptr;
   if (to == nullptr)
     return; // it has ended, or the peer has other shards
   try {
@@ -441,6 +441,11 @@ void replicas::schedule() {
     on_.post([this] { turn(); });
 }
 
+void replicas::stir() {
+  if (pace_.stir(on_.now()) && armed())
+    on_.wheel().arm(*this, engine_.next_tick());
+}
+
 void replicas::run_engine() {
   // What shards do about the answer goes into the next round, up to a limit:
   // others have their turn in between.
@@ -455,16 +460,19 @@ void replicas::run_engine() {
 }
 
 void replicas::turn() {
-  scheduled_ = false;
-  engine_.advance(on_.now());
+  const protocol::gathered_wake_ups for_one_write;
+  const auto now = on_.now();
+  if (!pace_.rests(now))
+    engine_.advance(now);
   run_engine();
-  if (engine_.pending())
-    schedule();
   if (!letters_.empty())
     out_.send(letters_);
   letters_.clear();
+  scheduled_ = false;
+  if (engine_.pending())
+    schedule();
   if (!std::exchange(ticks_, true))
-    on_timer();
+    tick();
 }
 
 void replicas::log_ended() {
@@ -503,34 +511,61 @@ bool replicas::is_silent(cluster::node_life owner) const {
   if (owner == options_.self)
     return false;
   const auto at = heard_.find(cluster::node_of(owner));
-  return at == heard_.end() || on_.now() - at->second >= silence;
+  // At rest nobody was asked often enough.
+  return at == heard_.end()
+         || (on_.now() - at->second >= silence
+             && pace_.awake_for(on_.now()) >= options_.tick);
 }
 
-void replicas::on_timer() {
-  const std::vector own{self()};
-  std::size_t joined = 0;
-  std::size_t complete = 0;
-  ended_.clear();
+bool replicas::hears(node_id leader) const {
+  const auto at = heard_.find(static_cast<std::uint32_t>(leader));
+  return leader == self()
+         || (at != heard_.end() && !pace_.is_overdue(at->second, on_.now()));
+}
+
+void replicas::look_for_ended_lives() {
+  const auto before = std::exchange(ended_, {});
   for (const auto& [key, x] : on_.shared().records.all(ended_prefix))
     if (const auto life = read_ended(x.value))
       ended_.push_back(*life);
+  if (ended_ != before)
+    for (auto* x : logs_)
+      if (x != nullptr)
+        x->life_ended();
+}
+
+void replicas::on_timer() { tick(); }
+
+void replicas::tick() {
+  const auto now = on_.now();
+  const std::vector own{self()};
+  std::size_t joined = 0;
+  std::size_t complete = 0;
+  bool may_rest = !on_.shared().cut_off.load(); // a lease ends on time
+  look_for_ended_lives();
   for (auto* x : logs_)
     if (x != nullptr) {
       x->tick();
+      may_rest = may_rest && x->may_rest();
       joined += x->has_voters(own) ? 1 : 0;
       complete +=
         !options_.voters.empty() && x->has_voters(options_.voters) ? 1 : 0;
     }
   joined_ = joined;
   complete_ = complete;
-  if (ticked_++ % ticks_per_look == 0)
+  if (now >= look_at_) {
+    look_at_ = now + between_looks;
     note_figures();
+  }
   if (watch_)
     watch_->tick();
-  engine_.advance(on_.now());
+  engine_.advance(now);
   if (engine_.pending())
     schedule();
-  on_.wheel().arm(*this, engine_.next_tick());
+  if (!may_rest)
+    pace_.stir(now);
+  pace_.ticked(now);
+  on_.wheel().arm(*this, pace_.rests(now) ? pace_.next() : engine_.next_tick());
 }
 
 } // namespace troupe::members

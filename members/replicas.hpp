@@ -7,6 +7,7 @@
 #include "members/letters.hpp"
 #include "members/life_watch.hpp"
 #include "members/state_turns.hpp"
+#include "members/tick_pace.hpp"
 
 #include <atomic>
 #include <functional>
@@ -70,7 +71,7 @@ public:
   void receive(cluster::node_id from, std::uint16_t channel,
                protocol::bytes_view bytes, bool owed = false);
   /// What was on its way to `peer` may be lost. Any thread.
-  void link_came_up(cluster::node_id peer);
+  void link_came_up(cluster::node_id peer, links::lane in = links::lane::bulk);
   /// `peer`, which is down, has lost its disk: where a shard is led here it is
   /// taken out, and joins as one that is new. It must not start before that:
   /// what it once confirmed would be taken for granted. Any thread.
@@ -109,12 +110,18 @@ private:
   void hand_on(const received& x);
   /// The engine has something to do: in the next turn.
   void schedule();
+  /// Something is under way that needs each tick in its time.
+  void stir();
   void turn();
   void run_engine();
   void log_ended();
   void note_figures();
   bool is_silent(cluster::node_life owner) const;
   void on_timer() override;
+  void tick();
+  void tick_before_letters();
+  void look_for_ended_lives();
+  bool hears(cluster::node_id leader) const;
 
   actors::reactor& on_;
   replica_options options_;
@@ -123,10 +130,11 @@ private:
   std::vector<log*> logs_; ///< by shard; null: of another reactor
   std::vector<links::letter> letters_;
   state_turns states_; ///< to be sent
+  tick_pace pace_;
   std::atomic<std::size_t> joined_{0};
   std::atomic<std::size_t> complete_{0};
   member_counters counted_;
-  unsigned ticked_ = 0;
+  std::chrono::steady_clock::time_point look_at_{}; ///< for `figures_`
   std::unique_ptr<life_watch> watch_;     ///< where shard 0 is; may be null
   std::vector<cluster::node_life> ended_; ///< those before are over
   /// When something came from a node last.

@@ -165,3 +165,20 @@ BOOST_AUTO_TEST_CASE(
   all.advance(3s);
   BOOST_TEST(left.got.size() == 10U);
 }
+
+BOOST_AUTO_TEST_CASE(nodes_without_work_exchange_fewer_heartbeats) {
+  three_nodes all{with_leases()};
+  auto& client = all.connect(1, {.id = "idle"});
+  all.advance(3s);
+  const auto leader = all.leader();
+  const auto before = all.sent(troupe::members::letter_kind::raft);
+  all.advance(12s);
+  // Four shards, two followers, there and back.
+  constexpr std::size_t with_each_tick = std::size_t{4} * 2 * 2 * 120;
+  BOOST_TEST(all.sent(troupe::members::letter_kind::raft) - before
+             < with_each_tick * 3 / 4);
+  BOOST_TEST(all.leader() == leader);
+  client.publish("t", "still served");
+  all.advance(100ms);
+  BOOST_TEST(client.completed == 1U);
+}

@@ -155,3 +155,43 @@ BOOST_AUTO_TEST_CASE(a_state_comes_though_who_gets_or_sends_it_dies) {
     check_session(all, away, expected);
   }
 }
+
+namespace {
+
+/// Whether node 3 gets a state after it has missed 3 MB of one shard's log.
+bool gets_state_after_missing(const std::string& topic, bool dies) {
+  troupe::members::replica_options how;
+  how.node_timeout = 60s;
+  three_nodes all{how};
+  make_session(all, 1);
+  if (dies)
+    all.kill(3);
+  else
+    all.cut(3);
+  all.advance(5s);
+  auto& x = all.connect(1, {.id = "publisher"});
+  for (int i = 0; i < 100; ++i) {
+    x.publish(topic, std::string(30'000, '.'));
+    all.advance(50ms);
+  }
+  all.advance(1s);
+  BOOST_TEST(x.completed == 100U);
+  if (dies)
+    all.start(3);
+  else
+    all.cut(3, false);
+  all.advance(3s);
+  check_rows(all);
+  return all.got_state(3);
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(a_node_that_starts_gets_what_is_less_state_or_entries) {
+  BOOST_TEST(gets_state_after_missing("passes/through", true));
+  BOOST_TEST(!gets_state_after_missing("kept/1", true));
+}
+
+BOOST_AUTO_TEST_CASE(a_node_that_may_have_clients_gets_the_entries) {
+  BOOST_TEST(!gets_state_after_missing("passes/through", false));
+}

@@ -37,8 +37,7 @@ struct network::side final : links::link_events {
     all.close(node, peer, all.nodes_[node].pairs[peer].come_up(*place, theirs));
     up = true;
     ++all.came_up;
-    if (its.lane() == links::lane::bulk)
-      all.events_.on_link_up(node, peer);
+    all.events_.on_link_up(node, peer);
   }
   bool on_message(std::uint16_t channel, bytes_view bytes) override {
     ++all.letters;
