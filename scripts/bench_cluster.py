@@ -294,10 +294,10 @@ def measure_steps(row: Row, programs: Programs, _: list[str]) -> Result:
 
 def measure_idle(row: Row, programs: Programs, _: list[str]) -> Result:
     """CPU in percent of a core, and memory, of the middle one of the nodes."""
-    seconds = 3 if programs["quick"] else 15
+    seconds = 3 if programs["quick"] else 60  # so that $SYS is in it, once
 
     def watch(pids: list[int]) -> Result:
-        time.sleep(seconds / 3)
+        time.sleep(1)
         before = [cpu_seconds(x) for x in pids]
         time.sleep(seconds)
         used = [cpu_seconds(x) - y for x, y in zip(pids, before)]

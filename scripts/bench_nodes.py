@@ -13,9 +13,11 @@ import typing
 
 import cluster
 from bench_brokers import RunFailed
+from broker_metrics import read_metrics
 
 # What a node does to come up is over after so long.
 SETTLE_S = 3
+SPREAD_DEADLINE_S = 180
 
 
 def cpu_seconds(pid: int) -> float:
@@ -116,6 +118,19 @@ class Nodes:
         except cluster.Failed as error:
             raise RunFailed(str(error)) from None
 
+    def wait_for_spread(self) -> None:
+        """The first node begins as the leader of all shards, which is cheaper
+        than what it comes to."""
+        end = time.monotonic() + SPREAD_DEADLINE_S
+        while True:
+            led = [read_metrics(x.http_port)["troupe_cluster_leaders"]
+                   for x in self.all]
+            if 0 < max(led) <= min(led) + 1:
+                return
+            if time.monotonic() > end:
+                raise RunFailed(f"the nodes go on leading {led} shards")
+            time.sleep(0.5)
+
     def restart(self, name: str) -> None:
         try:
             self.all = cluster.restart(self.folder, name)
@@ -163,6 +178,8 @@ def running(programs: dict[str, typing.Any], count: int = 3, settings: str = "",
         nodes = Nodes(pathlib.Path(name), count, settings, wires)
         try:
             nodes.start()
+            if not programs["quick"]:
+                nodes.wait_for_spread()
             time.sleep(SETTLE_S)
             yield nodes
         finally:
