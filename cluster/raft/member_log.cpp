@@ -73,10 +73,12 @@ void member_log::hand_over_again() {
   lost_ = false;
   retries_ = 0;
   if (raft_.role() == raft_role::leader) {
-    // What was offered before may be committed still, at its own time.
+    // What was offered before may be committed still, at its own time. Who
+    // applies that takes from its commands, so a repetition shares nothing.
     offered_ = offered_ == nullptr && bytes_.empty()
                  ? waiting_
-                 : std::make_shared<log_entry>(*waiting_);
+                 : std::make_shared<log_entry>(decode_entry(
+                   bytes_of(encode_entry(*waiting_, times_)), times_));
     offered_->at = callbacks_.now();
     raft_.propose(offered_);
     return;

@@ -62,6 +62,11 @@ BOOST_AUTO_TEST_CASE(clients_everywhere_without_faults) {
 
 BOOST_AUTO_TEST_CASE(what_was_promised_is_kept) { find_nothing({}, 1, 20s); }
 
+/// A leader logs a release twice, and applies the first.
+BOOST_AUTO_TEST_CASE(a_repeated_entry_is_reported_as_it_was_logged) {
+  find_nothing({}, 8, 0s);
+}
+
 /// Only by name, as `./dev chaos` does.
 BOOST_AUTO_TEST_CASE(chaos, *boost::unit_test::disabled()) {
   const auto seed = test::test_seed();
