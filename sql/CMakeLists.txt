@@ -1,4 +1,5 @@
 option(TROUPE_JQ "Build the rule function jq, which needs libjq" ON)
+option(TROUPE_PROTOBUF "Build schemas of the type protobuf" ON)
 
 find_package(OpenSSL 3.0 REQUIRED)
 find_package(simdjson REQUIRED)
@@ -29,6 +30,7 @@ troupe_library(sql SOURCES
   functions/maps.cpp
   functions/math.cpp
   functions/regex.cpp
+  functions/schemas.cpp
   functions/search.cpp
   functions/sparkplug.cpp
   functions/sparkplug_schema.cpp
@@ -44,6 +46,14 @@ troupe_library(sql SOURCES
   parse_clauses.cpp
   parse_expressions.cpp
   path.cpp
+  schemas/avro_compile.cpp
+  schemas/avro_read.cpp
+  schemas/avro_write.cpp
+  schemas/json_compile.cpp
+  schemas/json_validate.cpp
+  schemas/places.cpp
+  schemas/schema.cpp
+  schemas/schema_use.cpp
   statement.cpp
   syntax_error.cpp
   text_template.cpp
@@ -52,6 +62,20 @@ target_include_directories(troupe_sql SYSTEM PRIVATE ${PROTOZERO_INCLUDE_DIR})
 target_compile_definitions(troupe_sql PRIVATE ZLIB_CONST)
 target_link_libraries(troupe_sql PRIVATE troupe::protocol OpenSSL::Crypto
   simdjson::simdjson ZLIB::ZLIB ${RE2_LIBRARY} ${UNISTRING_LIBRARY})
+
+if(TROUPE_PROTOBUF)
+  find_library(PROTOBUF_LIBRARY protobuf)
+  find_path(PROTOBUF_PARSER_DIR google/protobuf/compiler/parser.h)
+  if(NOT PROTOBUF_LIBRARY OR NOT PROTOBUF_PARSER_DIR)
+    message(FATAL_ERROR
+      "TROUPE_PROTOBUF needs libprotobuf-dev and libprotoc-dev; or set it to OFF")
+  endif()
+  target_sources(troupe_sql PRIVATE schemas/protobuf_compile.cpp
+    schemas/protobuf_read.cpp schemas/protobuf_write.cpp)
+  target_link_libraries(troupe_sql PRIVATE ${PROTOBUF_LIBRARY})
+  set_property(SOURCE schemas/schema.cpp APPEND PROPERTY
+    COMPILE_DEFINITIONS TROUPE_WITH_PROTOBUF)
+endif()
 
 if(TROUPE_JQ)
   find_library(JQ_LIBRARY jq)

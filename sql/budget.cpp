@@ -2,6 +2,8 @@
 
 #include "sql/json.hpp"
 
+#include <algorithm>
+
 namespace troupe::sql {
 
 namespace {
@@ -41,6 +43,15 @@ void fail(const std::string& reason) { throw evaluation_failure{reason}; }
 void budget::spend_elsewhere(std::chrono::nanoseconds time) {
   elsewhere_ += time;
   check_time();
+}
+
+void budget::note_question(std::size_t hash) {
+  constexpr std::size_t questions_max = 64;
+  if (std::ranges::count(questions_, hash) == 0)
+    questions_.push_back(hash);
+  if (questions_.size() > questions_max)
+    fail("one message needs more than " + std::to_string(questions_max)
+         + " schemas of external registries");
 }
 
 std::size_t budget::weigh(value x, std::size_t bytes_max) {

@@ -60,6 +60,11 @@ public:
       blame_message();
   }
 
+  /// An external registry is asked this. All answers that one message needs
+  /// must fit into a cache at once, or it would wait for ever.
+  /// @throws evaluation_failure
+  void note_question(std::size_t hash);
+
   void blame_message() noexcept { suspect_ = culprit::message; }
 
   /// Who is to blame if a bound is reached now: the rule only if all its input
@@ -84,6 +89,7 @@ private:
   std::optional<std::chrono::nanoseconds> first_check_;
   std::chrono::nanoseconds elsewhere_{0};
   culprit suspect_ = culprit::rule;
+  std::vector<std::size_t> questions_;
 };
 
 /// @throws evaluation_failure  above `depth_max`.

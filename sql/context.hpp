@@ -6,10 +6,26 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 
 namespace troupe::sql {
+
+class schema_store;
+
+/// The context lacks something through no fault of the message, which is to be
+/// evaluated again later.
+class not_at_hand : public std::runtime_error {
+public:
+  enum class cause { asked_for, unavailable, misconfigured };
+
+  not_at_hand(const std::string& reason, cause of)
+    : std::runtime_error{reason},
+      why{of} {}
+
+  cause why;
+};
 
 /// What `kv_store_put` keeps: in memory, bounded. Thread-safe.
 class key_value_store {
@@ -44,21 +60,29 @@ public:
   /// @param name  starts with `EMQXVAR_`.
   virtual std::optional<std::string> getenv(const std::string& name) = 0;
   virtual key_value_store& store() = 0;
+  /// May be null.
+  virtual const schema_store* schemas() = 0;
 };
 
 /// The machine's clocks, randomness and environment, and a store of its own.
 /// Thread-safe: one serves all rules of a node.
 class system_context : public context {
 public:
+  /// @param schemas  outlives it.
+  explicit system_context(const schema_store* schemas = nullptr)
+    : schemas_{schemas} {}
+
   std::chrono::system_clock::time_point now() override;
   std::chrono::seconds local_offset(std::chrono::sys_seconds at) override;
   std::chrono::nanoseconds processor_time() override;
   std::uint64_t random() override;
   std::optional<std::string> getenv(const std::string& name) override;
   key_value_store& store() override { return store_; }
+  const schema_store* schemas() override { return schemas_; }
 
 private:
   key_value_store store_;
+  const schema_store* schemas_;
 };
 
 } // namespace troupe::sql

@@ -50,6 +50,10 @@ void parser::resolve_call(expression& site) {
                                   + arity_of(*site.callee) + ", not "
                                   + std::to_string(count));
   prepare_call(site);
+  if (!add_schema_uses(site, tree_.schema_uses))
+    warn(site.offset,
+         "a schema or registry whose name is computed can be deleted "
+         "while this rule needs it; write the name in single quotes");
 }
 
 void parser::prepare_call(expression& site) {

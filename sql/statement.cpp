@@ -41,6 +41,10 @@ const std::vector<std::string>& statement::warnings() const noexcept {
   return tree_->warnings;
 }
 
+const std::vector<schema_use>& statement::schema_uses() const noexcept {
+  return tree_->schema_uses;
+}
+
 bool statement::is_foreach() const noexcept {
   return tree_->collection.has_value();
 }
@@ -61,6 +65,9 @@ evaluation statement::evaluate(const columns& input, context& world,
   try {
     work.run(*tree_, outputs);
     return {outputs.empty() ? verdict::no_result : verdict::passed, {}};
+  } catch (const not_at_hand& error) {
+    outputs.clear();
+    return {verdict::postponed, error.what(), false, error.why};
   } catch (const bound_reached& error) {
     return end_with(verdict_on(error.blamed), error, true);
   } catch (const arena_full& error) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sql/context.hpp"
+#include "sql/schemas/schema_use.hpp"
 #include "sql/syntax_error.hpp"
 #include "sql/value.hpp"
 
@@ -46,14 +47,16 @@ enum class verdict {
   no_result, ///< WHERE or INCASE said no, or FOREACH had no items
   failed,    ///< with this message; the next may do
   exceeded,  ///< the rule itself takes too much time or memory: stop it
+  postponed, ///< see `not_at_hand`
 };
 
 struct evaluation {
   sql::verdict verdict;
-  std::string reason; ///< if failed or exceeded: one short line of UTF-8
+  std::string reason; ///< of the last three: one short line of UTF-8
   /// It ran out of time or memory. With `failed` the message may be the cause;
   /// a rule with which every message ends so is worth stopping all the same.
   bool at_bound = false;
+  not_at_hand::cause postponed_as = not_at_hand::cause::asked_for;
 };
 
 struct syntax_tree;
@@ -69,6 +72,8 @@ public:
   const std::vector<std::string>& from() const noexcept;
   /// What is allowed but hardly meant, each with place and remedy.
   const std::vector<std::string>& warnings() const noexcept;
+  /// The schemas and registries whose names it spells out.
+  const std::vector<schema_use>& schema_uses() const noexcept;
   bool is_foreach() const noexcept;
 
   /// Does not look at FROM: the caller has matched it.

@@ -1,6 +1,7 @@
 // A parsed statement.
 #pragma once
 
+#include "sql/schemas/schema_use.hpp"
 #include "sql/value.hpp"
 
 #include <optional>
@@ -81,6 +82,7 @@ struct syntax_tree {
   std::optional<expression> where;
 
   std::vector<std::string> warnings;
+  std::vector<schema_use> schema_uses;
 };
 
 } // namespace troupe::sql

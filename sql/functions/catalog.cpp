@@ -9,10 +9,6 @@ namespace troupe::sql {
 
 namespace {
 
-constexpr std::string_view registry_functions =
-  "schema_encode, schema_decode, schema_check, avro_encode, avro_decode, "
-  "schema_encode_and_tag, schema_decode_tagged";
-
 bool is_listed(std::string_view word, std::string_view list) {
   for (;;) {
     const auto comma = list.find(", ");
@@ -66,8 +62,9 @@ const std::map<std::string_view, const function*>& all_functions() {
          {array_functions(), bit_functions(), compression_functions(),
           context_functions(), crypto_functions(), encoding_functions(),
           map_functions(), math_functions(), regex_functions(),
-          search_functions(), sparkplug_functions(), sprintf_functions(),
-          text_functions(), time_functions(), type_functions()})
+          schema_functions(), search_functions(), sparkplug_functions(),
+          sprintf_functions(), text_functions(), time_functions(),
+          type_functions()})
       for (const auto& each : family)
         by_name[each.name] = &each;
 #ifdef TROUPE_WITH_JQ
@@ -89,10 +86,6 @@ std::string why_unknown(std::string_view name) {
   if (name == "jq")
     return "this broker was built without jq; use paths and FOREACH, or build "
            "it with TROUPE_JQ=ON";
-  if (is_listed(name, registry_functions))
-    return typed
-           + " needs a schema registry, which Troupe does not have; use "
-             "json_decode or subbits, or pass the payload on as it is";
   return "there is no function " + typed + "; the nearest name is "
          + std::string{nearest_name(typed)};
 }

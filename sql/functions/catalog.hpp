@@ -9,6 +9,7 @@ namespace troupe::sql {
 
 class call;
 struct expression;
+struct schema_use;
 
 inline constexpr std::size_t any_arity = SIZE_MAX;
 
@@ -40,6 +41,7 @@ function_family jq_functions();
 function_family map_functions();
 function_family math_functions();
 function_family regex_functions();
+function_family schema_functions();
 function_family search_functions();
 function_family sparkplug_functions();
 function_family sprintf_functions();
@@ -52,6 +54,10 @@ const std::map<std::string_view, const function*>& all_functions();
 
 /// nullptr if there is none.
 const function* find_function(std::string_view name);
+
+/// Adds the schemas and registries that a call names.
+/// @returns false if it computes such a name.
+bool add_schema_uses(const expression& site, std::vector<schema_use>& to);
 
 /// What to tell the author of a call that `find_function` does not find.
 std::string why_unknown(std::string_view name);

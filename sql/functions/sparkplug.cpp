@@ -2,9 +2,9 @@
 
 #include "sql/functions/base64.hpp"
 #include "sql/functions/call.hpp"
+#include "sql/functions/named_floats.hpp"
 #include "sql/functions/sparkplug_schema.hpp"
 
-#include <cmath>
 #include <protozero/pbf_reader.hpp>
 #include <protozero/pbf_writer.hpp>
 
@@ -21,23 +21,6 @@ wire wire_type_of(type x) {
   if (x == type::float32 || x == type::float64)
     return x == type::float32 ? wire::fixed32 : wire::fixed64;
   return wire::length_delimited;
-}
-
-/// One broken sensor should not cost the other metrics of its message.
-value float_or_name(double x) {
-  if (std::isfinite(x))
-    return value::floating(x);
-  return value::text(std::isnan(x) ? "nan" : x > 0 ? "infinity" : "-infinity");
-}
-
-/// Undoes `float_or_name`; nullopt: it is neither.
-std::optional<double> float_in(value x) {
-  if (x.is_number())
-    return x.as_floating();
-  for (const double named : {double{NAN}, HUGE_VAL, -HUGE_VAL})
-    if (x.is_text() && x.as_text() == float_or_name(named).as_text())
-      return named;
-  return std::nullopt;
 }
 
 /// Throws `protozero::exception` for what is malformed.

@@ -56,6 +56,8 @@ std::string rule_fixture::answer(const std::string& statement) {
                                        : outputs.front());
     if (result.verdict == sql::verdict::no_result)
       return "none";
+    if (result.verdict == sql::verdict::postponed)
+      return "postponed";
     return (result.verdict == sql::verdict::failed ? "failed: " : "exceeded: ")
            + result.reason;
   } catch (const sql::syntax_error& mistake) {

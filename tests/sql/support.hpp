@@ -22,8 +22,10 @@ public:
     return name == "EMQXVAR_SITE" ? std::optional{"north"} : std::nullopt;
   }
   sql::key_value_store& store() override { return store_; }
+  const sql::schema_store* schemas() override { return registry; }
 
   std::chrono::milliseconds tick{0};
+  const sql::schema_store* registry = nullptr;
 
 private:
   std::chrono::nanoseconds used_{0};
@@ -44,8 +46,8 @@ public:
 };
 
 struct rule_fixture {
-  /// The output as JSON (an array for FOREACH), "none", or the reason behind
-  /// "refused: ", "failed: " or "exceeded: ".
+  /// The output as JSON (an array for FOREACH), "none", "postponed", or the
+  /// reason behind "refused: ", "failed: " or "exceeded: ".
   std::string answer(const std::string& statement);
   /// Likewise, with the value of the expression as the output.
   std::string value_of(const std::string& expression);
