@@ -40,6 +40,7 @@ endfunction()
 # Web services and Kafka.
 troupe_connector(CURL libcurl libcurl4-openssl-dev
   http/body_template.cpp
+  http/confluent.cpp
   http/http_client.cpp
   http/http_connector.cpp
   http/url.cpp
@@ -50,6 +51,9 @@ troupe_connector(CURL libcurl libcurl4-openssl-dev
   time_series/line_template.cpp
   time_series/rest_dialect.cpp
   time_series/tdengine.cpp)
+if(NOT TROUPE_CURL)
+  target_sources(troupe_connectors PRIVATE confluent_absent.cpp)
+endif()
 troupe_connector(KAFKA rdkafka librdkafka-dev
   kafka/kafka.cpp
   kafka/kafka_action.cpp

@@ -146,6 +146,7 @@ troupe_library(server SOURCES
   offline/shard_check.cpp
   rules/calls_connectors.cpp
   rules/calls_rule_engine.cpp
+  rules/calls_schemas.cpp
   rules/definition_desk.cpp
   rules/definition_views.cpp
   rules/rule_file.cpp

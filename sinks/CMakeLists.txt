@@ -22,4 +22,7 @@ troupe_library(sinks SOURCES
   input/intake.cpp
   input/message_columns.cpp
   input/trial.cpp
+  schemas/registry_cache.cpp
+  schemas/schema_checks.cpp
+  schemas/schema_set.cpp
   DEPENDS troupe::sql troupe::connectors troupe::actors)

@@ -6,6 +6,7 @@
 #include "sinks/engine.hpp"
 #include "sinks/input/input_kinds.hpp"
 #include "sinks/node_port.hpp"
+#include "sinks/schemas/schema_checks.hpp"
 
 #include <boost/json/serialize.hpp>
 
@@ -92,12 +93,15 @@ definition catalog::put(definition x, const std::optional<definition>& before,
                         waiting what) {
   const std::lock_guard lock(mutex_);
   if (!before && all(x.of).size() >= most)
-    throw std::invalid_argument{"there are " + std::to_string(most) + ' '
-                                + std::string{name_of(x.of)}
-                                + "s already: delete one"};
+    throw std::invalid_argument{"there are " + std::to_string(most)
+                                + " of the kind " + std::string{name_of(x.of)}
+                                + " already: delete one"};
   if (x.value().size()
       > cluster::shared_records::value_max / 3) // with its holds
     throw std::invalid_argument{x.title() + " is larger than 85 KB"};
+  // A file may change a schema and its rules together; messages wait between.
+  if (x.files.empty())
+    check_uses(x, port_.records());
   x.modified_ms = port_.wall_ms();
   x.created_ms = before ? before->created_ms : x.modified_ms;
   const auto old = before.value_or(definition{x.of, x.id});
@@ -107,7 +111,8 @@ definition catalog::put(definition x, const std::optional<definition>& before,
     change_rule(old, x, what);
     return x;
   }
-  if (x.enabled() || !before) // what is broken can be switched off
+  // What is broken can be switched off.
+  if (!is_of_schema_registry(x.of) && (x.enabled() || !before))
     try_to_make(x, connector_of(x));
   write(old, x);
   return x;

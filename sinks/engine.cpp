@@ -4,6 +4,7 @@
 #include "actors/rules/rule_taps.hpp"
 #include "actors/shards/record_board.hpp"
 #include "sinks/node_port.hpp"
+#include "sinks/schemas/schema_set.hpp"
 #include "sinks/source_set.hpp"
 
 #include <boost/json/parse.hpp>
@@ -58,9 +59,9 @@ private:
 
 /// Sources end first, connectors last.
 struct parts {
-  explicit parts(shard_port& port)
+  parts(shard_port& port, const schema_set& schemas)
     : actions(port),
-      rules(port),
+      rules(port, schemas),
       sources(port) {}
   targets actions;
   rule_set rules;
@@ -70,7 +71,9 @@ struct parts {
 } // namespace
 
 struct engine::state {
-  explicit state(node_port& of) : port(of), at_work(of) {}
+  explicit state(node_port& of)
+    : port(of),
+      at_work(std::in_place, of, schemas) {}
 
   void run(const std::stop_token& stop);
   void turn(bool changed);
@@ -80,6 +83,7 @@ struct engine::state {
   void set_alarms(const figures& now);
 
   node_port& port;
+  schema_set schemas;
   const std::shared_ptr<changes> news = std::make_shared<changes>();
   std::timed_mutex mutex;       ///< guards the next two
   std::optional<parts> at_work; ///< nullopt: stopped
@@ -110,7 +114,7 @@ void engine::state::run(const std::stop_token& stop) {
                                        : figure_interval;
     } catch (const std::exception& e) { // no memory, or no thread
       port.log(true, "rules", std::string{"rules begin again: "} + e.what());
-      at_work.emplace(port);
+      at_work.emplace(port, schemas);
       std::this_thread::sleep_for(figure_interval);
       news->add();
     }
@@ -123,7 +127,8 @@ void engine::state::turn(bool changed) {
   const auto now = clock::now();
   const bool sweeps = now - swept_at >= sweep_interval;
   const auto moved = port.look_for_leaders();
-  if (changed || !moved.empty() || (sweeps && at_work->actions.has_broken()))
+  if (changed || !moved.empty()
+      || (sweeps && (at_work->actions.has_broken() || schemas.has_broken())))
     follow();
   for (const auto shard : moved)
     at_work->rules.wake(shard);
@@ -148,7 +153,8 @@ void engine::state::follow() {
   for (const auto& x : coming)
     taps->add({}, texts_in(boost::json::parse(x.second.value)));
   auto& [actions, rules, sources] = *at_work;
-  auto defined = all(subject::rule); // before the actions that they name
+  auto defined = all(subject::rule); // before all that they name
+  schemas.follow(all(subject::schema), all(subject::registry));
   actions.follow(all(subject::connector), all(subject::action));
   rules.follow(std::move(defined), actions);
   port.set_taps(rules.add_taps(*taps) || !coming.empty() ? taps : nullptr);
@@ -162,6 +168,7 @@ std::shared_ptr<const figures> engine::state::look() {
                             port.shard_ms(), *made);
   at_work->sources.describe(*made);
   at_work->rules.describe(*made);
+  schemas.describe(*made);
   const auto rounded = [](double x) { return std::round(100 * x) / 100; };
   for (auto& x : made->rows) {
     if (!x.numbers.contains("matched"))
@@ -236,6 +243,8 @@ std::shared_ptr<const figures> engine::look() {
   const std::lock_guard lock(state_->last_mutex);
   return state_->last;
 }
+
+const sql::schema_store& engine::schemas() const { return state_->schemas; }
 
 void engine::reset(subject of, const std::string& id) {
   const std::lock_guard lock(state_->mutex);

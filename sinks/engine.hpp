@@ -5,6 +5,10 @@
 
 #include <memory>
 
+namespace troupe::sql {
+class schema_store;
+} // namespace troupe::sql
+
 namespace troupe::sinks {
 
 class node_port;
@@ -26,6 +30,7 @@ public:
   void catch_up();
   /// While a change is carried out: as of before it.
   std::shared_ptr<const figures> look();
+  const sql::schema_store& schemas() const;
   /// Sets counters and rates to 0.
   void reset(subject of, const std::string& id);
 

@@ -13,7 +13,9 @@ namespace troupe::sinks {
 /// One thread.
 class rule_set {
 public:
-  explicit rule_set(shard_port& port) : port_(port) {}
+  rule_set(shard_port& port, const sql::schema_store& schemas)
+    : port_(port),
+      world_(&schemas) {}
   ~rule_set() { end_sinks(true); }
   rule_set(const rule_set&) = delete;
   rule_set& operator=(const rule_set&) = delete;

@@ -14,10 +14,11 @@ constexpr api_scope scopes[] = {
    " clients sessions_count subscriptions topics mqtt groups messages banned "
    "troubles "},
   {"publish", "Publishing, and asking devices", " publish "},
-  {"data_integration", "Data rules, connectors, actions and sources",
+  {"data_integration", "Data rules, connectors, actions, sources and schemas",
    " rules rule_test rule_check rule_events connectors connectors_probe "
    "connector_types actions actions_probe actions_summary action_types sources "
-   "sources_probe sources_summary source_types "},
+   "sources_probe sources_summary source_types schema_registry "
+   "schema_registry_external "},
   {"access_control", "Users of MQTT and access rules",
    " authentication authorization "},
   {"monitoring", "Metrics, alarms, traces and the log",

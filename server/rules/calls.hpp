@@ -9,5 +9,6 @@ std::span<const api_call> rule_engine_calls();
 std::span<const api_call> connector_calls();
 std::span<const api_call> action_calls();
 std::span<const api_call> source_calls();
+std::span<const api_call> schema_calls();
 
 } // namespace troupe::server

@@ -1,8 +1,11 @@
 // Rules over the stream of messages.
 
+#include "server/api/api_server.hpp"
+#include "server/broker.hpp"
 #include "server/json_fields.hpp"
 #include "server/rules/calls.hpp"
 #include "server/rules/definition_desk.hpp"
+#include "server/rules/rule_service.hpp"
 #include "sinks/definitions/checks.hpp"
 #include "sinks/input/trial.hpp"
 
@@ -67,13 +70,15 @@ constexpr api_field event_fields[] = {
   text("sql_example", "A rule that reads it").must(),
 };
 
-api_result test(api_server&, const api_request& request) try {
+api_result test(api_server& api, const api_request& request) try {
   auto body = request.body.as_object();
   const auto* context =
     body.emplace("context", json::object{}).first->value().if_object();
   if (context == nullptr)
     throw std::invalid_argument{"context has to be an object"};
-  if (auto output = sinks::test_rule(text_in(body, "sql"), *context))
+  auto& rules = *api.on_control([](broker& x) { return &x.rules(); });
+  if (auto output = sinks::test_rule(text_in(body, "sql"), *context,
+                                     rules.engine().schemas()))
     return std::move(*output);
   return api_result::failure(412, "NOT_MATCH", "FROM or WHERE does not match");
 } catch (const std::logic_error& e) { // or too large

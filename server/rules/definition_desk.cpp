@@ -114,7 +114,9 @@ definition definition_desk::named() const {
   throw no_success{404, "NOT_FOUND",
                    "there is no " + std::string{name_of(of_)} + ' '
                      + printable(shortened(id, 200))
-                     + (of_ == subject::rule ? "" : "; an id is type:name")};
+                     + (of_ == subject::rule || is_of_schema_registry(of_)
+                          ? ""
+                          : "; an id is type:name")};
 }
 
 const json::object& definition_desk::body() const {
@@ -144,6 +146,12 @@ json::object definition_desk::put(definition x,
 
 api_result definition_desk::list() {
   const definition_views now{api_, request_, rules_.catalog()};
+  if (of_ == subject::registry) {
+    json::object by_name;
+    for (const auto& x : rules_.catalog().all(of_))
+      by_name[x.id] = now.show(x);
+    return {200, std::move(by_name)};
+  }
   json::array rows;
   for (const auto& x : rules_.catalog().all(of_))
     if (of_ != subject::rule || passes(x, request_))

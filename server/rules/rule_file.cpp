@@ -3,6 +3,7 @@
 #include "files/toml.hpp"
 #include "protocol/safe_text.hpp"
 #include "sinks/definitions/checks.hpp"
+#include "sinks/schemas/schema_checks.hpp"
 
 #include <algorithm>
 
@@ -40,16 +41,32 @@ json::value to_json(const toml::node& x, unsigned depth = 0) {
   return made;
 }
 
+/// Definitions are at `[section.group.name]`.
+struct layout {
+  std::string section;
+  std::string_view group; ///< empty: it is their type
+  std::string form;
+};
+
+layout layout_of(subject of) {
+  if (of == subject::rule)
+    return {"rule_engine", "rules", "[rule_engine.rules.ID]"};
+  if (is_of_schema_registry(of))
+    return {
+      "schema_registry", of == subject::schema ? "schemas" : "external",
+      "[schema_registry.schemas.NAME] or [schema_registry.external.NAME]"};
+  const auto section = std::string{name_of(of)} + 's';
+  return {section, {}, '[' + section + ".TYPE.NAME]"};
+}
+
 class reader {
 public:
   explicit reader(const std::string& file) : file_(file) {}
 
   void read(const toml::table& root, subject of) {
-    const bool rules = of == subject::rule;
-    const auto section = rules ? "rule_engine" : std::string{name_of(of)} + 's';
-    const auto form = "write [" + section
-                      + (rules ? ".rules.ID]" : ".TYPE.NAME]")
-                      + ", and the settings below it";
+    const auto its = layout_of(of);
+    const auto& section = its.section;
+    const auto form = "write " + its.form + ", and the settings below it";
     const auto fits = [&](const toml::node& x, const std::string& key,
                           bool named_well = true) {
       if (!x.is_table() || !named_well)
@@ -61,7 +78,11 @@ public:
       return;
     for (const auto& [type, some] : *all->as_table()) {
       const auto group = section + '.' + std::string{type.str()};
-      if (!fits(some, group, !rules || type == "rules"))
+      // Two subjects share a section; schemas report what belongs to neither.
+      if (is_of_schema_registry(of)
+          && (type == "external") != (of == subject::registry))
+        continue;
+      if (!fits(some, group, its.group.empty() || type.str() == its.group))
         continue;
       for (const auto& [name, one] : *some.as_table())
         if (const auto key = group + '.' + std::string{name.str()};
@@ -84,10 +105,13 @@ private:
   void take(subject of, std::string_view type, std::string_view name,
             json::object given) {
     given[of == subject::rule ? "id" : "name"] = name;
-    if (of != subject::rule)
+    const bool has_connector = layout_of(of).group.empty();
+    if (has_connector)
       given["type"] = type;
     const auto& made = all_.emplace_back(sinks::checked(of, std::move(given)));
-    if (of == subject::rule)
+    for (const auto& other : all_)
+      sinks::check_use(made, other);
+    if (!has_connector)
       return;
     const auto its = std::find_if(all_.begin(), all_.end(),
                                   [&](const auto& x) { return made.uses(x); });

@@ -5,8 +5,9 @@
 
 namespace troupe::server {
 
-/// `[connectors.TYPE.NAME]`, `[actions.TYPE.NAME]`, `[sources.TYPE.NAME]` and
-/// `[rule_engine.rules.ID]`, in the order of `all_subjects`.
+/// `[connectors.TYPE.NAME]`, `[actions.TYPE.NAME]`, `[sources.TYPE.NAME]`,
+/// `[rule_engine.rules.ID]`, `[schema_registry.schemas.NAME]` and
+/// `[schema_registry.external.NAME]`, in the order of `all_subjects`.
 /// @param text  `config::settings::text_with_rules`
 /// @throws std::runtime_error  with a line for each mistake.
 std::vector<sinks::definition> rules_of_file(const std::string& text,

@@ -1,9 +1,11 @@
 #include "sinks/definitions/checks.hpp"
 
 #include "actors/observation/trace_event.hpp"
+#include "connectors/confluent.hpp"
 #include "connectors/connector_types.hpp"
 #include "sinks/delivery/built_in.hpp"
 #include "sinks/input/input_kinds.hpp"
+#include "sinks/schemas/schema_checks.hpp"
 #include "sql/statement.hpp"
 
 #include <random>
@@ -223,6 +225,16 @@ definition checked_rule(const json::object& given) {
   const auto statement = sql::statement::parse(text_of(made.settings, "sql"));
   made.from = statement.from();
   made.warnings = statement.warnings();
+  for (const auto& use : statement.schema_uses()) {
+    const definition named{use.needs == sql::schema_use::kind::registry
+                             ? subject::registry
+                             : subject::schema,
+                           use.name};
+    check_name("sql: the name of a " + std::string{name_of(named.of)},
+               named.id);
+    if (!made.uses(named))
+      made.needs.push_back(named.title());
+  }
   static_cast<void>(inputs{made.from});
 
   auto* actions = made.settings["actions"].if_array();
@@ -243,6 +255,11 @@ definition checked_rule(const json::object& given) {
 definition checked(subject of, json::object given, const definition* before) {
   if (of == subject::rule)
     return checked_rule(given);
+  if (is_of_schema_registry(of)) {
+    auto made = checked_of_registry(of, std::move(given), before);
+    check_name("name", made.id);
+    return made;
+  }
   definition made{of};
   made.settings = of == subject::connector ? checked_connector(given, before)
                                            : checked_use(of, given, before);
@@ -258,7 +275,9 @@ json::object shown(const definition& x) try {
   auto made = x.settings;
   if (x.of == subject::connector)
     hide_secrets(made, type_of(made).connector_settings);
-  else if (x.of != subject::rule)
+  else if (x.of == subject::registry)
+    hide_secrets(made, connectors::confluent_settings());
+  else if (x.of == subject::action || x.of == subject::source)
     hide_secrets(object_at(made, "parameters"), parameters_of(x.of, made));
   return made;
 } catch (const bad_setting&) { // built without the type: secrets are not known

@@ -31,6 +31,8 @@ definition read(subject of, std::string id,
     return made;
   made.from = texts_in(x.at("from"));
   made.warnings = texts_in(x.at("warnings"));
+  if (const auto* needs = x.as_object().if_contains("needs"))
+    made.needs = texts_in(*needs);
   made.sinks = texts_in(x.at("sinks"));
   made.held = texts_in(x.at("held"));
   made.changed_by = connectors::text_of(x.as_object(), "changed_by");
@@ -51,6 +53,8 @@ std::string definition::value() const {
               {"warnings", to_array(warnings)},
               {"sinks", to_array(sinks)},
               {"held", to_array(held)}});
+  if (!needs.empty())
+    x["needs"] = to_array(needs);
   if (!changed_by.empty())
     x["changed_by"] = changed_by;
   return json::serialize(x);
@@ -60,7 +64,9 @@ std::string definition::title() const {
   return std::string{name_of(of)} + ' ' + id;
 }
 
-bool definition::enabled() const { return settings.at("enable").as_bool(); }
+bool definition::enabled() const {
+  return is_of_schema_registry(of) || settings.at("enable").as_bool();
+}
 
 std::string definition::connector() const {
   return connectors::text_of(settings, "type") + ':'
@@ -80,6 +86,8 @@ bool definition::uses(const definition& other) const {
     return other.of == subject::connector && other.id == connector();
   if (of != subject::rule)
     return false;
+  if (is_of_schema_registry(other.of))
+    return std::ranges::count(needs, other.title()) != 0;
   if (other.of == subject::source)
     return inputs{from}.reads(source_kind(),
                               std::string{source_prefix} + other.id);

@@ -1,6 +1,6 @@
 #pragma once
-// A connector, an action, a source or a rule, as all nodes have it: a shared
-// record with JSON, which docs/formats/state.md describes.
+// What an operator has defined, as all nodes have it: a shared record with
+// JSON, which docs/formats/state.md describes.
 
 #include "sinks/definitions/subject.hpp"
 
@@ -23,7 +23,7 @@ inline constexpr std::string_view coming_prefix = "sinks/coming/";
 
 struct definition {
   subject of = subject::rule;
-  std::string id{};               ///< `type:name`, but of a rule
+  std::string id{};               ///< `type:name`, or only a name
   boost::json::object settings{}; ///< checked, with defaults and secrets
   /// Nodes whose configuration file has it; empty: it was made over HTTP.
   std::vector<std::string> files{};
@@ -32,6 +32,7 @@ struct definition {
   // Of a rule:
   std::vector<std::string> from{};
   std::vector<std::string> warnings{};
+  std::vector<std::string> needs{}; ///< titles of schemas and registries
   std::vector<std::string> sinks{}; ///< of each action; one if there is none
   std::vector<std::string> held{};  ///< filters that each sink holds
   /// The node that is in the middle of a change; mostly empty. Till its end

@@ -65,6 +65,10 @@ bool batch::add(const item& what) {
   if (!rule.from.reads(input.kind(), input.subject()))
     return false;
   const auto done = rule.statement->evaluate(input, world_, memory, outputs);
+  if (done.verdict == sql::verdict::postponed) {
+    memory.reset();
+    throw sql::not_at_hand{done.reason, done.postponed_as};
+  }
   if (rule.counters->is_first(what.shard, what.stored, what.number))
     count(done, input);
   if (trace_)

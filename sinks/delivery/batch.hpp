@@ -28,6 +28,7 @@ public:
 
   /// Evaluates the rule, and renders its outputs.
   /// @returns false: FROM does not name the message.
+  /// @throws sql::not_at_hand  nothing is added or counted.
   bool add(const item& what);
   bool full() const noexcept {
     return records().size() >= plan_.action->batch_size || bytes_ >= bytes_max;

@@ -94,6 +94,8 @@ std::optional<item> feed::next() {
 }
 
 void feed::put_back(item&& what) {
+  if (!what.stored)
+    return inbox_.put_back(std::move(what));
   cursor_of(what.shard).taken = what.number - 1;
   read_.push_front(std::move(what));
 }

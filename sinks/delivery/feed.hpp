@@ -20,7 +20,7 @@ public:
   void refill(const std::stop_token& stop);
   /// Nullopt: nothing more until `refill`.
   std::optional<item> next();
-  /// The stored message that `next` has just given comes again.
+  /// The message that `next` has just given comes again.
   void put_back(item&& what);
   /// Counts the times that shards were asked.
   std::uint64_t reads() const noexcept { return reads_; }

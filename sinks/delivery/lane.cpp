@@ -63,8 +63,9 @@ clock::time_point lane::step() {
   for (const auto shard : feed_.give_up_lost())
     batch_.forget(shard);
   if (batch_.empty()) {
-    note_answer({}, {});
     fill();
+    if (!lacks_ || lacks_since_ == worker_pool::never)
+      note_answer({}, {});
   }
   if (!batch_.empty() && !waits()) {
     recoveries_ = plan_.action->pool->recoveries();
@@ -85,6 +86,8 @@ clock::time_point lane::step() {
   }
   if (!batch_.empty())
     return waits() ? std::min(retry_at_, now + look_interval) : now;
+  if (lacks_)
+    return await_schema();
   if (awaits_rule_)
     return now + look_interval;
   if (!plan_.rule->stopped && (feed_.has_more() || feed_.has_batch()))
@@ -96,6 +99,22 @@ clock::time_point lane::step() {
            : due;
 }
 
+clock::time_point lane::await_schema() {
+  using cause = sql::not_at_hand::cause;
+  const auto now = clock::now();
+  lacks_since_ = std::min(lacks_since_, now);
+  const auto waited = now - lacks_since_;
+  if (waited >= look_interval)
+    note_answer({lacks_->why == cause::misconfigured
+                   ? outcome::kind::misconfigured
+                   : outcome::kind::unavailable,
+                 lacks_->what()},
+                look_interval);
+  return now
+         + std::clamp<clock::duration>(waited / 2, milliseconds{1},
+                                       look_interval);
+}
+
 bool lane::waits() const {
   return clock::now() < retry_at_
          && recoveries_ == plan_.action->pool->recoveries();
@@ -103,12 +122,13 @@ bool lane::waits() const {
 
 void lane::fill() {
   awaits_rule_ = false;
+  lacks_.reset();
   if (plan_.rule->stopped)
     return;
   feed_.refill(stop_);
   batch_.look_for_traces();
   const auto until = clock::now() + longest_fill;
-  while (!batch_.full() && !plan_.rule->stopped && !awaits_rule_) {
+  while (!batch_.full() && !plan_.rule->stopped && !awaits_rule_ && !lacks_) {
     if (auto next = feed_.next())
       take(std::move(*next));
     else if (feed_.has_more()) // a backlog fills batches beyond a page
@@ -123,7 +143,15 @@ void lane::fill() {
 /// A message that FROM does not name was stored for an older FROM, or for a
 /// newer one that this node has yet to hear of: shards do not wait for shard 0.
 void lane::take(item&& what) {
-  if (batch_.add(what) || !what.stored || confirmed_reads_ == feed_.reads())
+  bool is_named = false;
+  try {
+    is_named = batch_.add(what);
+  } catch (const sql::not_at_hand& e) {
+    lacks_ = e;
+    return feed_.put_back(std::move(what));
+  }
+  lacks_since_ = worker_pool::never;
+  if (is_named || !what.stored || confirmed_reads_ == feed_.reads())
     return;
   awaits_rule_ = !port_.is_newest(plan_.rule->id, plan_.rule->revision, stop_);
   if (awaits_rule_)

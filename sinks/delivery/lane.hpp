@@ -46,6 +46,9 @@ private:
   bool waits() const;
   void fill();
   void take(item&& what);
+  /// Shows why the next message waits, once that has lasted.
+  /// @returns when to evaluate it again.
+  clock::time_point await_schema();
   void publish_dead_letters();
   void send();
   /// The target has named what it has not taken.
@@ -69,6 +72,9 @@ private:
   std::uint64_t confirmed_reads_ = 0;
   bool awaits_rule_ = false; ///< the next message may be for a newer FROM
   bool failed_ = false;      ///< `step` has thrown
+  std::optional<sql::not_at_hand> lacks_; ///< for the next message
+  /// Since when no message has been evaluated for that reason.
+  clock::time_point lacks_since_ = worker_pool::never;
   mutable std::mutex mutex_;
   progress shown_; ///< guarded by mutex_
 };

@@ -8,6 +8,8 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
+#include <thread>
+
 namespace troupe::sinks {
 
 namespace {
@@ -86,6 +88,19 @@ bool reads(const inputs& from, const input_kind& kind,
   return from.reads(kind, topic->get_string());
 }
 
+/// Evaluates again while an external registry is being asked.
+template <class F>
+sql::evaluation when_answered(F&& evaluate) {
+  using namespace std::chrono_literals;
+  const auto until = std::chrono::steady_clock::now() + 5s;
+  for (;; std::this_thread::sleep_for(20ms))
+    if (auto done = evaluate();
+        done.verdict != sql::verdict::postponed
+        || done.postponed_as != sql::not_at_hand::cause::asked_for
+        || std::chrono::steady_clock::now() > until)
+      return done;
+}
+
 } // namespace
 
 json::array describe_inputs() {
@@ -110,14 +125,15 @@ json::array describe_inputs() {
 }
 
 std::optional<json::value> test_rule(std::string_view text,
-                                     const json::object& context) {
+                                     const json::object& context,
+                                     const sql::schema_store& schemas) {
   const auto statement = sql::statement::parse(text);
   const inputs from{statement.from()};
   const auto& kind = kind_for(context, from);
   if (!reads(from, kind, context))
     return std::nullopt;
 
-  sql::system_context world; // its store is not that of the rules that run
+  sql::system_context world{&schemas}; // with a store of its own
   auto columns = sample_of(kind, world.now().time_since_epoch()
                                    / std::chrono::milliseconds{1});
   for (const auto& x : context)
@@ -129,8 +145,12 @@ std::optional<json::value> test_rule(std::string_view text,
     throw std::invalid_argument{"context has an integer beyond 64 bits"};
 
   std::vector<sql::value> outputs;
-  const auto done =
-    statement.evaluate(sql::map_columns{*input}, world, memory, outputs);
+  sql::arena results;
+  const auto done = when_answered([&] {
+    results.reset();
+    return statement.evaluate(sql::map_columns{*input}, world, results,
+                              outputs);
+  });
   if (done.verdict == sql::verdict::no_result)
     return std::nullopt;
   if (done.verdict != sql::verdict::passed)

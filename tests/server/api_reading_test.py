@@ -338,6 +338,13 @@ class Reading(unittest.TestCase):
         self.assertIn(b"\ntroupe_rule_matched{", page)
         self.assertNotIn(b"troupe_connections_count", page)
 
+    def test_schemas_answer_as_the_document_says(self):
+        self.api.post("/schema_registry", {"name": "s", "type": "json", "source": "{}"}, 201)
+        self.addCleanup(self.api.delete, "/schema_registry/s")
+        self.assertEqual([self.get("/schema_registry/s", template="/schema_registry/{id}")],
+                         self.get("/schema_registry"))
+        self.assertEqual({}, self.get("/schema_registry_external"))
+
     def test_balancers_ask_without_a_key(self):
         with Api(self.broker) as anybody:
             anybody.get("/load_rebalance/availability_check")
