@@ -281,7 +281,8 @@ def main() -> int:
                         help="a row, or the beginning of several")
     parser.add_argument("--minutes", type=float, metavar="N",
                         help="of durable-broadcast: 1, with --quick 0.1; its "
-                        "whole figure is that of 10")
+                        "whole figure is that of 10. Of cluster-endurance, "
+                        "which runs only if --only names it: 60")
     parser.add_argument("--storm-paced", choices=["tcp", "tls"],
                         default="tcp", help="of tls-storm: how those come in "
                         "who are there meanwhile")
@@ -303,7 +304,8 @@ def main() -> int:
              "doors": lambda: door_rows(args.storm_paced, args.storm_resumed)
              }[args.what]()
     chosen = [row for row in known
-              if not args.only or any(map(row.name.startswith, args.only))]
+              if row.name in args.only or not row.on_demand
+              and any(map(row.name.startswith, args.only or [""]))]
     if not chosen:
         parser.error(f"no row is called {args.only[0]}; there are "
                      + ", ".join(row.name for row in known))
@@ -312,15 +314,19 @@ def main() -> int:
 
     programs = find_programs(args.bin.resolve(), without, args.what)
     programs["quick"] = args.quick
-    programs["minutes"] = args.minutes or (0.1 if args.quick else 1)
+    programs["minutes"] = args.minutes or (
+        0.1 if args.quick else 60 if args.what == "cluster" else 1)
     times = ["--warmup", "1" if args.quick else "2",
              "--duration", "3" if args.quick else "8"]
     stored: dict[str, typing.Any] = {
               "machine": describe_machine(programs),
               "times": shlex.join(times), "rows": {}}
     target = args.output or (None if args.quick else ROOT / "docs")
-    if target and args.only:
-        stored["rows"] = kept_rows(target, args.what)
+    if target:
+        left_out = {row.name for row in known if row not in chosen}
+        stored["rows"] = {name: found for name, found
+                          in kept_rows(target, args.what).items()
+                          if args.only or name in left_out}
     if os.getloadavg()[0] > IDLE_LOAD:
         print(f"bench: the machine is busy (load {os.getloadavg()[0]:.1f}); "
               "the numbers will say so", file=sys.stderr)

@@ -43,14 +43,18 @@ RETURNING = 128  # clients, so that each of 16 shards has some of them
 # ---- loads ------------------------------------------------------------------
 
 def generators(command: str, ports: list[int], pids: list[int],
-               programs: Programs, times: list[str]) -> Result:
-    """One for each node at the same time, as one result."""
+               programs: Programs, times: list[str], topics: str = "bench",
+               meanwhile: typing.Callable[[], None] | None = None) -> Result:
+    """One for each node at the same time, as one result.
+
+    @param topics  how all of them begin.
+    """
     words = [[str(programs["bench"]), *shlex.split(command), *times, "--json",
               "--port", str(port), "--pid", str(pid),
-              "--topic-prefix", f"bench{i}/"]
+              "--topic-prefix", f"{topics}{i}/"]
              for i, (port, pid) in enumerate(zip(ports, pids))]
     found = []
-    for done in run_all(words, LOAD_DEADLINE_S):
+    for done in run_all(words, LOAD_DEADLINE_S, meanwhile):
         if done.returncode not in (0, 1):
             raise RunFailed(f"{shlex.join(done.args)} ended with "
                             f"{done.returncode}:\n{done.stderr}")

@@ -8,6 +8,7 @@ from bench_cluster import (ACKS, LATENCY, measure_acks, measure_connects,
                            measure_latency, measure_return, measure_steps,
                            measure_stop)
 from bench_durable_rows import NO_QUEUE_LIMIT, absolute, multiple, per_second
+from bench_endurance import growth, measure_endurance
 from bench_rows import TROUPE, Figure, Result, Row, cpu_each
 
 
@@ -60,6 +61,12 @@ def cluster_rows() -> list[Row]:
                      pause("p50"), must[0], aim[0], unit="s", digits=2),
                 less("s to the next PUBACK, greatest", pause("max"), must[1],
                      aim[1], unit="s", digits=2))
+
+    def flat(name: str, title: str) -> tuple[Figure, Figure]:
+        return (less(f"{title}, greatest", lambda r: r[name]["greatest"]),
+                multiple(f"{title}, last quarter of the second",
+                         lambda r: growth(r[name]), 1.15, 1.05,
+                         higher_is_better=False))
 
     def idle(shards: int, must: float, aim: float) -> Row:
         return row(f"cluster-idle-{shards}", f"nothing to do, {shards} shards",
@@ -119,4 +126,12 @@ def cluster_rows() -> list[Row]:
              multiple("p99 of the others' messages meanwhile, of before",
                       p99_of_calm, 2, 1.3, higher_is_better=False)),
             once=True),
-        idle(16, 0.5, 0.2), idle(64, 1, 0.5)]
+        idle(16, 0.5, 0.2), idle(64, 1, 0.5),
+        row("cluster-endurance", "clients that stay, and bursts of new ones",
+            "pairs --pairs 50 --payload 1024 --qos 1 --durable --rate 100",
+            measure_endurance,
+            (absolute("minutes", lambda r: r["minutes"]),
+             absolute("deliveries and connects", lambda r: r["deliveries"]),
+             *flat("memory", "MB of memory"), *flat("log", "MB of the log"),
+             *flat("state", "MB of the state"), *flat("files", "open files")),
+            once=True, on_demand=True)]

@@ -192,14 +192,18 @@ def resume(pid: int) -> None:
         os.kill(pid, signal.SIGCONT)
 
 
-def run_all(commands: list[list[str]],
-            seconds: float) -> list[subprocess.CompletedProcess[str]]:
-    """At the same time."""
+def run_all(commands: list[list[str]], seconds: float,
+            meanwhile: typing.Callable[[], None] | None = None
+            ) -> list[subprocess.CompletedProcess[str]]:
+    """At the same time. They have `seconds` after `meanwhile`, and are ended if
+    that fails."""
     started = [subprocess.Popen(x, stdout=subprocess.PIPE,
                                 stderr=subprocess.PIPE, text=True)
                for x in commands]
     done = []
     try:
+        if meanwhile:
+            meanwhile()
         for x in started:
             out, error = x.communicate(timeout=seconds)
             done.append(subprocess.CompletedProcess(x.args, x.returncode, out,

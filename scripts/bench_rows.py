@@ -64,6 +64,7 @@ class Row:
     settings: tuple[str, ...] = ()  # of Troupe
     brokers: tuple[str, ...] = (TROUPE, MOSQUITTO)
     once: bool = False  # one round says enough
+    on_demand: bool = False  # so long that it runs only if --only names it
     quick: str = ""  # the command with --quick, if it is another
     beside: str = ""  # a load to compare with, run just before
     quick_beside: str = ""  # likewise, with --quick

@@ -20,9 +20,10 @@ sys.path.insert(0, sys.argv.pop(1))
 import bench_clients  # noqa: E402
 import bench_cluster  # noqa: E402
 import bench_cluster_rows  # noqa: E402
+import bench_endurance  # noqa: E402
 import bench_report  # noqa: E402
 from bench_brokers import RunFailed  # noqa: E402
-from bench_nodes import Wire  # noqa: E402
+from bench_nodes import Wire, run_all  # noqa: E402
 
 
 @unittest.skipUnless(MOSQUITTO, "mosquitto is not installed")
@@ -127,6 +128,23 @@ class FiguresTest(unittest.TestCase):
         never = bench_cluster.summed_up([[0.02, bench_cluster.WATCH_S + 1]])
         self.assertFalse(never["ok"])
         self.check("cluster-kill", never, "13.00 | **below**")
+
+    def test_a_leak_of_one_node_shows_among_compactions(self) -> None:
+        def growth(leak: float) -> float:
+            saw = [min(10 * i, 100 + 10 * (i % 11)) for i in range(100)]
+            found = bench_endurance.summed_up(
+                [[{"log": x}, {"log": x + leak * i}] for i, x in enumerate(saw)])
+            return bench_endurance.growth(found["log"])
+        self.assertEqual(growth(0), 1)
+        self.assertGreater(growth(1), 1.15)
+
+    def test_a_long_load_ends_when_what_watches_it_fails(self) -> None:
+        def watch() -> None:
+            raise RunFailed("a node has ended")
+        began = time.monotonic()
+        with self.assertRaises(RunFailed):
+            run_all([["sleep", "60"]], 120, watch)
+        self.assertLess(time.monotonic() - began, 30)
 
     def test_the_load_is_shared_by_three_generators(self):
         self.assertEqual(
