@@ -75,7 +75,7 @@ std::shared_ptr<dialer> dialer::start(asio::io_context& io,
                                       const std::string& address,
                                       std::chrono::milliseconds timeout,
                                       callback done) {
-  const std::shared_ptr<dialer> made{new dialer{io, address, std::move(done)}};
+  std::shared_ptr<dialer> made{new dialer{io, address, std::move(done)}};
   made->timer_.expires_after(timeout);
   made->timer_.async_wait([made, timeout](boost::system::error_code error) {
     if (!error)

@@ -19,8 +19,9 @@ void hub_core::set_peers(const std::vector<peer_address>& peers) {
     return;
   for (auto& [node, its] : peers_)
     if (its.listed
-        && std::none_of(peers.begin(), peers.end(),
-                        [&](const auto& one) { return one.node == its.node; }))
+        && std::none_of(
+          peers.begin(), peers.end(),
+          [known = its.node](const auto& one) { return one.node == known; }))
       forget(its);
   for (const auto& one : peers) {
     if (one.node == options_.own.node || one.node == node_id::none)

@@ -132,7 +132,7 @@ void link_end::take_hello(const hello& x) {
   if (has_ended()) // by the owner, meanwhile
     return;
   if (refused)
-    return finish(std::move(*refused), true);
+    return finish(*refused, true);
   may_send_ = x.window;
   if (role_ == role::is_dialed) {
     hello_due_ = true;
@@ -242,7 +242,7 @@ void link_end::lost(cause why, std::string text) {
     finish({why, std::move(text)}, false);
 }
 
-void link_end::finish(ending why, bool tell) {
+void link_end::finish(const ending& why, bool tell) {
   phase_ = phase::ended;
   // A peer that has been told nothing yet reads this as the answer.
   hello_due_ = welcome_due_ = credit_due_ = ping_due_ = false;

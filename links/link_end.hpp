@@ -130,7 +130,7 @@ private:
   void take_hello(const hello& x);
   void deliver(std::uint16_t channel, bytes_view bytes);
   void come_up();
-  void finish(ending why, bool tell);
+  void finish(const ending& why, bool tell);
   void grant();
   bool may_send_part() const noexcept;
   void write_part(std::vector<std::uint8_t>& to);

@@ -57,7 +57,7 @@ public:
   /// @throws links::listen_error, net::tls_error, std::runtime_error  saying
   ///         what to do.
   explicit member(member_options options);
-  ~member(); ///< after the node
+  ~member() override; ///< after the node
   member(const member&) = delete;
   member& operator=(const member&) = delete;
 

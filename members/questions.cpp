@@ -42,7 +42,7 @@ void questions::ask(const std::vector<links::node_id>& whom,
   std::uint64_t number = 0;
   std::vector<links::node_id> to;
   {
-    const std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
     number = ++last_;
     for (const auto x : whom) {
       auto& its = made.all.emplace_back();
@@ -54,13 +54,13 @@ void questions::ask(const std::vector<links::node_id>& whom,
       else if (made.missing.insert(x).second)
         to.push_back(x);
     }
-    if (!to.empty()) {
-      made.told = std::move(told);
-      pending_.emplace(number, std::move(made));
+    if (to.empty()) {
+      lock.unlock();
+      return told(std::move(made.all));
     }
+    made.told = std::move(told);
+    pending_.emplace(number, std::move(made));
   }
-  if (to.empty())
-    return told(std::move(made.all));
   for (const auto x : to)
     send(x, letter_kind::question, storage::key_of(number) + text);
 }
@@ -97,16 +97,17 @@ void questions::answer(links::node_id from, std::string_view text,
   }
   if (busy)
     return send(from, letter_kind::reply, head(said::busy));
-  answer_(from, std::string{text}, [this, from, head](std::string said_here) {
-    {
-      const std::lock_guard lock(mutex_);
-      --answering_[from];
-    }
-    send(from, letter_kind::reply,
-         said_here.size() > limits_.answer_max
-           ? head(said::too_long)
-           : head(said::answer) + said_here);
-  });
+  answer_(from, std::string{text},
+          [this, from, head](const std::string& said_here) {
+            {
+              const std::lock_guard lock(mutex_);
+              --answering_[from];
+            }
+            send(from, letter_kind::reply,
+                 said_here.size() > limits_.answer_max
+                   ? head(said::too_long)
+                   : head(said::answer) + said_here);
+          });
 }
 
 void questions::settle(links::node_id from, std::uint64_t number, bool came,

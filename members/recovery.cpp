@@ -99,8 +99,8 @@ remains look_at_remains(const actors::node_options& as, cluster::node_id self) {
   const auto disk = open(as);
   remains made;
   made.shards = as.actors.shards;
-  for (std::uint16_t i = 0; i < made.shards; ++i) {
-    const auto tail = read_tail(*disk, i);
+  for (std::size_t i = 0; i < made.shards; ++i) {
+    const auto tail = read_tail(*disk, static_cast<std::uint16_t>(i));
     made.empty += tail.start.index == 0 ? 1 : 0;
     made.unsettled += tail.entries.size();
   }

@@ -56,7 +56,7 @@ void state_receiver::take(node_id from, const state_part& x) {
 
 bool state_receiver::begin(node_id from, const state_part& x) {
   end();
-  now_.emplace();
+  now_ = arrival{};
   now_->number = ++arrivals_;
   now_->from = from;
   now_->transfer = x.transfer;

@@ -59,7 +59,7 @@ void shard_actor::replace(cluster::log_index index,
   flush();
   while (applying_ != nullptr)
     apply_some(true);
-  replaced_.emplace();
+  replaced_ = replacement{};
   replaced_->index = index;
   replaced_->rows = std::move(rows);
   replaced_->taken = std::move(taken);
@@ -91,7 +91,8 @@ void shard_actor::write_new_state() {
       std::vector<storage::row> all;
       const bool in_files = storage::row_files::are_in(*rows);
       const auto prefix = storage::key_of(shard_);
-      for (std::uint8_t i = 0; i < cluster::row_family_names.size(); ++i)
+      constexpr std::uint8_t families = cluster::row_family_names.size();
+      for (std::uint8_t i = 0; i < families; ++i)
         storage_->state().scan(
           i, prefix, [&](std::string_view key, std::string_view value) {
             const auto family = static_cast<cluster::row_family>(i);

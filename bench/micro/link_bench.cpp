@@ -88,7 +88,7 @@ void one_way(benchmark::State& state) {
   const auto each = static_cast<std::uint64_t>(state.range(1));
   std::uint64_t sent = 2;
   std::vector<letter> turn;
-  for (auto _ : state) {
+  for ([[maybe_unused]] auto _ : state) {
     for (std::uint64_t i = 0; i < each; ++i)
       turn.push_back({right, lane::bulk, 1, bytes});
     nodes.a->its->send(turn);
@@ -109,7 +109,7 @@ BENCHMARK(one_way)
 void there_and_back(benchmark::State& state) {
   pair nodes;
   std::uint64_t received = 2;
-  for (auto _ : state) {
+  for ([[maybe_unused]] auto _ : state) {
     nodes.a->its->send({right, lane::consensus, 2, std::string(64, 'x')});
     nodes.a->wait(++received);
   }

@@ -72,6 +72,7 @@ void shard_state_machine::wait_for_owner(claim_command& x, time_point now) {
 }
 
 void shard_state_machine::give_to_waiting(
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): the claim ends here
   std::shared_ptr<const claim_command> next, time_point now,
   former_owners former) {
   if (next == nullptr || !is_live(next->who))

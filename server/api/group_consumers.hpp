@@ -40,6 +40,7 @@ public:
   struct group {
     std::string name;
     std::string filter;
+    // NOLINTNEXTLINE(modernize-use-nullptr): clang 14 misreads the default
     auto operator<=>(const group&) const = default;
   };
   struct order {

@@ -93,6 +93,7 @@ void ctl_answers::answer(std::string_view request, const std::string& by,
   ask(std::move(asked), told);
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): callers give both away
 void ctl_answers::ask(ctl_request asked, listener done) {
   if (of_.stopping())
     return done(ctl_failure{exit_unavailable, "the broker is stopping"});

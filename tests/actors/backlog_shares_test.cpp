@@ -72,7 +72,7 @@ BOOST_AUTO_TEST_CASE(clients_without_a_name_are_no_user) {
   std::vector<pin> pins;
   for (std::uint32_t i = 0; i < 10; ++i)
     pins.push_back(own(i, "c" + std::to_string(i), 10));
-  BOOST_TEST(full({shard(std::move(pins))}, 0).empty());
+  BOOST_TEST(full({shard(pins)}, 0).empty());
 }
 
 BOOST_AUTO_TEST_CASE(a_filter_of_several_is_cut_when_each_has_too_much) {

@@ -61,9 +61,10 @@ public:
                        cluster::log_index index, const std::string& entry,
                        bool own) = 0;
   /// What `to` needs in place of entries. The answer goes to `state_sent`.
-  virtual void send_state(cluster::node_id /*from*/, cluster::node_id /*to*/,
-                          std::uint16_t /*shard*/,
-                          std::shared_ptr<const stored_state> /*state*/) {
+  virtual void
+  send_state(cluster::node_id /*from*/, cluster::node_id /*to*/,
+             std::uint16_t /*shard*/,
+             const std::shared_ptr<const stored_state>& /*state*/) {
     wrong("a state is needed, though no log is trimmed");
   }
   virtual void granted(std::uint16_t shard,

@@ -94,8 +94,9 @@ void raft_simulation::send(node_id from, node_id to, std::uint16_t shard,
           });
 }
 
-void raft_simulation::send_state(node_id from, node_id to, std::uint16_t shard,
-                                 std::shared_ptr<const stored_state> state) {
+void raft_simulation::send_state(
+  node_id from, node_id to, std::uint16_t shard,
+  const std::shared_ptr<const stored_state>& state) {
   const auto index = state->start.index;
   const auto answer = [this, from, to, shard, life = node(from).life()](
                         std::optional<log_index> installed) {

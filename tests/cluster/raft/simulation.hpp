@@ -79,7 +79,7 @@ private:
                bool own) override;
   void send_state(cluster::node_id from, cluster::node_id to,
                   std::uint16_t shard,
-                  std::shared_ptr<const stored_state> state) override;
+                  const std::shared_ptr<const stored_state>& state) override;
   void granted(std::uint16_t shard,
                const std::vector<cluster::claim_granted>& all) override;
   void lost(std::uint16_t shard, const std::string& entry) override;
