@@ -32,6 +32,7 @@ std::vector<std::string> read_texts(const char* path) {
 
 std::vector<char*> pointers_to(std::vector<std::string>& texts) {
   std::vector<char*> all;
+  all.reserve(texts.size() + 1);
   for (auto& x : texts)
     all.push_back(x.data());
   all.push_back(nullptr);
@@ -61,7 +62,7 @@ new_lives::new_lives(std::string_view text) {
 
 new_lives new_lives::take() {
   const char* text = std::getenv(variable); // NOLINT(concurrency-mt-unsafe)
-  const new_lives made{text == nullptr ? std::string_view{} : text};
+  new_lives made{text == nullptr ? std::string_view{} : text};
   ::unsetenv(variable); // NOLINT(concurrency-mt-unsafe): one thread
   return made;
 }

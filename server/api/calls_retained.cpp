@@ -44,7 +44,7 @@ void complete(json::object& x) {
 }
 
 api_result list_messages(api_server& api, const api_request& request) {
-  const auto filter = request.parameter("topic");
+  const auto& filter = request.parameter("topic");
   // One more tells whether there is a next page.
   const auto most = request.page() * request.limit() + 1;
   json::object with{

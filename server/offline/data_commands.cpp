@@ -41,7 +41,7 @@ struct databases {
 
   /// Opening would make what is not there.
   static storage::data_format whole(const std::filesystem::path& directory) {
-    const auto format = storage::data_format::read(directory);
+    auto format = storage::data_format::read(directory);
     for (const auto* name : {"log.db", "state.db"})
       if (!std::filesystem::is_directory(directory / name))
         throw storage::storage_error(directory.string() + " has no " + name
