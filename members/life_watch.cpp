@@ -1,5 +1,6 @@
 #include "members/life_watch.hpp"
 
+#include "actors/clients/fresh_claims.hpp"
 #include "actors/shards/full_disks.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/rules.hpp"
@@ -34,10 +35,12 @@ void life_watch::tick() {
     });
   take(cluster::holds(cluster::rule::leases_end) ? lease_.at(now)
                                                  : standing::good);
-  if (is_given_up())
-    on_.shared().given_up();
-  else
+  if (refuse_at_ && now >= *refuse_at_)
+    refuse_waiting();
+  if (!is_given_up())
     end_lives();
+  else if (!refuse_at_)
+    on_.shared().given_up();
 }
 
 void life_watch::take(standing now) {
@@ -47,6 +50,7 @@ void life_watch::take(standing now) {
   auto& node = on_.shared();
   node.cut_off.store(now != standing::good);
   if (now == standing::good) {
+    refuse_at_.reset();
     on_.log({.level = actors::log_level::info,
              .cause = "cluster.lease",
              .text = "a majority of the nodes answers: clients are served"});
@@ -60,10 +64,26 @@ void life_watch::take(standing now) {
                      : "no majority has answered for cluster.node_timeout: "
                        "clients are disconnected, as other nodes may serve "
                        "them now"});
-  // Who waits for its session has no answer in sight.
-  node.end_clients({.reason = protocol::reason_code::use_another_server,
-                    .cause = "no majority of the cluster's nodes answers",
-                    .only_new = now == standing::doubtful});
+  // A client that is refused goes to another node at once, and a fresh claim
+  // from here would take its session there. None is made from now on.
+  refuse_at_ = on_.now() + actors::claim_is_fresh;
+  if (now == standing::lost)
+    end_clients(false);
+}
+
+/// Who waits for its session has no answer in sight.
+void life_watch::refuse_waiting() {
+  refuse_at_.reset();
+  end_clients(true);
+  if (told_ == standing::lost) // those whose claims were granted meanwhile
+    end_clients(false);
+}
+
+void life_watch::end_clients(bool only_new) {
+  on_.shared().end_clients(
+    {.reason = protocol::reason_code::use_another_server,
+     .cause = "no majority of the cluster's nodes answers",
+     .only_new = only_new});
 }
 
 bool life_watch::is_given_up() const {

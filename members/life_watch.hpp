@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 
 namespace troupe::members {
 
@@ -32,6 +33,8 @@ public:
 
 private:
   void take(lease::standing now);
+  void refuse_waiting();
+  void end_clients(bool only_new);
   void end_lives();
   /// The others have ended this life while it was away.
   bool is_given_up() const;
@@ -41,7 +44,8 @@ private:
   lease lease_;
   lives lives_;
   lease::standing told_ = lease::standing::lost;
-  bool writes_ = false; ///< a record is on its way
+  std::optional<lease::time_point> refuse_at_; ///< `refuse_waiting`
+  bool writes_ = false;                        ///< a record is on its way
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

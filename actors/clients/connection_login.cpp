@@ -1,6 +1,7 @@
 // A client that comes in, or proves again who it is: what `login` wants done.
 
 #include "actors/clients/connection.hpp"
+#include "actors/clients/fresh_claims.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/clients/shared_refusals.hpp"
 #include "actors/rules/event_reports.hpp"
@@ -22,9 +23,6 @@ namespace {
 
 constexpr std::string_view locked_elsewhere =
   "too many wrong passwords: try again later";
-
-/// Few clients give up sooner and come to another node.
-constexpr std::chrono::milliseconds claim_is_fresh{500};
 
 /// Whether other nodes of the cluster refuse the client.
 bool is_locked_elsewhere(reactor& on, const auth::identity& who) {
@@ -307,6 +305,10 @@ void connection::handle(const claim_late&) {
   } else if (login_ && input_.empty() && peer_has_closed()) {
     end(false, false, {"closed by the client", "tcp_closed", true});
     leave_reactor();
+  } else if (login_ && here().shared().cut_off.load()) {
+    constexpr auto why = "no majority of the cluster's nodes answers";
+    refuse(reason_code::server_unavailable, why, why);
+    leave_reactor();
   } else if (login_) { // it may have left a message, too
     claim_session(cluster::never);
   }
@@ -467,8 +469,12 @@ void connection::give_way() {
 
 void connection::handle(const kick& x) {
   const caf::strong_actor_ptr keep{ctrl()};
-  if (session_ == nullptr && fd_ >= 0 && login_ && login_->claims()
-      && x.reason == reason_code::use_another_server)
+  const bool waits = session_ == nullptr && fd_ >= 0 && login_
+                     && login_->claims()
+                     && x.reason == reason_code::use_another_server;
+  if (waits && !x.only_new && here().shared().cut_off.load())
+    return; // its claim may be fresh: those who wait get a kick of their own
+  if (waits)
     refuse(reason_code::server_unavailable, x.cause, x.cause);
   else if (x.only_new)
     return;

@@ -38,8 +38,12 @@ add_test(NAME cluster_crash_chaos CONFIGURATIONS chaos COMMAND
   Python3::Interpreter ${here}/cluster_crash_test.py --chaos --kills 50)
 set_tests_properties(cluster_crash_chaos PROPERTIES
   LABELS chaos ENVIRONMENT "${environment}")
+# A node wakes up as its lease ends, and finds CONNECTs that have waited.
+string(REPEAT "--trouble;pause;" 6 pauses)
+add_test(NAME cluster_crash_pauses CONFIGURATIONS chaos COMMAND
+  Python3::Interpreter ${here}/cluster_crash_test.py --kills 0 ${pauses})
 add_test(NAME cluster_crash_two_of_five CONFIGURATIONS chaos COMMAND
   Python3::Interpreter ${here}/cluster_crash_test.py
   --nodes 5 --kills 5 --trouble two_away --trouble two_away)
-set_tests_properties(cluster_crash_two_of_five PROPERTIES
+set_tests_properties(cluster_crash_pauses cluster_crash_two_of_five PROPERTIES
   LABELS chaos ENVIRONMENT "${environment}")

@@ -38,6 +38,7 @@ class Role(Observer):
         self.wanders = WANDERS
         # Of each CONNECT that was given up without an answer: Clean Start.
         self.given_up: list[bool] = []
+        self.last_refusal = "none"  # its claim may still be on its way
         self.heard = 0.0  # when the last answer came
         self.filters: list[Filter] = []  # it wants to have
         self.granted: set[Filter] = set()
@@ -86,8 +87,9 @@ class Role(Observer):
               and self.world.explains(self.address)):
             self.history.counts["disconnected by a node in trouble"] += 1
         elif reason is not None and not self.world.finished:
-            self.history.violated("protocol", f"{self.name}: DISCONNECT "
-                                              f"{reason:#04x} of the server")
+            self.history.violated(
+                "protocol", f"{self.name}: DISCONNECT {reason:#04x} of the server "
+                f"at {self.address.name}; its last refusal: {self.last_refusal}")
         gone = self.address.port is None
         how = self.leaving or ("killed" if gone else "lost")
         self.failed = self.leaving is None
@@ -139,6 +141,8 @@ class Role(Observer):
                                       will, world.patience)
         except Refused as e:
             self.failed = True
+            self.last_refusal = (f"{e.reason:#04x} at {address.name} "
+                                 f"{history.now():.3f}")
             if e.reason in NOT_NOW and world.explains(address):
                 history.counts["refused by a node in trouble"] += 1
             elif e.reason == SERVER_BUSY and self.given_up:
