@@ -75,7 +75,7 @@ BOOST_AUTO_TEST_CASE(what_a_former_owner_says_is_noticed) {
 }
 
 BOOST_AUTO_TEST_CASE(a_state_without_a_new_log_is_noticed) {
-  finds(rule::states_reset_logs, {"I", "node", "replicas"}, 8);
+  finds(rule::states_reset_logs, {"I", "node", "replicas"}, 25);
 }
 
 BOOST_AUTO_TEST_CASE(limits_from_the_configuration_are_noticed) {
