@@ -65,7 +65,7 @@ void life_watch::take(standing now) {
                        "clients are disconnected, as other nodes may serve "
                        "them now"});
   // A client that is refused goes to another node at once, and a fresh claim
-  // from here would take its session there. None is made from now on.
+  // from here would take its session there. New CONNECTs make none now.
   refuse_at_ = on_.now() + actors::claim_is_fresh;
   if (now == standing::lost)
     end_clients(false);

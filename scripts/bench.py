@@ -261,6 +261,12 @@ def certificates(chosen: list[Row]):
         yield pathlib.Path(name)
 
 
+def is_asked_for(row: Row, only: list[str]) -> bool:
+    if row.on_demand:
+        return row.name in only
+    return not only or any(map(row.name.startswith, only))
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(
         prog="./dev bench", description=__doc__.split("\n\n")[0],
@@ -303,9 +309,7 @@ def main() -> int:
              "http": http_rows, "rules": rules_rows,
              "doors": lambda: door_rows(args.storm_paced, args.storm_resumed)
              }[args.what]()
-    chosen = [row for row in known
-              if row.name in args.only or not row.on_demand
-              and any(map(row.name.startswith, args.only or [""]))]
+    chosen = [row for row in known if is_asked_for(row, args.only)]
     if not chosen:
         parser.error(f"no row is called {args.only[0]}; there are "
                      + ", ".join(row.name for row in known))
