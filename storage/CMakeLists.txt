@@ -20,6 +20,7 @@ troupe_library(storage SOURCES
   space_guard.cpp
   state_store.cpp
   state_writer.cpp
+  wal_pages.cpp
   wal_tail.cpp
   DEPENDS Threads::Threads)
 # Not for those who use the stores: the headers are heavy.

@@ -106,6 +106,8 @@ bool log_writer::write_group() {
   bytes_.add(bytes);
   largest_group_.raise_to(group_.size());
   told_(group_);
+  if (options_.sync)
+    pages_.synced(bytes);
   return true;
 }
 

@@ -4,6 +4,7 @@
 #include "storage/counter.hpp"
 #include "storage/database.hpp"
 #include "storage/log_store.hpp"
+#include "storage/wal_pages.hpp"
 #include "storage/work_queue.hpp"
 
 #include <rocksdb/write_batch.h>
@@ -83,6 +84,7 @@ private:
 
   const log_store_options& options_;
   database& db_;
+  wal_pages pages_{db_, options_.directory};
   work_queue<log_task> queue_;
   std::thread thread_;
   bool running_ = false; ///< started, not stopped, and no write has failed

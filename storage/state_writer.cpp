@@ -11,6 +11,13 @@
 
 namespace troupe::storage {
 
+namespace {
+
+/// Bytes of a row in a batch besides its own, and of a batch's header, at most.
+constexpr std::size_t overhead = 16;
+
+} // namespace
+
 void state_writer::push(state_task task) {
   if (!task.only_syncs)
     pushed_.fetch_add(1, std::memory_order_relaxed);
@@ -92,8 +99,10 @@ bool state_writer::replace(const state_task& task) {
 bool state_writer::write(const state_task& task) {
   if (row_files::are_in(task.rows))
     return replace(task);
-  rocksdb::WriteBatch batch;
   std::size_t bytes = 0;
+  for (const auto& row : task.rows)
+    bytes += row.key.size() + (row.value ? row.value->size() : 0);
+  rocksdb::WriteBatch batch{bytes + (task.rows.size() + 1) * overhead};
   for (const auto& row : task.rows) {
     if (row.family == options_.how.broken.loses_family)
       continue;
@@ -102,7 +111,6 @@ bool state_writer::write(const state_task& task) {
       batch.Put(family, row.key, *row.value);
     else
       batch.Delete(family, row.key);
-    bytes += row.key.size() + (row.value ? row.value->size() : 0);
   }
   const auto status = db_->Write({}, &batch);
   if (!status.ok()) {
@@ -150,7 +158,7 @@ bool state_writer::flush_if_full(std::size_t written) {
 
 bool state_writer::sync() {
   sync_due_.reset();
-  unsynced_bytes_ = 0;
+  const auto bytes = std::exchange(unsynced_bytes_, 0);
   if (unsynced_.empty())
     return true;
   const auto begin = clock::now();
@@ -167,6 +175,7 @@ bool state_writer::sync() {
   for (const auto& [shard, applied_index] : unsynced_)
     told_(shard, applied_index);
   unsynced_.clear();
+  pages_.synced(bytes);
   return true;
 }
 

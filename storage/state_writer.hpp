@@ -4,6 +4,7 @@
 #include "storage/counter.hpp"
 #include "storage/database.hpp"
 #include "storage/state_store.hpp"
+#include "storage/wal_pages.hpp"
 #include "storage/work_queue.hpp"
 
 #include <atomic>
@@ -60,6 +61,7 @@ private:
 
   const state_store_options& options_;
   database& db_;
+  wal_pages pages_{db_, options_.directory};
   work_queue<state_task> queue_;
   std::thread thread_;
   bool running_ = false; ///< started, not stopped, and no write has failed
