@@ -35,10 +35,14 @@ public:
     since_ = std::max(since_, asked);
     ever_ = true;
   }
+  /// When it stops being good, without another answer.
+  time_point good_until() const noexcept {
+    return ever_ ? since_ + span_ / 2 : time_point::min();
+  }
   standing at(time_point now) const noexcept {
     if (!ever_ || now - since_ >= span_)
       return standing::lost;
-    return now - since_ >= span_ / 2 ? standing::doubtful : standing::good;
+    return now >= good_until() ? standing::doubtful : standing::good;
   }
 
 private:

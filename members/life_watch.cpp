@@ -19,6 +19,7 @@ life_watch::life_watch(actors::reactor& on, cluster::raft_log& log,
     lease_(span),
     lives_(span) {
   on_.shared().cut_off.store(true); // until a majority has answered
+  tell_deadline();
 }
 
 void life_watch::tick() {
@@ -29,6 +30,7 @@ void life_watch::tick() {
       if (alive.expired() || !index)
         return;
       lease_.answered(now);
+      tell_deadline();
       // The answers to several questions may come at once, the oldest first.
       if (lease_.at(on_.now()) == standing::good)
         take(standing::good);
@@ -41,6 +43,11 @@ void life_watch::tick() {
     end_lives();
   else if (!refuse_at_)
     on_.shared().given_up();
+}
+
+void life_watch::tell_deadline() {
+  if (cluster::holds(cluster::rule::leases_end))
+    on_.shared().claims_until.store(lease_.good_until());
 }
 
 void life_watch::take(standing now) {
@@ -80,10 +87,9 @@ void life_watch::refuse_waiting() {
 }
 
 void life_watch::end_clients(bool only_new) {
-  on_.shared().end_clients(
-    {.reason = protocol::reason_code::use_another_server,
-     .cause = "no majority of the cluster's nodes answers",
-     .only_new = only_new});
+  on_.shared().end_clients({.reason = protocol::reason_code::use_another_server,
+                            .cause = actors::no_majority,
+                            .only_new = only_new});
 }
 
 bool life_watch::is_given_up() const {

@@ -32,6 +32,7 @@ public:
   void tick();
 
 private:
+  void tell_deadline();
   void take(lease::standing now);
   void refuse_waiting();
   void end_clients(bool only_new);

@@ -226,6 +226,7 @@ private:
   bool peer_has_closed() const noexcept;
   /// @param fresh_until  as `claim_command::fresh_until`, by this node's clock.
   void claim_session(cluster::time_point fresh_until);
+  void claim_again();
   void verified(const auth::chain_answer& answer);
   void send_auth(protocol::reason_code reason, std::string_view method,
                  protocol::bytes_view data);

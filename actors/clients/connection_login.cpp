@@ -45,7 +45,7 @@ login_surroundings connection::surroundings() const {
           .peer = peer_,
           .certificate = certificate_.get(),
           .stopping = shared.stopping.load(std::memory_order_relaxed),
-          .cut_off = shared.cut_off.load(std::memory_order_relaxed),
+          .cut_off = here().now() >= shared.claims_until.load(),
           .now = here().now(),
           .stored_now = shared.as_stored(here().now()),
           .wall_ms = shared.options.world.wall_ms()};
@@ -305,13 +305,19 @@ void connection::handle(const claim_late&) {
   } else if (login_ && input_.empty() && peer_has_closed()) {
     end(false, false, {"closed by the client", "tcp_closed", true});
     leave_reactor();
-  } else if (login_ && here().shared().cut_off.load()) {
-    constexpr auto why = "no majority of the cluster's nodes answers";
-    refuse(reason_code::server_unavailable, why, why);
-    leave_reactor();
   } else if (login_) { // it may have left a message, too
-    claim_session(cluster::never);
+    claim_again();
   }
+}
+
+void connection::claim_again() {
+  const auto until = here().shared().claims_until.load();
+  if (here().now() < until) {
+    claim_session(repeated_claim_is_fresh(until));
+    return;
+  }
+  refuse(reason_code::server_unavailable, no_majority, no_majority);
+  leave_reactor();
 }
 
 void connection::handle(const claim_refused& x) {

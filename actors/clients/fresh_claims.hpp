@@ -1,11 +1,27 @@
 #pragma once
 // How long a claim in a cluster can take a session from somebody.
 
+#include "cluster/records.hpp"
+
 #include <chrono>
+#include <string_view>
 
 namespace troupe::actors {
 
 /// Few clients give up sooner and come to another node.
 inline constexpr std::chrono::milliseconds claim_is_fresh{500};
+
+/// Until when the claim of a client that is known to have waited is fresh: not
+/// beyond the first moment at which its node may send it away.
+/// @param claims_until  see `shared_state`.
+constexpr cluster::time_point
+repeated_claim_is_fresh(cluster::time_point claims_until) noexcept {
+  return claims_until == cluster::never ? cluster::never
+                                        : claims_until + claim_is_fresh;
+}
+
+/// Why a node without a lease makes no claim.
+inline constexpr std::string_view no_majority =
+  "no majority of the cluster's nodes answers";
 
 } // namespace troupe::actors

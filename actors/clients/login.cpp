@@ -1,6 +1,7 @@
 #include "actors/clients/login.hpp"
 
 #include "actors/clients/end_reasons.hpp"
+#include "actors/clients/fresh_claims.hpp"
 #include "auth/placeholders.hpp"
 #include "protocol/topic.hpp"
 
@@ -264,6 +265,8 @@ login::step login::admit(const login_surroundings& at) {
 }
 
 login::step login::claim_session(const login_surroundings& at) {
+  if (at.cut_off) // since its CONNECT, while its password was checked
+    return no(reason_code::server_unavailable, no_majority);
   protocol::byte_buffer room;
   if (!protocol::encode_connack(room, connack(true, at.listener.mqtt()),
                                 said_.version, said_.packet_limit))

@@ -1,6 +1,7 @@
 // What a CONNECT says, and the CONNACK that answers it.
 
 #include "actors/clients/end_reasons.hpp"
+#include "actors/clients/fresh_claims.hpp"
 #include "actors/clients/login.hpp"
 #include "protocol/hash.hpp"
 #include "protocol/publish_rules.hpp"
@@ -133,8 +134,7 @@ login::objection login::check(const protocol::connect_packet& in,
   if (at.stopping)
     return no(reason_code::server_unavailable, "the server is shutting down");
   if (at.cut_off)
-    return no(reason_code::server_unavailable,
-              "no majority of the cluster's nodes answers");
+    return no(reason_code::server_unavailable, no_majority);
   if (at.overload.level == overload_level::refusing) {
     count(at.numbers.overload_refused);
     if (in.version != protocol_version::mqtt_5_0)

@@ -121,6 +121,10 @@ struct shared_state {
   std::atomic<bool> takes_clients{true}; ///< else those that come wait
   /// No majority of the cluster's nodes answers: nobody new is taken.
   std::atomic<bool> cut_off{false};
+  /// From then on nobody new is taken, unless a majority answers again. A node
+  /// that wakes up from a pause reads CONNECTs before it finds itself
+  /// `cut_off`.
+  std::atomic<cluster::time_point> claims_until{cluster::never};
   /// Operators' questions are given up: the node is about to end.
   std::atomic<bool> no_more_questions{false};
   /// Nothing is taken that would need the disk.

@@ -38,6 +38,7 @@ struct coming_in {
   net::endpoint peer = *net::endpoint::parse("192.0.2.7:50000");
   std::optional<net::peer_certificate> certificate;
   bool stopping = false;
+  bool cut_off = false;
   std::chrono::steady_clock::time_point now{1h};
   login its;
 
@@ -60,6 +61,7 @@ struct coming_in {
                          .peer = peer,
                          .certificate = certificate ? &*certificate : nullptr,
                          .stopping = stopping,
+                         .cut_off = cut_off,
                          .now = now,
                          .stored_now = now,
                          .wall_ms = 1'000});
@@ -121,6 +123,14 @@ protocol::connect_packet connect_as(std::string_view id) {
 }
 
 } // namespace
+
+BOOST_AUTO_TEST_CASE(no_claim_is_made_if_the_lease_ends_during_a_login) {
+  coming_in x;
+  BOOST_TEST_REQUIRE(is<login::inquiry>(x.connect(connect_as("c"))));
+  x.cut_off = true;
+  x.verified(true);
+  BOOST_TEST((x.refused(x.admit()) == reason_code::server_unavailable));
+}
 
 BOOST_AUTO_TEST_CASE(a_login_goes_from_connect_to_the_claim) {
   coming_in x;

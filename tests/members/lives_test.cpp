@@ -77,6 +77,39 @@ BOOST_AUTO_TEST_CASE(a_node_without_a_majority_serves_nobody) {
   BOOST_TEST(again.session_present);
 }
 
+BOOST_AUTO_TEST_CASE(a_node_that_wakes_up_without_a_lease_makes_no_claim) {
+  three_nodes all{with_leases()};
+  const auto stopped = other(all.leader());
+  all.pause(stopped);
+  all.advance(6s);
+  auto& first = all.begin_connect(stopped, with_will);
+  auto& moved = all.connect(other(stopped), with_will);
+  all.pause(stopped, false);
+  all.advance(2s);
+  BOOST_TEST((first.connack_reason == reason_code::server_unavailable));
+  BOOST_TEST(moved.live());
+}
+
+BOOST_AUTO_TEST_CASE(a_repeated_claim_is_stale_once_its_client_is_refused) {
+  three_nodes all{with_leases()};
+  const auto leader = all.leader(troupe::cluster::shard_of(with_will.id, 4));
+  const auto slow = other(leader);
+  all.connect(leader, with_will).disconnect();
+  all.advance(100ms);
+  all.slow_down(slow, 700ms); // the first claim comes late
+  auto& first = all.begin_connect(slow, with_will);
+  all.advance(100ms);
+  all.slow_down(slow, 7s); // and the second one when the client has gone on
+  all.advance(800ms);
+  all.cut(slow);
+  all.advance(6s);
+  BOOST_TEST_REQUIRE((first.connack_reason == reason_code::server_unavailable));
+  auto& moved = all.connect(leader, with_will);
+  all.cut(slow, false);
+  all.advance(3s);
+  BOOST_TEST(moved.live());
+}
+
 BOOST_AUTO_TEST_CASE(a_short_pause_ends_nothing) {
   three_nodes all{with_leases()};
   for (const auto node : {all.leader(), other(all.leader())}) {
