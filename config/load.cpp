@@ -212,8 +212,7 @@ void loader::read_file(const sources& from) {
     return report(from.file, "", why.what());
   }
   for (const auto& e : read_toml(text, from.file, problems_))
-    if (std::ranges::count(rule_sections, e.path.front()) == 0
-        && e.path.front() != "schema_registry")
+    if (std::ranges::count(rule_sections, e.path.front()) == 0)
       take(e);
     else if (values_.text_with_rules.empty())
       values_.text_with_rules = text;

@@ -366,7 +366,7 @@ struct settings {
   [[nodiscard]] bool serves_http() const { return http.enable || https.enable; }
 };
 
-inline constexpr std::string_view rule_sections[] = {"connectors", "actions",
-                                                     "sources", "rule_engine"};
+inline constexpr std::string_view rule_sections[] = {
+  "connectors", "actions", "sources", "rule_engine", "schema_registry"};
 
 } // namespace troupe::config
