@@ -113,7 +113,11 @@ spec:
             matchLabels: { app: troupe }
       containers:
         - name: troupe
+          # Built from ../container and loaded onto the machines; else put its
+          # name in your registry here. Without a policy a name without a tag is
+          # always pulled, and this one from a public registry.
           image: troupe
+          imagePullPolicy: IfNotPresent
           env:
             - name: TROUPE_NODE__NAME
               valueFrom:

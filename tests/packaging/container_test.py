@@ -169,6 +169,9 @@ class Kubernetes(InFolder):
         self.assertEqual(f"{user['runAsUser']}:{user['runAsGroup']}",
                          instruction("USER"))
 
+    def test_the_image_that_was_built_is_taken_and_not_pulled(self) -> None:
+        self.assertEqual("IfNotPresent", self.container.get("imagePullPolicy"))
+
     def test_the_probe_asks_for_a_page_that_is_there(self) -> None:
         probe = self.container["readinessProbe"]["httpGet"]
         with Broker(http=True) as broker:
