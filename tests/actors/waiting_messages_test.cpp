@@ -47,9 +47,9 @@ BOOST_AUTO_TEST_CASE(queues_on_several_threads_come_to_nothing_in_the_end) {
   waiting_messages all;
   const auto large = of_size(8'192);
   std::atomic<std::int64_t> bytes{0};
-  std::vector<std::thread> threads;
-  for (int i = 0; i < 4; ++i)
-    threads.emplace_back([&] {
+  std::vector<std::thread> threads(4);
+  for (auto& one : threads)
+    one = std::thread([&] {
       for (int n = 0; n < 2'000; ++n) {
         bytes += static_cast<std::int64_t>(all.added(*large));
         bytes -= static_cast<std::int64_t>(all.removed(*large));

@@ -99,6 +99,7 @@ BOOST_AUTO_TEST_CASE(of_parts_each_has_its_own_users) {
     texts[user_table::part_of(name, 7)] += name + ":*\n";
   }
   std::vector<std::shared_ptr<const user_table>> parts;
+  parts.reserve(texts.size());
   for (const auto& x : texts)
     parts.push_back(table_of(x));
   parts[3] = nullptr;

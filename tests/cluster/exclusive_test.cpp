@@ -23,7 +23,7 @@ struct exclusive_shard : durable_shard {
   exclusive_shard()
     : durable_shard({.shard = 0, .shards = 1, .in_cluster = true}) {
     effects.on_forward = [&](auto, forward_command&& x) {
-      forwarded.push_back(std::move(x));
+      forwarded.emplace_back(std::move(x));
     };
     effects.on_forwarded = [](auto, auto) {};
   }

@@ -111,8 +111,10 @@ BOOST_AUTO_TEST_CASE(strangers_are_closed_and_fill_neither_memory_nor_log) {
     BOOST_TEST(x.is_closed_within(5));
   }
   // Half-open ones: the oldest make room, the others have their time.
+  constexpr std::size_t many = 20;
   std::vector<test::stranger> idle;
-  for (int i = 0; i < 20; ++i)
+  idle.reserve(many);
+  for (std::size_t i = 0; i < many; ++i)
     idle.emplace_back(port);
   for (const auto& x : idle)
     BOOST_TEST(x.is_closed_within(5));

@@ -145,6 +145,7 @@ void test_node::log(severity, std::string_view line) {
 
 void introduce(const std::vector<test_node*>& all) {
   std::vector<peer_address> peers;
+  peers.reserve(all.size());
   for (const auto* one : all)
     peers.push_back({one->id(), one->address()});
   for (auto* one : all)

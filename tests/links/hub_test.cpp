@@ -81,8 +81,9 @@ BOOST_AUTO_TEST_CASE(each_thread_keeps_its_order) {
   test::introduce({&a, &b});
   BOOST_TEST_REQUIRE(a.wait_up(b));
   std::vector<std::thread> threads;
-  for (std::uint16_t i = 0; i < next.size(); ++i)
-    threads.emplace_back([&, i] {
+  threads.reserve(next.size());
+  for (std::size_t channel = 0; channel < next.size(); ++channel)
+    threads.emplace_back([&, i = static_cast<std::uint16_t>(channel)] {
       std::vector<letter> turn;
       for (std::uint32_t number = 0; number < each; ++number) {
         std::string bytes(sizeof number, '\0');

@@ -19,6 +19,7 @@ struct box {
     std::vector<letter> all;
     its.take(all);
     std::vector<std::string> made;
+    made.reserve(all.size());
     for (const auto& x : all)
       made.push_back(x.bytes);
     return made;

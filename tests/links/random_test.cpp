@@ -111,9 +111,8 @@ struct world {
         std::any_of(streams.begin(), streams.end(), [&](const auto& x) {
           return x->ends[i]->place && !x->ends[i]->its.has_ended();
         });
-      if (!under_way && chance(3))
-        dial(i);
-      else if (!everything && chance(50)) // as whoever did not see it yet
+      // The second as whoever did not see it yet.
+      if ((!under_way && chance(3)) || (!everything && chance(50)))
         dial(i);
     }
     for (std::size_t i = 0; i < streams.size(); ++i) {

@@ -103,7 +103,7 @@ BOOST_AUTO_TEST_CASE(whom_the_owner_refuses) {
     {clone(own, node(1, "a")), "two processes"}};
   for (const auto& [why, words] : all) {
     link_pair x;
-    x.dialed.policy = [&](const hello&) { return why; };
+    x.dialed.policy = [answer = why](const hello&) { return answer; };
     check(x, why.why, {"node 1 \"a\"", "node 2 \"b\"", words});
     link_pair y;
     y.dialer.policy = x.dialed.policy;

@@ -23,7 +23,7 @@ public:
   struct node final : post {
     void send(std::vector<links::letter>& all) override {
       for (auto& x : all)
-        in->on_its_way.push_back({self, std::move(x)});
+        in->on_its_way.emplace_back(self, std::move(x));
     }
     three* in = nullptr;
     node_id self{};
@@ -66,7 +66,7 @@ public:
   node& at(node_id x) { return nodes.at(static_cast<std::size_t>(x) - 1); }
   void ask(const std::string& text) {
     nodes[0].its->ask({node_id{2}, node_id{3}}, text, start + 2s,
-                      [this](std::vector<node_answer> all) {
+                      [this](const std::vector<node_answer>& all) {
                         ++told;
                         said.clear();
                         for (const auto& x : all)

@@ -359,7 +359,9 @@ std::size_t three_nodes::sent(members::letter_kind kind) const {
 std::size_t three_nodes::logged(std::uint32_t node) const {
   std::size_t sum = 0;
   auto& its = *members_.at(node - 1)->node;
-  for (std::uint16_t i = 0; i < its.shared().shard_actors.size(); ++i)
+  const auto shards =
+    static_cast<std::uint16_t>(its.shared().shard_actors.size());
+  for (std::uint16_t i = 0; i < shards; ++i)
     its.storage()->log().read(i, 0, [&](std::uint64_t, auto) {
       ++sum;
       return true;
@@ -370,7 +372,9 @@ std::size_t three_nodes::logged(std::uint32_t node) const {
 bool three_nodes::got_state(std::uint32_t node) const {
   auto& its = *members_.at(node - 1)->node;
   bool found = false;
-  for (std::uint16_t i = 0; i < its.shared().shard_actors.size(); ++i)
+  const auto shards =
+    static_cast<std::uint16_t>(its.shared().shard_actors.size());
+  for (std::uint16_t i = 0; i < shards; ++i)
     found |= its.storage()->state().get(0, cluster::start_key(i)).has_value();
   return found;
 }
@@ -393,7 +397,8 @@ std::map<std::string, std::string> three_nodes::rows(std::uint32_t node) const {
   using cluster::row_family;
   auto& from = *members_.at(node - 1)->node->storage();
   std::map<std::string, std::string> all;
-  for (std::uint8_t i = 0; i < cluster::row_family_names.size(); ++i) {
+  constexpr std::uint8_t families = cluster::row_family_names.size();
+  for (std::uint8_t i = 0; i < families; ++i) {
     const auto family = static_cast<row_family>(i);
     if (family == row_family::backlog || family == row_family::message)
       continue;

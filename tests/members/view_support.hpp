@@ -39,9 +39,9 @@ public:
     made.version = "1.2.3";
     made.started_ms = wall - 60'000;
     made.wall_ms = wall + ahead_ms[node - 1];
-    for (std::uint16_t i = 0; i < leaders.size(); ++i) {
+    for (std::size_t i = 0; i < leaders.size(); ++i) {
       members::replica_figures x;
-      x.shard = i;
+      x.shard = static_cast<std::uint16_t>(i);
       x.leads = leaders[i] == node;
       x.voters = 3;
       x.leader = links::node_id{leaders[i]};

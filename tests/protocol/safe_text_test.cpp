@@ -10,10 +10,13 @@ BOOST_AUTO_TEST_CASE(what_a_terminal_obeys_is_shown) {
 }
 
 BOOST_AUTO_TEST_CASE(what_a_reader_cannot_see_is_shown) {
+  // NOLINTBEGIN(misc-misleading-bidirectional): they are the subject, as
+  // escapes
   BOOST_TEST(printable("pay \u202e001$ \u202c") == R"(pay \u202e001$ \u202c)");
   for (const auto* const x : {"\u200b", "\u200e", "\u200f", "\u061c", "\u2028",
                               "\u2066", "\u2069", "\ufeff", "\U000e0041"})
     BOOST_TEST(printable(x).front() == '\\');
+  // NOLINTEND(misc-misleading-bidirectional)
 }
 
 BOOST_AUTO_TEST_CASE(what_people_write_stays_as_it_is) {
@@ -32,10 +35,13 @@ BOOST_AUTO_TEST_CASE(bytes_that_are_no_utf8_are_shown) {
 }
 
 BOOST_AUTO_TEST_CASE(json_has_the_same_value) {
+  // NOLINTBEGIN(misc-misleading-bidirectional): they are the subject, as
+  // escapes
   BOOST_TEST(json_string("a\"b\\c\x1b\u202e\U000e0041")
              == R"("a\"b\\c\u001b\u202e\udb40\udc41")");
   BOOST_TEST(printable_json("{\"\u202e\":\n\"\\u001b\x7f\"}\n")
              == "{\"\\u202e\":\n\"\\u001b\\u007f\"}\n");
+  // NOLINTEND(misc-misleading-bidirectional)
 }
 
 BOOST_AUTO_TEST_CASE(a_word_is_quoted_if_it_could_be_several) {

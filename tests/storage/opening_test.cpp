@@ -45,9 +45,9 @@ struct fixture {
   /// A state database with values in files of their own.
   state_store_options fill_state() {
     directory = home / "state.db";
-    const state_store_options small{.directory = directory,
-                                    .families = {"message"},
-                                    .memtable_bytes = 64 << 10};
+    state_store_options small{.directory = directory,
+                              .families = {"message"},
+                              .memtable_bytes = 64 << 10};
     {
       told_applied told;
       state_store state{small};

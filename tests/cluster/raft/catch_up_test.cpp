@@ -36,7 +36,7 @@ struct without_c : three {
 
 /// Node 3 has the rows of node 1's state on its disk, with their start.
 log_start copy_rows(three& all) {
-  const auto start = all.a.log->at(all.a.committed.size());
+  auto start = all.a.log->at(all.a.committed.size());
   BOOST_REQUIRE(all.c.log->expect(start.index));
   all.c.options.start = start;
   all.c.committed = all.a.committed;
