@@ -162,7 +162,18 @@ def measure_connects(row: Row, programs: Programs, _: list[str]) -> Result:
     with running(programs) as nodes:
         found = generators(load, nodes.ports, nodes.pids, programs, [])
         nodes.check()
-    return {**found, "single": single(row, programs, [])}
+    return {**found, "apart": apart(load, row, programs)}
+
+
+def apart(load: str, row: Row, programs: Programs) -> Result:
+    """The load on three nodes that are each alone: what the machine leaves for
+    a cluster, whose nodes and generators have the same sockets to serve."""
+    with contextlib.ExitStack() as stack:
+        nodes = [stack.enter_context(broker(TROUPE, row, programs))
+                 for _ in range(3)]
+        found = generators(load, [ports["tcp"] for ports, _ in nodes],
+                           [pid for _, pid in nodes], programs, [])
+    return found
 
 
 # ---- faults -----------------------------------------------------------------
