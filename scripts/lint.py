@@ -6,6 +6,9 @@ A source is checked again when its compile command, .clang-tidy, the version of
 clang-tidy, the source itself or one of this repository's headers that it
 includes has changed. Which headers those are is what the last build recorded,
 so build first.
+
+The static analyzer follows the paths through functions only in sources that
+are named or chosen by --since: through all of them it takes hours.
 """
 
 import argparse
@@ -115,15 +118,16 @@ def digest(seed: bytes, entry: dict, files: list[pathlib.Path]) -> str:
 # well be included.
 FOLDERS = "|".join(sorted(p.parent.name for p in ROOT.glob("*/CMakeLists.txt")
                           if p.parent.name != "build"))
-JOINED = [f"--header-filter=/({FOLDERS})/([^/]+/)*[^/]+\\.[hc]pp$",
+JOINED = [f"--header-filter=/({FOLDERS})/([^/]+/)*[^/]+\\.([hc]pp|c)$",
           "--checks=-bugprone-suspicious-include"]
 
 
-def check(folder: pathlib.Path, files: list[pathlib.Path],
-          command: str) -> tuple[bool, str]:
+def check(folder: pathlib.Path, files: list[pathlib.Path], command: str,
+          analyzes: bool) -> tuple[bool, str]:
     """Whether the sources pass, which are compiled alike, and the findings."""
     name = hashlib.sha256(repr(files).encode()).hexdigest()[:16]
-    joined = folder / f"{name}.cpp"
+    # Under any other name clang's analyzer passes over what a file includes.
+    joined = folder / f"{'UnifiedSource' if analyzes else ''}{name}{files[0].suffix}"
     joined.write_text("".join(f'#include "{file}"\n' for file in files))
     try:
         done = subprocess.run(
@@ -137,7 +141,7 @@ def check(folder: pathlib.Path, files: list[pathlib.Path],
     if "[clang-diagnostic-" in done.stdout and len(files) > 1:
         # They do not go together after all.
         half = len(files) // 2
-        first, second = (check(folder, part, command)
+        first, second = (check(folder, part, command, analyzes)
                          for part in (files[:half], files[half:]))
         return first[0] and second[0], first[1] + second[1]
     return False, done.stdout or done.stderr
@@ -165,7 +169,9 @@ def main() -> int:
 
     version = subprocess.run(["clang-tidy", "--version"], check=True,
                              stdout=subprocess.PIPE).stdout
-    seed = version + (ROOT / ".clang-tidy").read_bytes() + repr(EXTRA).encode()
+    analyzes = bool(args.since or args.files)
+    seed = (version + (ROOT / ".clang-tidy").read_bytes() + repr(EXTRA).encode()
+            + (b"analyzed" if analyzes else b""))
     passed = ROOT / "build" / "lint" / "passed"
     passed.mkdir(parents=True, exist_ok=True)
 
@@ -204,7 +210,8 @@ def main() -> int:
     joined = passed.parent / "joined"
     joined.mkdir(exist_ok=True)
     with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
-        running = {pool.submit(check, joined, files, commands[files[0]]): files
+        running = {pool.submit(check, joined, files, commands[files[0]],
+                               analyzes): files
                    for files in groups({f: commands[f] for f in work})}
         for one in concurrent.futures.as_completed(running):
             files = running[one]
