@@ -119,6 +119,9 @@ class Publish(unittest.TestCase):
                           202)
             client.subscribe("kept")
             self.assertEqual([("kept", b"state")], client.take(1))
+            # While a new filter is searched for among retained messages, live ones
+            # keep their order by topic only; another test expects it across topics.
+            self.api.post("/publish", message("kept", "", retain=True, qos=1))
 
     def test_roles(self):
         made = self.broker.ctl("api-key", "create", "shop", "--role",

@@ -9,6 +9,7 @@ import unittest
 
 from broker import (DISCONNECT, SUBACK, Client, ConfiguredBroker, string,
                     troupe, wait_until)
+from ports import free_port
 
 
 def section(name, *lines, kind="tcp", bind="127.0.0.1:0"):
@@ -226,8 +227,7 @@ class KindsTest(Listeners):
         self.assertFalse(path.exists())
 
     def test_an_address_may_be_widened_and_a_file_may_change_names(self):
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = free.getsockname()[1]
+        port = free_port()  # none that a client has on another address
         self.start(section("a", bind=f"127.0.0.1:{port}")
                    + section("x", bind="one.sock", kind="unix")
                    + section("y", bind="two.sock", kind="unix"))
