@@ -73,7 +73,8 @@ struct release_command {
   std::shared_ptr<session_record> record; ///< null: the session ends
   std::uint32_t expiry_interval = 0;
   will_fate will = will_fate::publish;
-  /// In a cluster: some of the owner are still on their way to topic shards.
+  /// In a cluster: some of the owner are still on their way to topic shards,
+  /// until a `settled_command` says otherwise.
   bool left_publications = false;
 };
 
@@ -248,6 +249,12 @@ struct fence_command {
   client_ref former;
 };
 
+/// In a cluster: what `former` has left on its way when it released a session
+/// is committed. Whoever has the session next need not fence it.
+struct settled_command {
+  client_ref former;
+};
+
 /// From here on decides whether the shard keeps a message; in a cluster for the
 /// rest of its entry. Whoever proposes what it decides proposes it with that,
 /// so that all replicas decide alike.
@@ -333,17 +340,16 @@ struct retained_read {
   std::size_t limit = 100;
 };
 
-using command =
-  std::variant<publish_command, claim_command, release_command,
-               subscribe_command, checkpoint_command, inbound_command,
-               inbound_end_command, inbound_forget_command, outbound_command,
-               hold_command, advance_command, group_online_command,
-               group_done_command, group_return_command, group_cursor_command,
-               remove_retained_command, time_command, restart_command,
-               limits_command, forward_command, forwarded_command,
-               node_ended_command, group_member_command, group_hand_command,
-               put_record_command, owner_silent_command, give_up_command,
-               exclusive_command, fence_command, fetch_read, retained_read>;
+using command = std::variant<
+  publish_command, claim_command, release_command, subscribe_command,
+  checkpoint_command, inbound_command, inbound_end_command,
+  inbound_forget_command, outbound_command, hold_command, advance_command,
+  group_online_command, group_done_command, group_return_command,
+  group_cursor_command, remove_retained_command, time_command, restart_command,
+  limits_command, forward_command, forwarded_command, node_ended_command,
+  group_member_command, group_hand_command, put_record_command,
+  owner_silent_command, give_up_command, exclusive_command, fence_command,
+  settled_command, fetch_read, retained_read>;
 
 struct boxed_command {
   command what;

@@ -82,6 +82,7 @@ struct Command {
     exclusive @28 :Exclusive;
     giveUp @29 :GiveUp;
     fence @30 :Common.ClientRef; # what it has published counts no more
+    settled @31 :Common.ClientRef; # what it has published is committed
   }
 }
 

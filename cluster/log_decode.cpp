@@ -176,6 +176,8 @@ command read_command(wire::Command::Reader from, const source& in,
   }
   case wire::Command::FENCE:
     return fence_command{read(from.getFence())};
+  case wire::Command::SETTLED:
+    return settled_command{read(from.getSettled())};
   case wire::Command::PUT_RECORD: {
     const auto at = from.getPutRecord();
     put_record_command x;

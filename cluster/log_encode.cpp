@@ -106,6 +106,9 @@ struct command_words {
   std::size_t operator()(const fence_command&) const {
     return words_of<wire::ClientRef>;
   }
+  std::size_t operator()(const settled_command&) const {
+    return words_of<wire::ClientRef>;
+  }
   std::size_t operator()(const put_record_command& x) const {
     auto sum = words_of<wire::PutRecord> + text(x.key) + 1
                + (x.value ? data_words(x.value->size()) : 0);
@@ -259,6 +262,9 @@ struct command_writer {
     copy_to(at.initAfter(size(x.after)), x.after);
   }
   void operator()(const fence_command& x) { write(to.initFence(), x.former); }
+  void operator()(const settled_command& x) {
+    write(to.initSettled(), x.former);
+  }
   void operator()(const group_member_command& x) {
     auto at = to.initGroupMember();
     group(at, x);

@@ -34,6 +34,7 @@ struct AppliedRow {
   backlogBytes @14 :UInt64;   # their topics, payloads and properties
   shared @15 :UInt64;         # rows of `message`
   proposers @16 :List(Proposer); # in a cluster, one of each node
+  former @17 :List(FormerOwner); # in a cluster, the oldest first
 }
 
 struct Proposer {
@@ -59,13 +60,14 @@ struct SessionRow {
   owner @9 :Common.ClientRef; # null: gone at the next start
   claim @10 :Log.Claim;       # waits for the owner to leave; null: none
   claimDue @11 :Int64 = 0x7fffffffffffffff; # milliseconds, no longer than that
-  former @12 :List(FormerOwner);
+  unused @12 :List(FormerOwner); # not read: of lives that a start has ended
 }
 
 struct FormerOwner {
   # What it has published may still be on its way to shards.
   who @0 :Common.ClientRef;
-  until @1 :Int64; # milliseconds; not never
+  until @1 :Int64;   # milliseconds; not never
+  client @2 :UInt64; # hash of its Client Identifier, as for shards
 }
 
 struct FilterRow {

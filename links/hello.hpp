@@ -24,8 +24,8 @@ std::string_view name_of(lane x) noexcept;
 
 /// Versions of the protocol that a build speaks.
 struct version_range {
-  std::uint16_t lowest = 2;
-  std::uint16_t highest = 2;
+  std::uint16_t lowest = 3;
+  std::uint16_t highest = 3;
 };
 
 /// How a node introduces itself.

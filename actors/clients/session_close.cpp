@@ -72,7 +72,14 @@ void session::on_connection_closed(bool discard_will, bool discard) {
   subscriptions_.clear();
   if (!is_inside(connection_->scope()))
     count(numbers.sessions, std::int64_t{-1});
-  here().to_shard(here().shard_of(client_id_), std::move(release));
+  const auto shard = here().shard_of(client_id_);
+  if (release.left_publications) {
+    std::size_t left = 0;
+    for (const auto& x : extras_->outstanding)
+      left += x.count;
+    here().left_behind().add(self_, shard, left, here().now());
+  }
+  here().to_shard(shard, std::move(release));
   const caf::strong_actor_ptr keep{ctrl()};
   here().set_session(self_, nullptr, {});
   quit();

@@ -6,6 +6,7 @@
 #include "actors/clients/client_news.hpp"
 #include "actors/clients/handshake_queue.hpp"
 #include "actors/clients/housekeeper.hpp"
+#include "actors/clients/left_publications.hpp"
 #include "actors/clients/output.hpp"
 #include "actors/observation/activity.hpp"
 #include "actors/observation/alarm_board.hpp"
@@ -22,6 +23,7 @@
 #include "actors/routing/subscription_index.hpp"
 #include "actors/rules/rule_event.hpp"
 #include "actors/shards/ended_lives.hpp"
+#include "actors/shards/latest_lives.hpp"
 #include "actors/shards/node_quota.hpp"
 #include "actors/shards/record_board.hpp"
 #include "cluster/time_base.hpp"
@@ -110,6 +112,7 @@ struct shared_state {
 
   record_board records{*this};
   actors::ended_lives ended_lives;
+  actors::latest_lives latest_lives;
   waiting_messages waiting; ///< in queues of sessions
   actors::admission admission;
   actors::tracer tracer;
@@ -228,6 +231,8 @@ public:
   void set_session(client_ref who, session* its,
                    actor_of<session_interface> handle);
   void leave(client_ref who);
+  /// Sessions that end tell what they have on its way to shards.
+  left_publications& left_behind() noexcept { return left_behind_; }
   connection* connection_of(client_ref who) noexcept;
   session* session_of(client_ref who) noexcept;
   /// What was done for a client threw `what`: it ends, and no other does. Not
@@ -513,6 +518,7 @@ private:
   std::vector<actor_of<dispatcher_interface>> dispatchers_;
   housekeeper housekeeper_{*this};
   operator_questions questions_;
+  left_publications left_behind_;
   std::unique_ptr<activity> activity_; ///< null: nobody looks
 
   struct overlap {

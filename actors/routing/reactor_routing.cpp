@@ -352,6 +352,12 @@ void reactor::handle(client_ref who, client_event& what) {
     questions_.handle(who, what);
     return;
   }
+  if (std::holds_alternative<publish_acked>(what)
+      && session_of(who) == nullptr) {
+    if (const auto shard = left_behind_.answered(who))
+      to_shard(*shard, cluster::settled_command{who});
+    return;
+  }
   // A connection that waits for its claim stays until it is answered, so an
   // event without an addressee is stale and may be dropped.
   std::visit(

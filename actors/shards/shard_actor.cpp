@@ -284,6 +284,7 @@ void shard_actor::propose() {
     give_credit_back();
     return;
   }
+  end_lives_first();
   next_ = std::make_shared<cluster::log_entry>();
   next_->at = shard_time();
   next_->commands = take_gathered();

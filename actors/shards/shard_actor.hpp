@@ -134,6 +134,10 @@ private:
   /// Sends other shards again what they may not have.
   void forward_again();
   void propose();
+  /// Has other shards learn the lives of nodes that this one knows.
+  void tell_lives();
+  /// Puts the end of lives that other shards know of in front of `gathered_`.
+  void end_lives_first();
   /// Puts what decides about keeping messages in front of those that need it.
   void put_limits(std::vector<cluster::command>& next);
   /// Tells the node how many messages the shard keeps by now.
@@ -273,6 +277,7 @@ private:
   };
   std::map<std::uint32_t, last_words>
     last_words_; ///< of earlier lives, by node
+  latest_lives::view lives_;
   /// The entry that is being written, while its rows are read.
   cluster::entry_ptr next_;
   bool next_is_logged_ = false;

@@ -285,6 +285,8 @@ void shard_actor::granted(client_ref who, const std::string& client_id,
                           const cluster::claim_granted& what) {
   if (replaying_)
     return;
+  if (is_here(who.life))
+    tell_lives();
   here().to_client(who, std::make_shared<const cluster::claim_granted>(what));
   registry_.granted(client_id);
 }

@@ -29,6 +29,24 @@ void shard_actor::serve_without(
   propose();
 }
 
+void shard_actor::tell_lives() {
+  for (const auto& x : state_->proposers())
+    here().shared().latest_lives.tell(x.life, lives_);
+}
+
+void shard_actor::end_lives_first() {
+  here().shared().latest_lives.refresh(lives_);
+  for (const auto life : lives_.lives) {
+    if (state_->is_over(cluster::last_life(life)))
+      continue;
+    std::erase_if(gathered_, [&](const cluster::command& x) {
+      const auto* end = std::get_if<cluster::node_ended_command>(&x);
+      return end != nullptr && end->before == life;
+    });
+    gathered_.emplace(gathered_.begin(), cluster::node_ended_command{life, {}});
+  }
+}
+
 void shard_actor::settle_ended_lives() {
   auto& all = here().shared().ended_lives;
   for (const auto& x : state_->proposers()) {

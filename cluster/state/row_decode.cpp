@@ -86,6 +86,11 @@ applied_row read_applied(std::string_view value, const time_base& times) {
            one.hasEnding() ? std::optional{read_client_id(one.getEnding())}
                            : std::nullopt,
            one.getFences()});
+      std::vector<former_owners::one> former;
+      for (const auto one : checked(from.getFormer(), in))
+        former.push_back({one.getClient(), read(one.getWho()),
+                          in.times.from_stored(one.getUntil())});
+      x.former = former_owners{std::move(former)};
       x.sessions = from.getSessions();
       x.offline = from.getOffline();
       x.retained = from.getRetained();
@@ -131,9 +136,6 @@ session_row read_session(std::string_view value, const time_base& times) {
         x.claim =
           std::make_shared<const claim_command>(read(from.getClaim(), in));
       x.claim_due = in.times.from_stored(from.getClaimDue());
-      for (const auto one : checked(from.getFormer(), in))
-        x.former.push_back(
-          {read(one.getWho()), in.times.from_stored(one.getUntil())});
       return x;
     });
 }

@@ -39,6 +39,16 @@ void write(wire::GroupNodes::Builder to, const group_nodes_row& x) {
   write(to.initLeases(static_cast<unsigned>(x.leases.size())), x.leases);
 }
 
+void write_former(capnp::List<wire::FormerOwner>::Builder to,
+                  const std::vector<former_owners::one>& all,
+                  const time_base& times) {
+  for (unsigned i = 0; i < to.size(); ++i) {
+    write(to[i].initWho(), all[i].who);
+    to[i].setUntil(times.to_stored(all[i].until));
+    to[i].setClient(all[i].client);
+  }
+}
+
 } // namespace
 
 // ---- keys -------------------------------------------------------------------
@@ -132,10 +142,13 @@ std::string encode_row(const applied_row& x, const time_base& times) {
   std::size_t endings = 0;
   for (const auto& one : x.proposers)
     endings += one.ending ? text_words(one.ending->size()) : 0;
+  const auto& former = x.former.all();
   return build<wire::AppliedRow>(
     list_words<wire::Cursor>(x.forwarded)
       + list_words<wire::Cursor>(x.applied_from)
-      + list_words<wire::Proposer>(x.proposers) + endings,
+      + list_words<wire::Proposer>(x.proposers) + endings
+      + list_words<wire::FormerOwner>(former)
+      + former.size() * words_of<wire::ClientRef>,
     [&](wire::AppliedRow::Builder to) {
       to.setIndex(x.index);
       to.setNow(times.to_stored(x.now));
@@ -155,6 +168,8 @@ std::string encode_row(const applied_row& x, const time_base& times) {
         write(to.initForwarded(size_of(x.forwarded)), x.forwarded);
       if (!x.applied_from.empty())
         write(to.initAppliedFrom(size_of(x.applied_from)), x.applied_from);
+      if (!former.empty())
+        write_former(to.initFormer(size_of(former)), former, times);
       if (x.proposers.empty())
         return;
       auto proposers = to.initProposers(size_of(x.proposers));
@@ -177,11 +192,10 @@ std::string encode_row(const shared_record& x) {
 }
 
 std::string encode_row(const session_row& x, const time_base& times) {
-  const auto size =
-    words(*x.record) + (x.will ? words(*x.will) : 0)
-    + (x.user ? words(*x.user) : 0) + (x.owner ? words_of<wire::ClientRef> : 0)
-    + (x.claim ? words(*x.claim) : 0) + list_words<wire::FormerOwner>(x.former)
-    + x.former.size() * words_of<wire::ClientRef>;
+  const auto size = words(*x.record) + (x.will ? words(*x.will) : 0)
+                    + (x.user ? words(*x.user) : 0)
+                    + (x.owner ? words_of<wire::ClientRef> : 0)
+                    + (x.claim ? words(*x.claim) : 0);
   return build<wire::SessionRow>(size, [&](wire::SessionRow::Builder to) {
     write(to.initRecord(), *x.record, times);
     if (x.will)
@@ -199,13 +213,6 @@ std::string encode_row(const session_row& x, const time_base& times) {
     if (x.claim)
       write(to.initClaim(), *x.claim, times);
     to.setClaimDue(times.to_stored(x.claim_due));
-    if (x.former.empty())
-      return;
-    auto former = to.initFormer(size_of(x.former));
-    for (unsigned i = 0; i < former.size(); ++i) {
-      write(former[i].initWho(), x.former[i].who);
-      former[i].setUntil(times.to_stored(x.former[i].until));
-    }
   });
 }
 

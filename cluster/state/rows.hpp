@@ -2,6 +2,7 @@
 // The applied state of a shard as rows, the way the state database has it.
 
 #include "cluster/command.hpp"
+#include "cluster/state/former_owners.hpp"
 #include "protocol/topic.hpp"
 
 #include <array>
@@ -64,6 +65,7 @@ struct applied_row {
     std::uint16_t fences = 0;
   };
   std::vector<proposer> proposers; ///< one of each node
+  former_owners former;
   // How many rows there are:
   std::uint64_t sessions = 0;
   std::uint64_t offline = 0; ///< of these, without an owner
@@ -89,13 +91,6 @@ struct session_row {
   client_ref owner{};                           ///< if `owned`
   std::shared_ptr<const claim_command> claim{}; ///< waits for `owner` to leave
   time_point claim_due = never;                 ///< when it waits no longer
-  /// Whose publications may still be on their way to shards. After a minute a
-  /// node has long heard that its client is gone.
-  struct former_owner {
-    client_ref who;
-    time_point until;
-  };
-  std::vector<former_owner> former{};
 };
 
 /// One of `shared_records`.

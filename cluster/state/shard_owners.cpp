@@ -9,14 +9,6 @@
 
 namespace troupe::cluster {
 
-namespace {
-
-constexpr std::chrono::minutes publications_are_late{1};
-/// More would have left a session one after the other within that time.
-constexpr std::size_t most_former = 8;
-
-} // namespace
-
 // ---- claims and releases ---------------------------------------------------
 
 session_right right_to(const session_user_ptr& of,
@@ -73,12 +65,11 @@ void shard_state_machine::wait_for_owner(claim_command& x, time_point now) {
 
 void shard_state_machine::give_to_waiting(
   // NOLINTNEXTLINE(performance-unnecessary-value-param): the claim ends here
-  std::shared_ptr<const claim_command> next, time_point now,
-  former_owners former) {
+  std::shared_ptr<const claim_command> next, time_point now) {
   if (next == nullptr || !is_live(next->who))
     return;
   auto claim = *next;
-  own(claim, now, std::move(former));
+  own(claim, now);
 }
 
 std::shared_ptr<const claim_command>
@@ -99,27 +90,24 @@ void shard_state_machine::on(owner_silent_command& x, time_point now) {
 void shard_state_machine::vacate(const std::string& client_id, time_point now) {
   auto& row = sessions_.change(client_id);
   auto next = take_claim(client_id, row);
-  note_former(row, now);
-  auto former = row.former;
+  note_former(client_id, row, now);
   leave(client_id, row, now);
   if (row.expiry_interval == 0)
     end_session(client_id, now);
-  give_to_waiting(std::move(next), now, std::move(former));
+  give_to_waiting(std::move(next), now);
 }
 
-void shard_state_machine::note_former(session_row& row, time_point now) {
-  std::erase_if(row.former, [&](const auto& x) {
-    return x.until <= now || !is_live(x.who);
-  });
-  if (!is_live(row.owner))
-    return;
-  if (row.former.size() == most_former)
-    row.former.erase(row.former.begin());
-  row.former.push_back({row.owner, now + publications_are_late});
+void shard_state_machine::note_former(const std::string& client_id,
+                                      const session_row& row, time_point now) {
+  if (is_live(row.owner))
+    applied_.former.add(client_id, row.owner, now);
 }
 
-void shard_state_machine::own(claim_command& x, time_point now,
-                              former_owners former) {
+void shard_state_machine::on(settled_command& x, time_point) {
+  applied_.former.settle(x.former);
+}
+
+void shard_state_machine::own(claim_command& x, time_point now) {
   claim_granted answer;
   auto* row = sessions_.find(x.client_id);
   const auto right =
@@ -132,8 +120,6 @@ void shard_state_machine::own(claim_command& x, time_point now,
     effects_.no_room_for(x.who, x.client_id);
     return;
   }
-  if (row != nullptr)
-    former = row->former;
   if (row != nullptr && (x.clean_start || right == session_right::discard)) {
     end_session(x.client_id, now); // the old session ends here
     row = nullptr;
@@ -163,10 +149,7 @@ void shard_state_machine::own(claim_command& x, time_point now,
     row->expiry_interval = x.expiry_interval;
     if (x.user != nullptr)
       row->user = x.user;
-    for (const auto& one : former)
-      if (one.until > now && is_live(one.who) && one.who.life != x.who.life)
-        answer.former.push_back(one.who);
-    row->former = std::move(former);
+    answer.former = applied_.former.before(x.client_id, x.who, now);
   }
   effects_.granted(x.who, x.client_id, answer);
 }
@@ -202,6 +185,7 @@ applied_row::proposer& shard_state_machine::proposer_of(node_life life) {
     at->life = life;
     at->number = 0;
     at->fences = 0;
+    applied_.former.end_before(life);
   }
   return *at;
 }

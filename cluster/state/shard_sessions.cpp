@@ -66,8 +66,7 @@ void shard_state_machine::on(release_command& x, time_point now) {
     if (x.will == release_command::will_fate::discard)
       row->will.reset();
     if (x.left_publications)
-      note_former(*row, now);
-    auto former = row->former;
+      note_former(x.client_id, *row, now);
     if (x.record == nullptr) {
       end_session(x.client_id, now);
     } else {
@@ -78,7 +77,7 @@ void shard_state_machine::on(release_command& x, time_point now) {
       move_cursors(x.client_id, *row->record, x.record->cursors);
       leave(x.client_id, *row, now);
     }
-    give_to_waiting(std::move(next), now, std::move(former));
+    give_to_waiting(std::move(next), now);
   }
   effects_.released(x.client_id);
 }

@@ -278,6 +278,7 @@ private:
   void on(exclusive_command& x, time_point now);
   void on(owner_silent_command& x, time_point now);
   void on(fence_command& x, time_point now);
+  void on(settled_command& x, time_point now);
   void on(forward_command& x, time_point now);
   void on(forwarded_command& x, time_point now);
   void on(fetch_read& x, time_point now);
@@ -364,21 +365,20 @@ private:
                     std::uint64_t before, std::uint64_t after);
   void uncount_cursor(const holder_rows& of, const holder_rows::one& one);
   // shard_owners.cpp
-  using former_owners = std::vector<session_row::former_owner>;
   /// Of that node, in this life or a later one.
   applied_row::proposer& proposer_of(node_life life);
   bool is_live(const client_ref& x) const;
   void wait_for_owner(claim_command& x, time_point now);
   /// Gives the session to whoever claims it: nobody has it.
-  /// @param former  if there is no row any more that has them.
-  void own(claim_command& x, time_point now, former_owners former = {});
+  void own(claim_command& x, time_point now);
   /// The claim that waits for the owner, which waits no longer.
   std::shared_ptr<const claim_command> take_claim(const std::string& client_id,
                                                   session_row& row);
   void give_to_waiting(std::shared_ptr<const claim_command> next,
-                       time_point now, former_owners former = {});
+                       time_point now);
   /// The owner leaves while publications of it may be on their way.
-  void note_former(session_row& row, time_point now);
+  void note_former(const std::string& client_id, const session_row& row,
+                   time_point now);
   /// The owner is gone without a release.
   void vacate(const std::string& client_id, time_point now);
   void leave(const std::string& client_id, session_row& row, time_point now);

@@ -156,6 +156,7 @@ void shard_state_machine::want(const command& x, time_point now,
     void operator()(const forwarded_command&) const {}
     void operator()(const limits_command&) const {}
     void operator()(const fence_command&) const {}
+    void operator()(const settled_command&) const {}
     void operator()(const give_up_command& c) const {
       if (filter_name{c.share_name, c.filter}.by_topic())
         of.want_filter(c.filter, to);

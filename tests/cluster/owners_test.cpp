@@ -303,6 +303,45 @@ BOOST_AUTO_TEST_CASE(an_owner_that_leaves_says_whether_it_has_published) {
   BOOST_TEST(shard.effects.grants.back().former.size() == 1U);
 }
 
+BOOST_AUTO_TEST_CASE(a_former_owner_outlives_its_session_until_it_is_settled) {
+  const claim_shape transient{.clean_start = true, .expiry = 0};
+  durable_shard before{alone};
+  before(claim(on(1), transient));
+  before(release_command{"c", on(1), 1, nullptr, 0, {}, true});
+  BOOST_TEST(before.state.session_count() == 0U);
+  before.snapshot();
+  const auto shard = before.started_again();
+  const auto visit = [&](client_ref who) {
+    (*shard)(claim(who, transient));
+    const auto grant = shard->effects.grants.back();
+    (*shard)(release_command{"c", who, grant.epoch, nullptr, 0, {}});
+    return grant.former;
+  };
+  BOOST_TEST((visit(on(2)) == std::vector{on(1)}));
+  BOOST_TEST(visit(on(1, 1, 10)).empty()); // its node keeps the order
+  BOOST_TEST((visit(on(3)) == std::vector{on(1)}));
+  (*shard)(settled_command{on(1, 1, 10)});
+  BOOST_TEST(visit(on(3)).size() == 1U);
+  (*shard)(settled_command{on(1)});
+  BOOST_TEST(visit(on(3)).empty());
+}
+
+BOOST_AUTO_TEST_CASE(former_owners_are_of_one_client_and_of_lives_that_go_on) {
+  const time_point now{1h};
+  former_owners all;
+  all.add("c", on(1), now);
+  all.add("c", on(2), now);
+  BOOST_TEST(all.before("d", on(3), now).empty());
+  all.end_before(life_of(1, 1));
+  BOOST_TEST(all.before("c", on(3), now).size() == 2U);
+  all.end_before(life_of(1, 2));
+  BOOST_TEST((all.before("c", on(3), now) == std::vector{on(2)}));
+  for (std::size_t i = 0; i < former_owners::most; ++i)
+    all.add("d", on(1, 2), now);
+  BOOST_TEST(all.all().size() == former_owners::most);
+  BOOST_TEST(all.before("c", on(3), now).empty());
+}
+
 BOOST_AUTO_TEST_CASE(lives_are_told_apart_when_their_count_begins_again) {
   const auto last = life_of(7, (1U << life_bits) - 1);
   BOOST_TEST(is_before(last, next_life(last)));

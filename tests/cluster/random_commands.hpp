@@ -47,6 +47,8 @@ public:
       return owner_silent_command{who, epoch};
     if (!starts_.empty() && chance(40))
       return fence_command{from};
+    if (!starts_.empty() && chance(40))
+      return settled_command{from};
     switch (random_() % 24) {
     case 0:
     case 1:

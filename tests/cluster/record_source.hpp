@@ -178,7 +178,7 @@ public:
   }
 
   /// Kinds of commands that may be in the log.
-  static constexpr std::uint32_t kinds = 28;
+  static constexpr std::uint32_t kinds = 29;
   cluster::command command(std::uint32_t kind) {
     using namespace cluster;
     switch (kind) {
@@ -307,6 +307,8 @@ public:
     }
     case 26:
       return fence_command{client()};
+    case 27:
+      return settled_command{client()};
     default:
       return forward();
     }
@@ -391,6 +393,10 @@ public:
       x.proposers.push_back({life(), number(),
                              coin() ? std::optional{client_id()} : std::nullopt,
                              coin()});
+    std::vector<cluster::former_owners::one> former;
+    for (auto left = below(3); left != 0; --left)
+      former.push_back({number(), client(), time()});
+    x.former = cluster::former_owners{std::move(former)};
     return x;
   }
   cluster::shared_record shared_record() { return {number() | 1, text(0, 40)}; }
@@ -410,8 +416,6 @@ public:
       x.claim = std::make_shared<const cluster::claim_command>(claim());
       x.claim_due = time();
     }
-    for (auto left = below(3); left != 0; --left)
-      x.former.push_back({client(), time()});
     return x;
   }
   cluster::filter_name filter_name() {

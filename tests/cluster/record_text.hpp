@@ -199,6 +199,9 @@ public:
   record_text& operator<<(const cluster::fence_command& x) {
     return *this << "fence" << x.former;
   }
+  record_text& operator<<(const cluster::settled_command& x) {
+    return *this << "settled" << x.former;
+  }
   record_text& operator<<(const cluster::put_record_command& x) {
     return *this << "put record" << x.key << (x.value ? "to" : "erased")
                  << x.value.value_or("") << x.expected << x.holds;
@@ -231,7 +234,7 @@ public:
     return *this << x.index << x.now << x.sequence << x.last_epoch
                  << x.next_filter << x.next_delayed << x.forwarded
                  << x.applied_from << x.sessions << x.offline << x.retained
-                 << x.delayed << x.backlog << x.proposers;
+                 << x.delayed << x.backlog << x.proposers << x.former.all();
   }
   record_text& operator<<(const cluster::applied_row::proposer& x) {
     return *this << x.life << x.number << (x.ending ? "ending" : "")
@@ -243,10 +246,10 @@ public:
   record_text& operator<<(const cluster::session_row& x) {
     return *this << x.incarnation << x.epoch << x.owned << x.expiry_interval
                  << x.expires << x.record << x.will << x.will_due << x.user
-                 << x.owner << x.claim << x.claim_due << x.former;
+                 << x.owner << x.claim << x.claim_due;
   }
-  record_text& operator<<(const cluster::session_row::former_owner& x) {
-    return *this << x.who << x.until;
+  record_text& operator<<(const cluster::former_owners::one& x) {
+    return *this << x.client << x.who << x.until;
   }
   record_text& operator<<(const cluster::filter_name& x) {
     return *this << x.share_name << x.filter;

@@ -29,6 +29,21 @@ client& begin(three_nodes& all, std::uint32_t node) {
   return x;
 }
 
+/// A topic whose shard that node does not lead, and which is not that of
+/// `same`.
+std::string led_elsewhere(const three_nodes& all, std::uint32_t node) {
+  using troupe::cluster::shard_of;
+  for (int i = 0; i < 100; ++i)
+    if (auto topic = "t" + std::to_string(i);
+        all.leader(shard_of(topic, 4)) != node
+        && shard_of(topic, 4) != shard_of(same.id, 4))
+      return topic;
+  BOOST_FAIL("one node leads all shards");
+  return {};
+}
+
+const connect_shape transient{.id = same.id, .expiry = 0};
+
 } // namespace
 
 BOOST_AUTO_TEST_CASE(a_silent_owner_is_not_waited_for) {
@@ -126,6 +141,71 @@ BOOST_AUTO_TEST_CASE(what_was_published_on_a_silent_node_does_not_come_late) {
     all.subscribe(late, "t");
     BOOST_TEST(late.payloads() == lines{"new"}, each);
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_client_without_a_session_does_not_overtake_itself) {
+  for (const int between : {0, 2}) { // connections that publish nothing
+    three_nodes all;
+    const auto slow = leader(all); // so its release is not slow
+    const auto next = slow % three_nodes::count + 1;
+    const auto topic = led_elsewhere(all, slow);
+    auto& reader = all.connect(next, {.id = "r"});
+    all.subscribe(reader, topic);
+    auto& before = all.connect(slow, transient);
+    all.slow_down(slow, 1s);
+    before.publish(topic, "old");
+    all.advance(50ms);
+    before.drop();
+    all.advance(50ms);
+    for (int i = 0; i < between; ++i) {
+      all.connect(next, transient).drop();
+      all.advance(50ms);
+    }
+    all.connect(next, transient).publish(topic, "new");
+    all.advance(4s);
+    BOOST_TEST(reader.payloads() == lines{"new"}, each);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(what_a_client_left_behind_is_not_fenced_once_it_is_there) {
+  for (const auto& who : {same, transient}) {
+    three_nodes all;
+    const auto slow = leader(all);
+    const auto next = slow % three_nodes::count + 1;
+    const auto topic = led_elsewhere(all, slow);
+    auto& reader = all.connect(next, {.id = "r"});
+    all.subscribe(reader, topic);
+    auto& other = all.connect(slow, {.id = "other"});
+    auto& before = all.connect(slow, who);
+    all.slow_down(slow, 300ms);
+    before.publish(topic, "1");
+    before.publish(topic, "2", {.qos = qos::at_least_once});
+    all.advance(50ms);
+    before.drop();
+    all.advance(1s);
+    other.publish(topic, "4"); // a fence would send it on its way once more
+    all.advance(50ms);
+    all.connect(next, who).publish(topic, "3");
+    all.advance(400ms);
+    BOOST_TEST(reader.payloads() == (lines{"1", "2", "3", "4"}), each);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_life_that_is_over_for_a_session_is_over_for_its_topics) {
+  three_nodes all;
+  const auto next = leader(all);
+  const auto slow = next % three_nodes::count + 1;
+  const auto topic = led_elsewhere(all, slow);
+  auto& reader = all.connect(next, {.id = "r"});
+  all.subscribe(reader, topic);
+  auto& before = all.connect(slow, same);
+  all.slow_down(slow, 1s);
+  before.publish(topic, "old");
+  all.advance(50ms);
+  all.give_up(slow, troupe::cluster::shard_of(same.id, 4));
+  all.connect(next, same).publish(topic, "new");
+  all.advance(4s);
+  BOOST_TEST(reader.payloads() == lines{"new"}, each);
 }
 
 BOOST_AUTO_TEST_CASE(who_has_gone_takes_no_session_back) {

@@ -423,13 +423,18 @@ std::map<std::string, std::string> three_nodes::rows(std::uint32_t node) const {
 }
 
 void three_nodes::give_up(std::uint32_t node) {
+  auto& by = *members_.at(node % count)->node;
+  for (std::uint16_t i = 0; i < by.shared().options.actors.shards; ++i)
+    give_up(node, i);
+}
+
+void three_nodes::give_up(std::uint32_t node, std::uint16_t shard) {
   const auto& gone = *members_.at(node - 1);
   const auto next = cluster::life_of(node, gone.starts + 1);
   auto& by = *members_.at(node % count)->node;
   auto& on = *by.shared().reactors.front();
   on.adopt_this_thread();
-  for (std::uint16_t shard = 0; shard < on.dials().shards; ++shard)
-    on.to_shard(shard, cluster::node_ended_command{next, {}});
+  on.to_shard(shard, cluster::node_ended_command{next, {}});
   run_until_idle();
 }
 

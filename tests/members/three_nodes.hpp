@@ -75,6 +75,8 @@ public:
   std::uint64_t last_start(std::uint32_t node, std::uint32_t by) const;
   /// The others have waited long enough for a node that was killed.
   void give_up(std::uint32_t node);
+  /// Likewise, but only one shard knows so far.
+  void give_up(std::uint32_t node, std::uint16_t shard);
   /// Node 1 dies. What it had on its disk begins a cluster, and the others join
   /// it with empty ones.
   /// @param data  a directory that takes the place of what it had; empty: none.
