@@ -424,8 +424,8 @@ std::map<std::string, std::string> three_nodes::rows(std::uint32_t node) const {
 
 void three_nodes::give_up(std::uint32_t node) {
   auto& by = *members_.at(node % count)->node;
-  for (std::uint16_t i = 0; i < by.shared().options.actors.shards; ++i)
-    give_up(node, i);
+  for (std::size_t i = 0; i < by.shared().options.actors.shards; ++i)
+    give_up(node, static_cast<std::uint16_t>(i));
 }
 
 void three_nodes::give_up(std::uint32_t node, std::uint16_t shard) {
