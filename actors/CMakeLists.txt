@@ -1,80 +1,38 @@
-troupe_library(actors SOURCES
-  client_messages.cpp
-  client_subscriptions.cpp
-  node.cpp
-  node_listeners.cpp
-  node_questions.cpp
-  one_client.cpp
-  operations.cpp
-  operations_clients.cpp
-  operations_lookup.cpp
-  operations_sessions.cpp
-  outside_messages.cpp
-  supervisor.cpp
-  clients/admission.cpp
-  clients/auth_exchange.cpp
-  clients/client_checks.cpp
-  clients/client_news.cpp
-  clients/connection.cpp
-  clients/connection_access.cpp
-  clients/connection_login.cpp
-  clients/connection_open.cpp
-  clients/connection_packets.cpp
-  clients/connection_time.cpp
-  clients/connection_trace.cpp
-  clients/connection_write.cpp
-  clients/end_reasons.cpp
-  clients/inside_door.cpp
-  clients/listener.cpp
-  clients/listener_options.cpp
-  clients/login.cpp
-  clients/login_connect.cpp
-  clients/output.cpp
-  clients/permissions.cpp
-  clients/session.cpp
-  clients/session_close.cpp
-  clients/session_deliver.cpp
-  clients/session_publish.cpp
-  clients/session_qos2.cpp
-  clients/session_retained.cpp
-  clients/session_subscribe.cpp
-  clients/session_trace.cpp
-  clients/shared_refusals.cpp
-  clients/housekeeper.cpp
-  clients/topic_aliases.cpp
-  observation/alarm_board.cpp
-  observation/busiest.cpp
-  observation/hop_clock.cpp
-  observation/hop_histogram.cpp
-  observation/load_watch.cpp
-  observation/metrics.cpp
-  observation/overload_rules.cpp
-  observation/slow_subscriptions.cpp
-  observation/trace_event.cpp
-  observation/trace_rules.cpp
-  observation/tracer.cpp
-  observation/waiting_messages.cpp
-  routing/operator_questions.cpp
-  routing/pinned_actor.cpp
-  routing/reactor.cpp
-  routing/reactor_routing.cpp
-  routing/reactor_trace.cpp
-  routing/reclaimer.cpp
-  routing/subscriber_list.cpp
-  routing/subscription_index.cpp
-  rules/event_reports.cpp
-  rules/origins.cpp
-  rules/rule_taps.cpp
-  shards/backlog_shares.cpp
-  shards/copied_files.cpp
-  shards/full_disks.cpp
-  shards/node_storage.cpp
-  shards/record_board.cpp
-  shards/shard_actor.cpp
-  shards/shard_actor_disk.cpp
-  shards/shard_actor_effects.cpp
-  shards/shard_actor_limits.cpp
-  shards/shard_actor_ended.cpp
-  shards/shard_actor_lost.cpp
-  shards/shard_actor_replace.cpp
-  DEPENDS troupe::protocol troupe::storage troupe::cluster troupe::net troupe::auth CAF::core)
+# These sources do not use CAF, so their tests also run under the thread sanitizer.
+troupe_library(actor_logic DEPENDS troupe::shard troupe::net troupe::auth)
+troupe_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cpp
+  clients/listener_options.cpp clients/login_connect.cpp clients/login.cpp
+  clients/output.cpp clients/permissions.cpp observation/busiest.cpp
+  observation/overload_rules.cpp observation/slow_subscriptions.cpp
+  observation/trace_event.cpp observation/trace_rules.cpp observation/tracer.cpp
+  observation/waiting_messages.cpp routing/operator_questions.cpp routing/reclaimer.cpp
+  routing/subscriber_list.cpp observation/hop_histogram.cpp clients/admission.cpp
+  routing/subscription_index.cpp shards/backlog_shares.cpp)
+
+if(TROUPE_WITHOUT_CAF)
+  return()
+endif()
+troupe_library(actors DEPENDS troupe::actor_logic CAF::core)
+troupe_batch(troupe_actors clients/client_checks.cpp clients/client_news.cpp
+  clients/connection.cpp clients/connection_access.cpp clients/connection_login.cpp
+  clients/connection_open.cpp clients/connection_packets.cpp clients/connection_time.cpp
+  clients/connection_trace.cpp clients/connection_write.cpp clients/housekeeper.cpp
+  clients/inside_door.cpp clients/listener.cpp clients/session.cpp
+  clients/session_close.cpp)
+troupe_batch(troupe_actors clients/session_deliver.cpp clients/session_publish.cpp
+  clients/session_qos2.cpp clients/session_retained.cpp clients/session_subscribe.cpp
+  clients/session_trace.cpp clients/shared_refusals.cpp clients/topic_aliases.cpp
+  routing/pinned_actor.cpp routing/reactor.cpp routing/reactor_routing.cpp
+  routing/reactor_trace.cpp)
+troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cpp
+  operations/client_messages.cpp operations/one_client.cpp operations/operations.cpp
+  operations/operations_clients.cpp operations/operations_sessions.cpp rules/origins.cpp
+  rules/rule_taps.cpp shards/full_disks.cpp shards/shard_actor.cpp
+  shards/shard_actor_disk.cpp shards/shard_actor_limits.cpp
+  shards/shard_actor_replace.cpp supervisor.cpp)
+troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
+  observation/hop_clock.cpp observation/metrics.cpp operations/client_subscriptions.cpp
+  operations/operations_lookup.cpp operations/outside_messages.cpp
+  rules/event_reports.cpp shards/copied_files.cpp shards/node_storage.cpp
+  shards/record_board.cpp shards/shard_actor_effects.cpp shards/shard_actor_ended.cpp
+  shards/shard_actor_lost.cpp)

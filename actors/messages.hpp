@@ -2,7 +2,7 @@
 // What the actors of a node tell each other: the messages, and for each actor
 // the list of those that it takes.
 
-#include "cluster/state/effects.hpp"
+#include "shard/state/effects.hpp"
 
 #include <memory>
 #include <string>
@@ -12,7 +12,7 @@
 
 namespace troupe::actors {
 
-using cluster::client_ref;
+using shard::client_ref;
 
 /// The messages that an actor takes. For each the actor has a method `handle`,
 /// which is called
@@ -28,7 +28,7 @@ struct interface {
 
 // ---- connection ------------------------------------------------------------
 
-using claim_granted_ptr = std::shared_ptr<const cluster::claim_granted>;
+using claim_granted_ptr = std::shared_ptr<const shard::claim_granted>;
 struct claim_superseded {};
 struct claim_late {};
 struct claim_refused {
@@ -89,8 +89,8 @@ struct exclusive_decided {
   std::string filter;
   bool has_it = false;
 };
-using fetched_page_ptr = std::shared_ptr<cluster::fetched_page>;
-using retained_page_ptr = std::shared_ptr<cluster::retained_page>;
+using fetched_page_ptr = std::shared_ptr<shard::fetched_page>;
+using retained_page_ptr = std::shared_ptr<shard::retained_page>;
 
 /// A session while its client is connected; all of these answer a command that
 /// it gave to a shard. Live copies of messages come by `session::deliver`.

@@ -188,14 +188,14 @@ public:
   /// sweep.
   struct pin {
     std::uint16_t shard = 0;
-    cluster::clean_finds::pin what;
+    shard::clean_finds::pin what;
     bool refused = false; ///< nothing more is stored for the filter
   };
   std::vector<pin> pins();
 
   /// A durable shared group, of one shard.
   struct group {
-    cluster::filter_name name;
+    shard::filter_name name;
     std::uint64_t members = 0; ///< durable sessions, live or not
     bool declared = false;
     std::uint64_t leased = 0; ///< messages that live members have

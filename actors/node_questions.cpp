@@ -175,7 +175,7 @@ std::vector<node::group> node::groups() {
   std::mutex guard;
   on_all_shards([&](const shard_actor& x) {
     const std::lock_guard lock(guard);
-    x.state().for_each_group([&](const cluster::filter_name& name,
+    x.state().for_each_group([&](const shard::filter_name& name,
                                  std::uint64_t members, bool declared,
                                  std::uint64_t leased) {
       auto& to = all[{name.share_name, name.filter}];

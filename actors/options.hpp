@@ -7,8 +7,8 @@
 #include "actors/observation/overload_rules.hpp"
 #include "actors/observation/slow_subscriptions.hpp"
 #include "actors/routing/work_slice.hpp"
-#include "cluster/log/replicated_log.hpp"
-#include "cluster/time_base.hpp"
+#include "shard/log/replicated_log.hpp"
+#include "shard/time_base.hpp"
 #include "storage/running.hpp"
 
 #include <chrono>
@@ -98,14 +98,14 @@ struct storage_options {
 struct log_parts {
   std::uint16_t shard;
   storage::log_store& store; ///< what it tells, the shard passes on to the log
-  const cluster::time_base& times;
-  cluster::log_index applied; ///< the state has these entries already
-  cluster::replicated_log::committed committed;
-  cluster::replicated_log::lost lost;
+  const shard::time_base& times;
+  shard::log_index applied; ///< the state has these entries already
+  shard::replicated_log::committed committed;
+  shard::replicated_log::lost lost;
   /// Where the shard lives; all calls come from there, and go there.
   reactor& on;
   /// The shard's time, for an entry that is logged now.
-  std::function<cluster::time_point()> now;
+  std::function<shard::time_point()> now;
 };
 
 /// What a node has from the world around it. Tests put models in its place.
@@ -121,7 +121,7 @@ struct environment {
   /// Where other nodes have to mean the same by the time: called when the
   /// databases are opened, with what this node finds there; may wait for the
   /// others. @returns milliseconds since 1970. Empty: the clocks decide.
-  std::function<std::int64_t(const cluster::clock_at_start&)> agree_on_time{};
+  std::function<std::int64_t(const shard::clock_at_start&)> agree_on_time{};
   /// Where hashes and choices among equals begin.
   std::function<std::uint32_t()> random = [] { return std::random_device{}(); };
   /// Empty: reactors and databases have threads. Else they have none: whoever
@@ -134,7 +134,7 @@ struct environment {
   /// Makes logs that other replicas have a part in; empty: the node's own disk
   /// is all there is. Such a log trims itself, and the node does not serve
   /// anybody before it leads all its shards.
-  std::function<std::unique_ptr<cluster::replicated_log>(log_parts&&)> make_log;
+  std::function<std::unique_ptr<shard::replicated_log>(log_parts&&)> make_log;
   rocksdb::Env* disk = nullptr; ///< of the databases; null: the system's
   storage::broken_rules broken{};
   bool reuses_identifiers = false; ///< as `client_session_options`
@@ -156,7 +156,7 @@ struct node_options {
   std::string name = "troupe";
   /// Of this process, where the node is a member of a cluster: then `make_log`
   /// of `world` makes logs that all members propose to.
-  cluster::node_life life = cluster::node_life::alone;
+  shard::node_life life = shard::node_life::alone;
   mqtt_options mqtt;
   actor_options actors;
   std::vector<listener_options> listeners;

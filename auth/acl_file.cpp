@@ -1,6 +1,6 @@
 #include "auth/acl.hpp"
 #include "auth/glob.hpp"
-#include "files/toml.hpp"
+#include "base/toml.hpp"
 #include "protocol/topic.hpp"
 
 #include <algorithm>
@@ -356,8 +356,8 @@ private:
 
 std::variant<acl, std::vector<problem>>
 acl::parse(std::string_view text, const std::string& file_name) {
-  const auto read = files::parse_toml(text, file_name);
-  if (const auto* wrong = std::get_if<files::toml_mistake>(&read))
+  const auto read = base::parse_toml(text, file_name);
+  if (const auto* wrong = std::get_if<base::toml_mistake>(&read))
     return std::vector<problem>{{file_name + ":" + std::to_string(wrong->line)
                                    + ":" + std::to_string(wrong->column),
                                  wrong->text}};

@@ -1,7 +1,7 @@
 #include "auth/ban_file.hpp"
 
-#include "files/text_file.hpp"
-#include "files/time_text.hpp"
+#include "base/text_file.hpp"
+#include "base/time_text.hpp"
 
 #include <boost/json.hpp>
 
@@ -47,7 +47,7 @@ std::string read_moment(const std::string& name, const json::value& from,
       into = ban::never;
       return {};
     }
-    if (const auto time = files::read_time(said); time && *time >= least_ms) {
+    if (const auto time = base::read_time(said); time && *time >= least_ms) {
       into = *time;
       return {};
     }
@@ -172,8 +172,8 @@ private:
       made_.cut_off = true;
       return;
     }
-    if (!files::is_utf8(text))
-      return wrong(std::string{files::not_utf8});
+    if (!base::is_utf8(text))
+      return wrong(std::string{base::not_utf8});
     json::error_code error;
     const auto value = json::parse(text, error);
     if (error == json::error::incomplete && may_be_cut_off) {

@@ -21,7 +21,7 @@ std::uint64_t mark_of(const std::string& key) {
 } // namespace
 
 guard::guard(const guard_options& options)
-  : seed_(random_bytes(16)),
+  : seed_(base::random_bytes(16)),
     options_(options),
     known_(options.marks_max) {}
 
@@ -45,7 +45,7 @@ std::string guard::key_of(const login& who, bool with_client) const {
     text += part;
   }
   text += with_client ? 'c' : 'u';
-  return std::string{view(sha256(text)).substr(0, 16)};
+  return std::string{base::view(base::sha256(text)).substr(0, 16)};
 }
 
 std::optional<std::chrono::seconds> guard::refused_for(const login& who,

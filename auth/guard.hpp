@@ -3,8 +3,8 @@
 // while.
 
 #include "auth/recent_marks.hpp"
-#include "auth/secrets.hpp"
 #include "auth/standing.hpp"
+#include "base/secrets.hpp"
 #include "protocol/types.hpp"
 
 #include <chrono>

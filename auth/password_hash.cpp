@@ -55,7 +55,7 @@ std::string crypt_text(std::string_view password, const std::string& setting) {
   std::string copy{password};
   const char* made = crypt_r(copy.c_str(), setting.c_str(), data.get());
   std::string answer = made == nullptr || *made == '*' ? "" : made;
-  wipe(copy);
+  base::wipe(copy);
   explicit_bzero(data.get(), sizeof(crypt_data));
   if (answer.empty())
     throw std::runtime_error("crypt(3) does not compute "
@@ -65,7 +65,7 @@ std::string crypt_text(std::string_view password, const std::string& setting) {
 
 std::string crypt_setting(hash_algorithm with, const hash_cost& cost) {
   const bool bcrypt = with == hash_algorithm::bcrypt;
-  const auto random = random_bytes(salt_size);
+  const auto random = base::random_bytes(salt_size);
   std::string made(CRYPT_GENSALT_OUTPUT_SIZE, '\0');
   if (crypt_gensalt_rn(bcrypt ? "$2b$" : "$6$",
                        bcrypt ? cost.bcrypt_log : cost.crypt_rounds,
@@ -94,15 +94,17 @@ std::string password_hash::compute(std::string_view password) const {
     return argon2id(password, salt_, memory_kib_, rounds_, lanes_,
                     hash_.size());
   case hash_algorithm::pbkdf2_sha256:
-    return pbkdf2(hmac_hash::sha256, password, salt_, rounds_, hash_.size());
+    return base::pbkdf2(base::hmac_hash::sha256, password, salt_, rounds_,
+                        hash_.size());
   case hash_algorithm::pbkdf2_sha512:
   case hash_algorithm::mosquitto_pbkdf2:
-    return pbkdf2(hmac_hash::sha512, password, salt_, rounds_, hash_.size());
+    return base::pbkdf2(base::hmac_hash::sha512, password, salt_, rounds_,
+                        hash_.size());
   case hash_algorithm::salted_sha256:
-    return std::string{view(sha256(salted(salt_first_)))};
+    return std::string{base::view(base::sha256(salted(salt_first_)))};
   case hash_algorithm::mosquitto_sha512:
   case hash_algorithm::salted_sha512:
-    return sha512(salted(salt_first_));
+    return base::sha512(salted(salt_first_));
   case hash_algorithm::bcrypt:
   case hash_algorithm::sha512_crypt:
     break;
@@ -119,13 +121,13 @@ bool password_hash::verify(std::string_view password) const {
       && (password.size() > crypt_password_max
           || password.find('\0') != std::string_view::npos))
     possible = false;
-  return equal_in_constant_time(compute(possible ? password : ""), hash_)
+  return base::equal_in_constant_time(compute(possible ? password : ""), hash_)
          && possible;
 }
 
-parsed<password_hash> password_hash::make(hash_algorithm with,
-                                          const hash_cost& cost,
-                                          std::string_view password) {
+base::parsed<password_hash> password_hash::make(hash_algorithm with,
+                                                const hash_cost& cost,
+                                                std::string_view password) {
   if (auto x = problem_of(cost); !x.empty())
     return x;
   const auto longest = with == hash_algorithm::bcrypt ? bcrypt_password_max
@@ -144,7 +146,7 @@ parsed<password_hash> password_hash::make(hash_algorithm with,
   }
   password_hash made;
   made.algorithm_ = with;
-  made.salt_ = random_bytes(salt_size);
+  made.salt_ = base::random_bytes(salt_size);
   switch (with) {
   case hash_algorithm::argon2id:
     made.memory_kib_ = cost.memory_kib;
@@ -172,8 +174,8 @@ password_hash password_hash::decoy() const {
   auto made = *this;
   // The salt of crypt(3) has the parameters in it; nobody knows the hash.
   if (!is_crypt(algorithm_))
-    made.salt_ = random_bytes(salt_.size());
-  made.hash_ = random_bytes(hash_.size());
+    made.salt_ = base::random_bytes(salt_.size());
+  made.hash_ = base::random_bytes(hash_.size());
   return made;
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // Salted hashes of passwords: read, made, compared.
 
-#include "auth/secrets.hpp"
+#include "base/secrets.hpp"
 
 #include <cstdint>
 #include <string>
@@ -50,13 +50,13 @@ struct hash_cost {
 class password_hash {
 public:
   /// Never computes anything.
-  static parsed<password_hash> parse(std::string_view text);
+  static base::parsed<password_hash> parse(std::string_view text);
   /// Takes as long as to compare.
   /// @error a sentence: why `cost` or `password` is refused. bcrypt and
   /// SHA-512-crypt take no NUL and 72 or 511 bytes, the others 65,535 bytes;
   /// the formats that are for import alone are not made.
-  static parsed<password_hash> make(hash_algorithm with, const hash_cost& cost,
-                                    std::string_view password);
+  static base::parsed<password_hash>
+  make(hash_algorithm with, const hash_cost& cost, std::string_view password);
   /// One that costs the same and that no password has.
   password_hash decoy() const;
 

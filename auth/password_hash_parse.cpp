@@ -54,7 +54,7 @@ std::optional<std::uint32_t> parameter(std::string_view text,
                                        std::string_view name) {
   if (!text.starts_with(name))
     return std::nullopt;
-  return to_number(text.substr(name.size()));
+  return base::to_number(text.substr(name.size()));
 }
 
 std::string argon2_problem(std::uint32_t memory_kib, std::uint32_t passes,
@@ -80,7 +80,7 @@ public:
     : text_(text),
       parts_(split(text, '$')) {}
 
-  parsed<password_hash> run() {
+  base::parsed<password_hash> run() {
     problem_ = read();
     if (!problem_.empty())
       return problem_;
@@ -98,11 +98,11 @@ private:
     if (id == "argon2id")
       return argon2id();
     if (id == "pbkdf2-sha256")
-      return pbkdf2(hash_algorithm::pbkdf2_sha256, base64::adapted);
+      return pbkdf2(hash_algorithm::pbkdf2_sha256, base::base64::adapted);
     if (id == "pbkdf2-sha512")
-      return pbkdf2(hash_algorithm::pbkdf2_sha512, base64::adapted);
+      return pbkdf2(hash_algorithm::pbkdf2_sha512, base::base64::adapted);
     if (id == "7")
-      return pbkdf2(hash_algorithm::mosquitto_pbkdf2, base64::padded);
+      return pbkdf2(hash_algorithm::mosquitto_pbkdf2, base::base64::padded);
     if (id == "2b" || id == "2y" || id == "2a")
       return bcrypt();
     if (id == "6")
@@ -138,14 +138,14 @@ private:
     made_.memory_kib_ = *m;
     made_.rounds_ = *t;
     made_.lanes_ = *p;
-    return salt_and_hash(parts_[4], parts_[5], base64::unpadded, 8);
+    return salt_and_hash(parts_[4], parts_[5], base::base64::unpadded, 8);
   }
 
-  std::string pbkdf2(hash_algorithm with, base64 form) {
+  std::string pbkdf2(hash_algorithm with, base::base64 form) {
     if (parts_.size() != 5)
       return "a PBKDF2 hash is $" + std::string{parts_[1]}
              + "$iterations$salt$hash";
-    const auto n = to_number(parts_[2]);
+    const auto n = base::to_number(parts_[2]);
     if (!n || *n < 1 || *n > hash_cost::iterations_max)
       return range_problem("PBKDF2's iterations", 1, hash_cost::iterations_max);
     made_.algorithm_ = with;
@@ -157,7 +157,7 @@ private:
 
   std::string mosquitto_sha512() {
     made_.algorithm_ = hash_algorithm::mosquitto_sha512;
-    if (auto x = salt_and_hash(parts_[2], parts_[3], base64::padded, 1);
+    if (auto x = salt_and_hash(parts_[2], parts_[3], base::base64::padded, 1);
         !x.empty())
       return x;
     return made_.hash_.size() == 64
@@ -172,7 +172,7 @@ private:
              + "$prefix|suffix$salt$hash, salt and hash in base64";
     made_.algorithm_ = with;
     made_.salt_first_ = parts_[2] == "prefix";
-    if (auto x = salt_and_hash(parts_[3], parts_[4], base64::padded, 1);
+    if (auto x = salt_and_hash(parts_[3], parts_[4], base::base64::padded, 1);
         !x.empty())
       return x;
     return sized(size);
@@ -187,7 +187,7 @@ private:
   }
 
   std::string bcrypt() {
-    const auto cost = to_number(parts_[2]);
+    const auto cost = base::to_number(parts_[2]);
     if (parts_.size() != 4 || parts_[2].size() != 2 || !cost
         || parts_[3].size() != bcrypt_letters || !is_crypt_text(parts_[3]))
       return "a bcrypt hash is $2b$nn$ and 53 characters of ./0-9A-Za-z";
@@ -230,9 +230,9 @@ private:
   }
 
   std::string salt_and_hash(std::string_view salt, std::string_view hash,
-                            base64 form, std::size_t salt_min) {
-    auto salt_bytes = from_base64(salt, form);
-    auto hash_bytes = from_base64(hash, form);
+                            base::base64 form, std::size_t salt_min) {
+    auto salt_bytes = base::from_base64(salt, form);
+    auto hash_bytes = base::from_base64(hash, form);
     if (!salt_bytes || !hash_bytes)
       return std::string{salt_bytes ? "the hash" : "the salt"}
              + " is no base64 of this format: it was cut or changed; make the "
@@ -257,7 +257,7 @@ private:
   std::string problem_;
 };
 
-parsed<password_hash> password_hash::parse(std::string_view text) {
+base::parsed<password_hash> password_hash::parse(std::string_view text) {
   return hash_parser{text}.run();
 }
 
@@ -302,27 +302,27 @@ std::string_view to_string(hash_algorithm x) noexcept {
 }
 
 std::string password_hash::text() const {
-  const auto joined = [&](std::string_view head, base64 form) {
-    return std::string{head} + "$" + to_base64(salt_, form) + "$"
-           + to_base64(hash_, form);
+  const auto joined = [&](std::string_view head, base::base64 form) {
+    return std::string{head} + "$" + base::to_base64(salt_, form) + "$"
+           + base::to_base64(hash_, form);
   };
   const auto rounds = std::to_string(rounds_);
   const std::string_view place = salt_first_ ? "prefix" : "suffix";
   switch (algorithm_) {
   case hash_algorithm::argon2id:
-    return joined("$argon2id$v=19$" + cost_text(), base64::unpadded);
+    return joined("$argon2id$v=19$" + cost_text(), base::base64::unpadded);
   case hash_algorithm::pbkdf2_sha256:
-    return joined("$pbkdf2-sha256$" + rounds, base64::adapted);
+    return joined("$pbkdf2-sha256$" + rounds, base::base64::adapted);
   case hash_algorithm::pbkdf2_sha512:
-    return joined("$pbkdf2-sha512$" + rounds, base64::adapted);
+    return joined("$pbkdf2-sha512$" + rounds, base::base64::adapted);
   case hash_algorithm::mosquitto_pbkdf2:
-    return joined("$7$" + rounds, base64::padded);
+    return joined("$7$" + rounds, base::base64::padded);
   case hash_algorithm::mosquitto_sha512:
-    return joined("$6", base64::padded);
+    return joined("$6", base::base64::padded);
   case hash_algorithm::salted_sha256:
-    return joined("$sha256$" + std::string{place}, base64::padded);
+    return joined("$sha256$" + std::string{place}, base::base64::padded);
   case hash_algorithm::salted_sha512:
-    return joined("$sha512$" + std::string{place}, base64::padded);
+    return joined("$sha512$" + std::string{place}, base::base64::padded);
   case hash_algorithm::bcrypt:
   case hash_algorithm::sha512_crypt:
     break;

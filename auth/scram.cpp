@@ -61,7 +61,8 @@ struct shared {
     const auto found = table->find(name);
     found_keys made;
     made.keys = nobody;
-    made.keys.salt = view(hmac_sha256(options.decoy_key, name)).substr(0, 16);
+    made.keys.salt =
+      base::view(base::hmac_sha256(options.decoy_key, name)).substr(0, 16);
     if (table->scram_iterations() != 0)
       made.keys.iterations = table->scram_iterations();
     made.who.user_name = name;
@@ -143,12 +144,12 @@ private:
             || sasl_name(authorization.substr(2)) != *name))
       return failure("other-error", "SCRAM: acting for others is not allowed");
     user_ = with_->keys_of(*name);
-    nonce_ =
-      std::string{nonce_part.substr(2)}
-      + (with_->options.nonce ? with_->options.nonce()
-                              : to_base64(random_bytes(18), base64::padded));
-    server_first_ = "r=" + nonce_
-                    + ",s=" + to_base64(user_.keys.salt, base64::padded)
+    nonce_ = std::string{nonce_part.substr(2)}
+             + (with_->options.nonce ? with_->options.nonce()
+                                     : base::to_base64(base::random_bytes(18),
+                                                       base::base64::padded));
+    server_first_ = "r=" + nonce_ + ",s="
+                    + base::to_base64(user_.keys.salt, base::base64::padded)
                     + ",i=" + std::to_string(user_.keys.iterations);
     state_ = state::final;
     step made;
@@ -164,28 +165,30 @@ private:
     if (at == text.npos)
       return failure("invalid-encoding", "SCRAM: malformed last message");
     const auto without_proof = text.substr(0, at);
-    const auto proof = from_base64(text.substr(at + 3), base64::padded);
+    const auto proof =
+      base::from_base64(text.substr(at + 3), base::base64::padded);
     auto rest = without_proof;
     const auto header = next_part(rest);
     const auto nonce = next_part(rest);
     if (!header.starts_with("c=") || !nonce.starts_with("r=") || !proof
-        || proof->size() != digest{}.size())
+        || proof->size() != base::digest{}.size())
       return failure("invalid-encoding", "SCRAM: malformed last message");
-    if (header.substr(2) != to_base64(gs2_, base64::padded))
+    if (header.substr(2) != base::to_base64(gs2_, base::base64::padded))
       return failure("channel-bindings-dont-match",
                      "SCRAM: the GS2 header has changed");
-    if (!equal_in_constant_time(nonce.substr(2), nonce_))
+    if (!base::equal_in_constant_time(nonce.substr(2), nonce_))
       return failure("other-error", "SCRAM: the nonce has changed");
     const auto message =
       client_first_ + "," + server_first_ + "," + std::string{without_proof};
     const auto& keys = user_.keys;
-    const auto signature = hmac_sha256(view(keys.stored_key), message);
+    const auto signature =
+      base::hmac_sha256(base::view(keys.stored_key), message);
     std::string client_key = *proof;
     for (std::size_t i = 0; i < client_key.size(); ++i)
       client_key[i] = static_cast<char>(client_key[i] ^ signature[i]);
-    const bool right =
-      equal_in_constant_time(view(sha256(client_key)), view(keys.stored_key));
-    wipe(client_key);
+    const bool right = base::equal_in_constant_time(
+      base::view(base::sha256(client_key)), base::view(keys.stored_key));
+    base::wipe(client_key);
     // The file may have been read again since the first message.
     const auto now = with_->users->version_of(user_.who.user_name);
     if (!right || !user_.real || now != user_.who.version)
@@ -194,8 +197,9 @@ private:
                                 : "SCRAM: no such user, or one without keys");
     const auto answer =
       "v="
-      + to_base64(view(hmac_sha256(view(keys.server_key), message)),
-                  base64::padded);
+      + base::to_base64(
+        base::view(base::hmac_sha256(base::view(keys.server_key), message)),
+        base::base64::padded);
     step made;
     made.what = step::outcome::success;
     made.reason = protocol::reason_code::success;
@@ -220,9 +224,9 @@ public:
   scram_method(std::shared_ptr<user_source> users, scram_options options) {
     shared made{std::move(users), std::move(options), {}};
     if (made.options.decoy_key.empty())
-      made.options.decoy_key = random_bytes(32);
+      made.options.decoy_key = base::random_bytes(32);
     made.nobody.iterations = scram_keys::iterations_default;
-    const auto random = random_bytes(64);
+    const auto random = base::random_bytes(64);
     std::copy_n(random.begin(), 32, made.nobody.stored_key.begin());
     std::copy_n(random.begin() + 32, 32, made.nobody.server_key.begin());
     with_ = std::make_shared<const shared>(std::move(made));

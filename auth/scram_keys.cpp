@@ -9,9 +9,9 @@ namespace {
 constexpr std::string_view head = "SCRAM-SHA-256$";
 constexpr std::size_t salt_size = 16;
 
-std::optional<digest> key_of(std::string_view text) {
-  const auto bytes = from_base64(text, base64::padded);
-  digest made{};
+std::optional<base::digest> key_of(std::string_view text) {
+  const auto bytes = base::from_base64(text, base::base64::padded);
+  base::digest made{};
   if (!bytes || bytes->size() != made.size())
     return std::nullopt;
   std::copy(bytes->begin(), bytes->end(), made.begin());
@@ -20,7 +20,7 @@ std::optional<digest> key_of(std::string_view text) {
 
 } // namespace
 
-parsed<scram_keys> scram_keys::parse(std::string_view text) {
+base::parsed<scram_keys> scram_keys::parse(std::string_view text) {
   const auto wrong = [](std::string_view what) {
     return std::string{what}
            + "; SCRAM keys are "
@@ -38,8 +38,8 @@ parsed<scram_keys> scram_keys::parse(std::string_view text) {
     return wrong("these are no SCRAM-SHA-256 keys");
   text.remove_prefix(head.size());
   scram_keys made;
-  const auto iterations = to_number(next(':'));
-  auto salt = from_base64(next('$'), base64::padded);
+  const auto iterations = base::to_number(next(':'));
+  auto salt = base::from_base64(next('$'), base::base64::padded);
   const auto stored = key_of(next(':'));
   const auto server = key_of(text);
   if (!iterations || *iterations < iterations_min
@@ -61,31 +61,33 @@ parsed<scram_keys> scram_keys::parse(std::string_view text) {
 scram_keys scram_keys::derive(std::string_view password, std::string salt,
                               std::uint32_t iterations) {
   scram_keys made;
-  auto salted = pbkdf2(hmac_hash::sha256, password, salt, iterations, 32);
+  auto salted =
+    base::pbkdf2(base::hmac_hash::sha256, password, salt, iterations, 32);
   made.iterations = iterations;
   made.salt = std::move(salt);
-  made.stored_key = sha256(view(hmac_sha256(salted, "Client Key")));
-  made.server_key = hmac_sha256(salted, "Server Key");
-  wipe(salted);
+  made.stored_key =
+    base::sha256(base::view(base::hmac_sha256(salted, "Client Key")));
+  made.server_key = base::hmac_sha256(salted, "Server Key");
+  base::wipe(salted);
   return made;
 }
 
-parsed<scram_keys> scram_keys::make(std::string_view password,
-                                    std::uint32_t iterations) {
+base::parsed<scram_keys> scram_keys::make(std::string_view password,
+                                          std::uint32_t iterations) {
   if (!scram_prepared(password))
     return std::string{"SCRAM here takes passwords of printable ASCII alone: "
                        "take such a one, or go without SCRAM keys"};
   if (iterations < iterations_min || iterations > iterations_max)
     return "SCRAM's iterations must be from " + std::to_string(iterations_min)
            + " to " + std::to_string(iterations_max);
-  return derive(password, random_bytes(salt_size), iterations);
+  return derive(password, base::random_bytes(salt_size), iterations);
 }
 
 std::string scram_keys::text() const {
   return std::string{head} + std::to_string(iterations) + ":"
-         + to_base64(salt, base64::padded) + "$"
-         + to_base64(view(stored_key), base64::padded) + ":"
-         + to_base64(view(server_key), base64::padded);
+         + base::to_base64(salt, base::base64::padded) + "$"
+         + base::to_base64(base::view(stored_key), base::base64::padded) + ":"
+         + base::to_base64(base::view(server_key), base::base64::padded);
 }
 
 bool scram_prepared(std::string_view text) noexcept {

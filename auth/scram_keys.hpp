@@ -1,7 +1,7 @@
 #pragma once
 // The server's keys of a password for SCRAM-SHA-256 (RFC 5802, RFC 7677).
 
-#include "auth/secrets.hpp"
+#include "base/secrets.hpp"
 
 #include <cstdint>
 #include <string>
@@ -21,14 +21,14 @@ struct scram_keys {
 
   std::uint32_t iterations = 0;
   std::string salt; ///< 8 to 64 bytes
-  digest stored_key{};
-  digest server_key{};
+  base::digest stored_key{};
+  base::digest server_key{};
 
-  static parsed<scram_keys> parse(std::string_view text);
+  static base::parsed<scram_keys> parse(std::string_view text);
   /// @error  the password is none that `scram_prepared` takes, or the number
   ///         of iterations is out of range.
-  static parsed<scram_keys> make(std::string_view password,
-                                 std::uint32_t iterations);
+  static base::parsed<scram_keys> make(std::string_view password,
+                                       std::uint32_t iterations);
   /// From a salt that is given, as in test vectors.
   static scram_keys derive(std::string_view password, std::string salt,
                            std::uint32_t iterations);

@@ -2,7 +2,7 @@
 // The file of users: read whole, edited, replaced in one step.
 
 #include "auth/user_table.hpp"
-#include "files/whole_file.hpp"
+#include "base/whole_file.hpp"
 
 #include <filesystem>
 #include <map>

@@ -1,7 +1,7 @@
 #include "auth/user_import.hpp"
 
 #include "auth/user_import_json.hpp"
-#include "files/csv.hpp"
+#include "base/csv.hpp"
 
 #include <algorithm>
 #include <unordered_map>
@@ -28,7 +28,7 @@ std::string lower_case(std::string text) {
 }
 
 /// How a heading's cell is called here: `User ID` and `username` are user_id.
-std::string column_of(const files::csv_cell& cell) {
+std::string column_of(const base::csv_cell& cell) {
   auto name = lower_case(cell.trimmed());
   std::replace(name.begin(), name.end(), ' ', '_');
   return name == "username" ? "user_id" : name;
@@ -108,8 +108,8 @@ private:
 
   /// Whether the line names columns, and what stands between them.
   bool find_separator(std::string_view line) {
-    for (const auto x : files::csv_separators) {
-      const auto cells = files::csv_row(line, x);
+    for (const auto x : base::csv_separators) {
+      const auto cells = base::csv_row(line, x);
       if (!cells || cells->size() < 2)
         continue;
       for (const auto& cell : *cells)
@@ -122,7 +122,7 @@ private:
   }
 
   bool read_heading(std::string_view line) {
-    const auto cells = files::csv_row(line, separator_);
+    const auto cells = base::csv_row(line, separator_);
     for (const auto& x : *cells)
       columns_.push_back(column_of(x));
     while (columns_.back().empty()) // an empty column at the edge of a table
@@ -142,7 +142,7 @@ private:
   }
 
   void read_cells(std::string_view line) {
-    auto cells = files::csv_row(line, separator_);
+    auto cells = base::csv_row(line, separator_);
     if (!cells)
       return add("a quote that does not end, or does not end a field: write "
                  "\"\" for a quote in a field");
@@ -192,11 +192,11 @@ private:
     keep(std::move(made));
   }
 
-  parsed<password_hash> hash_of(const std::string& hash,
-                                const std::string& salt) const {
+  base::parsed<password_hash> hash_of(const std::string& hash,
+                                      const std::string& salt) const {
     if (hash.starts_with('$')) // it has its salt in it
       return password_hash::parse(hash);
-    const auto bytes = from_hex(hash);
+    const auto bytes = base::from_hex(hash);
     if (!bytes || bytes->empty())
       return std::string{"the hash is neither hexadecimal nor one that begins "
                          "with $: give this user a new password"};
@@ -208,8 +208,8 @@ private:
         "the file does not say how this hash was made: name it with "
         "--hashed-with, e.g. sha256-suffix, which is EMQX's default"};
     const auto& how = *options_.hashes;
-    const auto salt_text = to_base64(salt, base64::padded);
-    const auto hash_text = to_base64(*bytes, base64::padded);
+    const auto salt_text = base::to_base64(salt, base::base64::padded);
+    const auto hash_text = base::to_base64(*bytes, base::base64::padded);
     const std::string place = how.salt_first ? "prefix" : "suffix";
     if (salt.empty())
       return std::string{"the hash has no salt: give this user a new password"};
@@ -221,10 +221,11 @@ private:
       return password_hash::parse("$sha512$" + place + "$" + salt_text + "$"
                                   + hash_text);
     default:
-      return password_hash::parse("$" + std::string{to_string(how.algorithm)}
-                                  + "$" + std::to_string(how.iterations) + "$"
-                                  + to_base64(salt, base64::adapted) + "$"
-                                  + to_base64(*bytes, base64::adapted));
+      return password_hash::parse(
+        "$" + std::string{to_string(how.algorithm)} + "$"
+        + std::to_string(how.iterations) + "$"
+        + base::to_base64(salt, base::base64::adapted) + "$"
+        + base::to_base64(*bytes, base::base64::adapted));
     }
   }
 
@@ -278,7 +279,7 @@ private:
 
 } // namespace
 
-parsed<hashed_with> hashed_with::parse(std::string_view text) {
+base::parsed<hashed_with> hashed_with::parse(std::string_view text) {
   hashed_with made;
   const auto colon = text.find(':');
   const auto name = text.substr(0, colon);
@@ -293,8 +294,8 @@ parsed<hashed_with> hashed_with::parse(std::string_view text) {
   } else if (name == "pbkdf2-sha256" || name == "pbkdf2-sha512") {
     made.algorithm =
       sha512 ? hash_algorithm::pbkdf2_sha512 : hash_algorithm::pbkdf2_sha256;
-    const auto n =
-      colon == text.npos ? std::nullopt : to_number(text.substr(colon + 1));
+    const auto n = colon == text.npos ? std::nullopt
+                                      : base::to_number(text.substr(colon + 1));
     made.iterations = n.value_or(0);
     if (made.iterations >= 1 && made.iterations <= hash_cost::iterations_max)
       return made;

@@ -19,7 +19,7 @@ struct hashed_with {
 
   /// "sha256-suffix" (EMQX's default), "sha256-prefix", "sha512-suffix",
   /// "sha512-prefix", "pbkdf2-sha256:N", "pbkdf2-sha512:N".
-  static parsed<hashed_with> parse(std::string_view text);
+  static base::parsed<hashed_with> parse(std::string_view text);
 };
 
 struct import_options {

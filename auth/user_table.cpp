@@ -390,7 +390,7 @@ std::optional<std::string> unescape_name(std::string_view text) {
       made += text[i];
       continue;
     }
-    const auto byte = from_hex(text.substr(i + 1, 2));
+    const auto byte = base::from_hex(text.substr(i + 1, 2));
     if (!byte || byte->size() != 1)
       return std::nullopt;
     made += *byte;

@@ -5,7 +5,7 @@
 namespace troupe::auth {
 
 verified_cache::verified_cache(const verified_cache_options& options)
-  : key_(random_bytes(32)),
+  : key_(base::random_bytes(32)),
     buckets_((options.entries + ways - 1) / ways) {}
 
 verified_cache::mark verified_cache::mark_of(std::string_view user,
@@ -18,8 +18,8 @@ verified_cache::mark verified_cache::mark_of(std::string_view user,
   text.reserve(text.size() + user.size() + password.size());
   text += user;
   text += password;
-  const auto whole = hmac_sha256(key_, text);
-  wipe(text);
+  const auto whole = base::hmac_sha256(key_, text);
+  base::wipe(text);
   mark made{};
   std::memcpy(made.data(), whole.data(), sizeof made);
   return made;

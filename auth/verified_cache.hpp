@@ -1,7 +1,7 @@
 #pragma once
 // Passwords that were right a while ago.
 
-#include "auth/secrets.hpp"
+#include "base/secrets.hpp"
 
 #include <array>
 #include <cstdint>

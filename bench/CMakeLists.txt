@@ -1,5 +1,4 @@
 add_subdirectory(http)
 add_subdirectory(load)
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/micro/CMakeLists.txt)
-  add_subdirectory(micro)
-endif()
+# `./dev build`, `./dev bench` and `./dev test all` build these.
+add_subdirectory(micro EXCLUDE_FROM_ALL)

@@ -1,12 +1,11 @@
-# troupe_library(<folder> SOURCES a.cpp ... DEPENDS target ...)
-#   One static library troupe::<folder>; headers are included from the root.
-# troupe_test(<name> SOURCES a_test.cpp ... DEPENDS target ... [LABELS l ...])
-#   One Boost.Test program and one ctest entry of the same name.
-# troupe_knows_paths(a.cpp ...)
-#   These sources of tests have TROUPE_SOURCE_DIR and TROUPE_BINARY_DIR.
-# troupe_fuzzer(<name> SOURCES a.cpp DEPENDS target ...)
-#   A libFuzzer program when TROUPE_FUZZ is on, otherwise a program that runs
-#   the same entry point over the seed corpus as an ordinary test.
+# troupe_library(<name> [SOURCES a.cpp ...] [DEPENDS target ...])
+#   Makes the static library troupe::<name>. Headers are included from the root.
+#   Each of SOURCES is compiled alone; most sources are added by troupe_batch.
+# troupe_batch(<target> a.cpp b.cpp ...)
+#   Compiles the sources as one translation unit, so that the headers that they
+#   share are parsed once. See "Batches" in docs/contributing.md.
+# troupe_schemas(<target> a.capnp ...)
+#   Makes a library of the code that Cap'n Proto generates.
 
 add_library(troupe_options INTERFACE)
 target_include_directories(troupe_options INTERFACE ${PROJECT_SOURCE_DIR})
@@ -17,7 +16,15 @@ target_compile_definitions(troupe_options INTERFACE
   BOOST_ASIO_NO_DEPRECATED BOOST_ASIO_SEPARATE_COMPILATION
   BOOST_BEAST_SEPARATE_COMPILATION
   TROUPE_VERSION="${PROJECT_VERSION}")
-option(TROUPE_WERROR "Warnings are errors" OFF)
+
+# A warning of a compiler that the project is not tested with must not stop a
+# user's build.
+set(tested_compiler OFF)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION MATCHES "^12\\."
+   AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  set(tested_compiler ON)
+endif()
+option(TROUPE_WERROR "Warnings are errors" ${tested_compiler})
 if(TROUPE_WERROR)
   target_compile_options(troupe_options INTERFACE -Werror)
 endif()
@@ -25,6 +32,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC 12 reports these falsely inside the standard library and Boost.
   target_compile_options(troupe_options INTERFACE
     -Wno-null-dereference -Wno-restrict -Wno-maybe-uninitialized)
+  # This warning takes the sources of a batch for headers.
+  target_compile_options(troupe_options INTERFACE -Wno-subobject-linkage)
 endif()
 
 function(troupe_library name)
@@ -34,41 +43,33 @@ function(troupe_library name)
   target_link_libraries(troupe_${name} PUBLIC troupe_options ${ARG_DEPENDS})
 endfunction()
 
-function(troupe_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;DEPENDS;LABELS" ${ARGN})
-  add_executable(${name}_test ${ARG_SOURCES})
-  target_compile_definitions(${name}_test PRIVATE
-    BOOST_TEST_DYN_LINK BOOST_TEST_MODULE=${name})
-  target_link_libraries(${name}_test PRIVATE
-    ${ARG_DEPENDS} Boost::headers boost_unit_test_framework)
-  add_test(NAME ${name} COMMAND ${name}_test --color_output=no)
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 300)
-  endif()
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT})
-  if(ARG_LABELS)
-    set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}")
-  endif()
+# CMake's own UNITY_BUILD writes absolute paths, with which clones in different
+# folders could not share the compiler cache.
+function(troupe_batch target first)
+  set(includes)
+  foreach(source ${first} ${ARGN})
+    file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${source})
+    string(APPEND includes "#include \"${path}\"\n")
+  endforeach()
+  cmake_path(GET first STEM name)
+  set(batch ${CMAKE_CURRENT_BINARY_DIR}/${name}.batch.cpp)
+  file(CONFIGURE OUTPUT ${batch} CONTENT "${includes}")
+  target_sources(${target} PRIVATE ${batch})
 endfunction()
 
-# Of these sources alone: what names a folder is compiled anew in each clone.
-function(troupe_knows_paths)
-  set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_DEFINITIONS
-    TROUPE_SOURCE_DIR="${PROJECT_SOURCE_DIR}"
-    TROUPE_BINARY_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
-endfunction()
+add_custom_target(generated_headers) # what the linter needs of a build
 
-function(troupe_fuzzer name)
-  cmake_parse_arguments(ARG "" "CORPUS" "SOURCES;DEPENDS;LABELS" ${ARGN})
-  if(TROUPE_FUZZ)
-    add_executable(${name} ${ARG_SOURCES})
-    target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
-    target_link_options(${name} PRIVATE -fsanitize=fuzzer)
-  else()
-    add_executable(${name} ${ARG_SOURCES}
-      ${PROJECT_SOURCE_DIR}/tests/fuzz/replay_main.cpp)
-    add_test(NAME ${name} COMMAND ${name} ${ARG_CORPUS})
-    set_tests_properties(${name} PROPERTIES LABELS "fuzz;${ARG_LABELS}")
-  endif()
-  target_link_libraries(${name} PRIVATE ${ARG_DEPENDS})
+# The generated code is compiled without our warnings.
+function(troupe_schemas library)
+  find_package(CapnProto REQUIRED)
+  set(CAPNPC_SRC_PREFIX ${PROJECT_SOURCE_DIR})
+  set(CAPNPC_OUTPUT_DIR ${PROJECT_BINARY_DIR}/generated)
+  set(CAPNPC_IMPORT_DIRS ${PROJECT_SOURCE_DIR})
+  file(MAKE_DIRECTORY ${CAPNPC_OUTPUT_DIR})
+  capnp_generate_cpp(sources headers ${ARGN})
+  add_library(${library} STATIC ${sources})
+  target_include_directories(${library} SYSTEM PUBLIC ${CAPNPC_OUTPUT_DIR})
+  target_compile_options(${library} PRIVATE -w)
+  target_link_libraries(${library} PUBLIC CapnProto::capnp)
+  add_dependencies(generated_headers ${library})
 endfunction()

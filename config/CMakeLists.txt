@@ -1,5 +1,5 @@
-troupe_library(config SOURCES
-  cluster_nodes.cpp
-  describe.cpp load.cpp nearest.cpp rules.cpp schema.cpp text.cpp
-  toml_reader.cpp
-  DEPENDS troupe::files Boost::headers)
+troupe_library(config DEPENDS troupe::base)
+troupe_batch(troupe_config describe.cpp rules.cpp schema.cpp text.cpp nearest.cpp
+  cluster_nodes.cpp)
+# These include <iomanip>, whose std::quoted would be chosen over ours in the others.
+troupe_batch(troupe_config load.cpp toml_reader.cpp)

@@ -127,22 +127,27 @@ inline constexpr std::string_view about<http> =
   "`/api/v5`.";
 
 template <>
-inline const auto fields<http> =
-  field_list{field{&http::enable, "enable", reload::cold,
-                   "Whether the listener is opened."},
-             field{&http::bind, "bind", reload::cold,
-                   "Where to listen, as for listeners of MQTT."},
-             field{&http::max_connections,
-                   "max_connections",
-                   {8, 10'000, "connections"},
-                   reload::cold,
-                   "Most connections at once; further ones wait until others "
-                   "end, and idle ones end sooner then."},
-             field{&http::max_body_size,
-                   "max_body_size",
-                   {4_KB, 256_MB},
-                   reload::cold,
-                   "Largest body of a request to the API."}};
+inline const auto fields<http> = field_list{
+  field{&http::enable, "enable", reload::cold,
+        "Whether the listener is opened."},
+  field{&http::bind, "bind", reload::cold,
+        "Where to listen, as for listeners of MQTT."},
+  field{&http::max_connections,
+        "max_connections",
+        {8, 10'000, "connections"},
+        reload::cold,
+        "Most connections at once; further ones wait until others "
+        "end, and idle ones end sooner then."},
+  field{&http::max_body_size,
+        "max_body_size",
+        {4_KB, 256_MB},
+        reload::cold,
+        "Largest body of a request to the API."},
+  field{&http::client_list_rate_limit, "client_list_rate_limit", reload::cold,
+        "Most pages of `GET /api/v5/clients` for one API key or user on each "
+        "node; further requests get status 429. The whole count may be used at "
+        "once. Requests that name a `clientid` are not counted.",
+        "infinity"}};
 
 template <>
 inline constexpr std::string_view about<https> =

@@ -1,11 +1,11 @@
 #include "config/load.hpp"
 
+#include "base/text_file.hpp"
 #include "config/nearest.hpp"
 #include "config/rules.hpp"
 #include "config/schema.hpp"
 #include "config/text.hpp"
 #include "config/toml_reader.hpp"
-#include "files/text_file.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -130,7 +130,7 @@ void loader::take(const entry& e) {
 
 void loader::take_untyped(std::string_view key, std::string value,
                           std::string where) {
-  if (!files::is_utf8(key) || !files::is_utf8(value))
+  if (!base::is_utf8(key) || !base::is_utf8(value))
     return report(std::move(where), "", "is not UTF-8");
   take({split(key), untyped{std::move(value)}, std::move(where)});
 }
@@ -207,8 +207,8 @@ void loader::read_file(const sources& from) {
   if (text.size() > file_max)
     return report(from.file, "", "is larger than 1MB");
   try {
-    text = files::text_of_lines(std::move(text));
-  } catch (const files::wrong_encoding& why) {
+    text = base::text_of_lines(std::move(text));
+  } catch (const base::wrong_encoding& why) {
     return report(from.file, "", why.what());
   }
   for (const auto& e : read_toml(text, from.file, problems_))

@@ -289,6 +289,9 @@ struct http {
   address bind{"127.0.0.1", 18083};
   std::uint32_t max_connections = 512;
   byte_size max_body_size = 4_MB;
+  /// Of each caller; nullopt: none. The burst covers all pages of 1,200,000
+  /// clients.
+  std::optional<rate> client_list_rate_limit = rate{12'000, 10min};
 };
 
 /// `[https]`: the same with TLS, on an address of its own.

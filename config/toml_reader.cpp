@@ -1,7 +1,7 @@
 #include "config/toml_reader.hpp"
 
+#include "base/toml.hpp"
 #include "config/text.hpp"
-#include "files/toml.hpp"
 
 #include <algorithm>
 
@@ -62,8 +62,8 @@ void flatten(const toml::table& table, std::vector<std::string>& path,
 
 std::vector<entry> read_toml(std::string_view text, const std::string& name,
                              std::vector<problem>& problems) {
-  auto read = files::parse_toml(text, name);
-  if (const auto* wrong = std::get_if<files::toml_mistake>(&read)) {
+  auto read = base::parse_toml(text, name);
+  if (const auto* wrong = std::get_if<base::toml_mistake>(&read)) {
     problems.push_back({name + ":" + std::to_string(wrong->line) + ":"
                           + std::to_string(wrong->column),
                         "", wrong->text});

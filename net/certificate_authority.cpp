@@ -1,6 +1,7 @@
 #include "net/certificate_authority.hpp"
 
 #include "net/openssl.hpp"
+#include "net/pem_files.hpp"
 
 #include <boost/asio/ip/address.hpp>
 #include <openssl/evp.h>
@@ -28,10 +29,6 @@ using time_point = certificate_authority::time_point;
 void demand(bool done, std::string_view what) {
   if (!done)
     throw certificate_error(std::string{what} + ": " + openssl_error());
-}
-
-bio_ptr bio_of(const std::string& text) {
-  return bio_ptr{BIO_new_mem_buf(text.data(), static_cast<int>(text.size()))};
 }
 
 template <class Write>

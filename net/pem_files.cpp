@@ -1,6 +1,6 @@
 #include "net/pem_files.hpp"
 
-#include "files/text_file.hpp"
+#include "base/text_file.hpp"
 
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
@@ -73,8 +73,8 @@ std::string text_of(const std::string& file) {
   if (const auto other = conversion_of(file, bytes); !other.empty())
     refuse(file, other);
   try {
-    return files::text_of_lines(std::move(bytes));
-  } catch (const files::wrong_encoding& why) {
+    return base::text_of_lines(std::move(bytes));
+  } catch (const base::wrong_encoding& why) {
     refuse(file, why.what());
   }
 }

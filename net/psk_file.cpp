@@ -1,6 +1,6 @@
 #include "net/psk_file.hpp"
 
-#include "files/text_file.hpp"
+#include "base/text_file.hpp"
 #include "net/tls_context.hpp"
 
 #include <optional>
@@ -56,8 +56,8 @@ psk_table psk_table::parse(std::string_view text, const std::string& file) {
       wrong("is no \"identity:key\"");
       continue;
     }
-    if (!files::is_utf8(line.substr(0, colon))) { // RFC 4279, 5.1
-      wrong(files::not_utf8);
+    if (!base::is_utf8(line.substr(0, colon))) { // RFC 4279, 5.1
+      wrong(base::not_utf8);
       continue;
     }
     auto key = from_hex(line.substr(colon + 1));

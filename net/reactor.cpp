@@ -1,6 +1,6 @@
 #include "net/reactor.hpp"
 
-#include "protocol/gathered_wake_ups.hpp"
+#include "base/gathered_wake_ups.hpp"
 
 #include <boost/asio/post.hpp>
 
@@ -60,7 +60,7 @@ void reactor::post(std::function<void()> f) {
     posted_.push_back(std::move(f));
   }
   has_posted_.store(true, std::memory_order_release);
-  if (!protocol::gathered_wake_ups::takes(
+  if (!base::gathered_wake_ups::takes(
         [](void* x) { static_cast<reactor*>(x)->wake(); }, this))
     wake();
 }

@@ -58,14 +58,15 @@ bool is_utf8(std::string_view text) {
   }
 }
 
-bool refuse(websocket_step& step, websocket_close code, const char* reason) {
+bool refuse_frame(websocket_step& step, websocket_close code,
+                  const char* reason) {
   step.fail = code;
   step.reason = reason;
   return false;
 }
 
-bool refuse(websocket_step& step, const char* reason) {
-  return refuse(step, websocket_close::protocol_error, reason);
+bool refuse_frame(websocket_step& step, const char* reason) {
+  return refuse_frame(step, websocket_close::protocol_error, reason);
 }
 
 } // namespace
@@ -109,42 +110,42 @@ bool websocket_reader::check_start(std::uint8_t first, std::uint8_t second,
       reserved != 0
       && (reserved != compressed_bit || !is_deflated_
           || (opcode_ != opcode_binary && opcode_ != opcode_text)))
-    return refuse(step, "a reserved bit is set");
+    return refuse_frame(step, "a reserved bit is set");
   switch (opcode_) {
   case opcode_continuation:
     if (!in_message_)
-      return refuse(step, "a continuation of no message");
+      return refuse_frame(step, "a continuation of no message");
     break;
   case opcode_text:
-    return refuse(step, websocket_close::unsupported_data,
-                  "a text frame: MQTT is binary");
+    return refuse_frame(step, websocket_close::unsupported_data,
+                        "a text frame: MQTT is binary");
   case opcode_binary:
     if (in_message_)
-      return refuse(step, "a new message within a message");
+      return refuse_frame(step, "a new message within a message");
     is_compressed_ = (first & compressed_bit) != 0;
     break;
   case opcode_close:
   case opcode_ping:
   case opcode_pong:
     if (!is_final_)
-      return refuse(step, "a control frame in fragments");
+      return refuse_frame(step, "a control frame in fragments");
     if ((second & 0x7FU) > control_max)
-      return refuse(step, "a control frame of more than 125 bytes");
+      return refuse_frame(step, "a control frame of more than 125 bytes");
     break;
   default:
-    return refuse(step, "a reserved opcode");
+    return refuse_frame(step, "a reserved opcode");
   }
   if ((second & mask_bit) == 0)
-    return refuse(step, "a frame without a mask");
+    return refuse_frame(step, "a frame without a mask");
   return true;
 }
 
 bool websocket_reader::check_length(std::uint64_t length,
                                     websocket_step& step) {
   if ((length >> 63U) != 0)
-    return refuse(step, "a length with the highest bit set");
+    return refuse_frame(step, "a length with the highest bit set");
   if (!in_control_ && length > frame_max_)
-    return refuse(step, websocket_close::too_big, "a frame is too large");
+    return refuse_frame(step, websocket_close::too_big, "a frame is too large");
   left_ = length;
   return true;
 }
@@ -179,7 +180,7 @@ std::size_t websocket_reader::take_header(std::span<const std::uint8_t> in,
     const auto length =
       wide == 0 ? short_length : read_big_endian(at + 2, wide);
     if ((wide == 2 && length < 126) || (wide == 8 && length < 65'536)) {
-      refuse(step, "a length in more bytes than it needs");
+      refuse_frame(step, "a length in more bytes than it needs");
       return 0;
     }
     if (!check_length(length, step))
@@ -245,19 +246,19 @@ void websocket_reader::finish_close(std::string_view body,
     return;
   }
   if (body.size() == 1) {
-    refuse(step, "a close frame with half a code");
+    refuse_frame(step, "a close frame with half a code");
     return;
   }
   const auto code = static_cast<std::uint16_t>(
     read_big_endian(reinterpret_cast<const std::uint8_t*>(body.data()), 2));
   if (!may_be_sent(code)) {
-    refuse(step, "a close frame with a code that is none");
+    refuse_frame(step, "a close frame with a code that is none");
     return;
   }
   body.remove_prefix(2);
   if (!is_utf8(body)) { // 8.1
-    refuse(step, websocket_close::bad_payload,
-           "a close frame whose reason is no UTF-8");
+    refuse_frame(step, websocket_close::bad_payload,
+                 "a close frame whose reason is no UTF-8");
     return;
   }
   step.closed = code;

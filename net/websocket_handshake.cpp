@@ -20,8 +20,9 @@ namespace http = boost::beast::http;
 using request = http::request<http::empty_body>;
 
 /// @param headers  lines, each with its CR LF.
-websocket_answer refuse(int status, std::string_view phrase, std::string reason,
-                        std::string_view headers = {}) {
+websocket_answer refuse_upgrade(int status, std::string_view phrase,
+                                std::string reason,
+                                std::string_view headers = {}) {
   websocket_answer made;
   made.status = status;
   made.response = "HTTP/1.1 " + std::to_string(status) + ' ';
@@ -37,14 +38,14 @@ websocket_answer refuse(int status, std::string_view phrase, std::string reason,
 }
 
 websocket_answer bad_request(std::string reason) {
-  return refuse(400, "Bad Request", std::move(reason));
+  return refuse_upgrade(400, "Bad Request", std::move(reason));
 }
 
 websocket_answer upgrade_required(std::string reason) {
   // RFC 9110 15.5.22: with the protocol that is wanted, a hop-by-hop header.
-  return refuse(426, "Upgrade Required", std::move(reason),
-                "Upgrade: websocket\r\nConnection: close, Upgrade\r\n"
-                "Sec-WebSocket-Version: 13\r\n");
+  return refuse_upgrade(426, "Upgrade Required", std::move(reason),
+                        "Upgrade: websocket\r\nConnection: close, Upgrade\r\n"
+                        "Sec-WebSocket-Version: 13\r\n");
 }
 
 /// Where the header ends.
@@ -228,18 +229,20 @@ check_origin(const request& in, const websocket_settings& settings) {
                    std::string_view{in[http::field::origin]})
            != allowed.end())
     return std::nullopt;
-  return refuse(403, "Forbidden",
-                count == 0 ? "the Origin header is missing"
-                           : "pages of this origin may not connect here");
+  return refuse_upgrade(403, "Forbidden",
+                        count == 0
+                          ? "the Origin header is missing"
+                          : "pages of this origin may not connect here");
 }
 
 websocket_answer answer(const request& in, const websocket_settings& settings) {
   if (in.method() != http::verb::get)
-    return refuse(405, "Method Not Allowed", "the method is not GET",
-                  "Allow: GET\r\n");
+    return refuse_upgrade(405, "Method Not Allowed", "the method is not GET",
+                          "Allow: GET\r\n");
   if (path_of(in.target()) != settings.path)
-    return refuse(404, "Not Found",
-                  "there is nothing at this path: MQTT is at " + settings.path);
+    return refuse_upgrade(404, "Not Found",
+                          "there is nothing at this path: MQTT is at "
+                            + settings.path);
   if (auto refused = check_upgrade(in))
     return std::move(*refused);
   if (auto refused = check_origin(in, settings))
@@ -284,8 +287,8 @@ websocket_answer websocket_accept(std::span<const std::uint8_t> in,
   if (end.size == 0)
     return text.size() < websocket_request_max
              ? websocket_answer{}
-             : refuse(431, "Request Header Fields Too Large",
-                      "the request has more than 8192 bytes");
+             : refuse_upgrade(431, "Request Header Fields Too Large",
+                              "the request has more than 8192 bytes");
   http::request_parser<http::empty_body> parser;
   parser.header_limit(websocket_request_max);
   beast::error_code error;

@@ -1,25 +1,9 @@
-troupe_library(protocol SOURCES
-  block_cache.cpp
-  client_session.cpp
-  decode_connect.cpp
-  decode_control.cpp
-  decode_publish.cpp
-  decode_server.cpp
-  decode_subscribe.cpp
-  encode_client.cpp
-  encode_message.cpp
-  encode_server.cpp
-  frame.cpp
-  message.cpp
-  origin.cpp
-  properties.cpp
-  publish_rules.cpp
-  read_block.cpp
-  reason_codes.cpp
-  safe_text.cpp
-  topic.cpp
-  utf8.cpp
-  DEPENDS Boost::headers)
+troupe_library(protocol SOURCES decode_publish.cpp DEPENDS Boost::headers)
+troupe_batch(troupe_protocol block_cache.cpp client_session.cpp decode_connect.cpp
+  decode_control.cpp decode_server.cpp decode_subscribe.cpp encode_client.cpp
+  encode_message.cpp frame.cpp message.cpp properties.cpp publish_rules.cpp
+  read_block.cpp reason_codes.cpp safe_text.cpp encode_server.cpp origin.cpp topic.cpp
+  utf8.cpp)
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU"
    AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")

@@ -22,7 +22,7 @@ import time
 from collections.abc import Callable, Iterable
 from types import FrameType
 
-from free_ports import are_free, free_ports
+from scripts.free_ports import are_free, free_ports
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 HOME = ROOT / "build" / "cluster"

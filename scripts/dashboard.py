@@ -1,16 +1,13 @@
 #!/usr/bin/env python3
-"""Makes the pages of dashboard/ ready for browsers, and for the program.
+"""Makes the pages of admin/dashboard/ ready for browsers, and for the program.
 
-usage: dashboard.py bundle FOLDER [--or-none]
-                                           the pages, as a web server has them;
-                                           or one that says that there are none,
-                                           if npm cannot fetch their libraries
+usage: dashboard.py bundle FOLDER          the pages, as a web server has them
        dashboard.py embed FOLDER FILE      C++ with the files of a folder
        dashboard.py check                  whether their types are right
        dashboard.py clean                  removes what was fetched for them
 
 Only `bundle` and `check` need npm, which fetches the libraries that the pages
-ship with: those that dashboard/package-lock.json names, and no others.
+ship with: those that admin/dashboard/package-lock.json names, and no others.
 """
 
 import fcntl
@@ -22,7 +19,7 @@ import subprocess
 import sys
 import tempfile
 
-SOURCES = pathlib.Path(__file__).resolve().parent.parent / "dashboard"
+SOURCES = pathlib.Path(__file__).resolve().parent.parent / "admin" / "dashboard"
 FETCHED = SOURCES / "node_modules"
 TYPES = {".html": "text/html; charset=utf-8",
          ".js": "text/javascript; charset=utf-8",
@@ -30,38 +27,28 @@ TYPES = {".html": "text/html; charset=utf-8",
          ".svg": "image/svg+xml"}
 
 
-def fetch_libraries() -> str:
-    """Once for each lock file; builds in several folders may ask at once.
-
-    @returns why not, or nothing
-    """
+def fetch_libraries() -> None:
+    """Once for each lock file; builds in several folders may ask at once."""
     lock = (SOURCES / "package-lock.json").read_bytes()
     wanted = hashlib.sha256(lock).hexdigest()
     stamp = FETCHED / ".fetched"
     with open(SOURCES / "package.json", "rb") as turn:
         fcntl.flock(turn, fcntl.LOCK_EX)
         if stamp.exists() and stamp.read_text() == wanted:
-            return ""
+            return
         got = subprocess.run(["npm", "ci", "--ignore-scripts"], cwd=SOURCES,
                              stdin=subprocess.DEVNULL, capture_output=True,
                              text=True)
         if got.returncode != 0:
-            return (got.stdout + got.stderr
-                    + "dashboard: npm cannot fetch the libraries")
+            sys.exit(f"{got.stdout}{got.stderr}dashboard: npm cannot fetch the "
+                     "dashboard's libraries. Give npm access to a registry, or switch the "
+                     "dashboard off with TROUPE_CMAKE_OPTIONS=-DTROUPE_DASHBOARD=OFF.")
         stamp.write_text(wanted)
-        return ""
 
 
-def bundle(into: pathlib.Path, or_none: bool) -> None:
+def bundle(into: pathlib.Path) -> None:
     into.parent.mkdir(parents=True, exist_ok=True)
-    if why := fetch_libraries():
-        if not or_none:
-            sys.exit(why)
-        print(f"{why}: this build is without the pages. After ./dev clean "
-              "the next one tries again", file=sys.stderr)
-        shutil.rmtree(into, ignore_errors=True)
-        shutil.copytree(SOURCES / "missing", into)
-        return
+    fetch_libraries()
     with tempfile.TemporaryDirectory(dir=into.parent) as made:
         # Parts that only some pages need are files of their own. Their names
         # say what is in them, so a browser never mixes two versions.
@@ -97,23 +84,21 @@ def embed(folder: pathlib.Path, source: pathlib.Path) -> None:
                     f'  "\\"{tag}\\""}}}},')
     source.write_text("\n".join([
         "// Made by scripts/dashboard.py.",
-        '#include "server/dashboard/embedded_files.hpp"', "",
-        "namespace troupe::server {", "",
+        '#include "admin/http/embedded_files.hpp"', "",
+        "namespace troupe::admin {", "",
         "static constexpr embedded_file files[] = {", *rows, "};", "",
         "std::span<const embedded_file> embedded_files() { return files; }", "",
-        "} // namespace troupe::server", ""]))
+        "} // namespace troupe::admin", ""]))
 
 
 def main() -> int:
     words = sys.argv[1:]
-    if words[:1] == ["bundle"] and words[2:] in ([], ["--or-none"]):
-        bundle(pathlib.Path(words[1]).resolve(), len(words) == 3)
+    if len(words) == 2 and words[0] == "bundle":
+        bundle(pathlib.Path(words[1]).resolve())
     elif len(words) == 3 and words[0] == "embed":
         embed(pathlib.Path(words[1]), pathlib.Path(words[2]))
     elif words == ["check"]:
-        if why := fetch_libraries():
-            print(f"{why}: their types are not checked", file=sys.stderr)
-            return 0
+        fetch_libraries()
         return subprocess.run(["tsc", "--project", SOURCES]).returncode
     elif words == ["clean"]:
         shutil.rmtree(FETCHED, ignore_errors=True)

@@ -4,8 +4,8 @@ changed since they passed.
 
 A source is checked again when its compile command, .clang-tidy, the version of
 clang-tidy, the source itself or one of this repository's headers that it
-includes has changed. Which headers those are is what the last build recorded,
-so build first.
+includes has changed. The sources of a batch that need a check are read together,
+without the rest of their batch.
 
 The static analyzer follows the paths through functions only in sources that
 are named or chosen by --since: through all of them it takes hours.
@@ -13,6 +13,7 @@ are named or chosen by --since: through all of them it takes hours.
 
 import argparse
 import concurrent.futures
+import functools
 import hashlib
 import json
 import os
@@ -23,48 +24,45 @@ import subprocess
 import sys
 import time
 
-from lint_groups import flags_of, groups
-
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 # The commands are GCC's; clang knows neither all of its warnings nor these.
 EXTRA = ["--extra-arg=-Wno-unknown-warning-option", "--quiet"]
 ONLY_GCC = ("-mmemset-strategy=", "-mmemcpy-strategy=", "-fno-ipa-", "--param=")
 
 
-def for_clang(command: str) -> list[str]:
-    """Without what only GCC knows, its precompiled headers among it."""
-    words = [word for word in shlex.split(command)
-             if not word.startswith(ONLY_GCC)]
-    while "-include" in words:
-        at = words.index("-include")
+INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.M)
+
+
+def flags_of(command: str) -> list[str]:
+    """The flags of a compile command, without file names and what only GCC knows."""
+    words = shlex.split(command)[1:]
+    for option in ("-o", "-c"):
+        at = words.index(option)
         del words[at:at + 2]
-    return words
+    return [word for word in words if not word.startswith(ONLY_GCC)]
 
 
-def output_of(entry: dict[str, str]) -> str:
-    words = shlex.split(entry["command"])
-    return words[words.index("-o") + 1]
+@functools.cache
+def included_by(file: pathlib.Path) -> list[pathlib.Path]:
+    """The files of this repository that a file includes directly."""
+    return [folder / name for name in INCLUDE.findall(file.read_text(encoding="utf-8"))
+            for folder in (ROOT, file.parent) if (folder / name).is_file()]
 
 
-def is_ours(path: pathlib.Path) -> bool:
-    return (path.is_relative_to(ROOT)
-            and not path.is_relative_to(ROOT / "build"))
-
-
-def recorded_dependencies(build: pathlib.Path) -> dict[str, list[pathlib.Path]]:
-    """Object file to those of our files that it was built from."""
-    text = subprocess.run(["ninja", "-C", str(build), "-t", "deps"], check=True,
-                          stdout=subprocess.PIPE, text=True).stdout
-    found: dict[str, list[pathlib.Path]] = {}
-    current = None
-    for line in text.splitlines():
-        if line.startswith("    "):
-            path = pathlib.Path(os.path.normpath(build / line.strip()))
-            if current is not None and is_ours(path):
-                current.append(path)
-        elif ": #deps" in line:
-            current = found.setdefault(line.split(": #deps")[0], [])
+def dependencies_of(source: pathlib.Path) -> list[pathlib.Path]:
+    """The source and all files of this repository that it includes."""
+    found = [source]
+    for file in found:
+        found += [header for header in included_by(file) if header not in found]
     return found
+
+
+def sources_of(entry: dict[str, str], build: pathlib.Path) -> list[pathlib.Path]:
+    """The sources of this repository that a compile command reads."""
+    file = pathlib.Path(entry["file"])
+    if file.name.endswith(".batch.cpp"):
+        return included_by(file)
+    return [] if file.is_relative_to(build) else [file]
 
 
 def changed_since(commit: str) -> set[pathlib.Path]:
@@ -105,9 +103,9 @@ def sources_for(changed: set[pathlib.Path],
     return chosen
 
 
-def digest(seed: bytes, entry: dict, files: list[pathlib.Path]) -> str:
+def digest(seed: bytes, flags: list[str], files: list[pathlib.Path]) -> str:
     sum_ = hashlib.sha256(seed)
-    sum_.update(entry["command"].encode())
+    sum_.update(repr(flags).encode())
     for file in sorted(set(files)):
         sum_.update(str(file.relative_to(ROOT)).encode() + b"\0")
         sum_.update(file.read_bytes() if file.exists() else b"gone")
@@ -122,7 +120,7 @@ JOINED = [f"--header-filter=/({FOLDERS})/([^/]+/)*[^/]+\\.([hc]pp|c)$",
           "--checks=-bugprone-suspicious-include"]
 
 
-def check(folder: pathlib.Path, files: list[pathlib.Path], command: str,
+def check(folder: pathlib.Path, files: list[pathlib.Path], flags: list[str],
           analyzes: bool) -> tuple[bool, str]:
     """Whether the sources pass, which are compiled alike, and the findings."""
     name = hashlib.sha256(repr(files).encode()).hexdigest()[:16]
@@ -131,20 +129,11 @@ def check(folder: pathlib.Path, files: list[pathlib.Path], command: str,
     joined.write_text("".join(f'#include "{file}"\n' for file in files))
     try:
         done = subprocess.run(
-            ["clang-tidy", *EXTRA, *JOINED, str(joined), "--",
-             *flags_of(command)[1:]], stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE, text=True)
+            ["clang-tidy", *EXTRA, *JOINED, str(joined), "--", *flags],
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     finally:
         joined.unlink()
-    if done.returncode == 0:
-        return True, ""
-    if "[clang-diagnostic-" in done.stdout and len(files) > 1:
-        # They do not go together after all.
-        half = len(files) // 2
-        first, second = (check(folder, part, command, analyzes)
-                         for part in (files[:half], files[half:]))
-        return first[0] and second[0], first[1] + second[1]
-    return False, done.stdout or done.stderr
+    return done.returncode == 0, done.stdout or done.stderr if done.returncode else ""
 
 
 def unseen(report: str, seen: set[str]) -> str:
@@ -176,43 +165,36 @@ def main() -> int:
     passed.mkdir(parents=True, exist_ok=True)
 
     entries = json.loads((build / "compile_commands.json").read_text())
-    for entry in entries:
-        entry["command"] = shlex.join(for_clang(entry["command"]))
-
-    dependencies = recorded_dependencies(build)
+    batches = [(flags_of(entry["command"]), sources_of(entry, build)) for entry in entries]
+    dependencies = {source: dependencies_of(source)
+                    for _, sources in batches for source in sources}
     if args.since:
-        wanted |= sources_for(changed_since(args.since), {
-            pathlib.Path(entry["file"]): dependencies.get(
-                output_of(entry), []) for entry in entries})
+        wanted |= sources_for(changed_since(args.since), dependencies)
         if not wanted:
             print(f"lint: no source has changed since {args.since}")
             return 0
     work, unchanged = {}, 0
-    for entry in entries:
-        file = pathlib.Path(entry["file"])
-        if not is_ours(file):
-            continue
-        files = [file, *dependencies.get(output_of(entry), [])]
-        if wanted and not wanted.intersection([file] if args.since else files):
-            continue
-        stamp = passed / digest(seed, entry, files)
-        if stamp.exists():
-            stamp.touch()
-            unchanged += 1
-        else:
-            work[file] = stamp
+    for flags, sources in batches:
+        for file in sources:
+            files = dependencies[file]
+            if wanted and not wanted.intersection([file] if args.since else files):
+                continue
+            stamp = passed / digest(seed, flags, files)
+            if stamp.exists():
+                stamp.touch()
+                unchanged += 1
+            else:
+                work[file] = stamp
     print(f"lint: {len(work)} to check, {unchanged} unchanged", flush=True)
 
     failed = checked = 0
     seen: set[str] = set()
-    commands = {pathlib.Path(entry["file"]): entry["command"]
-                for entry in entries}
     joined = passed.parent / "joined"
     joined.mkdir(exist_ok=True)
     with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
-        running = {pool.submit(check, joined, files, commands[files[0]],
-                               analyzes): files
-                   for files in groups({f: commands[f] for f in work})}
+        running = {pool.submit(check, joined, files, flags, analyzes): files
+                   for flags, sources in batches
+                   if (files := [file for file in sources if file in work])}
         for one in concurrent.futures.as_completed(running):
             files = running[one]
             checked += len(files)

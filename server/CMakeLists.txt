@@ -1,158 +1,24 @@
 find_package(spdlog REQUIRED)
+
+troupe_library(server DEPENDS troupe::config troupe::auth troupe::actors troupe::links
+  troupe::sinks spdlog::spdlog)
+troupe_batch(troupe_server access/access.cpp access/access_warnings.cpp access/bans.cpp
+  access/password_hasher.cpp access/shared_access.cpp access/shared_rules.cpp broker.cpp
+  health.cpp monitoring/log.cpp monitoring/log_file.cpp monitoring/log_followers.cpp
+  monitoring/refused_logins.cpp monitoring/health_rules.cpp monitoring/metrics.cpp
+  monitoring/rule_metrics.cpp process/data_directory.cpp process/service_manager.cpp
+  process/new_life.cpp process/shutdown_guard.cpp)
+troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
+  monitoring/process_figures.cpp process/start_resources.cpp process/start_wait.cpp
+  process/user_eyes.cpp process/watchdog.cpp process/watchdog_rules.cpp
+  settings/changed_settings.cpp settings/checked_settings.cpp settings/listeners.cpp
+  settings/ocsp_stapler.cpp settings/options.cpp settings/shared_settings.cpp
+  text/json_fields.cpp text/table.cpp)
+
 if(TROUPE_RAFT)
-  set(membership cluster_entry.cpp membership.cpp node_discovery.cpp srv_lookup.cpp
-    offline/recover_command.cpp)
-  set(members troupe::members resolv)
+  target_link_libraries(troupe_server PUBLIC troupe::members resolv)
+  troupe_batch(troupe_server membership/cluster_entry.cpp membership/recover_command.cpp
+    membership/srv_lookup.cpp membership/node_discovery.cpp membership/membership.cpp)
 else()
-  set(membership no_membership.cpp)
+  target_sources(troupe_server PRIVATE membership/no_membership.cpp)
 endif()
-include(dashboard/files.cmake)
-troupe_library(server SOURCES
-  access.cpp
-  access_warnings.cpp
-  bans.cpp
-  broker.cpp
-  changed_settings.cpp
-  cluster_rules.cpp
-  data_directory.cpp
-  health.cpp
-  health_rules.cpp
-  http_server.cpp
-  http_service.cpp
-  json_fields.cpp
-  listeners.cpp
-  log.cpp
-  log_file.cpp
-  log_followers.cpp
-  ${membership}
-  metrics.cpp
-  new_life.cpp
-  ocsp_stapler.cpp
-  options.cpp
-  pages.cpp
-  process_figures.cpp
-  refused_logins.cpp
-  serve.cpp
-  service_manager.cpp
-  shared_access.cpp
-  shared_bans.cpp
-  shared_rules.cpp
-  shared_settings.cpp
-  shutdown_guard.cpp
-  start_desk.cpp
-  start_resources.cpp
-  start_wait.cpp
-  watchdog.cpp
-  watchdog_rules.cpp
-  api/all_nodes.cpp
-  api/api_callers.cpp
-  api/api_document.cpp
-  api/api_input.cpp
-  api/api_keys.cpp
-  api/api_path.cpp
-  api/api_request.cpp
-  api/api_scopes.cpp
-  api/api_server.cpp
-  api/api_subjects.cpp
-  api/audit_log.cpp
-  api/calls_accounts.cpp
-  api/calls_audit.cpp
-  api/calls_banned.cpp
-  api/calls_clients.cpp
-  api/calls_cluster.cpp
-  api/calls_consumers.cpp
-  api/calls_devices.cpp
-  api/calls_document.cpp
-  api/calls_groups.cpp
-  api/calls_keys.cpp
-  api/calls_listeners.cpp
-  api/calls_nodes.cpp
-  api/calls_people.cpp
-  api/calls_prometheus.cpp
-  api/calls_publish.cpp
-  api/calls_retained.cpp
-  api/calls_rules.cpp
-  api/calls_settings.cpp
-  api/calls_streams.cpp
-  api/calls_subscriptions.cpp
-  api/calls_trace.cpp
-  api/device_asker.cpp
-  api/group_consumers.cpp
-  api/http_connection.cpp
-  api/http_publisher.cpp
-  api/http_socket.cpp
-  api/inside_client.cpp
-  api/message_stream.cpp
-  api/monitor.cpp
-  api/people.cpp
-  api/prometheus_page.cpp
-  api/setting_changes.cpp
-  api/static_files.cpp
-  api/trace_plans.cpp
-  api/troubles.cpp
-  api/zip_archive.cpp
-  ctl/ctl_alarms.cpp
-  ctl/ctl_answers.cpp
-  ctl/ctl_api_keys.cpp
-  ctl/ctl_backlog.cpp
-  ctl/ctl_bans.cpp
-  ctl/ctl_client.cpp
-  ctl/ctl_client_pages.cpp
-  ctl/ctl_clients.cpp
-  ctl/ctl_cluster.cpp
-  ctl/ctl_cluster_changes.cpp
-  ctl/ctl_commands.cpp
-  ctl/ctl_files.cpp
-  ctl/ctl_hops.cpp
-  ctl/ctl_leases.cpp
-  ctl/ctl_listeners.cpp
-  ctl/ctl_lists.cpp
-  ctl/ctl_messages.cpp
-  ctl/ctl_nodes.cpp
-  ctl/ctl_rules.cpp
-  ctl/ctl_server.cpp
-  ctl/ctl_settings.cpp
-  ctl/ctl_status.cpp
-  ctl/ctl_subscribe.cpp
-  ctl/ctl_subscriptions.cpp
-  ctl/ctl_top.cpp
-  ctl/ctl_trace.cpp
-  ctl/ctl_users.cpp
-  ctl/ctl_workers.cpp
-  ctl/table.cpp
-  dashboard/dashboard_file.cpp
-  dashboard/dashboard_folder.cpp
-  ${dashboard}
-  offline/certs_commands.cpp
-  offline/command_tree.cpp
-  offline/completion.cpp
-  offline/config_commands.cpp
-  offline/data_commands.cpp
-  offline/manual.cpp
-  offline/passwd_commands.cpp
-  offline/import/emqx_import.cpp
-  offline/import/emqx_listeners.cpp
-  offline/import/emqx_rules.cpp
-  offline/import/import_commands.cpp
-  offline/import/import_draft.cpp
-  offline/import/import_files.cpp
-  offline/import/mosquitto_conf.cpp
-  offline/import/mosquitto_import.cpp
-  offline/import/mosquitto_rules.cpp
-  password_hasher.cpp
-  offline/password_input.cpp
-  offline/self_description.cpp
-  offline/user_eyes.cpp
-  offline/shard_check.cpp
-  rules/calls_connectors.cpp
-  rules/calls_rule_engine.cpp
-  rules/calls_schemas.cpp
-  rules/definition_desk.cpp
-  rules/definition_views.cpp
-  rules/rule_file.cpp
-  rules/rule_metrics.cpp
-  rules/rule_service.cpp
-  DEPENDS troupe::config troupe::auth troupe::actors troupe::links troupe::sinks
-    ${members} spdlog::spdlog)
-add_executable(troupe main.cpp)
-target_link_libraries(troupe PRIVATE troupe::server)

@@ -1,18 +1,16 @@
 #include "server/broker.hpp"
 
-#include "server/api/api_keys.hpp"
-#include "server/data_directory.hpp"
-#include "server/exit_codes.hpp"
-#include "server/http_service.hpp"
-#include "server/listeners.hpp"
-#include "server/options.hpp"
-#include "server/rules/rule_file.hpp"
-#include "server/rules/rule_service.hpp"
-#include "server/shared_settings.hpp"
-#include "server/start_desk.hpp"
+#include "rules/sinks/rule_service.hpp"
+#include "server/process/data_directory.hpp"
+#include "server/process/exit_codes.hpp"
+#include "server/settings/checked_settings.hpp"
+#include "server/settings/listeners.hpp"
+#include "server/settings/options.hpp"
+#include "server/settings/shared_settings.hpp"
 
 #include <boost/algorithm/string/join.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/scope_exit.hpp>
 
 #include <cstdio>
 #include <filesystem>
@@ -71,16 +69,6 @@ taken_addresses(const std::vector<actors::listener_options>& listeners,
   return taken;
 }
 
-/// Keeps what `f` throws for the report of all that is wrong.
-template <class F>
-void attempt(std::vector<std::string>& problems, F&& f) {
-  try {
-    f();
-  } catch (const std::runtime_error& e) {
-    problems.emplace_back(e.what());
-  }
-}
-
 /// What `from` says, if that is without mistakes; `report` gets the mistakes,
 /// and how the settings, with the changes `of_api`, differ from those in force.
 std::optional<config::settings> read_settings(const config::sources& from,
@@ -123,62 +111,33 @@ broker::broker(const config::sources& sources, const config::settings& settings,
     access_(settings),
     bans_(std::filesystem::path{settings.node.data_dir} / bans_file_name, log,
           control),
-    ocsp_(log,
-          [this](bool good) {
-            auto& on = *node_->shared().reactors.front();
-            on.post([&on, good] {
-              auto& numbers = on.numbers();
-              actors::count(good ? numbers.ocsp_good : numbers.ocsp_failed);
-            });
-          }),
-    answers_(*this, control),
-    http_(std::make_unique<http_service>(
-      settings, *this, answers_, control,
-      page_sources{settings.node.name, [this] { return stopping_; },
-                   [this] { return look(); }, [this] { return unready(); }})),
-    ctl_(control_, settings.ctl.group_access,
-         [this](std::string_view request, const std::string& by,
-                const ctl_server::reply& done) {
-           answers_.answer(request, by, done);
-         }) {}
+    ocsp_(log, [this](bool good) {
+      auto& on = *node_->shared().reactors.front();
+      on.post([&on, good] {
+        auto& numbers = on.numbers();
+        actors::count(good ? numbers.ocsp_good : numbers.ocsp_failed);
+      });
+    }) {}
 
-broker::~broker() {
-  if (stopper_.joinable())
-    stopper_.join();
-}
-
-void broker::start() {
-  access::prepared may;
-  std::vector<std::string> problems;
-  attempt(problems, [&] { may = access::read(settings_); });
-  for (const auto& x : may.warnings)
+void broker::start(operator_interfaces& operators) {
+  operators_ = &operators;
+  auto checked = check(settings_);
+  for (const auto& x : checked.accounts.warnings)
     log_.warning("config", config::to_string(x));
-  attempt(problems, [&] { listeners_ = listeners_of(settings_, {}); });
-  attempt(problems, [&] { https_ = https_context_of(settings_, nullptr); });
-  attempt(problems, [&] { membership::check(settings_); });
-  attempt(problems, [&] { file_keys_ = keys_of_file(settings_); });
-  std::vector<sinks::definition> rules;
-  attempt(problems, [&] {
-    rules = rules_of_file(settings_.text_with_rules, sources_.file);
-  });
-  if (!problems.empty())
+  if (!checked.problems.empty())
     throw start_error(exit_configuration,
-                      boost::algorithm::join(problems, "\n"));
+                      boost::algorithm::join(checked.problems, "\n"));
+  listeners_ = std::move(checked.listeners);
+  https_ = std::move(checked.https);
   // All that others have, at once.
-  problems = taken_addresses(listeners_, {});
-  if (settings_.http.enable)
-    attempt(problems, [&] { http_->listener().open(settings_.http.bind); });
-  if (https_)
-    attempt(problems,
-            [&] { http_->listener().open_tls(settings_.https.bind, https_); });
-  attempt(problems, [&] {
-    ctl_.open(ctl_socket_path(settings_.node.data_dir, settings_.ctl.socket));
-  });
+  auto problems = taken_addresses(listeners_, {});
+  for (auto& x : operators_->open(https_))
+    problems.push_back(std::move(x));
   if (!problems.empty())
     throw std::runtime_error(boost::algorithm::join(problems, "\n"));
   auto options = node_options_of(settings_, listeners_);
   options.admission = admission_of(settings_);
-  options.access = access_.put_in_force(std::move(may));
+  options.access = access_.put_in_force(std::move(checked.accounts));
   if (options.storage)
     options.storage->on_failure = [this](std::string_view what) {
       // Whoever goes on would acknowledge what is not there.
@@ -200,17 +159,13 @@ void broker::start() {
     // Not on `control_`, which may wait for this node's start.
     std::thread([this] { start_anew(); }).detach();
   };
-  start_wait wait;
-  std::optional<start_desk> desk;
   if (settings_.cluster.enable)
-    desk.emplace(settings_,
-                 settings_.serves_http() ? &http_->listener() : nullptr, ctl_,
-                 wait, log_);
+    operators_->report_progress(start_wait_);
   membership_.emplace(
-    settings_, options, log_, wait, control_,
+    settings_, options, log_, start_wait_, control_,
     [this](std::string_view what) { give_up(what); },
-    [this](const std::string& question, const ctl_answers::reply& done) {
-      answers_.answer(question, {}, done);
+    [this](const std::string& question, const auto& done) {
+      operators_->answer_peer(question, done);
     });
   membership_->join(options);
   // Not before: a node that was made has to be started to end.
@@ -235,11 +190,10 @@ void broker::start() {
     node_->start();
     membership_->wait_for_place();
     shared_access_->begin();
-    rules_ = std::make_shared<rule_service>(*node_);
-    rules_->follow_file(std::move(rules), rules_at_start);
+    rules_ = std::make_shared<rules::sinks::rule_service>(*node_);
+    rules_->follow_file(std::move(checked.definitions), rules_at_start);
     begin_api_settings();
   }
-  desk.reset();
   bans_.hand_over();
   node_->on_bans_changed([this] { bans_.changed(); });
   bans_.watch();
@@ -249,20 +203,23 @@ void broker::start() {
   health_->start();
   for (const auto& x : node_->listeners())
     tell_address(x.id, x.address);
-  if (settings_.http.enable)
-    tell_address("http", http_->listener().address());
-  if (https_)
-    tell_address("https", http_->listener().tls_address());
-  if (settings_.serves_http())
-    http_->start(file_keys_, node_->options().mqtt);
+  operators_->start();
+  for (const auto& x : operators_->addresses())
+    tell_address(x.scheme, x.text);
   ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_));
   say_who_may_come();
-  ctl_.start();
   announce("ready");
   manager_.ready(
     "Serving clients on " + std::to_string(node_->listeners().size())
     + (node_->listeners().size() == 1 ? " listener" : " listeners"));
   watch();
+}
+
+checked_settings broker::check(const config::settings& settings) {
+  auto checked =
+    check_settings(settings, sources_.file, listeners_, https_.get());
+  attempt(checked.problems, [&] { operators_->read_files(settings); });
+  return checked;
 }
 
 void broker::give_up(std::string_view what) {
@@ -322,9 +279,13 @@ void broker::say_who_may_come() const {
 
 void broker::run() {
   const auto work = asio::make_work_guard(control_);
+  // Also after an exception: the thread uses the operators' interfaces, which
+  // are destroyed before the broker.
+  BOOST_SCOPE_EXIT_ALL(this) {
+    if (stopper_.joinable())
+      stopper_.join();
+  };
   control_.run();
-  if (stopper_.joinable())
-    stopper_.join();
 }
 
 void broker::stop() {
@@ -342,8 +303,7 @@ void broker::stop() {
   node_->shared().no_more_questions = true;
   stopper_ = std::thread([this] {
     rules_->stop();
-    http_->api().join();
-    answers_.join();
+    operators_->join();
     access_.stop();
     node_->stop();
     membership_->stop();
@@ -465,28 +425,20 @@ reload_report broker::try_to_reload() {
     return report;
   const auto configured = config::with_cold_of(settings_, *read);
   const auto now = api_settings_->laid_over(configured, report.problems);
-  access::prepared may;
-  std::vector<actors::listener_options> listeners;
-  std::shared_ptr<const net::tls_context> https;
-  attempt(report.problems, [&] { may = access::read(now); });
-  attempt(report.problems, [&] { membership::check(now); });
-  attempt(report.problems,
-          [&] { https = https_context_of(now, https_.get()); });
-  std::vector<api_key> keys;
-  attempt(report.problems, [&] { keys = keys_of_file(now); });
-  std::vector<sinks::definition> rules;
-  attempt(report.problems,
-          [&] { rules = rules_of_file(now.text_with_rules, sources_.file); });
-  report.warnings.insert(report.warnings.end(), may.warnings.begin(),
-                         may.warnings.end());
+  auto checked = check(now);
+  auto& listeners = checked.listeners;
+  report.warnings.insert(report.warnings.end(),
+                         checked.accounts.warnings.begin(),
+                         checked.accounts.warnings.end());
+  for (auto& x : checked.problems)
+    report.problems.push_back(std::move(x));
   attempt(report.problems, [&] {
-    listeners = listeners_of(now, listeners_);
     for (auto& x : taken_addresses(listeners, listeners_))
       report.problems.push_back(std::move(x));
   });
   if (!report.problems.empty())
     return report;
-  report.losses = access_.losses(may);
+  report.losses = access_.losses(checked.accounts);
   const auto before = node_->listeners();
   attempt(report.problems, [&] { membership_->reload_certificates(); });
   if (!report.problems.empty())
@@ -500,20 +452,16 @@ reload_report broker::try_to_reload() {
   });
   if (!report.problems.empty())
     return report;
-  node_->set_access(access_.put_in_force(std::move(may)));
+  node_->set_access(access_.put_in_force(std::move(checked.accounts)));
   closed.reset();
   node_->set_observation(observation_of(now));
   node_->set_client_news(client_news_of(now));
-  if (!rules_->follow_file(std::move(rules), rules_at_reload))
+  if (!rules_->follow_file(std::move(checked.definitions), rules_at_reload))
     report.warnings.push_back(
       {sources_.file, "rule_engine",
        "not all of it is in force yet; the log says why"});
-  file_keys_ = std::move(keys);
-  if (settings_.serves_http())
-    http_->api().change(file_keys_, options.mqtt);
-  https_ = std::move(https);
-  if (https_)
-    http_->set_tls(https_);
+  https_ = std::move(checked.https);
+  operators_->apply_reload(options.mqtt, https_);
   health_->change(now, listeners, https_.get());
   log_.set_limits(now.log);
   settings_ = now;

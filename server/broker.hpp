@@ -3,20 +3,20 @@
 
 #include "actors/node.hpp"
 #include "config/load.hpp"
-#include "server/access.hpp"
-#include "server/bans.hpp"
-#include "server/ctl/ctl_answers.hpp"
-#include "server/ctl/ctl_server.hpp"
-#include "server/exit_codes.hpp"
+#include "server/access/access.hpp"
+#include "server/access/bans.hpp"
+#include "server/access/shared_access.hpp"
 #include "server/health.hpp"
-#include "server/log.hpp"
-#include "server/membership.hpp"
-#include "server/metrics.hpp"
-#include "server/new_life.hpp"
-#include "server/ocsp_stapler.hpp"
-#include "server/service_manager.hpp"
-#include "server/shared_access.hpp"
-#include "server/watchdog.hpp"
+#include "server/membership/membership.hpp"
+#include "server/monitoring/log.hpp"
+#include "server/monitoring/metrics.hpp"
+#include "server/operator_interfaces.hpp"
+#include "server/process/exit_codes.hpp"
+#include "server/process/new_life.hpp"
+#include "server/process/service_manager.hpp"
+#include "server/process/start_wait.hpp"
+#include "server/process/watchdog.hpp"
+#include "server/settings/ocsp_stapler.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/json.hpp>
@@ -28,12 +28,14 @@
 #include <thread>
 #include <vector>
 
+namespace troupe::rules::sinks {
+class rule_service;
+} // namespace troupe::rules::sinks
+
 namespace troupe::server {
 
-class http_service;
 class shared_settings;
-class rule_service;
-struct api_key;
+struct checked_settings;
 
 /// The result of a reload.
 struct reload_report {
@@ -65,14 +67,14 @@ public:
   broker(const config::sources& sources, const config::settings& settings,
          log_writer& log, service_manager& manager, const new_lives& lives,
          boost::asio::io_context& control);
-  ~broker();
   broker(const broker&) = delete;
   broker& operator=(const broker&) = delete;
 
+  /// @param operators  are used until `run` returns.
   /// @throws start_error  the configuration is wrong, naming all that is, or
   ///                      the data cannot be read.
   /// @throws std::runtime_error  naming the address that cannot be opened.
-  void start();
+  void start(operator_interfaces& operators);
   /// Serves until `stop` is done.
   void run();
   /// Begins the ordered end. Meanwhile /status says that it is under way.
@@ -92,6 +94,8 @@ public:
   /// Everything that metrics are read from.
   observation look();
   bool stopping() const { return stopping_; }
+  /// Why no client should be sent here; empty: it may.
+  std::string unready();
   bans& banned() { return bans_; }
   /// Users and rules that all nodes share.
   shared_access& shared_accounts() { return *shared_access_; }
@@ -99,11 +103,8 @@ public:
   log_writer& log() { return log_; }
   /// In force.
   const config::settings& settings() const { return settings_; }
-  http_service& http() { return *http_; }
   /// Thread-safe itself, once the broker has started.
-  rule_service& rules() { return *rules_; }
-  /// Keys of the API that stand in a file.
-  const std::vector<api_key>& file_keys() const { return file_keys_; }
+  rules::sinks::rule_service& rules() { return *rules_; }
   const config::sources& sources() const { return sources_; }
   /// Those that were changed over the HTTP API.
   shared_settings& api_settings() { return *api_settings_; }
@@ -111,6 +112,8 @@ public:
   void follow_api_settings();
 
 private:
+  /// The validation of a start and of a reload.
+  checked_settings check(const config::settings& settings);
   [[noreturn]] void give_up(std::string_view what);
   /// The other nodes have ended this one while it was away. On any thread that
   /// may wait.
@@ -122,8 +125,6 @@ private:
   void begin_api_settings();
   /// As `shared_settings::in_force`.
   std::vector<std::string> change_listeners(const config::settings& now);
-  /// Why no client should be sent here; empty: it may.
-  std::string unready();
 
   const config::sources& sources_;
   config::settings settings_;
@@ -132,21 +133,19 @@ private:
   service_manager& manager_;
   const new_lives& lives_;
   boost::asio::io_context& control_;
+  operator_interfaces* operators_ = nullptr; ///< from `start` on
+  start_wait start_wait_;
   access access_;
   bans bans_;
   std::optional<membership> membership_;       ///< outlives the node
   std::optional<shared_access> shared_access_; ///< likewise
   std::optional<actors::node> node_;
-  std::shared_ptr<rule_service> rules_;
+  std::shared_ptr<rules::sinks::rule_service> rules_;
   ocsp_stapler ocsp_;
   std::optional<health> health_;
   std::optional<watchdog> watchdog_;
-  ctl_answers answers_;
-  std::vector<api_key> file_keys_;
   std::shared_ptr<shared_settings> api_settings_;
   std::shared_ptr<const net::tls_context> https_; ///< null: not served
-  std::unique_ptr<http_service> http_;
-  ctl_server ctl_;
   bool stopping_ = false;
   std::thread stopper_;
 };

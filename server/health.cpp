@@ -3,11 +3,11 @@
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "net/tls_context.hpp"
-#include "server/ctl/table.hpp"
-#include "server/log.hpp"
-#include "server/membership.hpp"
-#include "server/options.hpp"
-#include "server/process_figures.hpp"
+#include "server/membership/membership.hpp"
+#include "server/monitoring/log.hpp"
+#include "server/monitoring/process_figures.hpp"
+#include "server/settings/options.hpp"
+#include "server/text/table.hpp"
 
 #include <boost/json.hpp>
 
@@ -205,7 +205,7 @@ void health::look() {
   ask_reactors();
 }
 
-void health::tell_brokers(const members::cluster_view& now,
+void health::tell_brokers(const cluster::members::cluster_view& now,
                           milliseconds steady) {
   if (brokers_every_.count() == 0 || steady - brokers_told_ < brokers_every_)
     return;

@@ -3,8 +3,8 @@
 
 #include "actors/node.hpp"
 #include "config/sections.hpp"
-#include "server/cluster_rules.hpp"
-#include "server/health_rules.hpp"
+#include "server/monitoring/cluster_rules.hpp"
+#include "server/monitoring/health_rules.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -45,7 +45,7 @@ private:
   health_figures figures();
   void ask_reactors();
   void tell(const actors::alarm& what) const;
-  void tell_brokers(const members::cluster_view& now,
+  void tell_brokers(const cluster::members::cluster_view& now,
                     std::chrono::milliseconds steady);
 
   struct answers;

@@ -1,7 +1,7 @@
 #pragma once
 // From many threads to one. Inside storage/ only.
 
-#include "protocol/gathered_wake_ups.hpp"
+#include "base/gathered_wake_ups.hpp"
 
 #include <chrono>
 #include <condition_variable>
@@ -20,7 +20,7 @@ public:
 
   /// Any thread. A closed queue drops the value.
   void push(T x) {
-    const bool later = protocol::gathered_wake_ups::takes(&wake_taker, this);
+    const bool later = base::gathered_wake_ups::takes(&wake_taker, this);
     bool wake = false;
     {
       const std::lock_guard guard{mutex_};

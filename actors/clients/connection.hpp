@@ -225,7 +225,7 @@ private:
   /// And nothing that it has sent waits in the socket.
   bool peer_has_closed() const noexcept;
   /// @param fresh_until  as `claim_command::fresh_until`, by this node's clock.
-  void claim_session(cluster::time_point fresh_until);
+  void claim_session(shard::time_point fresh_until);
   void claim_again();
   void verified(const auth::chain_answer& answer);
   void send_auth(protocol::reason_code reason, std::string_view method,

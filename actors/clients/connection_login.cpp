@@ -176,7 +176,7 @@ bool connection::carry_out(const login::will_question& x) {
 bool connection::carry_out(const login::claim&) {
   // A node that was stopped finds the CONNECTs of clients that have gone since,
   // and are connected elsewhere by now: nobody is to make room for these.
-  claim_session(!here().shared().clustered() ? cluster::never
+  claim_session(!here().shared().clustered() ? shard::never
                 : peer_has_closed() ? here().now() - std::chrono::seconds{1}
                                     : here().now() + claim_is_fresh);
   return true;
@@ -187,7 +187,7 @@ bool connection::peer_has_closed() const noexcept {
   return ::recv(fd_, &next, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
 }
 
-void connection::claim_session(cluster::time_point fresh_until) {
+void connection::claim_session(shard::time_point fresh_until) {
   auto command = login_->command(self_);
   command.fresh_until = fresh_until;
   command.any_user = !limits().session_owner_check;
@@ -195,13 +195,13 @@ void connection::claim_session(cluster::time_point fresh_until) {
     command.will->message = with_origin(here(), *command.will->message, *this);
   if (command.will && scope_.options().authorization
       && !login_->account().superuser) {
-    cluster::will_author author{peer_.address(), std::string{scope_.id()}};
+    shard::will_author author{peer_.address(), std::string{scope_.id()}};
     if (certificate_) {
       author.certificate_name = certificate_->common_name;
       author.certificate_subject = certificate_->subject;
     }
     command.will->author =
-      std::make_shared<cluster::will_author>(std::move(author));
+      std::make_shared<shard::will_author>(std::move(author));
   }
   const auto shard = here().shard_of(command.client_id);
   here().to_shard(shard, std::move(command));

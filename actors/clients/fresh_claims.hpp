@@ -1,7 +1,7 @@
 #pragma once
 // How long a claim in a cluster can take a session from somebody.
 
-#include "cluster/records.hpp"
+#include "shard/records.hpp"
 
 #include <chrono>
 #include <string_view>
@@ -14,10 +14,10 @@ inline constexpr std::chrono::milliseconds claim_is_fresh{500};
 /// Until when the claim of a client that is known to have waited is fresh: not
 /// beyond the first moment at which its node may send it away.
 /// @param claims_until  see `shared_state`.
-constexpr cluster::time_point
-repeated_claim_is_fresh(cluster::time_point claims_until) noexcept {
-  return claims_until == cluster::never ? cluster::never
-                                        : claims_until + claim_is_fresh;
+constexpr shard::time_point
+repeated_claim_is_fresh(shard::time_point claims_until) noexcept {
+  return claims_until == shard::never ? shard::never
+                                      : claims_until + claim_is_fresh;
 }
 
 /// Why a node without a lease makes no claim.

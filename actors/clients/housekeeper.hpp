@@ -1,14 +1,14 @@
 #pragma once
 // What is done for the clients of a reactor once a second.
 
-#include "cluster/client_ref.hpp"
 #include "net/timing_wheel.hpp"
+#include "shard/client_ref.hpp"
 
 #include <vector>
 
 namespace troupe::actors {
 
-using cluster::client_ref;
+using shard::client_ref;
 class reactor;
 
 /// Has sessions tell their shards how far they are, and quiet connections give

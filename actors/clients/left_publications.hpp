@@ -1,8 +1,8 @@
 #pragma once
 // Publications that are on their way when their client has gone.
 
-#include "cluster/client_ref.hpp"
-#include "cluster/state/former_owners.hpp"
+#include "shard/client_ref.hpp"
+#include "shard/state/former_owners.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -21,17 +21,17 @@ public:
 
   /// @param shard  of the session.
   /// @param count  not 0.
-  void add(cluster::client_ref who, std::uint16_t shard, std::size_t count,
+  void add(shard::client_ref who, std::uint16_t shard, std::size_t count,
            time_point now) {
     // What is fenced gets no answer.
     if (now >= sweep_at_) {
       std::erase_if(all_, [&](const auto& x) { return x.second.until <= now; });
-      sweep_at_ = now + cluster::former_owners::kept_for;
+      sweep_at_ = now + shard::former_owners::kept_for;
     }
-    all_[key_of(who)] = {shard, count, now + cluster::former_owners::kept_for};
+    all_[key_of(who)] = {shard, count, now + shard::former_owners::kept_for};
   }
   /// @returns the shard of the session, if that was the last one.
-  std::optional<std::uint16_t> answered(cluster::client_ref who) {
+  std::optional<std::uint16_t> answered(shard::client_ref who) {
     const auto at = all_.find(key_of(who));
     if (at == all_.end() || --at->second.count != 0)
       return std::nullopt;
@@ -45,7 +45,7 @@ private:
     time_point until;
   };
   using key = std::pair<std::uint32_t, std::uint16_t>;
-  static key key_of(cluster::client_ref x) noexcept {
+  static key key_of(shard::client_ref x) noexcept {
     return {x.slot, x.generation};
   }
 

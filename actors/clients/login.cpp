@@ -293,8 +293,8 @@ login::step login::will_decided(bool allowed, const login_surroundings& at) {
   return claim_session(at);
 }
 
-cluster::claim_command login::command(cluster::client_ref who) const {
-  cluster::claim_command made;
+shard::claim_command login::command(shard::client_ref who) const {
+  shard::claim_command made;
   made.client_id = said_.client_id;
   made.who = who;
   made.clean_start = said_.clean_start;
@@ -302,13 +302,13 @@ cluster::claim_command login::command(cluster::client_ref who) const {
   made.will = said_.will;
   made.patience = owner_patience;
   // Most clients of an open broker share this one.
-  static const auto nobody = std::make_shared<const cluster::session_user>();
+  static const auto nobody = std::make_shared<const shard::session_user>();
   const auto name = account_->user_name.value_or(std::string{});
   if (name.empty() && account_->mountpoint.empty())
     made.user = nobody;
   else
-    made.user = std::make_shared<const cluster::session_user>(
-      cluster::session_user{name, account_->mountpoint});
+    made.user = std::make_shared<const shard::session_user>(
+      shard::session_user{name, account_->mountpoint});
   return made;
 }
 

@@ -5,7 +5,7 @@
 #include "actors/clients/auth_exchange.hpp"
 #include "actors/clients/listener_options.hpp"
 #include "actors/observation/overload_rules.hpp"
-#include "cluster/command.hpp"
+#include "shard/command.hpp"
 
 #include <chrono>
 #include <memory>
@@ -130,9 +130,9 @@ public:
     std::uint16_t topic_alias_maximum = 0;
     std::uint32_t expiry_interval = 0; ///< seconds
     std::size_t packet_limit = protocol::no_packet_limit;
-    std::vector<std::uint8_t> user_properties;  ///< a `user_properties_view`
-    std::shared_ptr<cluster::will_record> will; ///< behind the mountpoint, once
-                                                ///< it is allowed
+    std::vector<std::uint8_t> user_properties; ///< a `user_properties_view`
+    std::shared_ptr<shard::will_record> will;  ///< behind the mountpoint, once
+                                               ///< it is allowed
   };
   const terms& said() const noexcept { return said_; }
   const client_account& account() const noexcept { return *account_; }
@@ -144,7 +144,7 @@ public:
   bool outdated() const noexcept { return outdated_; }
 
   /// @param who  the connection that is answered.
-  cluster::claim_command command(cluster::client_ref who) const;
+  shard::claim_command command(shard::client_ref who) const;
   /// Borrows from this and from `rules`.
   protocol::connack_packet connack(bool session_present,
                                    const mqtt_options& rules) const;

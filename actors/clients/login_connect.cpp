@@ -204,7 +204,7 @@ void login::take_will(const protocol::connect_packet& in,
                         at.listener.mqtt().message_expiry_interval);
   made.received_at = at.stored_now;
   made.publisher = protocol::hash64(said_.client_id);
-  said_.will = std::make_shared<cluster::will_record>();
+  said_.will = std::make_shared<shard::will_record>();
   said_.will->message = protocol::message::make(made);
   said_.will->delay = std::chrono::seconds{in.will->delay_interval};
 }

@@ -2,7 +2,7 @@
 // How fast a client is read.
 
 #include "actors/clients/listener_options.hpp"
-#include "auth/token_bucket.hpp"
+#include "base/token_bucket.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -47,7 +47,7 @@ public:
 private:
   enum class cause : std::uint8_t { none, rate, load };
 
-  static auth::token_rate rate(const rate_limit& x) noexcept {
+  static base::token_rate rate(const rate_limit& x) noexcept {
     return {x.count, x.per, x.burst == 0 ? 0 : x.count + x.burst};
   }
   bool begin(cause why) noexcept {
@@ -57,8 +57,8 @@ private:
     return true;
   }
 
-  auth::token_bucket messages_;
-  auth::token_bucket bytes_;
+  base::token_bucket messages_;
+  base::token_bucket bytes_;
   time_point go_on_at_{};
   cause why_ = cause::none;
 };

@@ -61,7 +61,7 @@ std::string_view session::mounted(std::string_view topic,
   return room.assign(connection_->mount()).append(topic);
 }
 
-void session::restore(const cluster::session_record& from) {
+void session::restore(const shard::session_record& from) {
   using in_flight = protocol::client_session::in_flight;
   auto& numbers = here().numbers();
   rules_.set_next_packet_identifier(from.next_packet_identifier);
@@ -94,13 +94,13 @@ void session::restore(const cluster::session_record& from) {
       continue;
     here().for_each_shard_of(x.filter, [&](std::uint16_t shard) {
       here().to_shard(shard,
-                      cluster::group_online_command{x.share_name, x.filter});
+                      shard::group_online_command{x.share_name, x.filter});
     });
   }
   std::vector<in_flight> sent;
   for (const auto& x : from.kept) {
     count(numbers.resumed);
-    cluster::kept_message copy{x};
+    shard::kept_message copy{x};
     copy.what.position = {}; // it is this session's own
     if (x.packet_identifier == 0)
       put_in_queue(std::move(copy.what));

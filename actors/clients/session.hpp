@@ -64,7 +64,7 @@ public:
   /// Takes over what its listener says now about queues.
   void limits_changed();
   /// Takes the state of an earlier connection over.
-  void restore(const cluster::session_record& from);
+  void restore(const shard::session_record& from);
   /// After CONNACK: sends again what is in flight, asks for what was missed.
   void resume_delivery();
 
@@ -227,19 +227,19 @@ private:
     };
     std::vector<item> under_way;
     std::vector<item> next;
-    cluster::outbound_command states; ///< of `next`
-    std::size_t waiting = 0;          ///< commands with those of `under_way`
-    std::size_t unsent = 0;           ///< PUBLISH packets among the items
+    shard::outbound_command states; ///< of `next`
+    std::size_t waiting = 0;        ///< commands with those of `under_way`
+    std::size_t unsent = 0;         ///< PUBLISH packets among the items
     bool ever = false;
   };
   /// After a crash: what was sent at QoS 2 goes first, as it was sent.
   struct recovering_states {
-    std::vector<cluster::outbound_state> states;
+    std::vector<shard::outbound_state> states;
     std::vector<protocol::client_session::in_flight> kept;
     std::vector<protocol::outbound> found;
     std::size_t pages = 0; ///< that are still to come
     /// Shards hear of these behind them: they may give up what is asked for.
-    std::vector<cluster::subscribe_command> subscriptions;
+    std::vector<shard::subscribe_command> subscriptions;
   };
   /// What only some sessions need.
   struct extras {
@@ -338,10 +338,10 @@ private:
   protocol::reason_code remove(const protocol::subscription_filter& what,
                                pending_request& request);
   /// Tells the session's shard, and by it the topic shards.
-  void keep_subscription(const cluster::subscription_record& what,
+  void keep_subscription(const shard::subscription_record& what,
                          bool subscribes, bool held_before,
                          pending_request& request);
-  void send_subscription(cluster::subscribe_command&& x);
+  void send_subscription(shard::subscribe_command&& x);
   /// The request that is open, or a new one for so many filters.
   pending_request& open_request(bool subscribes,
                                 std::uint16_t packet_identifier,
@@ -405,7 +405,7 @@ private:
   void send_in_flight(const protocol::client_session::in_flight& x, bool again);
   /// Has a state of a QoS 2 message committed; `outbound_noted` goes on.
   void note(std::uint16_t packet_identifier, shard_position position,
-            cluster::outbound_state::state now);
+            shard::outbound_state::state now);
   /// Likewise before its first PUBLISH. What no shard keeps for this session
   /// alone is its own from here on.
   void note_sent(protocol::client_session::in_flight& x);
@@ -424,8 +424,7 @@ private:
   /// Whether the client and the states before it let one more PUBLISH begin.
   bool may_start() const noexcept;
   /// As the session's own record keeps it.
-  static cluster::kept_message
-  own(const protocol::client_session::in_flight& x);
+  static shard::kept_message own(const protocol::client_session::in_flight& x);
   /// All that is noted, also while earlier ones are under way.
   void send_notes();
   void send_items(std::vector<noted_states::item>&& items);
@@ -437,7 +436,7 @@ private:
   static constexpr std::size_t most_unsent = 1'024;
   void note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
                     bool begins);
-  void begin_recovery(const std::vector<cluster::outbound_state>& states,
+  void begin_recovery(const std::vector<shard::outbound_state>& states,
                       std::vector<protocol::client_session::in_flight>&& kept);
   void end_recovery();
   /// Puts what was in flight back, in the order of Packet Identifiers.
@@ -458,7 +457,7 @@ private:
   // session_close.cpp
   void hand_groups_over(bool ends);
   void leave_groups();
-  std::shared_ptr<cluster::session_record> make_record();
+  std::shared_ptr<shard::session_record> make_record();
 
   protocol::client_session rules_;
   connection* connection_;

@@ -24,14 +24,14 @@ void session::on_connection_closed(bool discard_will, bool discard) {
       put_in_queue(std::move(x), true);
     }
   rules_.for_each_queued([&](outbound& x) { left_queue(*x.message); });
-  cluster::release_command release;
+  shard::release_command release;
   release.client_id = client_id_;
   release.who = self_;
   release.epoch = epoch_;
   release.expiry_interval = expiry_interval_;
   release.left_publications = here().shared().clustered() && has_uncommitted();
-  release.will = discard_will ? cluster::release_command::will_fate::discard
-                              : cluster::release_command::will_fate::publish;
+  release.will = discard_will ? shard::release_command::will_fate::discard
+                              : shard::release_command::will_fate::publish;
   if (!ends) {
     if (extras_ && extras_->recovering)
       for (auto& x : extras_->recovering->subscriptions)
@@ -134,9 +134,9 @@ void session::hand_groups_over(bool ends) {
   });
 }
 
-std::shared_ptr<cluster::session_record> session::make_record() {
+std::shared_ptr<shard::session_record> session::make_record() {
   auto& numbers = here().numbers();
-  auto record = std::make_shared<cluster::session_record>();
+  auto record = std::make_shared<shard::session_record>();
   if (extras_)
     for (const auto& x : extras_->progress)
       record->cursors.push_back({x.shard, taken_over(x)});
@@ -146,7 +146,7 @@ std::shared_ptr<cluster::session_record> session::make_record() {
   const auto ahead = [&](const outbound& x) {
     return x.position && x.group == nullptr
            && std::any_of(record->cursors.begin(), record->cursors.end(),
-                          [&](const cluster::cursor& y) {
+                          [&](const shard::cursor& y) {
                             return y.shard == x.position.shard
                                    && y.sequence < x.position.sequence;
                           });

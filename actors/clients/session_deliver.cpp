@@ -237,7 +237,7 @@ void session::give_up(const protocol::client_session::in_flight& x,
   count(numbers.routed);
   const auto answer = rules_.on_pubrec(id, false);
   if (durable_)
-    note(id, answer.settled.position, cluster::outbound_state::state::released);
+    note(id, answer.settled.position, shard::outbound_state::state::released);
   else
     connection_->send_ack(protocol::packet_type::pubrel, id,
                           protocol::reason_code::success);
@@ -388,9 +388,9 @@ void session::done_for_group(const outbound& x) {
     return;
   const auto& group = *static_cast<const shared_group*>(x.group);
   here().to_shard(x.position.shard,
-                  cluster::group_done_command{group.share_name,
-                                              std::string{group.filter->text()},
-                                              x.position.sequence});
+                  shard::group_done_command{group.share_name,
+                                            std::string{group.filter->text()},
+                                            x.position.sequence});
 }
 
 // ---- what the shard keeps --------------------------------------------------
@@ -425,7 +425,7 @@ void session::fetch_what_was_missed() {
   for (auto& x : extras_->progress)
     if (x.catching_up && !x.fetching) {
       x.fetching = true;
-      cluster::fetch_read read;
+      shard::fetch_read read;
       read.client_id = client_id_;
       read.who = self_;
       read.after = x.taken;
@@ -503,7 +503,7 @@ void session::checkpoint() {
   extras_->settled = 0;
   if (!extras_->notes.states.kept.empty())
     send_notes(); // where these were kept is told with them, not here
-  cluster::checkpoint_command command;
+  shard::checkpoint_command command;
   for (auto& x : extras_->progress) {
     auto up_to = taken_over(x);
     rules_.for_each_in_flight([&](in_flight& sent) {
@@ -517,7 +517,7 @@ void session::checkpoint() {
     if (extras_->notes.ever)
       command.cursors.push_back({x.shard, up_to});
     else
-      here().to_shard(x.shard, cluster::advance_command{client_id_, up_to});
+      here().to_shard(x.shard, shard::advance_command{client_id_, up_to});
   }
   if (!durable_)
     return;
@@ -525,7 +525,7 @@ void session::checkpoint() {
   const auto keep = [&](const outbound& x, std::uint16_t id, bool released) {
     if (x.position || !x.message || x.qos == qos::at_most_once)
       return;
-    command.kept.emplace_back(cluster::copy_of(x), id, released);
+    command.kept.emplace_back(shard::copy_of(x), id, released);
   };
   rules_.for_each_in_flight([&](in_flight& x) {
     keep(x.what, x.packet_identifier, x.now == in_flight::state::released);

@@ -199,7 +199,7 @@ void session::hand_to_shard(const protocol::publish_packet& in,
     x.uncommitted_qos2.push_back({in.packet_identifier, reason_code::success});
   if (answer.delay_seconds != 0)
     count(here().numbers().messages_delayed);
-  cluster::publish_command command;
+  shard::publish_command command;
   command.message = std::move(message);
   command.publisher = self_;
   command.token =
@@ -219,7 +219,7 @@ void session::fence(std::uint16_t shard) {
     return;
   x.fenced.push_back(shard);
   for (const auto& one : x.former)
-    here().to_shard(shard, cluster::fence_command{one});
+    here().to_shard(shard, shard::fence_command{one});
 }
 
 reason_code session::refuse(const protocol::publish_packet& in,
@@ -342,15 +342,14 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
     if (answer.what == ack::settled) {
       if (durable_)
         note(id, answer.settled.position,
-             cluster::outbound_state::state::finished);
+             shard::outbound_state::state::finished);
       settle(answer.settled, true);
     } else if (answer.what == ack::unknown) {
       count(numbers.pubrec_missed);
       if (!is_failure(in.reason))
         connection_->send_ack(packet_type::pubrel, id, unknown);
     } else if (durable_) {
-      note(id, answer.settled.position,
-           cluster::outbound_state::state::released);
+      note(id, answer.settled.position, shard::outbound_state::state::released);
     } else {
       connection_->send_ack(packet_type::pubrel, id, reason_code::success);
     }
@@ -362,7 +361,7 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
     if (answer.what == ack::settled) {
       if (durable_)
         note(id, answer.settled.position,
-             cluster::outbound_state::state::finished);
+             shard::outbound_state::state::finished);
       settle(answer.settled, false);
     } else
       count(numbers.pubcomp_missed);

@@ -11,9 +11,9 @@
 
 namespace troupe::actors {
 
-using cluster::outbound_state;
 using protocol::outbound;
 using protocol::qos;
+using shard::outbound_state;
 using in_flight = protocol::client_session::in_flight;
 using protocol::packet_type;
 using protocol::reason_code;
@@ -77,7 +77,7 @@ void session::bind_to_this(in_flight& x) {
   const auto& group = *static_cast<const shared_group*>(x.what.group);
   const auto position = std::exchange(x.what.position, {});
   here().to_shard(position.shard,
-                  cluster::group_done_command{
+                  shard::group_done_command{
                     group.share_name, std::string{group.filter->text()},
                     position.sequence, self_, x.packet_identifier});
 }
@@ -157,8 +157,8 @@ void session::send_items(std::vector<noted_states::item>&& items) {
   }
 }
 
-cluster::kept_message session::own(const in_flight& x) {
-  auto copy = cluster::copy_of(x.what);
+shard::kept_message session::own(const in_flight& x) {
+  auto copy = shard::copy_of(x.what);
   copy.position = {};
   return {std::move(copy), x.packet_identifier,
           x.now == in_flight::state::released};
@@ -199,9 +199,8 @@ void session::send_in_flight(const in_flight& x, bool again) {
 void session::note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
                            bool begins) {
   here().to_shard(here().shard_of(client_id_),
-                  cluster::inbound_command{client_id_, epoch_,
-                                           packet_identifier, shard, begins,
-                                           self_});
+                  shard::inbound_command{client_id_, epoch_, packet_identifier,
+                                         shard, begins, self_});
 }
 
 void session::handle(const inbound_noted& in) {
@@ -242,7 +241,7 @@ void session::begin_recovery(const std::vector<outbound_state>& states,
   x.recovering->pages = wanted.size();
   for (auto& [shard, sequences] : wanted) {
     std::sort(sequences.begin(), sequences.end());
-    cluster::fetch_read read;
+    shard::fetch_read read;
     read.client_id = client_id_;
     read.who = self_;
     read.limit = sequences.size();

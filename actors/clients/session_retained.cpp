@@ -3,7 +3,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
-#include "cluster/state/retained_scan.hpp"
+#include "shard/state/retained_scan.hpp"
 
 #include <algorithm>
 
@@ -47,7 +47,7 @@ std::uint16_t session::next_retained_shard(std::string_view filter,
 
 void session::read_retained(std::uint32_t token, retained_reading& x) {
   x.parked = false;
-  cluster::retained_read read;
+  shard::retained_read read;
   read.filter = x.filter;
   read.who = self_;
   read.token = token;
@@ -100,7 +100,7 @@ void session::handle(const retained_page_ptr& found) {
       return;
     }
     send_older({page.shard, row.sequence}, row.message->topic());
-    reading->after = cluster::retained_key(row.message->topic());
+    reading->after = shard::retained_key(row.message->topic());
     count(here().numbers().routed);
     protocol::outbound out;
     out.message = std::move(row.message);

@@ -3,7 +3,7 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
-#include "cluster/rules.hpp"
+#include "shard/rules.hpp"
 
 #include <algorithm>
 
@@ -25,21 +25,21 @@ auto find_request(Requests& all, std::uint32_t token) {
 
 /// What shards of a cluster choose the node by; there the strategy chooses
 /// among its members.
-cluster::share_choice choice_of(share_strategy x) noexcept {
+shard::share_choice choice_of(share_strategy x) noexcept {
   switch (x) {
   case share_strategy::local:
-    return cluster::share_choice::local;
+    return shard::share_choice::local;
   case share_strategy::sticky:
   case share_strategy::hash_clientid:
-    return cluster::share_choice::publisher;
+    return shard::share_choice::publisher;
   case share_strategy::hash_topic:
-    return cluster::share_choice::topic;
+    return shard::share_choice::topic;
   case share_strategy::random:
   case share_strategy::round_robin:
   case share_strategy::round_robin_per_group:
     break;
   }
-  return cluster::share_choice::turn;
+  return shard::share_choice::turn;
 }
 
 } // namespace
@@ -164,8 +164,8 @@ void session::ask_for_exclusive(std::string_view filter, bool takes,
                                 std::uint32_t token) {
   here().to_shard(
     here().shard_of(client_id_),
-    cluster::exclusive_command{client_id_, epoch_, std::string{filter}, takes,
-                               takes ? self_ : client_ref{}, token});
+    shard::exclusive_command{client_id_, epoch_, std::string{filter}, takes,
+                             takes ? self_ : client_ref{}, token});
 }
 
 void session::give_exclusive_back(std::string_view filter) {
@@ -275,10 +275,10 @@ void session::subscription_moved(const filter_node& node,
     x->slot = slot;
 }
 
-void session::keep_subscription(const cluster::subscription_record& what,
+void session::keep_subscription(const shard::subscription_record& what,
                                 bool subscribes, bool held_before,
                                 pending_request& request) {
-  cluster::subscribe_command command;
+  shard::subscribe_command command;
   command.client_id = client_id_;
   command.epoch = epoch_;
   command.subscription = what;
@@ -291,7 +291,7 @@ void session::keep_subscription(const cluster::subscription_record& what,
   request.forgets |= forgets;
   if (holds || held_before)
     here().for_each_shard_of(what.filter, [&](std::uint16_t shard) {
-      request.waiting += cluster::holds(cluster::rule::subacks_wait) ? 1 : 0;
+      request.waiting += shard::holds(shard::rule::subacks_wait) ? 1 : 0;
       if (!what.share_name.empty())
         return;
       auto& progress = make_progress(shard);
@@ -304,7 +304,7 @@ void session::keep_subscription(const cluster::subscription_record& what,
     send_subscription(std::move(command));
 }
 
-void session::send_subscription(cluster::subscribe_command&& x) {
+void session::send_subscription(shard::subscribe_command&& x) {
   const auto& what = x.subscription;
   if (what.share_name.empty() && !(x.subscribes && what.held()))
     keep_in_flight_of(what.filter);
@@ -377,8 +377,8 @@ void session::subscribe_group(const subscription_filter& parsed,
   if (group.durable_members.load() != 0 && !here().shared().clustered())
     here().for_each_shard_of(parsed.filter, [&](std::uint16_t shard) {
       here().to_shard(
-        shard, cluster::group_online_command{std::string{parsed.share_name},
-                                             std::string{parsed.filter}});
+        shard, shard::group_online_command{std::string{parsed.share_name},
+                                           std::string{parsed.filter}});
     });
 }
 
@@ -386,7 +386,7 @@ void session::tell_shards_of(const shared_group& group, bool joins,
                              pending_request* waits) {
   if (!here().shared().clustered())
     return;
-  cluster::group_member_command command;
+  shard::group_member_command command;
   command.share_name = group.share_name;
   command.filter = group.filter->text();
   command.life = self_.life;
@@ -399,7 +399,7 @@ void session::tell_shards_of(const shared_group& group, bool joins,
   here().for_each_shard_of(command.filter, [&](std::uint16_t shard) {
     if (waits != nullptr)
       ++waits->waiting;
-    here().to_shard(shard, cluster::group_member_command{command});
+    here().to_shard(shard, shard::group_member_command{command});
   });
 }
 

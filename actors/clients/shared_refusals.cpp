@@ -2,7 +2,7 @@
 
 #include "auth/address.hpp"
 #include "auth/ban_file.hpp"
-#include "auth/secrets.hpp"
+#include "base/secrets.hpp"
 
 #include <charconv>
 #include <chrono>
@@ -11,14 +11,14 @@ namespace troupe::actors {
 
 namespace {
 
-constexpr auto any = cluster::put_record_command::any;
+constexpr auto any = shard::put_record_command::any;
 /// Strangers choose names, and each is in the log of all nodes.
 constexpr std::size_t longest_name = 1'024;
 
 /// Names may be longer than a key.
 std::string hashed(std::string_view prefix, std::string_view what) {
   return std::string{prefix}
-         + auth::to_hex(auth::view(auth::sha256(what)).substr(0, 16));
+         + base::to_hex(base::view(base::sha256(what)).substr(0, 16));
 }
 
 /// Nothing: it came over a Unix socket, and is no address for other machines.

@@ -10,8 +10,8 @@
 
 namespace troupe::actors {
 
-using cluster::message_ptr;
-using cluster::shard_position;
+using shard::message_ptr;
+using shard::shard_position;
 
 /// For one client, by `reactor::to_client`.
 struct addressed_event {
@@ -52,7 +52,7 @@ struct batch {
 /// For a topic shard: commands of one reactor and turn.
 struct command_batch {
   std::uint16_t from = 0;
-  std::vector<cluster::command> commands;
+  std::vector<shard::command> commands;
 };
 
 } // namespace troupe::actors

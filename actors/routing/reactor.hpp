@@ -26,9 +26,9 @@
 #include "actors/shards/latest_lives.hpp"
 #include "actors/shards/node_quota.hpp"
 #include "actors/shards/record_board.hpp"
-#include "cluster/time_base.hpp"
 #include "net/reactor.hpp"
 #include "protocol/read_block.hpp"
+#include "shard/time_base.hpp"
 
 #include <caf/execution_unit.hpp>
 
@@ -70,7 +70,7 @@ struct shared_state {
 
   /// Whether other nodes have a part in what shards do.
   bool clustered() const noexcept {
-    return options.life != cluster::node_life::alone;
+    return options.life != shard::node_life::alone;
   }
 
   caf::actor_system& system;
@@ -103,10 +103,10 @@ struct shared_state {
   node_quota delayed_quota;
 
   /// How times are stored; set before the reactors run. Null: they are not.
-  const cluster::time_base* times = nullptr;
+  const shard::time_base* times = nullptr;
   /// The way a message that comes now will be read of the disk, so that all
   /// who have it agree when it expires.
-  cluster::time_point as_stored(cluster::time_point x) const noexcept {
+  shard::time_point as_stored(shard::time_point x) const noexcept {
     return times == nullptr ? x : times->rounded(x);
   }
 
@@ -127,7 +127,7 @@ struct shared_state {
   /// From then on nobody new is taken, unless a majority answers again. A node
   /// that wakes up from a pause reads CONNECTs before it finds itself
   /// `cut_off`.
-  std::atomic<cluster::time_point> claims_until{cluster::never};
+  std::atomic<shard::time_point> claims_until{shard::never};
   /// Operators' questions are given up: the node is about to end.
   std::atomic<bool> no_more_questions{false};
   /// Nothing is taken that would need the disk.
@@ -353,9 +353,9 @@ public:
   void publish(const message_ptr& message);
 
   /// Puts one command to the others of this turn.
-  void to_shard(std::uint16_t shard, cluster::command&& what);
+  void to_shard(std::uint16_t shard, shard::command&& what);
   std::uint16_t shard_of(std::string_view key) const noexcept {
-    return cluster::shard_of(key, dials().shards);
+    return shard::shard_of(key, dials().shards);
   }
   /// Puts one event to the others of this turn; for clients that live here it
   /// is carried out at once.
@@ -401,7 +401,7 @@ public:
   /// The shards a filter's messages can be in.
   template <class F>
   void for_each_shard_of(std::string_view filter, F&& f) const {
-    cluster::for_each_shard_of(filter, dials().shards, std::forward<F>(f));
+    shard::for_each_shard_of(filter, dials().shards, std::forward<F>(f));
   }
 
   /// For tests: one turn at a time of their own, without a thread.

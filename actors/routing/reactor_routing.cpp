@@ -295,7 +295,7 @@ void reactor::redeliver(const message_ptr& message, shard_position position,
   // from may be the only member, whose queue is full.
   if (group.durable_members.load(std::memory_order_acquire) != 0
       && (position || message->qos() != protocol::qos::at_most_once)) {
-    cluster::group_return_command back;
+    shard::group_return_command back;
     back.share_name = group.share_name;
     back.filter = std::string{group.filter->text()};
     back.message = message.kept();
@@ -315,7 +315,7 @@ void reactor::redeliver(const message_ptr& message, shard_position position,
 void reactor::publish(const message_ptr& message) {
   const auto& to = match(message->topic());
   if (message->retain() || to.durable || shared_.clustered()) {
-    cluster::publish_command command;
+    shard::publish_command command;
     command.message = message;
     to_shard(shard_of(message->topic()), std::move(command));
     return;
@@ -325,7 +325,7 @@ void reactor::publish(const message_ptr& message) {
   route(message, {}, to, nullptr);
 }
 
-void reactor::to_shard(std::uint16_t shard, cluster::command&& what) {
+void reactor::to_shard(std::uint16_t shard, shard::command&& what) {
   auto& box = shard_outboxes_[shard];
   if (!box) {
     box = std::make_shared<command_batch>();
@@ -355,7 +355,7 @@ void reactor::handle(client_ref who, client_event& what) {
   if (std::holds_alternative<publish_acked>(what)
       && session_of(who) == nullptr) {
     if (const auto shard = left_behind_.answered(who))
-      to_shard(*shard, cluster::settled_command{who});
+      to_shard(*shard, shard::settled_command{who});
     return;
   }
   // A connection that waits for its claim stays until it is answered, so an

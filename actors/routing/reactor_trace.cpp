@@ -11,7 +11,7 @@ namespace {
 /// all lines about one message are found. Two that nothing tells apart, sent
 /// within a millisecond, have the same.
 std::uint64_t journey_of(const protocol::message& what,
-                         const cluster::time_base* times) {
+                         const shard::time_base* times) {
   const auto received = what.received_at();
   const auto when =
     times != nullptr

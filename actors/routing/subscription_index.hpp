@@ -3,10 +3,10 @@
 
 #include "actors/routing/concurrent_table.hpp"
 #include "actors/routing/subscriber_list.hpp"
-#include "cluster/client_ref.hpp"
-#include "cluster/state/approximate_set.hpp"
 #include "protocol/receiver_group.hpp"
 #include "protocol/topic.hpp"
+#include "shard/client_ref.hpp"
+#include "shard/state/approximate_set.hpp"
 
 #include <memory>
 #include <mutex>
@@ -17,7 +17,7 @@
 
 namespace troupe::actors {
 
-using cluster::client_ref;
+using shard::client_ref;
 
 /// How a shared group picks the member for a message; EMQX's names.
 enum class share_strategy : std::uint8_t {
@@ -139,7 +139,7 @@ public:
   void add_durable(filter_node& node, int by);
   /// Topics of which each is somebody's durable filter, and perhaps others.
   /// Shards put them in, and say so with `exact_durable_added`.
-  cluster::approximate_set& exact_durable() noexcept { return exact_durable_; }
+  shard::approximate_set& exact_durable() noexcept { return exact_durable_; }
   void exact_durable_added() noexcept { changed(); }
 
   /// Adds or replaces a live member. The caller holds one reference to the
@@ -193,7 +193,7 @@ private:
   concurrent_table<level_node> edges_;
   concurrent_table<shared_group> groups_;
   std::unique_ptr<level_node, void (*)(level_node*)> root_;
-  cluster::approximate_set exact_durable_;
+  shard::approximate_set exact_durable_;
   std::atomic<std::size_t> wildcards_{0};
   std::atomic<std::size_t> size_{0};
   std::atomic<std::uint64_t> version_{1};

@@ -66,8 +66,8 @@ protocol::origin new_origin(const shared_state& node,
 std::int64_t shard_ms(const shared_state& node, protocol::time_point at) {
   if (node.times != nullptr)
     return node.times->to_stored(at);
-  static const cluster::time_base of_process{std::chrono::steady_clock::now(),
-                                             node.options.world.wall_ms()};
+  static const shard::time_base of_process{std::chrono::steady_clock::now(),
+                                           node.options.world.wall_ms()};
   return of_process.to_stored(at);
 }
 

@@ -2,8 +2,8 @@
 // All that reactors know of rules: which messages and events they want.
 
 #include "actors/rules/rule_event.hpp"
-#include "cluster/state/filter_set.hpp"
 #include "protocol/origin.hpp"
+#include "shard/state/filter_set.hpp"
 
 #include <memory>
 #include <span>
@@ -71,7 +71,7 @@ public:
 
 private:
   std::vector<rule> all_;
-  cluster::filter_set filters_; ///< to places in `all_`
+  shard::filter_set filters_; ///< to places in `all_`
   rule_events events_ = 0;
 };
 

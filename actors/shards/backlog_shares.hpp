@@ -2,7 +2,7 @@
 // Whose messages are refused first while the disk is getting full.
 
 #include "actors/options.hpp"
-#include "cluster/state/row_reads.hpp"
+#include "shard/state/row_reads.hpp"
 
 #include <atomic>
 #include <cstdint>
@@ -15,7 +15,7 @@ namespace troupe::actors {
 
 /// What one shard stores, and for whom.
 struct shard_backlog {
-  std::vector<cluster::clean_finds::pin> pins;
+  std::vector<shard::clean_finds::pin> pins;
   std::uint64_t bytes = 0;
 };
 

@@ -27,14 +27,14 @@ void full_disks::set_own(bool full) {
 }
 
 void full_disks::tell() const {
-  const auto node = cluster::node_of(of_->options.life);
+  const auto node = shard::node_of(of_->options.life);
   of_->records.put(key_of(node),
                    own_ ? std::optional<std::string>{""} : std::nullopt,
-                   cluster::put_record_command::any, {});
+                   shard::put_record_command::any, {});
 }
 
 void full_disks::heard(const std::string& key, bool full) {
-  const bool is_own = key == key_of(cluster::node_of(of_->options.life));
+  const bool is_own = key == key_of(shard::node_of(of_->options.life));
   const std::lock_guard lock(mutex_);
   if (is_own) {
     if (full != own_) // an earlier life has said so, or somebody else

@@ -1,7 +1,7 @@
 #pragma once
 // The latest life of each node that any shard of this one has heard of.
 
-#include "cluster/client_ref.hpp"
+#include "shard/client_ref.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -19,22 +19,22 @@ public:
   /// What one shard knows, so that it needs the lock only when a life is new.
   struct view {
     std::uint64_t revision = 0;
-    std::vector<cluster::node_life> lives; ///< one of each node
+    std::vector<shard::node_life> lives; ///< one of each node
   };
 
-  void tell(cluster::node_life life, view& by) {
+  void tell(shard::node_life life, view& by) {
     if (std::any_of(by.lives.begin(), by.lives.end(), [&](auto x) {
-          return x == life || cluster::is_before(life, x);
+          return x == life || shard::is_before(life, x);
         }))
       return;
     {
       const std::lock_guard lock(mutex_);
       const auto at = std::find_if(lives_.begin(), lives_.end(), [&](auto x) {
-        return cluster::node_of(x) == cluster::node_of(life);
+        return shard::node_of(x) == shard::node_of(life);
       });
       if (at == lives_.end())
         lives_.push_back(life);
-      else if (cluster::is_before(*at, life))
+      else if (shard::is_before(*at, life))
         *at = life;
       revision_.fetch_add(1, std::memory_order_release);
     }
@@ -49,7 +49,7 @@ public:
 
 private:
   mutable std::mutex mutex_;
-  std::vector<cluster::node_life> lives_;  ///< guarded by mutex_
+  std::vector<shard::node_life> lives_;    ///< guarded by mutex_
   std::atomic<std::uint64_t> revision_{0}; ///< changes under mutex_
 };
 

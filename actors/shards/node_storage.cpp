@@ -2,8 +2,8 @@
 
 #include "actors/routing/reactor.hpp"
 #include "actors/shards/shard_actor.hpp"
-#include "cluster/log_codec.hpp"
-#include "cluster/state/row_codec.hpp"
+#include "shard/log_codec.hpp"
+#include "shard/state/row_codec.hpp"
 #include "storage/data_format.hpp"
 
 #include <algorithm>
@@ -42,8 +42,8 @@ storage::state_store_options state_options(const storage_options& from,
                                            const environment& world) {
   storage::state_store_options to;
   to.directory = from.directory / "state.db";
-  to.families.assign(cluster::row_family_names.begin(),
-                     cluster::row_family_names.end());
+  to.families.assign(shard::row_family_names.begin(),
+                     shard::row_family_names.end());
   to.cache_bytes = from.cache_bytes;
   if (from.on_failure)
     to.on_fatal = from.on_failure;
@@ -53,24 +53,24 @@ storage::state_store_options state_options(const storage_options& from,
 }
 
 /// What the clock would have to show for all nodes to have the same time.
-cluster::clock_at_start agreed(const cluster::clock_at_start& own,
-                               const environment& world) {
+shard::clock_at_start agreed(const shard::clock_at_start& own,
+                             const environment& world) {
   if (!world.agree_on_time)
     return own;
   return {world.agree_on_time(own), own.greatest, std::nullopt};
 }
 
 /// Time goes on from where the shards stand, whatever the clock says now.
-cluster::clock_at_start read_clock(const storage::state_store& state,
-                                   const storage::log_store& log,
-                                   std::size_t shards,
-                                   const storage_options& options,
-                                   const environment& world) {
+shard::clock_at_start read_clock(const storage::state_store& state,
+                                 const storage::log_store& log,
+                                 std::size_t shards,
+                                 const storage_options& options,
+                                 const environment& world) {
   std::int64_t greatest = 0;
-  state.scan(static_cast<std::uint8_t>(cluster::row_family::applied), {},
+  state.scan(static_cast<std::uint8_t>(shard::row_family::applied), {},
              [&](std::string_view key, std::string_view value) {
                if (key.size() == sizeof(std::uint16_t)) // not a `start_key`
-                 greatest = std::max(greatest, cluster::stored_time(value));
+                 greatest = std::max(greatest, shard::stored_time(value));
                return true;
              });
   if (world.make_log) // its entries are its own, and may be of other clocks
@@ -81,7 +81,7 @@ cluster::clock_at_start read_clock(const storage::state_store& state,
     if (last == 0)
       continue;
     log.read(shard, last, [&](std::uint64_t, auto bytes) {
-      greatest = std::max(greatest, cluster::stored_entry_time(bytes));
+      greatest = std::max(greatest, shard::stored_entry_time(bytes));
       return false;
     });
   }
@@ -114,7 +114,7 @@ node_storage::node_storage(const storage_options& options,
     log_(log_options(options, world)),
     state_(state_options(options, world)),
     clock_(agreed(read_clock(state_, log_, shards, options, world), world)),
-    times_(cluster::time_base::going_on(world.now(), clock_)),
+    times_(shard::time_base::going_on(world.now(), clock_)),
     shares_(shards, options.shares),
     early_(shards, options.flush_bytes, options.tail_bytes) {}
 
@@ -191,17 +191,17 @@ void node_storage::space_changed(storage::space_level level,
     say(log_level::info, "there is room on the disk again: " + left);
 }
 
-void node_storage::read(std::uint16_t shard, cluster::disk_wants&& what) {
-  const auto* clean = std::get_if<cluster::clean_wants>(&what);
+void node_storage::read(std::uint16_t shard, shard::disk_wants&& what) {
+  const auto* clean = std::get_if<shard::clean_wants>(&what);
   auto& from = clean != nullptr ? readers_.back()
                                 : readers_[shard % (readers_.size() - 1)];
   if (shard == 0 && clean != nullptr && clean->sweep)
     from.post([] { return_memory(); });
   from.post([this, shard, wants = std::move(what)] {
     try {
-      const cluster::stored_rows rows{state_};
-      auto found = std::make_shared<cluster::disk_finds>(
-        cluster::find(rows, shard, times_, wants));
+      const shard::stored_rows rows{state_};
+      auto found = std::make_shared<shard::disk_finds>(
+        shard::find(rows, shard, times_, wants));
       shared_->reactors[shard % shared_->reactors.size()]->post(
         [this, shard, answer = std::move(found)] {
           if (auto* to = shared_->shard_actors[shard])

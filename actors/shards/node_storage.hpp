@@ -5,9 +5,9 @@
 #include "actors/shards/backlog_shares.hpp"
 #include "actors/shards/early_flushes.hpp"
 #include "actors/shards/full_disks.hpp"
-#include "cluster/log/local_log.hpp"
-#include "cluster/state/row_reads.hpp"
-#include "cluster/time_base.hpp"
+#include "shard/log/local_log.hpp"
+#include "shard/state/row_reads.hpp"
+#include "shard/time_base.hpp"
 #include "storage/log_store.hpp"
 #include "storage/reader.hpp"
 #include "storage/space_guard.hpp"
@@ -36,8 +36,8 @@ public:
 
   storage::log_store& log() noexcept { return log_; }
   storage::state_store& state() noexcept { return state_; }
-  const cluster::time_base& times() const noexcept { return times_; }
-  const cluster::clock_at_start& clock() const noexcept { return clock_; }
+  const shard::time_base& times() const noexcept { return times_; }
+  const shard::clock_at_start& clock() const noexcept { return clock_; }
   const storage_options& options() const noexcept { return options_; }
 
   /// @param shared  its shards are told how far they are on the disk.
@@ -57,7 +57,7 @@ public:
   /// Has `what` read on a thread of its own; the shard's actor gets the answer
   /// as `answered`, in the order of the questions but for those about cleaning.
   /// Any thread.
-  void read(std::uint16_t shard, cluster::disk_wants&& what);
+  void read(std::uint16_t shard, shard::disk_wants&& what);
   /// Has `what` run on a thread that may wait for the disk, and that shards do
   /// not wait for. It must not throw. Any thread.
   void run_later(std::function<void()> what);
@@ -97,8 +97,8 @@ private:
   shared_state* shared_ = nullptr;
   storage::log_store log_;
   storage::state_store state_;
-  cluster::clock_at_start clock_;
-  cluster::time_base times_;
+  shard::clock_at_start clock_;
+  shard::time_base times_;
   /// The last one searches for rows to clean away, which takes its time.
   std::array<storage::reader, 3> readers_;
   storage::reader for_nodes_; ///< what other nodes need, and bring

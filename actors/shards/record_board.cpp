@@ -8,7 +8,7 @@
 
 namespace troupe::actors {
 
-using cluster::shared_records;
+using shard::shared_records;
 
 std::optional<record_board::record>
 record_board::find(std::string_view key) const {
@@ -38,7 +38,7 @@ void record_board::watch(std::string prefix, told f) {
 
 void record_board::put(std::string key, std::optional<std::string> value,
                        std::uint64_t expected, std::function<void(answer)> done,
-                       std::vector<cluster::hold_command> holds) {
+                       std::vector<shard::hold_command> holds) {
   if (key.empty() || key.size() > shared_records::key_max
       || (value && value->size() > shared_records::value_max))
     throw std::length_error{
@@ -49,8 +49,8 @@ void record_board::put(std::string key, std::optional<std::string> value,
   auto& on = *of_.reactors.front();
   on.post(
     [this, &on, done = std::move(done),
-     x = cluster::put_record_command{std::move(key), std::move(value), expected,
-                                     0, std::move(holds)}]() mutable {
+     x = shard::put_record_command{std::move(key), std::move(value), expected,
+                                   0, std::move(holds)}]() mutable {
       if (done) {
         x.token = ++last_token_;
         waiting_[x.token] = {on.now() + patience, std::move(done)};
@@ -64,7 +64,7 @@ void record_board::put(std::string key, std::optional<std::string> value,
 record_board::answer
 record_board::put_and_wait(std::string key, std::optional<std::string> value,
                            std::uint64_t expected,
-                           std::vector<cluster::hold_command> holds) {
+                           std::vector<shard::hold_command> holds) {
   struct place {
     std::mutex mutex;
     std::condition_variable there;

@@ -1,8 +1,8 @@
 #pragma once
 // The records that all nodes share, for whoever needs them on this node.
 
-#include "cluster/state/shared_records.hpp"
 #include "net/timing_wheel.hpp"
+#include "shard/state/shared_records.hpp"
 
 #include <chrono>
 #include <functional>
@@ -23,7 +23,7 @@ struct shared_state;
 /// otherwise.
 class record_board {
 public:
-  using record = cluster::shared_record;
+  using record = shard::shared_record;
   /// @param now  null: it is gone.
   using told = std::function<void(const std::string& key, const record* now)>;
 
@@ -60,17 +60,17 @@ public:
   /// @throws std::length_error  as `shared_records` has limits.
   void put(std::string key, std::optional<std::string> value,
            std::uint64_t expected, std::function<void(answer)> done,
-           std::vector<cluster::hold_command> holds = {});
+           std::vector<shard::hold_command> holds = {});
   /// Likewise, and waits. Not for a reactor.
   answer put_and_wait(std::string key, std::optional<std::string> value,
                       std::uint64_t expected,
-                      std::vector<cluster::hold_command> holds = {});
+                      std::vector<shard::hold_command> holds = {});
 
   // ---- for the actor of shard 0, on its reactor -----------------------------
 
   /// Its state was read from the disk, or came from another node. Before the
   /// reactors run any thread may call it.
-  void replace(const cluster::shared_records& by);
+  void replace(const shard::shared_records& by);
   void changed(const std::string& key, const record* now);
   void put_applied(std::uint32_t token, answer what);
   /// The reactors have ended, and are about to go.
@@ -91,7 +91,7 @@ private:
 
   shared_state& of_;
   mutable std::mutex mutex_;
-  cluster::shared_records::table all_; ///< guarded by mutex_
+  shard::shared_records::table all_; ///< guarded by mutex_
 
   // On the reactor of shard 0:
   std::vector<std::pair<std::string, told>> watchers_;

@@ -2,7 +2,7 @@
 
 #include "actors/clients/session.hpp"
 #include "actors/shards/node_storage.hpp"
-#include "cluster/log/memory_log.hpp"
+#include "shard/log/memory_log.hpp"
 
 #include <caf/all.hpp>
 
@@ -13,13 +13,13 @@ namespace troupe::actors {
 
 namespace {
 
-cluster::shard_options options_of(reactor& at, std::uint16_t shard) {
+shard::shard_options options_of(reactor& at, std::uint16_t shard) {
   const auto& limits = at.mqtt();
   const auto shards = at.dials().shards;
   const auto share = [&](std::size_t whole) {
     return whole == 0 ? 0 : std::max<std::size_t>(1, whole / shards);
   };
-  cluster::shard_options options;
+  shard::shard_options options;
   options.shard = shard;
   options.shards = shards;
   options.in_cluster = at.shared().clustered();
@@ -54,19 +54,19 @@ constexpr std::size_t large_entry = std::size_t{1} << 20;
 /// When a log that leads does not take an entry.
 constexpr std::chrono::milliseconds again_after{10};
 
-bool ends_node(const cluster::command& x) {
-  return std::holds_alternative<cluster::node_ended_command>(x);
+bool ends_node(const shard::command& x) {
+  return std::holds_alternative<shard::node_ended_command>(x);
 }
 
 /// What the client may have had of the shard, on whatever node: a replica that
 /// is not as new must not answer yet.
-std::uint64_t had(const cluster::fetch_read& x) {
+std::uint64_t had(const shard::fetch_read& x) {
   return x.only.empty() ? x.after : x.only.back();
 }
 
-bool lets_time_pass(const std::vector<cluster::command>& all) {
-  return std::any_of(all.begin(), all.end(), [](const cluster::command& x) {
-    return std::holds_alternative<cluster::time_command>(x);
+bool lets_time_pass(const std::vector<shard::command>& all) {
+  return std::any_of(all.begin(), all.end(), [](const shard::command& x) {
+    return std::holds_alternative<shard::time_command>(x);
   });
 }
 
@@ -74,21 +74,21 @@ bool lets_time_pass(const std::vector<cluster::command>& all) {
 /// once, and first: else it would meet timers that nobody has read rows for.
 /// Before that, clients of a node that has ended are looked for, which others
 /// would change.
-void put_time_first(std::vector<cluster::command>& next) {
-  const auto found = std::erase_if(next, [](const cluster::command& x) {
-    return std::holds_alternative<cluster::time_command>(x);
+void put_time_first(std::vector<shard::command>& next) {
+  const auto found = std::erase_if(next, [](const shard::command& x) {
+    return std::holds_alternative<shard::time_command>(x);
   });
   if (found != 0)
-    next.emplace(next.begin(), cluster::time_command{});
+    next.emplace(next.begin(), shard::time_command{});
   if (const auto end = std::find_if(next.begin(), next.end(), ends_node);
       end != next.end())
     std::rotate(next.begin(), end, end + 1);
 }
 
 /// They have left the processor's cache while their entry was committed.
-void prefetch_messages(const cluster::log_entry& entry) noexcept {
+void prefetch_messages(const shard::log_entry& entry) noexcept {
   for (const auto& x : entry.commands)
-    if (const auto* its = std::get_if<cluster::publish_command>(&x)) {
+    if (const auto* its = std::get_if<shard::publish_command>(&x)) {
       __builtin_prefetch(its->message.get());
       __builtin_prefetch(its->message.get() + 1); // the topic
     }
@@ -102,7 +102,7 @@ shard_actor::shard_actor(caf::actor_config& config, reactor& on,
     shard_(shard),
     state_(make_state()),
     registry_(*this),
-    log_(std::make_unique<cluster::memory_log>(
+    log_(std::make_unique<shard::memory_log>(
       on.dials().log_commit_delay,
       [this](std::chrono::milliseconds delay, std::function<void()> f) {
         auto* call = new delayed_call;
@@ -116,13 +116,13 @@ shard_actor::shard_actor(caf::actor_config& config, reactor& on,
         else
           here().wheel().arm(*call, here().now() + delay);
       },
-      [this](cluster::log_index index, const cluster::entry_ptr& entry) {
+      [this](shard::log_index index, const shard::entry_ptr& entry) {
         committed(index, entry);
       })) {}
 
-std::unique_ptr<cluster::shard_state_machine> shard_actor::make_state() {
-  cluster::shard_effects& effects = *this; // a private base
-  return std::make_unique<cluster::shard_state_machine>(
+std::unique_ptr<shard::shard_state_machine> shard_actor::make_state() {
+  shard::shard_effects& effects = *this; // a private base
+  return std::make_unique<shard::shard_state_machine>(
     options_of(here(), shard_), effects);
 }
 
@@ -149,24 +149,24 @@ void shard_actor::handle(const command_batch_ptr& in) {
   propose();
 }
 
-void shard_actor::take(cluster::command&& x) {
+void shard_actor::take(shard::command&& x) {
   if (here().shared().clustered()) { // it is decided where it is applied
-    auto* read = std::get_if<cluster::fetch_read>(&x);
+    auto* read = std::get_if<shard::fetch_read>(&x);
     if (read != nullptr && had(*read) > state_->last_sequence()) {
       early_.push_back(std::move(*read));
       return;
     }
-    if (auto* claim = std::get_if<cluster::claim_command>(&x)) {
+    if (auto* claim = std::get_if<shard::claim_command>(&x)) {
       claim->only_resumes =
         here().shared().disk_full.load(std::memory_order_relaxed);
-      if (claim->fresh_until != cluster::never)
+      if (claim->fresh_until != shard::never)
         claim->fresh_until =
           here().shared().as_stored(clock_.shard_time(claim->fresh_until));
     }
     gathered_.push_back(std::move(x));
-  } else if (auto* claim = std::get_if<cluster::claim_command>(&x)) {
+  } else if (auto* claim = std::get_if<shard::claim_command>(&x)) {
     registry_.claim(std::move(*claim));
-  } else if (auto* release = std::get_if<cluster::release_command>(&x)) {
+  } else if (auto* release = std::get_if<shard::release_command>(&x)) {
     if (!registry_.release(release->client_id, release->who))
       return;
     if (release->epoch != 0)
@@ -188,7 +188,7 @@ client_ref shard_actor::owner_of(const std::string& client_id) const {
 }
 
 void shard_actor::take_early() {
-  std::erase_if(early_, [&](cluster::fetch_read& x) {
+  std::erase_if(early_, [&](shard::fetch_read& x) {
     if (had(x) > state_->last_sequence())
       return false;
     gathered_.emplace_back(std::move(x));
@@ -196,7 +196,7 @@ void shard_actor::take_early() {
   });
 }
 
-void shard_actor::admit(cluster::claim_command&& x) {
+void shard_actor::admit(shard::claim_command&& x) {
   const auto kept = state_->keeps_session(x.client_id);
   if (!kept) {
     unsure_.push_back(std::move(x));
@@ -220,14 +220,14 @@ void shard_actor::ask_for_claims() {
   ask_disk(state_->want_sessions(for_claims, client_ids));
 }
 
-cluster::time_point shard_actor::shard_time() const {
+shard::time_point shard_actor::shard_time() const {
   const auto now =
     std::max(clock_.shard_time(here().now()), state_->last_time());
   return storage_ == nullptr ? now : storage_->times().rounded(now);
 }
 
-void shard_actor::keep_time(const cluster::log_entry& entry) {
-  if (entry.from == cluster::node_life::alone)
+void shard_actor::keep_time(const shard::log_entry& entry) {
+  if (entry.from == shard::node_life::alone)
     return;
   if (applies_own_)
     clock_.take_own(entry.at, proposed_at_, here().now());
@@ -238,14 +238,14 @@ void shard_actor::keep_time(const cluster::log_entry& entry) {
 /// Only so many, and fewer reads of retained messages: their pages are in
 /// memory together. One end of a node, as each looks for clients of its own.
 /// What is behind them waits.
-std::vector<cluster::command> shard_actor::take_gathered() {
+std::vector<shard::command> shard_actor::take_gathered() {
   auto end = gathered_.begin();
   const auto last =
     end
     + static_cast<std::ptrdiff_t>(std::min(gathered_.size(), most_commands));
   std::size_t ends = 0;
   for (std::size_t pages = 0; end != last; ++end)
-    if ((std::holds_alternative<cluster::retained_read>(*end)
+    if ((std::holds_alternative<shard::retained_read>(*end)
          && ++pages > most_pages)
         || (ends_node(*end) && ++ends > 1))
       break;
@@ -272,7 +272,7 @@ void shard_actor::propose() {
     return;
   // What has become due meanwhile comes before clients that come back.
   if (leads() && !std::exchange(led_, true)) {
-    gathered_.emplace(gathered_.begin(), cluster::time_command{});
+    gathered_.emplace(gathered_.begin(), shard::time_command{});
     if (!to_begin_)
       forward_again();
     state_->go_on_ending(gathered_);
@@ -285,7 +285,7 @@ void shard_actor::propose() {
     return;
   }
   end_lives_first();
-  next_ = std::make_shared<cluster::log_entry>();
+  next_ = std::make_shared<shard::log_entry>();
   next_->at = shard_time();
   next_->commands = take_gathered();
   put_time_first(next_->commands);
@@ -297,9 +297,9 @@ void shard_actor::propose() {
     next_->commands.begin(), next_->commands.end(), [&](const auto& x) {
       // A retained message must not be older than one that another node has
       // acknowledged: what is committed before this entry is here then.
-      return cluster::needs_log(x)
+      return shard::needs_log(x)
              || (here().shared().clustered()
-                 && std::holds_alternative<cluster::retained_read>(x));
+                 && std::holds_alternative<shard::retained_read>(x));
     });
   proposed_at_ = here().now();
   next_->fences = state_->fences_of(here().shared().options.life);
@@ -312,13 +312,13 @@ void shard_actor::propose() {
 }
 
 /// Rows that an entry needs are read while it is written.
-bool shard_actor::has_rows(const cluster::entry_ptr& entry) {
+bool shard_actor::has_rows(const shard::entry_ptr& entry) {
   // Its time is the leader's when it is committed, and more is due by then.
   if (has_rows_ == entry
       && (rows_at_ == entry->at || !lets_time_pass(entry->commands)))
     return true;
   prefetch_messages(*entry);
-  cluster::row_wants wants;
+  shard::row_wants wants;
   wants.token = for_entry;
   for (const auto& x : entry->commands)
     state_->want(x, entry->at, wants);
@@ -332,12 +332,12 @@ bool shard_actor::has_rows(const cluster::entry_ptr& entry) {
   return false;
 }
 
-void shard_actor::ask_disk(cluster::disk_wants&& what) {
+void shard_actor::ask_disk(shard::disk_wants&& what) {
   ++questions_;
   storage_->read(shard_, std::move(what));
 }
 
-void shard_actor::answered(cluster::disk_finds&& found) {
+void shard_actor::answered(shard::disk_finds&& found) {
   --questions_;
   if (ended())
     return;
@@ -345,10 +345,10 @@ void shard_actor::answered(cluster::disk_finds&& found) {
     go_on_replacing();
     return;
   }
-  const auto* rows = std::get_if<cluster::row_finds>(&found);
+  const auto* rows = std::get_if<shard::row_finds>(&found);
   const auto token = rows == nullptr ? for_others : rows->token;
   std::optional<std::uint64_t> kept_bytes;
-  if (const auto* clean = std::get_if<cluster::clean_finds>(&found);
+  if (const auto* clean = std::get_if<shard::clean_finds>(&found);
       clean != nullptr && clean->swept) {
     // A tenth of a reader's time at most.
     sweep_at_ =
@@ -374,8 +374,8 @@ void shard_actor::answered(cluster::disk_finds&& found) {
   }
 }
 
-void shard_actor::committed(cluster::log_index index,
-                            const cluster::entry_ptr& entry) {
+void shard_actor::committed(shard::log_index index,
+                            const shard::entry_ptr& entry) {
   if (replaced_) { // the new state has it, or it is reported again
     replaced_->has_next |= entry == next_;
     return;
@@ -383,7 +383,7 @@ void shard_actor::committed(cluster::log_index index,
   const auto size = log_->take_size();
   unflushed_bytes_ += size;
   if (size >= large_entry && entry == next_)
-    gathered_.emplace_back(cluster::time_command{});
+    gathered_.emplace_back(shard::time_command{});
   count(here().numbers().shard_entries);
   committed_.emplace_back(index, entry);
   apply_next();
@@ -406,7 +406,7 @@ void shard_actor::apply_next() {
   }
 }
 
-void shard_actor::apply(const cluster::entry_ptr& entry) {
+void shard_actor::apply(const shard::entry_ptr& entry) {
   has_rows_ = nullptr;
   applies_own_ = entry == next_;
   keep_time(*entry);
@@ -455,7 +455,7 @@ void shard_actor::apply_some(bool whole) {
   count(here().numbers().shard_commands,
         static_cast<std::uint64_t>(entry->commands.size()));
   for (const auto& x : std::exchange(to_confirm_, {}))
-    here().to_shard(x.shard, cluster::forwarded_command{shard_, x.sequence});
+    here().to_shard(x.shard, shard::forwarded_command{shard_, x.sequence});
   if (applies_own_)
     give_credit_back();
   update_gauges();
@@ -466,19 +466,19 @@ void shard_actor::apply_some(bool whole) {
   propose();
 }
 
-std::int64_t shard_actor::weight_of(const cluster::command& x) noexcept {
-  const auto* its = std::get_if<cluster::publish_command>(&x);
+std::int64_t shard_actor::weight_of(const shard::command& x) noexcept {
+  const auto* its = std::get_if<shard::publish_command>(&x);
   return its == nullptr || !its->message
            ? 0
            : static_cast<std::int64_t>(its->message->memory());
 }
 
-void shard_actor::note_commits(const cluster::log_entry& entry, bool logged) {
+void shard_actor::note_commits(const shard::log_entry& entry, bool logged) {
   std::int64_t weight = 0;
   std::optional<std::chrono::steady_clock::time_point> now;
   for (const auto& x : entry.commands) {
     weight += weight_of(x);
-    const auto* its = std::get_if<cluster::publish_command>(&x);
+    const auto* its = std::get_if<shard::publish_command>(&x);
     if (its == nullptr || !its->message)
       continue;
     if (here().tracing())
@@ -544,12 +544,12 @@ void shard_actor::update_gauges() {
 }
 
 void shard_actor::arm() {
-  auto due = cluster::never;
+  auto due = shard::never;
   if (next_ == nullptr && leads()) { // else `apply` comes here again
     const auto next = state_->next_due();
     due = !gathered_.empty() ? here().now() + again_after
           : next             ? clock_.node_time(*next)
-                             : cluster::never;
+                             : shard::never;
   }
   if (storage_ != nullptr) {
     if (applied_ != flushed_ || state_->change_count() != 0)
@@ -560,7 +560,7 @@ void shard_actor::arm() {
       due = std::min(due, give_back_at_);
     due = std::min(due, sweep_at_);
   }
-  if (due != cluster::never)
+  if (due != shard::never)
     here().wheel().arm(*this, due);
 }
 
@@ -571,7 +571,7 @@ void shard_actor::on_timer() {
   if (next_ == nullptr && leads()) {
     if (const auto due = state_->next_due();
         due && clock_.node_time(*due) <= now)
-      gathered_.emplace_back(cluster::time_command{});
+      gathered_.emplace_back(shard::time_command{});
     if (!gathered_.empty())
       propose();
   }

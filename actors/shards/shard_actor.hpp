@@ -4,9 +4,9 @@
 #include "actors/routing/reactor.hpp"
 #include "actors/shards/backlog_shares.hpp"
 #include "actors/shards/shard_clock.hpp"
-#include "cluster/log/replicated_log.hpp"
-#include "cluster/state/session_registry.hpp"
-#include "cluster/state/shard_state_machine.hpp"
+#include "shard/log/replicated_log.hpp"
+#include "shard/state/session_registry.hpp"
+#include "shard/state/shard_state_machine.hpp"
 
 #include <deque>
 #include <functional>
@@ -26,14 +26,14 @@ class node_storage;
 /// and releases there are is for its registry to say.
 class shard_actor final
   : public typed_pinned_actor<shard_actor, shard_interface>,
-    private cluster::shard_effects,
-    private cluster::session_registry::actions,
+    private shard::shard_effects,
+    private shard::session_registry::actions,
     private net::timing_wheel::timer {
 public:
   shard_actor(caf::actor_config& config, reactor& on, std::uint16_t shard);
   const char* name() const override { return "shard_actor"; }
   actor_kind kind() const noexcept override { return actor_kind::shard_actor; }
-  const cluster::shard_state_machine& state() const noexcept { return *state_; }
+  const shard::shard_state_machine& state() const noexcept { return *state_; }
   std::uint16_t number() const noexcept { return shard_; }
   /// The client of this node that has the session; nobody: none.
   client_ref owner_of(const std::string& client_id) const;
@@ -46,25 +46,25 @@ public:
   /// shards what they may not have. Before there are clients.
   void begin();
   /// The log's store has the shard's entries up to `index`.
-  void appended(cluster::log_index index);
+  void appended(shard::log_index index);
   /// What the shard asked its disk for.
-  void answered(cluster::disk_finds&& found);
+  void answered(shard::disk_finds&& found);
   /// The state database has what was flushed up to `index`, for good.
-  void stored(cluster::log_index index);
+  void stored(shard::log_index index);
   /// Likewise, and nobody copies the databases now.
-  void trim(cluster::log_index up_to);
+  void trim(shard::log_index up_to);
 
   // For a log that has other replicas (`environment::make_log`):
   node_storage& disk() const noexcept { return *storage_; }
   bool is_led_here() const noexcept { return log_->leads(); }
   /// Where it is led: claims that wait for an owner whose node is silent get
   /// what is committed.
-  void serve_without(const std::function<bool(cluster::node_life)>& is_silent);
+  void serve_without(const std::function<bool(shard::node_life)>& is_silent);
   /// What members had on nodes that have ended goes to others as soon as it is
   /// known that they have not taken it for good.
   void settle_ended_lives();
   /// @param trims  is told up to where the log is not needed here any more.
-  void trim_by(std::function<void(cluster::log_index up_to)> trims) {
+  void trim_by(std::function<void(shard::log_index up_to)> trims) {
     trims_ = std::move(trims);
   }
   /// The shard's state as of `index` takes the place of what is here. Nothing
@@ -74,7 +74,7 @@ public:
   /// @param taken  gets the number of the last entry of this node that the
   /// state
   ///              has, before anything else is done with it.
-  void replace(cluster::log_index index,
+  void replace(shard::log_index index,
                std::shared_ptr<std::vector<storage::row>> rows,
                std::function<void(std::uint64_t number)> taken);
 
@@ -99,7 +99,7 @@ private:
   struct told_filters;
   /// A state that another node had is to take the place of `state_`.
   struct replacement {
-    cluster::log_index index = 0;
+    shard::log_index index = 0;
     std::shared_ptr<std::vector<storage::row>> rows; ///< null: handed over
     std::shared_ptr<told_filters> told; ///< what the index has to forget
     bool loads = false;                 ///< the new rows are being read
@@ -110,21 +110,21 @@ private:
   void on_end() override;
   void on_timer() override;
 
-  std::unique_ptr<cluster::shard_state_machine> make_state();
+  std::unique_ptr<shard::shard_state_machine> make_state();
   void go_on_replacing();
   void write_new_state();
   void load_new_state();
-  void take_new_state(std::unique_ptr<cluster::shard_state_machine> state,
+  void take_new_state(std::unique_ptr<shard::shard_state_machine> state,
                       std::uint64_t number);
-  void ask_disk(cluster::disk_wants&& what);
-  void take(cluster::command&& x);
+  void ask_disk(shard::disk_wants&& what);
+  void take(shard::command&& x);
   /// Goes on with reads that this replica was not new enough for.
   void take_early();
   /// Whether this node acts for the shard: tells other shards, and what is due.
   bool acts() const noexcept {
     return !replaying_ && (!here().shared().clustered() || log_->leads());
   }
-  void replay_log(node_storage& from, const cluster::stored_rows& rows);
+  void replay_log(node_storage& from, const shard::stored_rows& rows);
   void begin_now();
   /// Whether it is this node that proposes what is due, knowing all that came
   /// before.
@@ -139,48 +139,48 @@ private:
   /// Puts the end of lives that other shards know of in front of `gathered_`.
   void end_lives_first();
   /// Puts what decides about keeping messages in front of those that need it.
-  void put_limits(std::vector<cluster::command>& next);
+  void put_limits(std::vector<shard::command>& next);
   /// Tells the node how many messages the shard keeps by now.
   void count_kept(bool gives_room_back);
-  std::vector<cluster::command> take_gathered();
+  std::vector<shard::command> take_gathered();
   /// Whether the rows that `entry` needs are in memory; else they are read.
-  bool has_rows(const cluster::entry_ptr& entry);
+  bool has_rows(const shard::entry_ptr& entry);
   void apply_next();
   void ask_for_claims();
   void give_memory_back();
-  cluster::time_point shard_time() const;
+  shard::time_point shard_time() const;
   /// When the entry that is applied was committed, if that is long ago; else
   /// the time's beginning.
-  cluster::time_point late_since() const;
+  shard::time_point late_since() const;
   /// In a cluster: learns the shard's time from an entry that is applied.
-  void keep_time(const cluster::log_entry& entry);
-  void committed(cluster::log_index index, const cluster::entry_ptr& entry);
-  void lost(const cluster::entry_ptr& entry);
-  void apply(const cluster::entry_ptr& entry);
+  void keep_time(const shard::log_entry& entry);
+  void committed(shard::log_index index, const shard::entry_ptr& entry);
+  void lost(const shard::entry_ptr& entry);
+  void apply(const shard::entry_ptr& entry);
   /// Goes on with `applying_`, until others are to have their turn.
   /// @param whole  not before it is done.
   void apply_some(bool whole);
   /// Bytes of `x` that wait to be committed: what publications hold.
-  static std::int64_t weight_of(const cluster::command& x) noexcept;
+  static std::int64_t weight_of(const shard::command& x) noexcept;
   /// Whether `x` is a publication of a client that is `gone_`.
-  bool is_late(const cluster::command& x) const;
+  bool is_late(const shard::command& x) const;
   /// Publications, since their clients are gone from here: nobody waits.
-  void drop(std::vector<cluster::command>& from,
-            bool (shard_actor::*which)(const cluster::command&) const);
-  bool is_of_client(const cluster::command& x) const;
-  void note_commits(const cluster::log_entry& entry, bool logged);
+  void drop(std::vector<shard::command>& from,
+            bool (shard_actor::*which)(const shard::command&) const);
+  bool is_of_client(const shard::command& x) const;
+  void note_commits(const shard::log_entry& entry, bool logged);
   /// What is owed for so many commands, the oldest.
   std::vector<credit_owed> take_owed(std::size_t commands);
   void give_credit_back();
   void arm();
   void update_gauges();
   void flush_if_due();
-  bool is_denied(const cluster::publish_command::will_source& of,
+  bool is_denied(const shard::publish_command::will_source& of,
                  const protocol::message& message);
   void sweep();
   void update_shares(shard_backlog&& kept);
 
-  void admit(cluster::claim_command&& x) override;
+  void admit(shard::claim_command&& x) override;
   void superseded(client_ref who) override;
   void claim_again(client_ref who) override;
   void evict(client_ref owner, bool discard) override;
@@ -193,14 +193,14 @@ private:
   bool route(const message_ptr& message, shard_position position) override;
   bool has_live_member(const std::string& share_name,
                        const std::string& filter) override;
-  bool is_here(cluster::node_life life) override;
+  bool is_here(shard::node_life life) override;
   bool leads_shard() override { return acts(); }
   void group_lost(const std::string& share_name, const std::string& filter,
                   std::uint64_t sequence) override;
   void route_to_group(const std::string& share_name, const std::string& filter,
                       const message_ptr& message,
                       shard_position position) override;
-  void forward(std::uint16_t to, cluster::forward_command&& what) override;
+  void forward(std::uint16_t to, shard::forward_command&& what) override;
   void forwarded(std::uint16_t from, std::uint64_t sequence) override;
   void filter_held(const std::string& share_name, const std::string& filter,
                    bool kept) override;
@@ -209,28 +209,28 @@ private:
   void exclusive_decided(client_ref who, std::uint32_t token,
                          const std::string& filter, bool has_it) override;
   void granted(client_ref who, const std::string& client_id,
-               const cluster::claim_granted& what) override;
+               const shard::claim_granted& what) override;
   void no_room_for(client_ref who, const std::string& client_id) override;
   void not_granted(client_ref who, const std::string& client_id) override;
   void released(const std::string& client_id) override;
   void session_ended(const std::string& client_id,
-                     const cluster::session_record& record) override;
+                     const shard::session_record& record) override;
   void subscribed(client_ref who, std::uint32_t token) override;
   void held(client_ref who, std::uint32_t token, std::uint64_t start) override;
   void inbound_begun(client_ref who, std::uint16_t identifier) override;
   void inbound_ended(client_ref who, std::uint16_t identifier) override;
   void group_taken(client_ref who, std::uint16_t identifier) override;
   void outbound_noted(client_ref who) override;
-  void group_unclaimed(const cluster::group_place& what) override;
-  void fetched(client_ref who, cluster::fetched_page&& page) override;
-  void retained(client_ref who, cluster::retained_page&& page) override;
+  void group_unclaimed(const shard::group_place& what) override;
+  void fetched(client_ref who, shard::fetched_page&& page) override;
+  void retained(client_ref who, shard::retained_page&& page) override;
   void record_changed(const std::string& key,
-                      const cluster::shared_record* now) override;
+                      const shard::shared_record* now) override;
   void record_put(std::uint32_t token, bool done,
                   std::uint64_t revision) override;
-  void read(cluster::disk_wants&& what) override;
-  void propose_next(cluster::command&& what) override;
-  void not_kept(const message_ptr& message, cluster::no_room why) override;
+  void read(shard::disk_wants&& what) override;
+  void propose_next(shard::command&& what) override;
+  void not_kept(const message_ptr& message, shard::no_room why) override;
   void dropped(protocol::drop_reason why, std::size_t count_of) override;
 
   /// The log's delay: a timer of the wheel, or the next turn.
@@ -244,42 +244,42 @@ private:
   };
 
   std::uint16_t shard_;
-  std::unique_ptr<cluster::shard_state_machine> state_; ///< never null
+  std::unique_ptr<shard::shard_state_machine> state_; ///< never null
   std::optional<replacement> replaced_; ///< while `state_` gives way
   std::size_t questions_ = 0;           ///< to the disk, not answered yet
-  std::function<void(cluster::log_index)> trims_;
-  cluster::session_registry registry_;
-  std::unique_ptr<cluster::replicated_log> log_;
+  std::function<void(shard::log_index)> trims_;
+  shard::session_registry registry_;
+  std::unique_ptr<shard::replicated_log> log_;
   node_storage* storage_ = nullptr; ///< null: memory only
   bool replaying_ = false; ///< what is applied was carried out once already
   bool to_begin_ = false;  ///< when it leads
   bool led_ = true;        ///< since its log began this term
   shard_clock clock_;
   std::chrono::steady_clock::time_point proposed_at_; ///< `next_`
-  cluster::log_index applied_ = 0;
-  cluster::log_index flushed_ = 0; ///< as `applied_` of the last flush
+  shard::log_index applied_ = 0;
+  shard::log_index flushed_ = 0; ///< as `applied_` of the last flush
   std::size_t unflushed_bytes_ = 0;
   std::chrono::steady_clock::time_point flush_at_;
-  std::vector<cluster::command> gathered_;
-  std::vector<cluster::fetch_read> early_; ///< see `take_early`
+  std::vector<shard::command> gathered_;
+  std::vector<shard::fetch_read> early_; ///< see `take_early`
   /// Clients that have gone on elsewhere: what they publish comes too late. By
   /// then their connections have ended.
-  std::map<std::uint64_t, cluster::time_point> gone_; ///< by `key_of`, until
+  std::map<std::uint64_t, shard::time_point> gone_; ///< by `key_of`, until
   static std::uint64_t key_of(const client_ref& x) noexcept {
     return std::uint64_t{x.slot} << 32 | std::uint64_t{x.generation} << 16
            | x.reactor;
   }
   /// What this shard had to tell others when it heard of a node's life.
   struct last_words {
-    cluster::node_life now = cluster::node_life::alone;
-    std::vector<cluster::cursor> up_to;
+    shard::node_life now = shard::node_life::alone;
+    std::vector<shard::cursor> up_to;
     bool are_heard = false;
   };
   std::map<std::uint32_t, last_words>
     last_words_; ///< of earlier lives, by node
   latest_lives::view lives_;
   /// The entry that is being written, while its rows are read.
-  cluster::entry_ptr next_;
+  shard::entry_ptr next_;
   bool next_is_logged_ = false;
   /// Retained and delayed messages.
   struct kept_messages {
@@ -289,24 +289,24 @@ private:
   kept_messages counted_; ///< as the node's quotas know them
   kept_messages room_;    ///< taken of these for `next_`
   /// To be applied: `next_`, or what another replica proposed.
-  std::deque<std::pair<cluster::log_index, cluster::entry_ptr>> committed_;
+  std::deque<std::pair<shard::log_index, shard::entry_ptr>> committed_;
   /// Being applied, in several turns if there is much to do.
-  cluster::entry_ptr applying_;
+  shard::entry_ptr applying_;
   std::size_t applied_commands_ = 0; ///< of `applying_`
   bool applies_own_ = false;         ///< `applying_` was `next_`
-  cluster::entry_ptr has_rows_;      ///< the rows that it needs are in memory
-  cluster::time_point rows_at_{};    ///< its time then
+  shard::entry_ptr has_rows_;        ///< the rows that it needs are in memory
+  shard::time_point rows_at_{};      ///< its time then
   bool asked_for_entry_ = false;
   /// Claims of which it is not known whether there is a session.
-  std::vector<cluster::claim_command> unsure_;
+  std::vector<shard::claim_command> unsure_;
   bool asked_for_claims_ = false;
-  cluster::log_index stored_ = 0; ///< as told last
-  std::size_t resident_ = 0;      ///< rows, when memory was given back last
+  shard::log_index stored_ = 0; ///< as told last
+  std::size_t resident_ = 0;    ///< rows, when memory was given back last
   std::chrono::steady_clock::time_point give_back_at_;
   std::chrono::steady_clock::time_point sweep_at_;
   std::chrono::steady_clock::time_point sweep_began_;
   /// What other shards forwarded and this one applied, to be told them.
-  std::vector<cluster::cursor> to_confirm_;
+  std::vector<shard::cursor> to_confirm_;
   std::vector<credit_owed> owed_;        ///< for `gathered_`
   std::vector<credit_owed> owed_in_log_; ///< for the entry in the log
   std::array<std::int64_t, 6> shown_{};  ///< what the gauges hold of this

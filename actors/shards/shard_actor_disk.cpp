@@ -3,10 +3,10 @@
 
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
-#include "cluster/log_codec.hpp"
-#include "cluster/raft/raft_records.hpp"
-#include "cluster/sink_names.hpp"
-#include "cluster/state/row_codec.hpp"
+#include "shard/log/raft_records.hpp"
+#include "shard/log_codec.hpp"
+#include "shard/sink_names.hpp"
+#include "shard/state/row_codec.hpp"
 
 namespace troupe::actors {
 
@@ -23,33 +23,33 @@ void shard_actor::recover(node_storage& from) {
   storage_ = &from;
   replaying_ = true;
   led_ = false;
-  const cluster::stored_rows rows{from.state()};
-  cluster::load_shard(rows, shard_, from.times(), *state_);
+  const shard::stored_rows rows{from.state()};
+  shard::load_shard(rows, shard_, from.times(), *state_);
   applied_ = flushed_ = stored_ = state_->applied_index();
-  auto on_committed = [this](cluster::log_index index,
-                             const cluster::entry_ptr& entry) {
+  auto on_committed = [this](shard::log_index index,
+                             const shard::entry_ptr& entry) {
     committed(index, entry);
   };
   if (const auto& make_log = here().shared().options.world.make_log) {
     // What is behind `applied_` may give way: the log reports what does not.
     log_ = make_log({shard_, from.log(), from.times(), applied_,
                      std::move(on_committed),
-                     [this](const cluster::entry_ptr& entry) { lost(entry); },
+                     [this](const shard::entry_ptr& entry) { lost(entry); },
                      here(), [this] { return shard_time(); }});
   } else {
     replay_log(from, rows);
-    log_ = std::make_unique<cluster::local_log>(
+    log_ = std::make_unique<shard::local_log>(
       shard_, from.log(), from.times(), applied_, std::move(on_committed));
   }
-  if (shard_ == cluster::shared_records::shard)
+  if (shard_ == shard::shared_records::shard)
     here().shared().records.replace(state_->records());
   count_kept(false);
   update_gauges();
 }
 
 void shard_actor::replay_log(node_storage& from,
-                             const cluster::stored_rows& rows) {
-  if (rows.get(cluster::row_family::applied, cluster::start_key(shard_)))
+                             const shard::stored_rows& rows) {
+  if (rows.get(shard::row_family::applied, shard::start_key(shard_)))
     throw storage::storage_error(
       from.options().directory.string()
       + " has the data of a member of a cluster, which a node that is alone "
@@ -66,15 +66,15 @@ void shard_actor::replay_log(node_storage& from,
         "from one backup");
   from.log().read(shard_, applied_ + 1,
                   [&](std::uint64_t index, std::span<const std::uint8_t> in) {
-                    auto entry = cluster::decode_entry(in, from.times());
+                    auto entry = shard::decode_entry(in, from.times());
                     for (auto& x : entry.commands) {
                       while (true) {
-                        cluster::row_wants wants;
+                        shard::row_wants wants;
                         state_->want(x, entry.at, wants);
                         if (wants.empty())
                           break;
-                        state_->answer(cluster::find(rows, shard_, from.times(),
-                                                     std::move(wants)),
+                        state_->answer(shard::find(rows, shard_, from.times(),
+                                                   std::move(wants)),
                                        entry.at);
                       }
                       state_->apply(x, entry.at);
@@ -94,9 +94,9 @@ void shard_actor::begin_now() {
   forward_again();
   const auto life = here().shared().options.life;
   if (here().shared().clustered())
-    gathered_.emplace(gathered_.begin(), cluster::node_ended_command{life, {}});
+    gathered_.emplace(gathered_.begin(), shard::node_ended_command{life, {}});
   else
-    gathered_.emplace(gathered_.begin(), cluster::restart_command{});
+    gathered_.emplace(gathered_.begin(), shard::restart_command{});
   flush_at_ = here().now();
   give_back_at_ = flush_at_ + storage_->options().flush_interval;
   sweep_at_ = flush_at_ + storage_->options().sweep_interval;
@@ -104,12 +104,12 @@ void shard_actor::begin_now() {
 
 void shard_actor::forward_again() {
   state_->for_each_forward(
-    [&](std::uint16_t to, const cluster::forward_command& x) {
-      forward(to, cluster::forward_command{x});
+    [&](std::uint16_t to, const shard::forward_command& x) {
+      forward(to, shard::forward_command{x});
     });
 }
 
-void shard_actor::appended(cluster::log_index index) {
+void shard_actor::appended(shard::log_index index) {
   if (!ended())
     log_->appended(index);
 }
@@ -156,7 +156,7 @@ void shard_actor::update_shares(shard_backlog&& kept) {
     here().log({.level = log_level::warning,
                 .cause = "storage.share",
                 .text = text,
-                .client = cluster::shown_holder(x.client_id),
+                .client = shard::shown_holder(x.client_id),
                 .user = x.user});
   }
 }
@@ -190,7 +190,7 @@ void shard_actor::flush() {
   if (storage_ == nullptr || replaced_
       || (applied_ == flushed_ && state_->change_count() == 0))
     return;
-  cluster::row_collector rows{shard_, storage_->times()};
+  shard::row_collector rows{shard_, storage_->times()};
   rows.reserve(state_->change_count() + 1);
   state_->take_changes(applied_, rows);
   auto changed = rows.take();
@@ -203,12 +203,12 @@ void shard_actor::flush() {
   flush_at_ = here().now();
 }
 
-void shard_actor::trim(cluster::log_index up_to) {
+void shard_actor::trim(shard::log_index up_to) {
   if (!ended() && trims_)
     trims_(up_to);
 }
 
-void shard_actor::stored(cluster::log_index index) {
+void shard_actor::stored(shard::log_index index) {
   if (replaced_) {
     stored_ = index;
     go_on_replacing();

@@ -44,12 +44,12 @@ void shard_actor::retained_changed(int by) {
   here().shared().retained_in_shard[shard_].fetch_add(by);
 }
 
-cluster::time_point shard_actor::late_since() const {
+shard::time_point shard_actor::late_since() const {
   if (!here().shared().clustered() || applying_ == nullptr)
     return {};
   const auto now = here().now();
   const auto age = clock_.age(applying_->at, now);
-  return age > is_behind ? now - age : cluster::time_point{};
+  return age > is_behind ? now - age : shard::time_point{};
 }
 
 bool shard_actor::route(const message_ptr& message, shard_position position) {
@@ -85,13 +85,13 @@ bool shard_actor::route(const message_ptr& message, shard_position position) {
   return here().route(message, position, others, nullptr);
 }
 
-void shard_actor::read(cluster::disk_wants&& what) {
+void shard_actor::read(shard::disk_wants&& what) {
   if (!replaying_) // nobody waits for it then, and cleaning begins later
     ask_disk(std::move(what));
 }
 
 void shard_actor::record_changed(const std::string& key,
-                                 const cluster::shared_record* now) {
+                                 const shard::shared_record* now) {
   here().shared().records.changed(key, now);
 }
 
@@ -102,7 +102,7 @@ void shard_actor::record_put(std::uint32_t token, bool changed,
     token, {changed ? outcome::done : outcome::other_revision, revision});
 }
 
-void shard_actor::propose_next(cluster::command&& what) {
+void shard_actor::propose_next(shard::command&& what) {
   if (!acts())
     return;
   if (const auto weight = weight_of(what); weight != 0)
@@ -119,7 +119,7 @@ bool shard_actor::has_live_member(const std::string& share_name,
          && !group->members.load(std::memory_order_acquire)->empty();
 }
 
-bool shard_actor::is_here(cluster::node_life life) {
+bool shard_actor::is_here(shard::node_life life) {
   return !replaying_ && life == here().shared().options.life;
 }
 
@@ -127,7 +127,7 @@ void shard_actor::group_lost(const std::string& share_name,
                              const std::string& filter,
                              std::uint64_t sequence) {
   here().to_shard(shard_,
-                  cluster::group_done_command{share_name, filter, sequence});
+                  shard::group_done_command{share_name, filter, sequence});
 }
 
 void shard_actor::route_to_group(const std::string& share_name,
@@ -143,14 +143,14 @@ void shard_actor::route_to_group(const std::string& share_name,
     dropped(protocol::drop_reason::session_ended, 1);
     return;
   }
-  here().to_shard(shard_, cluster::group_return_command{
+  here().to_shard(shard_, shard::group_return_command{
                             share_name, filter, message, position.sequence});
 }
 
-void shard_actor::not_kept(const message_ptr& message, cluster::no_room why) {
+void shard_actor::not_kept(const message_ptr& message, shard::no_room why) {
   if (!acts())
     return;
-  using cluster::no_room;
+  using shard::no_room;
   auto& numbers = here().numbers();
   if (why == no_room::over_share) { // `update_shares` has told of it
     count(numbers.share_refused);
@@ -182,17 +182,17 @@ void shard_actor::dropped(protocol::drop_reason why, std::size_t count_of) {
 
 // ---- effects: other shards and the index -----------------------------------
 
-void shard_actor::forward(std::uint16_t to, cluster::forward_command&& what) {
+void shard_actor::forward(std::uint16_t to, shard::forward_command&& what) {
   if (!acts()) // `begin` sends it
     return;
   if (const auto* publish =
-        std::get_if<cluster::publish_command>(&what.what->what);
+        std::get_if<shard::publish_command>(&what.what->what);
       publish != nullptr && publish->will != nullptr
       && is_denied(*publish->will, *publish->message)) {
     // In its place, for the sake of those behind it: a command without effect,
     // as nothing has the sequence 0.
-    what.what = std::make_shared<cluster::boxed_command>();
-    what.what->what = cluster::forwarded_command{};
+    what.what = std::make_shared<shard::boxed_command>();
+    what.what->what = shard::forwarded_command{};
   }
   here().to_shard(to, std::move(what));
 }
@@ -200,7 +200,7 @@ void shard_actor::forward(std::uint16_t to, cluster::forward_command&& what) {
 /// Whether a Will may not be published any more, though its CONNECT was let in.
 /// Rules that answer later are not waited for: then what CONNECT was told
 /// holds.
-bool shard_actor::is_denied(const cluster::publish_command::will_source& of,
+bool shard_actor::is_denied(const shard::publish_command::will_source& of,
                             const protocol::message& message) {
   const auto& access = here().access();
   if (access.authorization == nullptr)
@@ -243,7 +243,7 @@ bool shard_actor::is_denied(const cluster::publish_command::will_source& of,
 
 void shard_actor::forwarded(std::uint16_t from, std::uint64_t sequence) {
   if (acts())
-    cluster::sequence_of(to_confirm_, from) = sequence;
+    shard::sequence_of(to_confirm_, from) = sequence;
 }
 
 void shard_actor::filter_held(const std::string& share_name,
@@ -282,12 +282,12 @@ void shard_actor::exclusive_decided(client_ref who, std::uint32_t token,
 // ---- effects: clients ------------------------------------------------------
 
 void shard_actor::granted(client_ref who, const std::string& client_id,
-                          const cluster::claim_granted& what) {
+                          const shard::claim_granted& what) {
   if (replaying_)
     return;
   if (is_here(who.life))
     tell_lives();
-  here().to_client(who, std::make_shared<const cluster::claim_granted>(what));
+  here().to_client(who, std::make_shared<const shard::claim_granted>(what));
   registry_.granted(client_id);
 }
 
@@ -331,7 +331,7 @@ void shard_actor::fenced(client_ref former) {
 }
 
 void shard_actor::session_ended(const std::string&,
-                                const cluster::session_record& record) {
+                                const shard::session_record& record) {
   if (!acts())
     return;
   auto& numbers = here().numbers();
@@ -365,23 +365,22 @@ void shard_actor::outbound_noted(client_ref who) {
   here().to_client(who, actors::outbound_noted{});
 }
 
-void shard_actor::group_unclaimed(const cluster::group_place& what) {
+void shard_actor::group_unclaimed(const shard::group_place& what) {
   // Its shard has the message itself, and takes only its place from here.
   here().to_shard(
     what.position.shard,
-    cluster::group_return_command{what.share_name, what.filter,
-                                  protocol::message::make({.topic = "-"}),
-                                  what.position.sequence});
+    shard::group_return_command{what.share_name, what.filter,
+                                protocol::message::make({.topic = "-"}),
+                                what.position.sequence});
 }
 
-void shard_actor::fetched(client_ref who, cluster::fetched_page&& page) {
-  here().to_client(who,
-                   std::make_shared<cluster::fetched_page>(std::move(page)));
+void shard_actor::fetched(client_ref who, shard::fetched_page&& page) {
+  here().to_client(who, std::make_shared<shard::fetched_page>(std::move(page)));
 }
 
-void shard_actor::retained(client_ref who, cluster::retained_page&& page) {
+void shard_actor::retained(client_ref who, shard::retained_page&& page) {
   here().to_client(who,
-                   std::make_shared<cluster::retained_page>(std::move(page)));
+                   std::make_shared<shard::retained_page>(std::move(page)));
 }
 
 } // namespace troupe::actors

@@ -15,17 +15,16 @@ constexpr std::chrono::milliseconds owner_silence{150};
 } // namespace
 
 void shard_actor::serve_without(
-  const std::function<bool(cluster::node_life)>& is_silent) {
+  const std::function<bool(shard::node_life)>& is_silent) {
   if (!leads())
     return;
   const auto now = shard_time();
-  state_->for_each_claimed(
-    [&](const std::string& client_id, const cluster::session_row& row) {
-      const auto since = row.claim_due - row.claim->patience;
-      if (now - since >= owner_silence && is_silent(row.owner.life))
-        gathered_.emplace_back(
-          cluster::owner_silent_command{client_id, row.epoch});
-    });
+  state_->for_each_claimed([&](const std::string& client_id,
+                               const shard::session_row& row) {
+    const auto since = row.claim_due - row.claim->patience;
+    if (now - since >= owner_silence && is_silent(row.owner.life))
+      gathered_.emplace_back(shard::owner_silent_command{client_id, row.epoch});
+  });
   propose();
 }
 
@@ -37,20 +36,20 @@ void shard_actor::tell_lives() {
 void shard_actor::end_lives_first() {
   here().shared().latest_lives.refresh(lives_);
   for (const auto life : lives_.lives) {
-    if (state_->is_over(cluster::last_life(life)))
+    if (state_->is_over(shard::last_life(life)))
       continue;
-    std::erase_if(gathered_, [&](const cluster::command& x) {
-      const auto* end = std::get_if<cluster::node_ended_command>(&x);
+    std::erase_if(gathered_, [&](const shard::command& x) {
+      const auto* end = std::get_if<shard::node_ended_command>(&x);
       return end != nullptr && end->before == life;
     });
-    gathered_.emplace(gathered_.begin(), cluster::node_ended_command{life, {}});
+    gathered_.emplace(gathered_.begin(), shard::node_ended_command{life, {}});
   }
 }
 
 void shard_actor::settle_ended_lives() {
   auto& all = here().shared().ended_lives;
   for (const auto& x : state_->proposers()) {
-    auto& its = last_words_[cluster::node_of(x.life)];
+    auto& its = last_words_[shard::node_of(x.life)];
     if (its.now != x.life)
       its = {x.life, state_->forwarded(), false};
     if (!its.are_heard && state_->has_forwarded(its.up_to)) {
@@ -62,7 +61,7 @@ void shard_actor::settle_ended_lives() {
     return;
   for (const auto life : state_->ended_with_messages())
     if (all.are_settled(here().shared().shard_actors.size(), life))
-      gathered_.emplace_back(cluster::node_ended_command{life, {}, true});
+      gathered_.emplace_back(shard::node_ended_command{life, {}, true});
   propose();
 }
 

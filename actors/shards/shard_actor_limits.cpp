@@ -7,7 +7,7 @@
 
 namespace troupe::actors {
 
-void shard_actor::put_limits(std::vector<cluster::command>& next) {
+void shard_actor::put_limits(std::vector<shard::command>& next) {
   const auto wanted = state_->room_for(next);
   std::vector<std::uint32_t> full;
   if (storage_ != nullptr && (wanted.stores || wanted.limited)
@@ -18,7 +18,7 @@ void shard_actor::put_limits(std::vector<cluster::command>& next) {
     return;
   const auto& limits = here().mqtt();
   auto& node = here().shared();
-  cluster::limits_command x;
+  shard::limits_command x;
   x.full_filters = std::move(full);
   x.retains = limits.retain_available && limits.retainer_enable;
   x.retained_payload_max = limits.retainer_max_payload_size;

@@ -12,11 +12,11 @@ namespace troupe::actors {
 
 /// Somebody else led meanwhile, or it was refused. What the entry was to do is
 /// still to be done.
-void shard_actor::lost(const cluster::entry_ptr& entry) {
+void shard_actor::lost(const shard::entry_ptr& entry) {
   if (entry != next_)
     return;
-  std::erase_if(next_->commands, [](const cluster::command& x) {
-    return std::holds_alternative<cluster::limits_command>(x);
+  std::erase_if(next_->commands, [](const shard::command& x) {
+    return std::holds_alternative<shard::limits_command>(x);
   });
   count_kept(true);
   gathered_.insert(gathered_.begin(),
@@ -28,22 +28,22 @@ void shard_actor::lost(const cluster::entry_ptr& entry) {
   arm();
 }
 
-bool shard_actor::is_late(const cluster::command& x) const {
-  const auto* its = std::get_if<cluster::publish_command>(&x);
+bool shard_actor::is_late(const shard::command& x) const {
+  const auto* its = std::get_if<shard::publish_command>(&x);
   return its != nullptr && its->publisher
          && gone_.contains(key_of(its->publisher));
 }
 
-bool shard_actor::is_of_client(const cluster::command& x) const {
-  const auto* its = std::get_if<cluster::publish_command>(&x);
+bool shard_actor::is_of_client(const shard::command& x) const {
+  const auto* its = std::get_if<shard::publish_command>(&x);
   return its != nullptr && its->publisher;
 }
 
-void shard_actor::drop(std::vector<cluster::command>& from,
-                       bool (shard_actor::*which)(const cluster::command&)
+void shard_actor::drop(std::vector<shard::command>& from,
+                       bool (shard_actor::*which)(const shard::command&)
                          const) {
   std::int64_t weight = 0;
-  std::erase_if(from, [&](const cluster::command& x) {
+  std::erase_if(from, [&](const shard::command& x) {
     const bool drops = (this->*which)(x);
     weight += drops ? weight_of(x) : 0;
     count(here().numbers().accepted_too_late, std::uint64_t{drops});

@@ -3,7 +3,7 @@
 
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
-#include "cluster/state/row_codec.hpp"
+#include "shard/state/row_codec.hpp"
 #include "storage/keys.hpp"
 #include "storage/row_files.hpp"
 
@@ -14,12 +14,12 @@
 namespace troupe::actors {
 
 /// What the old rows had the node's index know.
-struct shard_actor::told_filters final : cluster::row_target {
-  std::vector<cluster::filter_name> filters;
+struct shard_actor::told_filters final : shard::row_target {
+  std::vector<shard::filter_name> filters;
   std::vector<std::pair<std::string, std::string>> exclusive;
 
-  void load_filter(cluster::filter_name&& name,
-                   const cluster::filter_row&) override {
+  void load_filter(shard::filter_name&& name,
+                   const shard::filter_row&) override {
     if (!name.by_topic()) // of topics there is no count
       filters.push_back(std::move(name));
   }
@@ -31,19 +31,18 @@ struct shard_actor::told_filters final : cluster::row_target {
 
 namespace {
 
-struct proposers final : cluster::row_target {
-  std::vector<cluster::applied_row::proposer> all;
-  void load(const cluster::applied_row& x) override { all = x.proposers; }
+struct proposers final : shard::row_target {
+  std::vector<shard::applied_row::proposer> all;
+  void load(const shard::applied_row& x) override { all = x.proposers; }
 };
 
-std::uint64_t last_number(const cluster::row_source& rows, std::uint16_t shard,
-                          const cluster::time_base& times,
-                          cluster::node_life of) {
-  const auto key = cluster::applied_key(shard);
-  const auto value = rows.get(cluster::row_family::applied, key);
+std::uint64_t last_number(const shard::row_source& rows, std::uint16_t shard,
+                          const shard::time_base& times, shard::node_life of) {
+  const auto key = shard::applied_key(shard);
+  const auto value = rows.get(shard::row_family::applied, key);
   proposers found;
   if (value)
-    load_row(cluster::row_family::applied, key, *value, shard, times, found);
+    load_row(shard::row_family::applied, key, *value, shard, times, found);
   for (const auto& x : found.all)
     if (x.life == of)
       return x.number;
@@ -52,7 +51,7 @@ std::uint64_t last_number(const cluster::row_source& rows, std::uint16_t shard,
 
 } // namespace
 
-void shard_actor::replace(cluster::log_index index,
+void shard_actor::replace(shard::log_index index,
                           std::shared_ptr<std::vector<storage::row>> rows,
                           std::function<void(std::uint64_t number)> taken) {
   committed_.clear(); // the new state has them
@@ -91,13 +90,13 @@ void shard_actor::write_new_state() {
       std::vector<storage::row> all;
       const bool in_files = storage::row_files::are_in(*rows);
       const auto prefix = storage::key_of(shard_);
-      constexpr std::uint8_t families = cluster::row_family_names.size();
+      constexpr std::uint8_t families = shard::row_family_names.size();
       for (std::uint8_t i = 0; i < families; ++i)
         storage_->state().scan(
           i, prefix, [&](std::string_view key, std::string_view value) {
-            const auto family = static_cast<cluster::row_family>(i);
-            if (family == cluster::row_family::filter
-                || family == cluster::row_family::exclusive)
+            const auto family = static_cast<shard::row_family>(i);
+            if (family == shard::row_family::filter
+                || family == shard::row_family::exclusive)
               load_row(family, key, value, shard_, storage_->times(), *told);
             if (!in_files) // these delete what is there
               all.push_back({i, std::string{key}, std::nullopt});
@@ -130,8 +129,8 @@ void shard_actor::load_new_state() {
      made = std::make_shared<decltype(state_)>(make_state())] {
       std::uint64_t number = 0;
       try {
-        const cluster::stored_rows rows{storage_->state()};
-        cluster::load_shard(rows, shard_, storage_->times(), **made);
+        const shard::stored_rows rows{storage_->state()};
+        shard::load_shard(rows, shard_, storage_->times(), **made);
         number = last_number(rows, shard_, storage_->times(), life);
       } catch (const std::exception& e) {
         storage_->fail("shard " + std::to_string(shard_)
@@ -147,14 +146,14 @@ void shard_actor::load_new_state() {
 }
 
 void shard_actor::take_new_state(
-  std::unique_ptr<cluster::shard_state_machine> state, std::uint64_t number) {
+  std::unique_ptr<shard::shard_state_machine> state, std::uint64_t number) {
   state_ = std::move(state);
   const auto taken = std::move(replaced_->taken);
   const bool committed = replaced_->has_next;
   replaced_.reset();
   applied_ = flushed_ = stored_ = state_->applied_index();
   unflushed_bytes_ = 0;
-  if (shard_ == cluster::shared_records::shard)
+  if (shard_ == shard::shared_records::shard)
     here().shared().records.replace(state_->records());
   led_ = asked_for_entry_ = false;
   has_rows_ = nullptr;

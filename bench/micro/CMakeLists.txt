@@ -17,7 +17,7 @@ if(benchmark_FOUND)
     troupe::storage troupe_rocksdb benchmark::benchmark_main)
   add_executable(record_bench record_bench.cpp)
   target_link_libraries(record_bench PRIVATE
-    troupe::cluster benchmark::benchmark_main)
+    troupe::shard benchmark::benchmark_main)
   if(TROUPE_JQ)
     add_executable(sql_bench sql_bench.cpp)
     target_link_libraries(sql_bench PRIVATE
@@ -38,7 +38,7 @@ if(benchmark_FOUND)
   endif()
 endif()
 
-# Beside a broker's figures: scripts/bench.py runs them.
+# Beside a broker's figures: bench/scripts/bench.py runs them.
 add_executable(commit_bench commit_bench.cpp)
 target_link_libraries(commit_bench PRIVATE troupe_rocksdb troupe_options)
 if(TROUPE_RAFT)

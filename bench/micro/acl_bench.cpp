@@ -5,7 +5,7 @@
 #include "auth/authorization_chain.hpp"
 #include "auth/ban_list.hpp"
 #include "auth/decision_cache.hpp"
-#include "auth/token_bucket.hpp"
+#include "base/token_bucket.hpp"
 
 #include <benchmark/benchmark.h>
 
@@ -272,8 +272,8 @@ void bans_add_and_list(benchmark::State& state) {
 BENCHMARK(bans_add_and_list)->Arg(1'000)->Arg(1'000'000);
 
 void bucket_take(benchmark::State& state) {
-  auth::token_bucket::time_point now{std::chrono::hours{1}};
-  auth::token_bucket bucket{{1'000'000, std::chrono::seconds{1}}, now};
+  base::token_bucket::time_point now{std::chrono::hours{1}};
+  base::token_bucket bucket{{1'000'000, std::chrono::seconds{1}}, now};
   for ([[maybe_unused]] auto _ : state) {
     now += std::chrono::nanoseconds{1'000};
     benchmark::DoNotOptimize(bucket);

@@ -12,7 +12,7 @@
 namespace {
 
 using namespace troupe;
-using namespace troupe::links;
+using namespace troupe::cluster::links;
 
 constexpr node_id left{1};
 constexpr node_id right{2};

@@ -1,7 +1,7 @@
 #pragma once
 // Nodes of a cluster in one process, for benchmarks of what is between them.
 
-#include "links/hub.hpp"
+#include "cluster/links/hub.hpp"
 #include "net/certificate_authority.hpp"
 
 #include <chrono>
@@ -18,12 +18,13 @@ inline net::certificate_authority::validity today() {
 
 /// A node that listens on a free port of loopback, with a certificate in
 /// `folder` that `authority` issues.
-inline links::hub_options
-hub_options_of(links::node_id number, const std::filesystem::path& folder,
+inline cluster::links::hub_options
+hub_options_of(cluster::links::node_id number,
+               const std::filesystem::path& folder,
                net::certificate_authority& authority) {
-  links::hub_options made;
+  cluster::links::hub_options made;
   made.own.node = number;
-  made.own.node_name = "node" + links::to_string(number);
+  made.own.node_name = "node" + cluster::links::to_string(number);
   made.bind = "127.0.0.1:0";
   const auto file = [&](const std::string& name, const std::string& text) {
     std::ofstream{folder / name} << text;

@@ -30,9 +30,9 @@ struct settings : bench::disk_settings {
   unsigned outstanding = 3;  ///< entries of a shard
 };
 
-cluster::entry_ptr entry_of(const settings& wanted) {
+shard::entry_ptr entry_of(const settings& wanted) {
   const std::string bytes(wanted.payload, 'x');
-  auto entry = std::make_shared<cluster::log_entry>();
+  auto entry = std::make_shared<shard::log_entry>();
   entry->at = clock_type::now();
   for (unsigned i = 0; i < wanted.messages; ++i) {
     protocol::message_options made;
@@ -40,7 +40,7 @@ cluster::entry_ptr entry_of(const settings& wanted) {
     made.payload = {reinterpret_cast<const std::uint8_t*>(bytes.data()),
                     bytes.size()};
     made.received_at = entry->at;
-    cluster::publish_command publish;
+    shard::publish_command publish;
     publish.message = protocol::message::make(made);
     entry->commands.emplace_back(std::move(publish));
   }
@@ -48,15 +48,15 @@ cluster::entry_ptr entry_of(const settings& wanted) {
 }
 
 /// A node: its replicas belong to its thread, as to a broker's reactor.
-class node final : links::hub_events {
+class node final : cluster::links::hub_events {
 public:
-  node(links::node_id number, const settings& wanted,
+  node(cluster::links::node_id number, const settings& wanted,
        const std::filesystem::path& folder,
        net::certificate_authority& authority)
     : wanted_(wanted),
       entry_(entry_of(wanted)),
-      store_({.directory = folder / links::to_string(number)}),
-      engine_(static_cast<cluster::node_id>(number), clock_type::now()),
+      store_({.directory = folder / cluster::links::to_string(number)}),
+      engine_(static_cast<shard::node_id>(number), clock_type::now()),
       hub_(bench::hub_options_of(number, folder, authority), *this) {
     done_.resize(wanted.shards);
     proposing_.resize(wanted.shards);
@@ -72,7 +72,7 @@ public:
   node& operator=(const node&) = delete;
 
   std::uint16_t port() const noexcept { return hub_.port(); }
-  void start(std::vector<links::peer_address> peers) {
+  void start(std::vector<cluster::links::peer_address> peers) {
     store_.start([this](std::span<const storage::appended> all) {
       add([&] { told_.insert(told_.end(), all.begin(), all.end()); });
     });
@@ -100,10 +100,10 @@ private:
     cluster::raft_options options;
     options.shard = shard;
     for (std::size_t i = 1; i <= nodes; ++i)
-      options.start.members.voters.push_back(static_cast<cluster::node_id>(i));
+      options.start.members.voters.push_back(static_cast<shard::node_id>(i));
     cluster::raft_callbacks calls;
-    calls.committed = [this, shard](cluster::log_index index,
-                                    const cluster::entry_ptr& entry) {
+    calls.committed = [this, shard](shard::log_index index,
+                                    const shard::entry_ptr& entry) {
       done_[shard] = index;
       if (entry != entry_)
         return;
@@ -114,13 +114,14 @@ private:
     calls.undecided = calls.lost;
     calls.fetch = [](auto, auto) {};
     calls.send_state = [](auto, auto, auto) {};
-    calls.send = [this, shard](cluster::node_id to,
+    calls.send = [this, shard](shard::node_id to,
                                std::span<const std::uint8_t> bytes) {
       constexpr std::size_t small = std::size_t{64} << 10;
-      letters_.push_back(
-        {static_cast<links::node_id>(to),
-         bytes.size() <= small ? links::lane::consensus : links::lane::bulk,
-         shard, std::string{bytes.begin(), bytes.end()}});
+      letters_.push_back({static_cast<cluster::links::node_id>(to),
+                          bytes.size() <= small
+                            ? cluster::links::lane::consensus
+                            : cluster::links::lane::bulk,
+                          shard, std::string{bytes.begin(), bytes.end()}});
     };
     return std::make_unique<cluster::raft_log>(options, engine_, store_, times_,
                                                std::move(calls));
@@ -182,9 +183,9 @@ private:
       const auto whose = shard % nodes;
       if (whose != self) {
         if (asks && log.leads())
-          log.transfer(static_cast<cluster::node_id>(whose + 1));
+          log.transfer(static_cast<shard::node_id>(whose + 1));
       } else if (!log.leads()) {
-        if (asks && log.leader() == cluster::node_id::none)
+        if (asks && log.leader() == shard::node_id::none)
           log.campaign();
       } else if (!proposing_[shard]) {
         proposing_[shard] = true;
@@ -205,32 +206,34 @@ private:
   }
 
   // ---- on the links' thread -------------------------------------------------
-  std::optional<links::ending> admit(const links::hello&,
-                                     const links::hello&) override {
+  std::optional<cluster::links::ending>
+  admit(const cluster::links::hello&, const cluster::links::hello&) override {
     return {};
   }
-  void on_up(links::lane, const links::hello&) override {}
-  void on_down(links::node_id, links::lane, const links::ending&) override {}
-  void on_unreachable(links::node_id, links::lane,
-                      const links::ending&) override {}
-  bool on_message(links::node_id, links::lane, std::uint16_t shard,
-                  links::bytes_view bytes) override {
+  void on_up(cluster::links::lane, const cluster::links::hello&) override {}
+  void on_down(cluster::links::node_id, cluster::links::lane,
+               const cluster::links::ending&) override {}
+  void on_unreachable(cluster::links::node_id, cluster::links::lane,
+                      const cluster::links::ending&) override {}
+  bool on_message(cluster::links::node_id, cluster::links::lane,
+                  std::uint16_t shard,
+                  cluster::links::bytes_view bytes) override {
     add([&] { received_.push_back({shard, {bytes.begin(), bytes.end()}}); });
     return true;
   }
-  void on_full(links::node_id, bool) override {}
-  void log(links::severity, std::string_view) override {}
+  void on_full(cluster::links::node_id, bool) override {}
+  void log(cluster::links::severity, std::string_view) override {}
 
   settings wanted_;
-  cluster::entry_ptr entry_; ///< proposed again and again
-  cluster::time_base times_{clock_type::now(), 1'767'225'600'000};
+  shard::entry_ptr entry_; ///< proposed again and again
+  shard::time_base times_{clock_type::now(), 1'767'225'600'000};
   storage::log_store store_;
   cluster::raft_engine engine_;
   std::vector<std::unique_ptr<cluster::raft_log>> logs_; ///< by shard
   std::vector<std::uint16_t> propose_; ///< shards that may have one more
   std::vector<bool> proposing_;        ///< by shard
-  std::vector<links::letter> letters_;
-  std::vector<cluster::log_index> done_; ///< by shard: the last committed entry
+  std::vector<cluster::links::letter> letters_;
+  std::vector<shard::log_index> done_; ///< by shard: the last committed entry
   clock_type::time_point asked_{};
   clock_type::time_point trimmed_{};
   std::atomic<std::uint64_t> committed_{0};
@@ -242,7 +245,7 @@ private:
   std::vector<storage::appended> told_; ///< likewise
   bool stopping_ = false;               ///< likewise
   std::thread thread_;
-  links::hub hub_; ///< ends first
+  cluster::links::hub hub_; ///< ends first
 };
 
 double cpu_seconds() {
@@ -256,13 +259,13 @@ void measure(const settings& wanted) {
   auto authority = net::certificate_authority::make("bench", bench::today());
   std::vector<std::unique_ptr<node>> all;
   for (std::size_t i = 1; i <= nodes; ++i)
-    all.push_back(std::make_unique<node>(static_cast<links::node_id>(i), wanted,
-                                         folder, authority));
+    all.push_back(std::make_unique<node>(
+      static_cast<cluster::links::node_id>(i), wanted, folder, authority));
   for (std::size_t i = 0; i < nodes; ++i) {
-    std::vector<links::peer_address> peers;
+    std::vector<cluster::links::peer_address> peers;
     for (std::size_t k = 0; k < nodes; ++k)
       if (k != i)
-        peers.push_back({static_cast<links::node_id>(k + 1),
+        peers.push_back({static_cast<cluster::links::node_id>(k + 1),
                          "127.0.0.1:" + std::to_string(all[k]->port())});
     all[i]->start(std::move(peers));
   }

@@ -18,10 +18,10 @@ namespace {
 
 using namespace troupe;
 using namespace std::chrono_literals;
-using cluster::node_id;
+using shard::node_id;
 
 constexpr protocol::time_point start{std::chrono::hours{100}};
-constexpr cluster::time_base times{start, 1'767'225'600'000};
+constexpr shard::time_base times{start, 1'767'225'600'000};
 
 /// A log store that is never started: it takes what it is given, and forgets it
 /// when it goes.
@@ -117,16 +117,16 @@ struct three_nodes {
   std::vector<std::unique_ptr<node>> nodes;
 };
 
-cluster::entry_ptr entry_of(std::size_t payload) {
+shard::entry_ptr entry_of(std::size_t payload) {
   const std::string bytes(payload, 'x');
   protocol::message_options made;
   made.topic = "bank/37/outlet/20000/cash/state";
   made.payload = {reinterpret_cast<const std::uint8_t*>(bytes.data()),
                   bytes.size()};
   made.received_at = start;
-  auto entry = std::make_shared<cluster::log_entry>();
+  auto entry = std::make_shared<shard::log_entry>();
   entry->at = start;
-  cluster::publish_command publish;
+  shard::publish_command publish;
   publish.message = protocol::message::make(made);
   entry->commands.emplace_back(std::move(publish));
   return entry;

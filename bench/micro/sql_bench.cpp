@@ -1,6 +1,6 @@
 // A rule over the text of a payload, and the same filter by libjq in process.
 
-#include "sql/statement.hpp"
+#include "rules/sql/statement.hpp"
 
 #include <benchmark/benchmark.h>
 
@@ -10,7 +10,7 @@ extern "C" {
 
 namespace {
 
-using namespace troupe::sql;
+using namespace troupe::rules::sql;
 
 constexpr std::size_t payload_count = 8;
 

@@ -5,8 +5,8 @@
 
 namespace troupe::cluster {
 
-void log_history::add(log_index index, std::uint64_t term,
-                      const log_members* members) {
+void log_history::add(shard::log_index index, std::uint64_t term,
+                      const shard::log_members* members) {
   assert(index == last_ + 1);
   last_ = index;
   if (members != nullptr || marks_.back().term != term)
@@ -14,17 +14,17 @@ void log_history::add(log_index index, std::uint64_t term,
       {index, term, members != nullptr ? *members : marks_.back().members});
 }
 
-log_start log_history::at(log_index index) const {
+shard::log_start log_history::at(shard::log_index index) const {
   assert(first() <= index && index <= last_);
   const auto behind = std::upper_bound(
     marks_.begin(), marks_.end(), index,
-    [](log_index x, const log_start& y) { return x < y.index; });
+    [](shard::log_index x, const shard::log_start& y) { return x < y.index; });
   auto made = *std::prev(behind);
   made.index = index;
   return made;
 }
 
-void log_history::trim(log_index index) {
+void log_history::trim(shard::log_index index) {
   auto start = at(index);
   while (!marks_.empty() && marks_.front().index <= index)
     marks_.pop_front();

@@ -1,8 +1,8 @@
 #pragma once
 // What has to be remembered of entries that are given up.
 
-#include "cluster/log/replicated_log.hpp"
-#include "cluster/raft/members.hpp"
+#include "shard/log/members.hpp"
+#include "shard/log/replicated_log.hpp"
 
 #include <deque>
 
@@ -11,25 +11,28 @@ namespace troupe::cluster {
 /// Terms and members of the committed entries of a log, as far back as it goes.
 class log_history {
 public:
-  explicit log_history(log_start start = {}) : marks_{std::move(start)} {}
+  explicit log_history(shard::log_start start = {})
+    : marks_{std::move(start)} {}
 
   /// The next entry. @param members  null: as before.
-  void add(log_index index, std::uint64_t term,
-           const log_members* members = nullptr);
+  void add(shard::log_index index, std::uint64_t term,
+           const shard::log_members* members = nullptr);
   /// @param index  not before the start, nor behind the last entry.
-  log_start at(log_index index) const;
+  shard::log_start at(shard::log_index index) const;
   /// The log begins behind `index` now.
-  void trim(log_index index);
+  void trim(shard::log_index index);
 
-  log_index first() const noexcept { return marks_.front().index; }
-  log_index last() const noexcept { return last_; }
-  const log_members& members() const noexcept { return marks_.back().members; }
+  shard::log_index first() const noexcept { return marks_.front().index; }
+  shard::log_index last() const noexcept { return last_; }
+  const shard::log_members& members() const noexcept {
+    return marks_.back().members;
+  }
 
 private:
   /// The start, and every entry with another term or other members than the
   /// one before it.
-  std::deque<log_start> marks_;
-  log_index last_ = marks_.front().index;
+  std::deque<shard::log_start> marks_;
+  shard::log_index last_ = marks_.front().index;
 };
 
 } // namespace troupe::cluster

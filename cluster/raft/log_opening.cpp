@@ -1,9 +1,9 @@
 #include "cluster/raft/log_opening.hpp"
 
-#include "cluster/flat_record.hpp"
 #include "cluster/raft/older_entries.hpp"
 #include "cluster/raft/raft_log.hpp"
-#include "cluster/raft/raft_records.hpp"
+#include "shard/flat_record.hpp"
+#include "shard/log/raft_records.hpp"
 #include "storage/log_store.hpp"
 
 #include <algorithm>
@@ -13,7 +13,7 @@ namespace troupe::cluster {
 
 namespace {
 
-std::span<const std::uint8_t> bytes_of(const std::string& x) {
+std::span<const std::uint8_t> record_bytes(const std::string& x) {
   return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
 }
 
@@ -29,7 +29,7 @@ public:
   found_log read() {
     const auto stored = store_.hard(options_.shard);
     if (stored)
-      hard_ = decode_hard_state(bytes_of(*stored));
+      hard_ = shard::decode_hard_state(record_bytes(*stored));
     find_start(stored.has_value());
     if (applied_ > last_)
       refuse("its state is at entry " + std::to_string(applied_)
@@ -42,7 +42,7 @@ public:
     if (last_ > start_.index)
       store_.read(options_.shard, start_.index + 1,
                   [&](std::uint64_t index, std::span<const std::uint8_t> x) {
-                    add(index, decode_raft_entry(x), made.history);
+                    add(index, shard::decode_raft_entry(x), made.history);
                     return true;
                   });
     // A single node has no hard state, and one that follows may have lost
@@ -60,7 +60,7 @@ public:
 private:
   struct entry {
     std::uint64_t term;
-    entry_type type;
+    shard::entry_type type;
     std::string bytes;
   };
 
@@ -75,13 +75,13 @@ private:
     const auto first = store_.first_index(shard);
     const auto beginning = store_.beginning(shard);
     if (beginning)
-      start_ = decode_log_start(bytes_of(*beginning));
+      start_ = shard::decode_log_start(record_bytes(*beginning));
     if (!beginning || options_.start.index > start_.index) {
       start_ = options_.start;
       if (start_.index != 0 && ours && has(start_)) {
-        store_.trim(shard, start_.index, encode_log_start(start_));
+        store_.trim(shard, start_.index, shard::encode_log_start(start_));
       } else if (start_.index != 0) {
-        store_.restart(shard, start_.index, encode_log_start(start_));
+        store_.restart(shard, start_.index, shard::encode_log_start(start_));
         last_ = start_.index;
         return;
       } else if (last_ != 0 && !ours) {
@@ -99,18 +99,19 @@ private:
   }
 
   /// Whether the log leads to a place: then it is the same up to there.
-  bool has(const log_start& place) const {
+  bool has(const shard::log_start& place) const {
     bool found = false;
     store_.read(options_.shard, place.index,
                 [&](std::uint64_t index, std::span<const std::uint8_t> x) {
                   found = index == place.index
-                          && decode_raft_entry(x).term == place.term;
+                          && shard::decode_raft_entry(x).term == place.term;
                   return false;
                 });
     return found;
   }
 
-  void add(log_index index, const raft_entry& x, log_history& history) {
+  void add(shard::log_index index, const shard::raft_entry& x,
+           log_history& history) {
     if (x.term < term_)
       refuse("entry " + std::to_string(index) + " is of term "
              + std::to_string(x.term) + ", the one before of "
@@ -120,10 +121,10 @@ private:
     term_ = x.term;
     if (index <= applied_) {
       auto members = history.members();
-      if (x.type == entry_type::members)
-        change_members(members, decode_member_change(x.bytes));
+      if (x.type == shard::entry_type::members)
+        shard::change_members(members, shard::decode_member_change(x.bytes));
       history.add(index, x.term,
-                  x.type == entry_type::members ? &members : nullptr);
+                  x.type == shard::entry_type::members ? &members : nullptr);
     }
     tail_.push_back({x.term, x.type, {x.bytes.begin(), x.bytes.end()}});
     tail_bytes_ += x.bytes.size();
@@ -136,9 +137,9 @@ private:
     }
   }
 
-  std::string for_core(const log_members& members) const {
+  std::string for_core(const shard::log_members& members) const {
     std::string made;
-    const auto put = [&](std::uint64_t x) { put_number(made, x); };
+    const auto put = [&](std::uint64_t x) { shard::put_number(made, x); };
     put(options_.election_ticks);
     put(options_.heartbeat_ticks);
     put(options_.kept_bytes);
@@ -159,20 +160,20 @@ private:
     }
     put(tail_from_);
     for (const auto& x : tail_)
-      put_entry(made, {x.term, x.type, bytes_of(x.bytes)});
+      put_entry(made, {x.term, x.type, record_bytes(x.bytes)});
     return made;
   }
 
   const raft_options& options_;
   storage::log_store& store_;
-  log_index applied_;
-  log_index last_;
-  hard_state hard_;
-  log_start start_;
-  std::uint64_t term_ = 0;       ///< of the last entry that was read
-  std::vector<log_start> terms_; ///< where each begins, without members
-  std::deque<entry> tail_;       ///< what the core has in memory
-  log_index tail_from_ = 1;      ///< index of its first entry
+  shard::log_index applied_;
+  shard::log_index last_;
+  shard::hard_state hard_;
+  shard::log_start start_;
+  std::uint64_t term_ = 0;              ///< of the last entry that was read
+  std::vector<shard::log_start> terms_; ///< where each begins, without members
+  std::deque<entry> tail_;              ///< what the core has in memory
+  shard::log_index tail_from_ = 1;      ///< index of its first entry
   std::size_t tail_bytes_ = 0;
 };
 

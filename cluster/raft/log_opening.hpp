@@ -16,7 +16,7 @@ struct raft_options;
 
 struct found_log {
   log_history history; ///< up to what is applied
-  log_index last = 0;
+  shard::log_index last = 0;
   std::uint64_t term = 0;
   std::string for_core; ///< as `openReplica` in `replica.go` reads it
 };

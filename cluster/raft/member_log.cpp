@@ -1,6 +1,6 @@
 #include "cluster/raft/member_log.hpp"
 
-#include "cluster/log_codec.hpp"
+#include "shard/log_codec.hpp"
 
 #include <cassert>
 #include <utility>
@@ -12,15 +12,16 @@ namespace {
 /// A leader that says nothing is asked again after so many `retry`.
 constexpr unsigned patience = 10;
 
-std::span<const std::uint8_t> bytes_of(const std::string& x) {
+std::span<const std::uint8_t> stored_bytes(const std::string& x) {
   return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
 }
 
 } // namespace
 
-member_log::member_log(node_life self, raft_options options,
+member_log::member_log(shard::node_life self, raft_options options,
                        raft_engine& engine, storage::log_store& store,
-                       const time_base& times, member_callbacks callbacks)
+                       const shard::time_base& times,
+                       member_callbacks callbacks)
   : self_(self),
     times_(times),
     callbacks_(std::move(callbacks)),
@@ -28,10 +29,11 @@ member_log::member_log(node_life self, raft_options options,
 
 raft_callbacks member_log::callbacks_of_raft() {
   raft_callbacks made;
-  made.committed = [this](log_index index, const entry_ptr& entry) {
+  made.committed = [this](shard::log_index index,
+                          const shard::entry_ptr& entry) {
     committed(index, entry);
   };
-  made.lost = [this](const entry_ptr& entry) { lost(entry); };
+  made.lost = [this](const shard::entry_ptr& entry) { lost(entry); };
   made.undecided = made.lost;
   made.send = callbacks_.send;
   made.fetch = callbacks_.fetch;
@@ -41,7 +43,7 @@ raft_callbacks member_log::callbacks_of_raft() {
   return made;
 }
 
-log_index member_log::propose(entry_ptr entry) {
+shard::log_index member_log::propose(shard::entry_ptr entry) {
   assert(waiting_ == nullptr);
   entry->from = self_;
   entry->number = ++number_;
@@ -75,44 +77,48 @@ void member_log::hand_over_again() {
   if (raft_.role() == raft_role::leader) {
     // What was offered before may be committed still, at its own time. Who
     // applies that takes from its commands, so a repetition shares nothing.
-    offered_ = offered_ == nullptr && bytes_.empty()
-                 ? waiting_
-                 : std::make_shared<log_entry>(decode_entry(
-                   bytes_of(encode_entry(*waiting_, times_)), times_));
+    offered_ =
+      offered_ == nullptr && bytes_.empty()
+        ? waiting_
+        : std::make_shared<shard::log_entry>(shard::decode_entry(
+          stored_bytes(shard::encode_entry(*waiting_, times_)), times_));
     offered_->at = callbacks_.now();
     raft_.propose(offered_);
     return;
   }
   const auto leader = raft_.leader();
-  if (leader == node_id::none)
+  if (leader == shard::node_id::none)
     return; // `status_changed` tells of the next one
   if (bytes_.empty())
-    bytes_ = encode_entry(*waiting_, times_);
-  callbacks_.hand_over(leader, bytes_of(bytes_));
+    bytes_ = shard::encode_entry(*waiting_, times_);
+  callbacks_.hand_over(leader, stored_bytes(bytes_));
 }
 
 void member_log::take(std::span<const std::uint8_t> entry) {
   if (raft_.role() != raft_role::leader)
     return; // its node hears of another leader, and asks that one
-  auto x = std::make_shared<log_entry>(decode_entry(entry, times_));
-  if (node_of(x->from) == 0 || node_of(x->from) == node_of(self_))
-    throw record_error{"an entry is handed over by no other node"};
+  auto x =
+    std::make_shared<shard::log_entry>(shard::decode_entry(entry, times_));
+  if (shard::node_of(x->from) == 0
+      || shard::node_of(x->from) == shard::node_of(self_))
+    throw shard::record_error{"an entry is handed over by no other node"};
   if (std::exchange(term_, raft_.term()) != raft_.term())
     taken_.clear();
   const taken_entry now{x->from, x->number, x->fences};
-  auto& last = taken_[node_of(x->from)];
+  auto& last = taken_[shard::node_of(x->from)];
   if (last == now)
     return;
   last = now;
   x->at = callbacks_.now();
   std::string bytes{entry.begin(), entry.end()};
-  if (set_entry_time(bytes, x->at, times_))
-    raft_.propose(std::move(x), bytes_of(bytes));
+  if (shard::set_entry_time(bytes, x->at, times_))
+    raft_.propose(std::move(x), stored_bytes(bytes));
   else
     raft_.propose(std::move(x));
 }
 
-void member_log::committed(log_index index, const entry_ptr& entry) {
+void member_log::committed(shard::log_index index,
+                           const shard::entry_ptr& entry) {
   if (waiting_ == nullptr || entry->from != self_
       || entry->number != waiting_->number
       || entry->fences != waiting_->fences) {
@@ -128,11 +134,11 @@ void member_log::committed(log_index index, const entry_ptr& entry) {
 
 /// The fate of an entry is not waited for when another node leads: that one
 /// gets it at once, and it counts once.
-void member_log::lost(const entry_ptr& entry) {
+void member_log::lost(const shard::entry_ptr& entry) {
   if (waiting_ != nullptr && entry == offered_)
     lost_ = true;
   else if (entry->from != self_)
-    taken_.erase(node_of(entry->from)); // it is handed over again
+    taken_.erase(shard::node_of(entry->from)); // it is handed over again
 }
 
 void member_log::status_changed() {

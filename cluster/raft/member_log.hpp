@@ -14,19 +14,21 @@ namespace troupe::cluster {
 /// What a `member_log` needs of its node. Called on the shard's thread, bytes
 /// are borrowed.
 struct member_callbacks {
-  replicated_log::committed committed;
+  shard::replicated_log::committed committed;
   /// For `raft_log::step` of that node. May be lost, come late or twice.
-  std::function<void(node_id to, std::span<const std::uint8_t>)> send;
+  std::function<void(shard::node_id to, std::span<const std::uint8_t>)> send;
   /// For `take` of that node. Likewise.
-  std::function<void(node_id to, std::span<const std::uint8_t>)> hand_over;
+  std::function<void(shard::node_id to, std::span<const std::uint8_t>)>
+    hand_over;
   /// The shard's time, for an entry that is about to be logged.
-  std::function<time_point()> now;
+  std::function<shard::time_point()> now;
   std::function<void()> status_changed;
   /// As `raft_callbacks` have them.
-  std::function<void(log_index from, log_index to)> fetch;
-  std::function<void(node_id to, log_index index, std::uint64_t term)>
+  std::function<void(shard::log_index from, shard::log_index to)> fetch;
+  std::function<void(shard::node_id to, shard::log_index index,
+                     std::uint64_t term)>
     send_state;
-  std::function<void(node_id member)> blank;
+  std::function<void(shard::node_id member)> blank;
 };
 
 /// Has an entry that is proposed on any node logged by the shard's leader, and
@@ -36,22 +38,22 @@ struct member_callbacks {
 /// (`shard_state_machine::begin_entry`).
 ///
 /// One entry at a time, which keeps their order whatever happens to leaders.
-class member_log final : public replicated_log {
+class member_log final : public shard::replicated_log {
 public:
   /// @param self  this life of the node.
-  member_log(node_life self, raft_options options, raft_engine& engine,
-             storage::log_store& store, const time_base& times,
+  member_log(shard::node_life self, raft_options options, raft_engine& engine,
+             storage::log_store& store, const shard::time_base& times,
              member_callbacks callbacks);
 
   /// Here, while nothing that was proposed is outstanding.
-  log_index propose(entry_ptr entry) override;
+  shard::log_index propose(shard::entry_ptr entry) override;
   bool leads() const noexcept override { return raft_.leads(); }
   void refused() noexcept override { --number_; }
   std::size_t outstanding() const noexcept override {
     return waiting_ == nullptr ? 0 : 1;
   }
   std::size_t take_size() noexcept override { return raft_.take_size(); }
-  void appended(log_index index) override { raft_.appended(index); }
+  void appended(shard::log_index index) override { raft_.appended(index); }
 
   /// What another node has handed over, as this one leads, or did.
   void take(std::span<const std::uint8_t> entry);
@@ -69,22 +71,22 @@ public:
 
 private:
   raft_callbacks callbacks_of_raft();
-  void committed(log_index index, const entry_ptr& entry);
-  void lost(const entry_ptr& entry);
+  void committed(shard::log_index index, const shard::entry_ptr& entry);
+  void lost(const shard::entry_ptr& entry);
   void status_changed();
 
-  node_life self_;
-  const time_base& times_;
+  shard::node_life self_;
+  const shard::time_base& times_;
   member_callbacks callbacks_;
   std::uint64_t number_ = 0; ///< of the last entry proposed
-  entry_ptr waiting_;        ///< proposed and not committed here
-  entry_ptr offered_;        ///< `waiting_` as this node's log has it last
+  shard::entry_ptr waiting_; ///< proposed and not committed here
+  shard::entry_ptr offered_; ///< `waiting_` as this node's log has it last
   std::string bytes_;        ///< of `waiting_`; empty: not made yet
   bool lost_ = false;        ///< this leader did not take it
   unsigned retries_ = 0;     ///< since it was handed over
   /// What this leader has proposed for each node: not again in its term.
   struct taken_entry {
-    node_life from;
+    shard::node_life from;
     std::uint64_t number;
     std::uint16_t fences;
     friend bool operator==(const taken_entry&, const taken_entry&) = default;

@@ -1,8 +1,8 @@
 #pragma once
 // Entries that the core has no more, read for followers that are behind.
 
-#include "cluster/log/replicated_log.hpp"
-#include "cluster/raft/members.hpp"
+#include "shard/log/members.hpp"
+#include "shard/log/replicated_log.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -12,13 +12,15 @@ namespace troupe::storage {
 class log_store;
 }
 
-namespace troupe::cluster {
-
+namespace troupe::shard {
 struct raft_entry;
+} // namespace troupe::shard
+
+namespace troupe::cluster {
 
 /// For `raft_log::fetched`.
 struct older_entries {
-  log_index from = 0;
+  shard::log_index from = 0;
   std::string bytes; ///< as the core reads them; empty: none
 };
 
@@ -27,13 +29,13 @@ struct older_entries {
 /// blocks on the disk.
 /// @throws storage_error, record_error
 older_entries read_older(const storage::log_store& store, std::uint16_t shard,
-                         log_index from, log_index to,
+                         shard::log_index from, shard::log_index to,
                          std::size_t size = std::size_t{4} << 20);
 
 /// Adds how many nodes there are, and these.
-void put_nodes(std::string& to, const std::vector<node_id>& all);
+void put_nodes(std::string& to, const std::vector<shard::node_id>& all);
 
 /// Adds an entry as `readEntries` in `replica.go` reads it.
-void put_entry(std::string& to, const raft_entry& x);
+void put_entry(std::string& to, const shard::raft_entry& x);
 
 } // namespace troupe::cluster

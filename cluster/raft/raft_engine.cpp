@@ -1,14 +1,14 @@
 #include "cluster/raft/raft_engine.hpp"
 
-#include "cluster/flat_record.hpp"
 #include "cluster/raft/core_calls.hpp"
 #include "cluster/raft/raft_log.hpp"
+#include "shard/flat_record.hpp"
 
 #include <utility>
 
 namespace troupe::cluster {
 
-raft_engine::raft_engine(node_id self, time_point now,
+raft_engine::raft_engine(shard::node_id self, shard::time_point now,
                          std::chrono::milliseconds tick)
   : self_(self),
     tick_(tick),
@@ -19,7 +19,7 @@ raft_engine::~raft_engine() { core().end(engine_); }
 
 void raft_engine::load() { core(); }
 
-void raft_engine::advance(time_point now) {
+void raft_engine::advance(shard::time_point now) {
   if (now < next_tick())
     return;
   const auto due = static_cast<std::uint64_t>((now - ticked_) / tick_);
@@ -39,9 +39,10 @@ void raft_engine::turn() {
                 handed_over_.size(), &size);
   std::span<const std::uint8_t> out{at, size};
   while (!out.empty()) {
-    const auto kind = static_cast<output>(take_number<std::uint8_t>(out));
-    const auto slot = take_number<std::uint32_t>(out);
-    const auto length = take_number<std::uint32_t>(out);
+    const auto kind =
+      static_cast<output>(shard::take_number<std::uint8_t>(out));
+    const auto slot = shard::take_number<std::uint32_t>(out);
+    const auto length = shard::take_number<std::uint32_t>(out);
     const auto body = out.first(length);
     out = out.subspan(length);
     if (kind == output::failed)
@@ -76,13 +77,14 @@ void raft_engine::remove(std::uint32_t slot) {
 void raft_engine::put(input kind, std::uint32_t slot,
                       std::initializer_list<std::uint64_t> numbers,
                       std::span<const std::uint8_t> bytes) {
-  put_number(in_, static_cast<std::uint8_t>(kind));
-  put_number(in_, slot);
-  put_number(in_, static_cast<std::uint32_t>(
-                    numbers.size() * sizeof(std::uint64_t) + bytes.size()));
+  shard::put_number(in_, static_cast<std::uint8_t>(kind));
+  shard::put_number(in_, slot);
+  shard::put_number(in_,
+                    static_cast<std::uint32_t>(
+                      numbers.size() * sizeof(std::uint64_t) + bytes.size()));
   for (const auto x : numbers)
-    put_number(in_, x);
-  put_bytes(in_, bytes);
+    shard::put_number(in_, x);
+  shard::put_bytes(in_, bytes);
 }
 
 } // namespace troupe::cluster

@@ -1,8 +1,8 @@
 #pragma once
 // etcd's Raft core, for the replicas that live on one thread.
 
-#include "cluster/raft/members.hpp"
 #include "protocol/types.hpp"
+#include "shard/log/members.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -39,14 +39,14 @@ public:
 
   /// @param self  this node.
   /// @param tick  the unit in which elections and heartbeats are timed.
-  raft_engine(node_id self, time_point now,
+  raft_engine(shard::node_id self, time_point now,
               std::chrono::milliseconds tick = std::chrono::milliseconds{100});
   /// After its replicas.
   ~raft_engine();
   raft_engine(const raft_engine&) = delete;
   raft_engine& operator=(const raft_engine&) = delete;
 
-  node_id self() const noexcept { return self_; }
+  shard::node_id self() const noexcept { return self_; }
 
   /// It is `now`, for all replicas. Calls may be as rare or as frequent as they
   /// like: only the time since the last tick counts.
@@ -114,7 +114,7 @@ private:
            std::initializer_list<std::uint64_t> numbers,
            std::span<const std::uint8_t> bytes = {});
 
-  node_id self_;
+  shard::node_id self_;
   std::chrono::milliseconds tick_;
   time_point ticked_;       ///< when the last tick was due
   std::uint64_t ticks_ = 0; ///< that the logs have yet to hear of

@@ -1,10 +1,10 @@
 #include "cluster/raft/raft_log.hpp"
 
-#include "cluster/flat_record.hpp"
-#include "cluster/log_codec.hpp"
 #include "cluster/raft/log_opening.hpp"
-#include "cluster/raft/raft_records.hpp"
-#include "cluster/rules.hpp"
+#include "shard/flat_record.hpp"
+#include "shard/log/raft_records.hpp"
+#include "shard/log_codec.hpp"
+#include "shard/rules.hpp"
 #include "storage/log_store.hpp"
 
 #include <algorithm>
@@ -29,7 +29,7 @@ std::uint64_t unlike_others() {
 } // namespace
 
 raft_log::raft_log(raft_options options, raft_engine& engine,
-                   storage::log_store& store, const time_base& times,
+                   storage::log_store& store, const shard::time_base& times,
                    raft_callbacks callbacks)
   : options_(std::move(options)),
     engine_(engine),
@@ -59,20 +59,20 @@ void raft_log::open() {
 
 // ---- what the shard wants --------------------------------------------------
 
-log_index raft_log::propose(entry_ptr entry) {
-  const auto bytes = encode_entry(*entry, times_);
+shard::log_index raft_log::propose(shard::entry_ptr entry) {
+  const auto bytes = shard::encode_entry(*entry, times_);
   return propose(std::move(entry), bytes_of(bytes));
 }
 
-log_index raft_log::propose(entry_ptr entry,
-                            std::span<const std::uint8_t> bytes) {
+shard::log_index raft_log::propose(shard::entry_ptr entry,
+                                   std::span<const std::uint8_t> bytes) {
   const auto& x = add_proposal(std::move(entry));
   engine_.put(raft_engine::input::propose, slot_, {x.number, x.term, x.index},
               bytes);
   return x.index;
 }
 
-const raft_log::proposal& raft_log::add_proposal(entry_ptr entry) {
+const raft_log::proposal& raft_log::add_proposal(shard::entry_ptr entry) {
   // Nobody else adds to a leader's term, but for its first entry; in a term
   // that another one leads, this replica has none.
   const auto term = role_ == raft_role::leader ? term_ : 0;
@@ -83,7 +83,7 @@ const raft_log::proposal& raft_log::add_proposal(entry_ptr entry) {
   return waiting_.back();
 }
 
-void raft_log::change(const member_change& x) {
+void raft_log::change(const shard::member_change& x) {
   const auto& as = add_proposal(nullptr);
   engine_.put(raft_engine::input::change, slot_,
               {as.number, as.term, as.index, static_cast<std::uint64_t>(x.kind),
@@ -92,7 +92,7 @@ void raft_log::change(const member_change& x) {
 
 std::size_t raft_log::take_size() noexcept { return std::exchange(size_, 0); }
 
-void raft_log::appended(log_index index) {
+void raft_log::appended(shard::log_index index) {
   if (awaited_ != index)
     return;
   awaited_.reset();
@@ -103,7 +103,7 @@ void raft_log::step(std::span<const std::uint8_t> message) {
   engine_.put(raft_engine::input::step, slot_, {}, message);
 }
 
-void raft_log::trim(log_index up_to) {
+void raft_log::trim(shard::log_index up_to) {
   engine_.put(raft_engine::input::trim, slot_, {up_to});
 }
 
@@ -112,18 +112,19 @@ void raft_log::fetched(const older_entries& entries) {
               bytes_of(entries.bytes));
 }
 
-void raft_log::state_sent(node_id to, std::optional<log_index> index) {
+void raft_log::state_sent(shard::node_id to,
+                          std::optional<shard::log_index> index) {
   engine_.put(raft_engine::input::state_sent, slot_,
               {static_cast<std::uint64_t>(to), index.value_or(0)});
 }
 
-bool raft_log::may_begin_with(const log_start& x) const {
+bool raft_log::may_begin_with(const shard::log_start& x) const {
   const auto& all = x.members.voters;
   return !members().voters.empty()
          || std::find(all.begin(), all.end(), engine_.self()) == all.end();
 }
 
-bool raft_log::expect(log_index index) {
+bool raft_log::expect(shard::log_index index) {
   if (expected_ || index <= history_.last())
     return false;
   expected_ = index;
@@ -131,13 +132,13 @@ bool raft_log::expect(log_index index) {
   return true;
 }
 
-void raft_log::install(const log_start& start) {
+void raft_log::install(const shard::log_start& start) {
   assert(expected_ == start.index);
   expected_.reset();
   installing_ = start;
   std::string in;
-  put_number(in, start.index);
-  put_number(in, start.term);
+  shard::put_number(in, start.index);
+  shard::put_number(in, start.term);
   put_nodes(in, start.members.voters);
   put_nodes(in, start.members.learners);
   engine_.put(raft_engine::input::install, slot_, {}, bytes_of(in));
@@ -160,7 +161,7 @@ void raft_log::campaign() {
   engine_.put(raft_engine::input::campaign, slot_, {});
 }
 
-void raft_log::transfer(node_id to) {
+void raft_log::transfer(shard::node_id to) {
   engine_.put(raft_engine::input::transfer, slot_,
               {static_cast<std::uint64_t>(to)});
 }
@@ -169,36 +170,36 @@ void raft_log::transfer(node_id to) {
 
 void raft_log::carry_out(raft_engine::output kind,
                          std::span<const std::uint8_t> in) {
-  const auto next = [&] { return take_number<std::uint64_t>(in); };
+  const auto next = [&] { return shard::take_number<std::uint64_t>(in); };
   switch (kind) {
   case raft_engine::output::status: {
     const auto role = static_cast<raft_role>(next());
-    const auto leader = static_cast<node_id>(next());
+    const auto leader = static_cast<shard::node_id>(next());
     return set_status(role, leader, next());
   }
   case raft_engine::output::hard: {
-    hard_state x;
+    shard::hard_state x;
     x.term = next();
     x.vote = next();
     x.commit = next();
-    store_.set_hard(options_.shard, encode_hard_state(x));
+    store_.set_hard(options_.shard, shard::encode_hard_state(x));
     awaited_ = 0;
     return;
   }
   case raft_engine::output::append: {
     const auto index = next();
     const auto term = next();
-    const auto type = static_cast<entry_type>(next());
+    const auto type = static_cast<shard::entry_type>(next());
     return append(index, {term, type, in});
   }
   case raft_engine::output::send: {
-    const auto to = static_cast<node_id>(next());
+    const auto to = static_cast<shard::node_id>(next());
     return callbacks_.send(to, in);
   }
   case raft_engine::output::committed: {
     const auto index = next();
     const auto term = next();
-    const auto type = static_cast<entry_type>(next());
+    const auto type = static_cast<shard::entry_type>(next());
     return commit(index, {term, type, in});
   }
   case raft_engine::output::refused:
@@ -207,14 +208,14 @@ void raft_log::carry_out(raft_engine::output kind,
     const auto up_to = next();
     history_.trim(up_to);
     return store_.trim(options_.shard, up_to,
-                       encode_log_start(history_.at(up_to)));
+                       shard::encode_log_start(history_.at(up_to)));
   }
   case raft_engine::output::fetch: {
     const auto from = next();
     return callbacks_.fetch(from, next());
   }
   case raft_engine::output::state: {
-    const auto to = static_cast<node_id>(next());
+    const auto to = static_cast<shard::node_id>(next());
     const auto index = next();
     return callbacks_.send_state(to, index, next());
   }
@@ -227,7 +228,7 @@ void raft_log::carry_out(raft_engine::output kind,
   }
   case raft_engine::output::blank:
     if (callbacks_.blank)
-      callbacks_.blank(static_cast<node_id>(next()));
+      callbacks_.blank(static_cast<shard::node_id>(next()));
     return;
   case raft_engine::output::failed: // the engine's
     break;
@@ -237,7 +238,8 @@ void raft_log::carry_out(raft_engine::output kind,
     "install the whole package again"};
 }
 
-void raft_log::set_status(raft_role role, node_id leader, std::uint64_t term) {
+void raft_log::set_status(raft_role role, shard::node_id leader,
+                          std::uint64_t term) {
   if (role != raft_role::leader || term != term_)
     leads_ = false;
   role_ = role;
@@ -247,26 +249,26 @@ void raft_log::set_status(raft_role role, node_id leader, std::uint64_t term) {
     callbacks_.status_changed();
 }
 
-void raft_log::append(log_index index, const raft_entry& x) {
+void raft_log::append(shard::log_index index, const shard::raft_entry& x) {
   if (index <= last_)
     store_.truncate(options_.shard, index);
-  auto bytes = encode_raft_entry(x);
+  auto bytes = shard::encode_raft_entry(x);
   size_ += bytes.size();
   store_.append(options_.shard, index, std::move(bytes));
   last_ = index;
   awaited_ = index;
 }
 
-void raft_log::commit(log_index index, const raft_entry& x) {
+void raft_log::commit(shard::log_index index, const shard::raft_entry& x) {
   if (installing_) // the state has it, or it is reported again
     return;
   lose_before(x.term);
-  const bool changes = x.type == entry_type::members;
-  auto members = changes ? history_.members() : log_members{};
+  const bool changes = x.type == shard::entry_type::members;
+  auto members = changes ? history_.members() : shard::log_members{};
   if (changes)
-    change_members(members, decode_member_change(x.bytes));
+    shard::change_members(members, shard::decode_member_change(x.bytes));
   history_.add(index, x.term, changes ? &members : nullptr);
-  entry_ptr entry;
+  shard::entry_ptr entry;
   if (x.bytes.empty()) {
     leads_ = role_ == raft_role::leader && x.term == term_;
   } else if (!waiting_.empty() && waiting_.front().term == x.term
@@ -276,10 +278,11 @@ void raft_log::commit(log_index index, const raft_entry& x) {
     entry = std::move(waiting_.front().entry);
     waiting_.pop_front();
   } else if (!changes) {
-    entry = std::make_shared<log_entry>(decode_entry(x.bytes, times_));
+    entry =
+      std::make_shared<shard::log_entry>(shard::decode_entry(x.bytes, times_));
   }
   if (!entry)
-    entry = std::make_shared<log_entry>();
+    entry = std::make_shared<shard::log_entry>();
   callbacks_.committed(index, entry);
   if (changes && callbacks_.members_changed)
     callbacks_.members_changed();
@@ -289,10 +292,10 @@ void raft_log::commit(log_index index, const raft_entry& x) {
 
 void raft_log::installed(bool goes_on) {
   const auto start = *std::exchange(installing_, std::nullopt);
-  const auto bytes = encode_log_start(start);
+  const auto bytes = shard::encode_log_start(start);
   if (goes_on) {
     store_.trim(options_.shard, start.index, bytes);
-  } else if (!holds(rule::states_reset_logs)) {
+  } else if (!shard::holds(shard::rule::states_reset_logs)) {
     last_ = start.index;
   } else {
     store_.restart(options_.shard, start.index, bytes);
@@ -310,7 +313,7 @@ void raft_log::installed(bool goes_on) {
     callbacks_.members_changed();
 }
 
-void raft_log::lose(const entry_ptr& entry) {
+void raft_log::lose(const shard::entry_ptr& entry) {
   if (entry)
     callbacks_.lost(entry);
   else if (callbacks_.change_refused)

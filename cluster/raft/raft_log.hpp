@@ -1,12 +1,12 @@
 #pragma once
 // The log of a shard that several nodes have.
 
-#include "cluster/log/replicated_log.hpp"
 #include "cluster/raft/log_history.hpp"
 #include "cluster/raft/older_entries.hpp"
 #include "cluster/raft/raft_engine.hpp"
 #include "cluster/raft/read_requests.hpp"
-#include "cluster/time_base.hpp"
+#include "shard/log/replicated_log.hpp"
+#include "shard/time_base.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -19,9 +19,11 @@ namespace troupe::storage {
 class log_store;
 }
 
-namespace troupe::cluster {
-
+namespace troupe::shard {
 struct raft_entry;
+} // namespace troupe::shard
+
+namespace troupe::cluster {
 
 enum class raft_role : std::uint8_t {
   follower,
@@ -39,8 +41,8 @@ struct raft_options {
   /// grows to a cluster. A log that does not lead there begins there. Stored
   /// with the state, and the same at each start until another state is
   /// installed.
-  log_start start;
-  log_index applied = 0; ///< the state has these entries already
+  shard::log_start start;
+  shard::log_index applied = 0; ///< the state has these entries already
   /// In ticks of the engine: how long a follower waits for a leader, up to
   /// twice as long, and how often a leader says that it is there.
   std::uint32_t election_ticks = 10;
@@ -56,23 +58,25 @@ struct raft_options {
 /// The calls of a replica to its owner, always from within `turn` of its
 /// engine. Bytes are borrowed for the call.
 struct raft_callbacks {
-  replicated_log::committed committed;
-  replicated_log::lost lost;
+  shard::replicated_log::committed committed;
+  shard::replicated_log::lost lost;
   /// A message for another node's `step`. It may be lost, come late, twice, or
   /// in another order.
-  std::function<void(node_id to, std::span<const std::uint8_t> message)> send;
+  std::function<void(shard::node_id to, std::span<const std::uint8_t> message)>
+    send;
   /// A follower needs entries that are on the disk only: from one index to
   /// another, or some of the first ones. `read_older` has them, on a thread
   /// that may wait; its answer goes to `fetched`. Nobody else waits for that.
-  std::function<void(log_index from, log_index to)> fetch;
+  std::function<void(shard::log_index from, shard::log_index to)> fetch;
   /// Node `to` needs entries that were trimmed: it is to get the state as of
   /// `index`, of that term, or a later one; with `at` of its index, for
   /// `install` there. What becomes of it goes to `state_sent`.
-  std::function<void(node_id to, log_index index, std::uint64_t term)>
+  std::function<void(shard::node_id to, shard::log_index index,
+                     std::uint64_t term)>
     send_state;
   /// An entry that was proposed here, and whether it is committed only the
   /// state that is installed can tell.
-  replicated_log::lost undecided;
+  shard::replicated_log::lost undecided;
   /// `members` are new.
   std::function<void()> members_changed;
   /// A `change` that was asked for here does not come.
@@ -81,7 +85,7 @@ struct raft_callbacks {
   std::function<void()> status_changed;
   /// A member that had entries, or a vote, has nothing any more. It can join as
   /// one that is new when it was removed; until then it is as good as dead.
-  std::function<void(node_id member)> blank;
+  std::function<void(shard::node_id member)> blank;
 };
 
 /// One replica of a shard's log (Ongaro and Ousterhout: In Search of an
@@ -89,14 +93,14 @@ struct raft_callbacks {
 /// state lie in the node's log store. Votes, replies to the leader and
 /// committed entries leave when the store has told that they are on the disk;
 /// only a leader's entries go out to the others before that.
-class raft_log final : public replicated_log {
+class raft_log final : public shard::replicated_log {
 public:
   /// Reads the shard's log, so not on a reactor. Committed entries that are not
   /// yet applied are reported from the first turns on.
   /// @throws storage::storage_error, record_error  the log cannot be read, or
   ///         is not that of `options.applied`.
   raft_log(raft_options options, raft_engine& engine, storage::log_store& store,
-           const time_base& times, raft_callbacks callbacks);
+           const shard::time_base& times, raft_callbacks callbacks);
   ~raft_log() override;
   raft_log(const raft_log&) = delete;
   raft_log& operator=(const raft_log&) = delete;
@@ -107,12 +111,13 @@ public:
   /// committed was reported: the state is the newest, and proposals can build
   /// on it.
   bool leads() const noexcept override { return leads_; }
-  log_index propose(entry_ptr entry) override;
+  shard::log_index propose(shard::entry_ptr entry) override;
   /// The same, for an entry that is there as bytes already.
-  log_index propose(entry_ptr entry, std::span<const std::uint8_t> bytes);
+  shard::log_index propose(shard::entry_ptr entry,
+                           std::span<const std::uint8_t> bytes);
   std::size_t outstanding() const noexcept override { return waiting_.size(); }
   std::size_t take_size() noexcept override;
-  void appended(log_index index) override;
+  void appended(shard::log_index index) override;
 
   /// A message that another replica of the shard sent. An unreadable one is
   /// dropped.
@@ -120,23 +125,23 @@ public:
   /// Entries up to `up_to`, which the state on the disk has, are not needed any
   /// more. They go as far as the core is done with them; to be called again and
   /// again. What takes their place is written together with that.
-  void trim(log_index up_to);
+  void trim(shard::log_index up_to);
   /// What `fetch` has asked for, or nothing if it could not be read: then it is
   /// asked for again.
   void fetched(const older_entries& entries);
   /// What has become of a state that `send_state` has asked for: node `to` has
   /// installed the one as of `index`, or nullopt: it has not, and `send_state`
   /// will ask again. Until then nothing is trimmed.
-  void state_sent(node_id to, std::optional<log_index> index);
+  void state_sent(shard::node_id to, std::optional<shard::log_index> index);
   /// Whether this replica may take a state from there. One that has nothing may
   /// not where it votes already: it could have voted, and confirmed entries,
   /// before it lost what it had. It is removed and added again before.
-  bool may_begin_with(const log_start& x) const;
+  bool may_begin_with(const shard::log_start& x) const;
   /// A state as of `index` has come and is about to take the place of the one
   /// that is here. Entries go on being reported, which the old state takes;
   /// those after `index` are kept, to be reported again after `install`.
   /// @returns false: another one is expected, or the state here is as new.
-  bool expect(log_index index);
+  bool expect(shard::log_index index);
   /// The state that was expected is in place of the one that was here: the next
   /// entry to be reported has the index after `start`.
   ///
@@ -150,13 +155,13 @@ public:
   ///    not lead there, so it is reset then.
   /// A log that has the entry of `start` already only loses what is before it:
   /// what is behind may have been confirmed to a leader.
-  void install(const log_start& start);
+  void install(const shard::log_start& start);
   /// To the leader. One change at a time: refused while another one is on its
   /// way, or this leader has not committed anything yet; so is one that changes
   /// nothing, the promotion of a learner that has not caught up, and that the
   /// leader removes itself. A node that is new begins with the members that the
   /// log began with, or with a state.
-  void change(const member_change& x);
+  void change(const shard::member_change& x);
   /// The process of the leader has ended, as a refused connection proves:
   /// stands for election without waiting until the leader was silent for long
   /// enough, or leaves it for a moment to a voter with a smaller number. If it
@@ -173,21 +178,25 @@ public:
   /// the whole log; until then entries that are proposed are lost. If it takes
   /// longer than an election this replica goes on. Nothing where it is not the
   /// leader.
-  void transfer(node_id to);
+  void transfer(shard::node_id to);
 
   raft_role role() const noexcept { return role_; }
   /// `none` while none is known.
-  node_id leader() const noexcept { return leader_; }
+  shard::node_id leader() const noexcept { return leader_; }
   std::uint64_t term() const noexcept { return term_; }
   /// As of the last entry that was reported.
-  const log_members& members() const noexcept { return history_.members(); }
+  const shard::log_members& members() const noexcept {
+    return history_.members();
+  }
   /// The last entry before those that the log has.
-  log_index trimmed() const noexcept { return history_.first(); }
+  shard::log_index trimmed() const noexcept { return history_.first(); }
   /// What has to be known of a state with the entries up to `index`, of those
   /// from `trimmed` to the last one that was reported, wherever it is opened.
-  log_start at(log_index index) const { return history_.at(index); }
+  shard::log_start at(shard::log_index index) const {
+    return history_.at(index);
+  }
   /// Of the last entry handed to the store; 0: there is none.
-  log_index last_index() const noexcept { return last_; }
+  shard::log_index last_index() const noexcept { return last_; }
 
 private:
   friend class raft_engine;
@@ -195,19 +204,19 @@ private:
   /// Entries that were proposed here, and changes of members.
   struct proposal {
     std::uint64_t number;
-    std::uint64_t term; ///< 0: not proposed to a leader
-    log_index index;    ///< as foretold
-    entry_ptr entry;    ///< null: a change
+    std::uint64_t term;     ///< 0: not proposed to a leader
+    shard::log_index index; ///< as foretold
+    shard::entry_ptr entry; ///< null: a change
   };
 
   void open();
-  const proposal& add_proposal(entry_ptr entry);
-  void lose(const entry_ptr& entry);
+  const proposal& add_proposal(shard::entry_ptr entry);
+  void lose(const shard::entry_ptr& entry);
   void time_passed(std::uint64_t ticks);
   void carry_out(raft_engine::output kind, std::span<const std::uint8_t> in);
-  void set_status(raft_role role, node_id leader, std::uint64_t term);
-  void append(log_index index, const raft_entry& x);
-  void commit(log_index index, const raft_entry& x);
+  void set_status(raft_role role, shard::node_id leader, std::uint64_t term);
+  void append(shard::log_index index, const shard::raft_entry& x);
+  void commit(shard::log_index index, const shard::raft_entry& x);
   void installed(bool goes_on);
   void refuse(std::uint64_t number);
   void lose_before(std::uint64_t term);
@@ -215,20 +224,20 @@ private:
   raft_options options_;
   raft_engine& engine_;
   storage::log_store& store_;
-  const time_base& times_;
+  const shard::time_base& times_;
   raft_callbacks callbacks_;
   std::uint32_t slot_;
 
   raft_role role_ = raft_role::follower;
-  node_id leader_ = node_id::none;
+  shard::node_id leader_ = shard::node_id::none;
   std::uint64_t term_ = 0;
   bool leads_ = false;
-  log_index last_ = 0;
+  shard::log_index last_ = 0;
   log_history history_;
-  std::optional<log_index> expected_;
-  std::optional<log_start> installing_;
+  std::optional<shard::log_index> expected_;
+  std::optional<shard::log_start> installing_;
   /// The store has to tell it before the core goes on; 0: the hard state.
-  std::optional<log_index> awaited_;
+  std::optional<shard::log_index> awaited_;
 
   std::deque<proposal> waiting_; ///< in their order in the log
   std::uint64_t proposed_ = 0;   ///< counts proposals

@@ -9,14 +9,14 @@ std::uint64_t read_requests::add(read_callback done) {
   return next_++;
 }
 
-void read_requests::answered(std::uint64_t number, log_index index) {
+void read_requests::answered(std::uint64_t number, shard::log_index index) {
   for (auto& x : open_)
     if (x.number == number && !x.index)
       x.index = index;
 }
 
 // A callback may ask again: what is done is taken out before it is called.
-void read_requests::reached(log_index index) {
+void read_requests::reached(shard::log_index index) {
   std::deque<request> done;
   std::deque<request> rest;
   for (auto& x : open_)

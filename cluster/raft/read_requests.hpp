@@ -1,7 +1,7 @@
 #pragma once
 // Questions to a log how new a state has to be.
 
-#include "cluster/log/replicated_log.hpp"
+#include "shard/log/replicated_log.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -13,7 +13,7 @@ namespace troupe::cluster {
 
 /// Called once: with an index that the state has by now, or with nullopt if the
 /// answer did not come in time.
-using read_callback = std::function<void(std::optional<log_index>)>;
+using read_callback = std::function<void(std::optional<shard::log_index>)>;
 
 /// The open questions of a replica. One is asked again until there is an
 /// answer, since messages may be lost, and closed when the state has what the
@@ -35,9 +35,9 @@ public:
   /// @returns the number to ask under.
   std::uint64_t add(read_callback done);
   /// The log was committed up to `index` when it was asked.
-  void answered(std::uint64_t number, log_index index);
+  void answered(std::uint64_t number, shard::log_index index);
   /// The state has the entries up to `index`.
-  void reached(log_index index);
+  void reached(shard::log_index index);
   /// Time passes. @returns the numbers to ask under once more.
   std::vector<std::uint64_t> tick(std::uint64_t ticks);
 
@@ -47,7 +47,7 @@ private:
   struct request {
     std::uint64_t number;
     read_callback done;
-    std::optional<log_index> index;
+    std::optional<shard::log_index> index;
     std::uint64_t age = 0;   ///< ticks
     std::uint64_t asked = 0; ///< its age when it was asked last
   };

@@ -8,6 +8,8 @@
 #include <mutex>
 #include <thread>
 
+BOOST_AUTO_TEST_SUITE(access_test)
+
 using namespace troupe;
 using namespace troupe::test;
 
@@ -460,3 +462,5 @@ BOOST_AUTO_TEST_CASE(rules_that_change_during_the_login_hold_for_who_comes) {
   BOOST_TEST((*one.disconnected == reason_code::not_authorized));
   BOOST_TEST(x.node["client.ended.account"] == 1U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

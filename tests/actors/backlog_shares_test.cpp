@@ -4,11 +4,13 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(backlog_shares_test)
+
 using namespace troupe::actors;
 
 namespace {
 
-using pin = troupe::cluster::clean_finds::pin;
+using pin = troupe::shard::clean_finds::pin;
 
 constexpr std::uint64_t megabyte = std::uint64_t{1} << 20;
 
@@ -105,3 +107,5 @@ BOOST_AUTO_TEST_CASE(only_what_is_new_is_told_until_there_is_room_again) {
   shares.clear();
   BOOST_TEST(shares.full_in(1).empty());
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -8,6 +8,8 @@
 #include <map>
 #include <random>
 
+BOOST_AUTO_TEST_SUITE(busiest_test)
+
 using namespace troupe;
 using actors::busiest_names;
 
@@ -84,3 +86,5 @@ BOOST_AUTO_TEST_CASE(an_inquiry_gets_answers_until_it_wants_no_more) {
   open.remove(other);
   BOOST_TEST(open.size() == 0U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -4,6 +4,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(connections_test)
+
 using namespace troupe;
 using namespace troupe::test;
 using protocol::protocol_version;
@@ -184,3 +186,5 @@ BOOST_AUTO_TEST_CASE(a_will_may_be_delayed_like_any_publication) {
   BOOST_TEST_REQUIRE(reader.got.size() == 1U);
   BOOST_TEST(reader.got[0].topic == "will");
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -8,6 +8,8 @@
 #include <algorithm>
 #include <set>
 
+BOOST_AUTO_TEST_SUITE(delivery_test)
+
 using namespace troupe::test;
 namespace protocol = troupe::protocol;
 
@@ -401,3 +403,5 @@ BOOST_AUTO_TEST_CASE(clients_of_every_reactor_of_a_large_machine_are_reached) {
   for (const auto* x : readers)
     BOOST_TEST(x->payloads().size() == 4U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -2,6 +2,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(early_flushes_test)
+
 using troupe::actors::early_flushes;
 
 namespace {
@@ -27,3 +29,5 @@ BOOST_AUTO_TEST_CASE(early_flushes_share_their_syncs) {
   for (int i = 1; i <= 8; ++i)
     BOOST_TEST(early.add_unsynced(mib) == (i % 4 == 0));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -4,8 +4,10 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(ended_lives_test)
+
 using troupe::actors::ended_lives;
-using troupe::cluster::life_of;
+using troupe::shard::life_of;
 
 BOOST_AUTO_TEST_CASE(a_life_is_settled_when_all_shards_have_said_so) {
   constexpr std::size_t shards = 3;
@@ -24,3 +26,5 @@ BOOST_AUTO_TEST_CASE(a_life_is_settled_when_all_shards_have_said_so) {
   BOOST_TEST(settled(5));
   BOOST_TEST(!all.are_settled(shards, life_of(3, 1))); // another node
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -8,6 +8,8 @@
 
 #include <stdexcept>
 
+BOOST_AUTO_TEST_SUITE(failures_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -170,3 +172,5 @@ BOOST_AUTO_TEST_CASE(who_watches_a_part_hears_of_its_end) {
   BOOST_REQUIRE((ended.wait_for(20s) == std::future_status::ready));
   BOOST_CHECK_NO_THROW(ended.get());
 }
+
+BOOST_AUTO_TEST_SUITE_END()

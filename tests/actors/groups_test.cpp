@@ -7,6 +7,8 @@
 
 #include <algorithm>
 
+BOOST_AUTO_TEST_SUITE(groups_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -295,3 +297,5 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(own.got.empty());
   BOOST_TEST(node.queued() == 5);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

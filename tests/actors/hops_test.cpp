@@ -1,9 +1,10 @@
-#define BOOST_TEST_MODULE actors_hops
 #include "actors/observation/hop_histogram.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 #include <random>
+
+BOOST_AUTO_TEST_SUITE(hops_test)
 
 using namespace troupe::actors;
 using namespace std::chrono_literals;
@@ -114,3 +115,5 @@ BOOST_AUTO_TEST_CASE(with_too_many_runs_no_message_is_lost) {
   x.take(100, [&](auto, auto, std::uint64_t times) { count += times; });
   BOOST_TEST(count == 100U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

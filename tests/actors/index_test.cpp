@@ -10,6 +10,8 @@
 #include <thread>
 #include <time.h>
 
+BOOST_AUTO_TEST_SUITE(index_test)
+
 using namespace troupe::actors;
 using namespace troupe::test;
 using troupe::protocol::matches;
@@ -345,3 +347,5 @@ BOOST_AUTO_TEST_CASE(many_groups_of_one_filter_are_found_each_at_once) {
   }
   BOOST_TEST(index.size() == 0U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -10,6 +10,8 @@
 #include <cstdlib>
 #include <random>
 
+BOOST_AUTO_TEST_SUITE(invariants_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -158,3 +160,5 @@ BOOST_AUTO_TEST_CASE(durable_sessions_get_everything_in_order) {
     all.finish();
   });
 }
+
+BOOST_AUTO_TEST_SUITE_END()

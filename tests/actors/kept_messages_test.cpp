@@ -4,6 +4,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(kept_messages_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -75,3 +77,5 @@ BOOST_AUTO_TEST_CASE(nobody_gets_a_value_that_was_replaced) {
   BOOST_TEST(late.got.empty());
   BOOST_TEST(node["messages.retained.refused"] == 1U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

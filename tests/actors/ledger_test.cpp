@@ -9,6 +9,8 @@
 #include <random>
 #include <set>
 
+BOOST_AUTO_TEST_SUITE(ledger_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -241,3 +243,5 @@ BOOST_AUTO_TEST_CASE(random_traffic_balances) {
     all.finish();
   });
 }
+
+BOOST_AUTO_TEST_SUITE_END()

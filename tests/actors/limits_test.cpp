@@ -8,6 +8,8 @@
 
 #include <algorithm>
 
+BOOST_AUTO_TEST_SUITE(limits_test)
+
 using namespace troupe::test;
 using troupe::protocol::packet_type;
 using troupe::protocol::protocol_version;
@@ -245,3 +247,5 @@ BOOST_AUTO_TEST_CASE(a_payload_that_waits_in_many_queues_counts_once) {
   node.shut_down();
   BOOST_TEST(node.queued_bytes() == 0);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

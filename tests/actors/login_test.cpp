@@ -7,6 +7,8 @@
 
 #include <array>
 
+BOOST_AUTO_TEST_SUITE(login_test)
+
 using namespace troupe;
 using namespace troupe::actors;
 using protocol::protocol_version;
@@ -402,3 +404,5 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((coming_in::refused(x.admit())
               == reason_code::client_identifier_not_valid));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

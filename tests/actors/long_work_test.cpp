@@ -7,6 +7,8 @@
 
 #include <algorithm>
 
+BOOST_AUTO_TEST_SUITE(long_work_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -188,3 +190,5 @@ BOOST_AUTO_TEST_CASE(retained_messages_come_for_many_filters) {
   node.settle();
   BOOST_TEST(busy.got.size() == std::size_t{many});
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -10,6 +10,8 @@
 #include <random>
 #include <string>
 
+BOOST_AUTO_TEST_SUITE(output_test)
+
 using namespace troupe::actors;
 using namespace troupe::protocol;
 
@@ -123,3 +125,5 @@ BOOST_AUTO_TEST_CASE(the_pool_keeps_what_was_needed_of_late) {
   pool.trim(); // nobody lent it in between
   BOOST_TEST(pool.lend()->capacity() == 0U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

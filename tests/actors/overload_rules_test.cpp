@@ -1,10 +1,11 @@
-#define BOOST_TEST_MODULE actors_overload_rules
 #include "actors/observation/overload_rules.hpp"
 #include "actors/observation/slow_subscriptions.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 #include <random>
+
+BOOST_AUTO_TEST_SUITE(overload_rules_test)
 
 using namespace troupe::actors;
 using namespace std::chrono_literals;
@@ -153,3 +154,5 @@ BOOST_AUTO_TEST_CASE(slow_subscribers_are_looked_after_only_if_wanted) {
   x.set_options(how);
   BOOST_TEST(text_of(x, zero).empty());
 }
+
+BOOST_AUTO_TEST_SUITE_END()

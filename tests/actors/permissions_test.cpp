@@ -5,6 +5,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(permissions_test)
+
 using namespace troupe;
 using namespace troupe::actors;
 using namespace std::chrono_literals;
@@ -81,3 +83,5 @@ BOOST_AUTO_TEST_CASE(a_client_waits_as_long_as_its_rate_says) {
   x.go_on();
   BOOST_TEST(!x.waits());
 }
+
+BOOST_AUTO_TEST_SUITE_END()

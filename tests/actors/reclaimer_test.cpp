@@ -8,6 +8,8 @@
 #include <set>
 #include <thread>
 
+BOOST_AUTO_TEST_SUITE(reclaimer_test)
+
 using namespace troupe::actors;
 using namespace troupe::test;
 
@@ -234,3 +236,5 @@ BOOST_AUTO_TEST_CASE(readers_of_a_table_always_find_what_stays_in_it) {
   graveyard.drain();
   BOOST_TEST(bad.load() == 0U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

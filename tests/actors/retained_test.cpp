@@ -1,12 +1,14 @@
 // Retained messages beside live ones: in their order, and each as what it is.
 
-#include "cluster/command.hpp"
+#include "shard/command.hpp"
 #include "tests/actors/manual_node.hpp"
 #include "tests/actors/shapes.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 #include <set>
+
+BOOST_AUTO_TEST_SUITE(retained_test)
 
 using namespace troupe::test;
 using troupe::protocol::retain_handling;
@@ -238,8 +240,8 @@ BOOST_AUTO_TEST_CASE(a_new_filter_has_its_retained_message_while_others_wait) {
   manual_node node{options};
   const auto shards = options.actors.shards;
   std::string beside = "beside"; // a topic of the same shard
-  while (troupe::cluster::shard_of(beside, shards)
-         != troupe::cluster::shard_of("t", shards))
+  while (troupe::shard::shard_of(beside, shards)
+         != troupe::shard::shard_of("t", shards))
     beside += 'x';
   auto& source = node.connect(0, {.id = "source"});
   auto& reader =
@@ -277,3 +279,5 @@ BOOST_AUTO_TEST_CASE(an_upgraded_qos_holds_for_retained_messages) {
                 == (upgrades ? qos::at_least_once : qos::at_most_once)));
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -6,6 +6,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(session_changes_test)
+
 using namespace troupe::test;
 using troupe::protocol::packet_type;
 using troupe::protocol::protocol_version;
@@ -182,3 +184,5 @@ BOOST_AUTO_TEST_CASE(
     play(x, reactors, delay);
   });
 }
+
+BOOST_AUTO_TEST_SUITE_END()

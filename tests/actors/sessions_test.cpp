@@ -5,6 +5,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(sessions_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -415,3 +417,5 @@ BOOST_AUTO_TEST_CASE(an_ordered_shutdown_leaves_no_actor) {
     BOOST_TEST(node.running_actors() == 0U);
   });
 }
+
+BOOST_AUTO_TEST_SUITE_END()

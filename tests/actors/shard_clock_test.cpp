@@ -4,6 +4,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(shard_clock_test)
+
 using namespace std::chrono_literals;
 using troupe::actors::shard_clock;
 
@@ -68,3 +70,5 @@ BOOST_AUTO_TEST_CASE(clocks_that_drift_make_nothing_old) {
     BOOST_TEST((x.age(now - i * 6ms, now) < 200ms));
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,4 +1,3 @@
-#define BOOST_TEST_MODULE actors_trace_rules
 #include "actors/observation/trace_event.hpp"
 #include "actors/observation/trace_rules.hpp"
 #include "actors/observation/tracer.hpp"
@@ -11,6 +10,8 @@
 #include <fstream>
 #include <tuple>
 #include <unistd.h>
+
+BOOST_AUTO_TEST_SUITE(trace_rules_test)
 
 using namespace troupe;
 using namespace troupe::actors;
@@ -281,3 +282,5 @@ BOOST_AUTO_TEST_CASE(publishers_are_watched_until_their_trace_ends) {
   BOOST_TEST(x.stop("one"));
   BOOST_TEST(x.watched(42) == 0U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

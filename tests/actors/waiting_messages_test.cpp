@@ -5,6 +5,8 @@
 #include <thread>
 #include <vector>
 
+BOOST_AUTO_TEST_SUITE(waiting_messages_test)
+
 using troupe::actors::waiting_messages;
 using namespace troupe::protocol;
 
@@ -59,3 +61,5 @@ BOOST_AUTO_TEST_CASE(queues_on_several_threads_come_to_nothing_in_the_end) {
     x.join();
   BOOST_TEST(bytes == 0);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -8,6 +8,8 @@
 #include <stdexcept>
 #include <thread>
 
+BOOST_AUTO_TEST_SUITE(acl_chain_test)
+
 using namespace troupe;
 using namespace troupe::test;
 using auth::authorization_chain;
@@ -236,3 +238,5 @@ BOOST_AUTO_TEST_CASE(rules_are_replaced_while_others_ask) {
     one.join();
   BOOST_TEST(wrong == 0);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -2,6 +2,8 @@
 
 #include "tests/auth/acl_support.hpp"
 
+BOOST_AUTO_TEST_SUITE(acl_file_test)
+
 using namespace troupe::test;
 
 BOOST_AUTO_TEST_CASE(all_mistakes_are_named_at_once_with_their_places) {
@@ -106,3 +108,5 @@ BOOST_AUTO_TEST_CASE(names_times_filters_are_bounded) {
                               "than 4000000 filters"),
              text);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

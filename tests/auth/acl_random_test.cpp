@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <random>
 
+BOOST_AUTO_TEST_SUITE(acl_random_test)
+
 using namespace troupe;
 using namespace troupe::test;
 
@@ -191,3 +193,5 @@ BOOST_AUTO_TEST_CASE(many_rules_decide_as_the_first_that_fits) {
     }
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -3,6 +3,8 @@
 #include "auth/glob.hpp"
 #include "tests/auth/acl_support.hpp"
 
+BOOST_AUTO_TEST_SUITE(acl_test)
+
 using namespace troupe;
 using namespace troupe::test;
 
@@ -366,3 +368,5 @@ BOOST_AUTO_TEST_CASE(networks_say_what_is_wrong_with_them) {
   BOOST_TEST(!all_v6.contains(v4));
   BOOST_TEST(!all_v4.contains(auth::address::parse("::1").value()));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -14,6 +14,8 @@
 #include <set>
 #include <unistd.h>
 
+BOOST_AUTO_TEST_SUITE(ban_test)
+
 using namespace troupe;
 using namespace troupe::test;
 using namespace std::chrono_literals;
@@ -455,3 +457,5 @@ BOOST_AUTO_TEST_CASE(the_table_of_flapping_clients_is_bounded) {
   for (int i = 0; i != 100; ++i)
     BOOST_TEST(!went("c", now + 60s));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

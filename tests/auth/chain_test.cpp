@@ -6,6 +6,8 @@
 
 #include <stdexcept>
 
+BOOST_AUTO_TEST_SUITE(chain_test)
+
 using namespace troupe::auth;
 using outcome = authentication_answer::outcome;
 using troupe::protocol::reason_code;
@@ -152,3 +154,5 @@ BOOST_AUTO_TEST_CASE(who_is_anonymous_is_allowed_only_where_that_is_said) {
   }
   BOOST_TEST(ask({}, true)->last.said.who.user_name == "alice");
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -3,6 +3,8 @@
 #include "auth/decision_cache.hpp"
 #include "tests/auth/acl_support.hpp"
 
+BOOST_AUTO_TEST_SUITE(decision_cache_test)
+
 using namespace troupe;
 using namespace troupe::test;
 using namespace std::chrono_literals;
@@ -112,3 +114,5 @@ BOOST_FIXTURE_TEST_CASE(nothing_is_kept_that_is_too_long_or_no_decision,
   BOOST_TEST(cache.size() == 0U);
   BOOST_TEST(sizeof cache == 16U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -8,6 +8,8 @@
 #include <algorithm>
 #include <vector>
 
+BOOST_AUTO_TEST_SUITE(guard_test)
+
 using namespace troupe::auth;
 using namespace std::chrono_literals;
 using troupe::net::endpoint;
@@ -280,3 +282,5 @@ BOOST_AUTO_TEST_CASE(who_has_a_network_of_addresses_is_one_sender) {
   BOOST_TEST(key("[2001:db8::1]:1") != key("[2001:db8:0:1::1]:1"));
   BOOST_TEST(address_key(endpoint{}) != key("192.0.2.1:1"));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -9,6 +9,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+BOOST_AUTO_TEST_SUITE(hash_pool_test)
+
 using namespace troupe::auth;
 using namespace std::chrono_literals;
 using fate = hash_pool::fate;
@@ -200,3 +202,5 @@ BOOST_AUTO_TEST_CASE(many_jobs_from_many_threads_each_run_once) {
   }
   BOOST_TEST(ran == threads * jobs);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -3,7 +3,10 @@
 #include "auth/user_import.hpp"
 #include "samples.hpp"
 
+BOOST_AUTO_TEST_SUITE(import_test)
+
 using namespace troupe::auth;
+using namespace troupe::base;
 using namespace troupe::tests;
 
 namespace {
@@ -250,3 +253,5 @@ BOOST_AUTO_TEST_CASE(more_users_than_are_taken_is_a_problem) {
   expect_starts(problems("a:x\nb:x\nc:x\nd:x\n", options),
                 {"3: more than 2 users are not taken"});
 }
+
+BOOST_AUTO_TEST_SUITE_END()

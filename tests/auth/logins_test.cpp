@@ -6,6 +6,8 @@
 
 #include <future>
 
+BOOST_AUTO_TEST_SUITE(logins_test)
+
 using namespace troupe::auth;
 using namespace troupe::tests;
 using namespace std::chrono_literals;
@@ -49,7 +51,7 @@ struct fixture {
 
   authentication_answer ask(std::optional<std::string> name,
                             std::optional<std::string> password) {
-    return ::ask(file, login(std::move(name), std::move(password)));
+    return logins_test::ask(file, login(std::move(name), std::move(password)));
   }
 };
 
@@ -107,11 +109,12 @@ BOOST_AUTO_TEST_CASE(who_is_not_in_the_file_is_left_to_others_unless_said) {
   options.unknown = unknown_user::deny;
   file_authenticator strict{options, users, pool};
   for (const auto& x : {std::optional<std::string>{"secret"}, {}}) {
-    const auto answer = ::ask(strict, login("nobody", x));
+    const auto answer = logins_test::ask(strict, login("nobody", x));
     BOOST_TEST((answer.what == outcome::deny));
     BOOST_TEST((answer.reason == reason_code::bad_user_name_or_password));
   }
-  BOOST_TEST((::ask(strict, login(std::nullopt, {})).what == outcome::ignore));
+  BOOST_TEST((logins_test::ask(strict, login(std::nullopt, {})).what
+              == outcome::ignore));
 }
 
 BOOST_AUTO_TEST_CASE(an_unknown_user_costs_a_comparison_as_a_known_one_does) {
@@ -277,3 +280,5 @@ BOOST_AUTO_TEST_CASE(a_certificates_user_may_have_to_be_in_the_file) {
   BOOST_CHECK_THROW((certificate_authenticator{options, nullptr}),
                     std::invalid_argument);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -11,7 +11,10 @@
 #include <filesystem>
 #include <fstream>
 
+BOOST_AUTO_TEST_SUITE(password_hash_test)
+
 using namespace troupe::auth;
+using namespace troupe::base;
 
 namespace {
 
@@ -289,3 +292,5 @@ BOOST_AUTO_TEST_CASE(base64_takes_what_it_makes_and_nothing_else) {
   for (const auto* x : {"Zm8=", "Zm9", "Z", "Zm.8"})
     BOOST_TEST(!from_base64(x, base64::unpadded).has_value(), x);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

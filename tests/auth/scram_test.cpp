@@ -3,7 +3,10 @@
 #include "auth/scram.hpp"
 #include "samples.hpp"
 
+BOOST_AUTO_TEST_SUITE(scram_test)
+
 using namespace troupe::auth;
+using namespace troupe::base;
 using namespace troupe::tests;
 
 namespace {
@@ -261,3 +264,5 @@ BOOST_AUTO_TEST_CASE(keys_that_were_cut_or_ask_too_much_are_refused) {
   BOOST_TEST(!scram_keys::make("", 4'096).has_value());
   BOOST_TEST(!scram_keys::make("pencil", 100).has_value());
 }
+
+BOOST_AUTO_TEST_SUITE_END()

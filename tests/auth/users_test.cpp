@@ -11,6 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+BOOST_AUTO_TEST_SUITE(users_test)
+
 using namespace troupe;
 using namespace troupe::auth;
 namespace fs = std::filesystem;
@@ -254,21 +256,21 @@ BOOST_AUTO_TEST_CASE(an_edit_keeps_comments_and_order) {
 BOOST_AUTO_TEST_CASE(a_file_is_replaced_with_its_rights_and_nothing_is_left) {
   const troupe::test::temporary_directory in;
   const auto path = in / "users";
-  files::replace_file(path, "a:*\n");
+  base::replace_file(path, "a:*\n");
   BOOST_TEST(content(path) == "a:*\n");
   BOOST_TEST(mode_of(path) == 0600U);
   BOOST_REQUIRE(::chmod(path.c_str(), 0640) == 0);
-  files::replace_file(path, "b:*\n");
+  base::replace_file(path, "b:*\n");
   BOOST_TEST(content(path) == "b:*\n");
   BOOST_TEST(mode_of(path) == 0640U);
   BOOST_TEST(files_in(in) == 1U);
   // A link stays one.
   fs::create_symlink(path, in / "link");
-  files::replace_file(in / "link", "c:*\n");
+  base::replace_file(in / "link", "c:*\n");
   BOOST_TEST(fs::is_symlink(in / "link"));
   BOOST_TEST(content(path) == "c:*\n");
   BOOST_TEST(files_in(in) == 2U);
-  BOOST_CHECK_THROW(files::replace_file(in / "none/users", "x"),
+  BOOST_CHECK_THROW(base::replace_file(in / "none/users", "x"),
                     fs::filesystem_error);
 }
 
@@ -276,16 +278,16 @@ BOOST_AUTO_TEST_CASE(what_is_no_regular_file_is_not_read) {
   const troupe::test::temporary_directory in;
   const auto pipe = in / "pipe";
   BOOST_REQUIRE(::mkfifo(pipe.c_str(), 0600) == 0);
-  BOOST_CHECK_THROW(files::read_whole_file(pipe, 100), fs::filesystem_error);
-  BOOST_CHECK_THROW(files::replace_file(pipe, "x"), fs::filesystem_error);
-  BOOST_CHECK_THROW(files::read_whole_file(in / "", 100), fs::filesystem_error);
-  BOOST_CHECK_THROW(files::read_whole_file(in / "none", 100),
+  BOOST_CHECK_THROW(base::read_whole_file(pipe, 100), fs::filesystem_error);
+  BOOST_CHECK_THROW(base::replace_file(pipe, "x"), fs::filesystem_error);
+  BOOST_CHECK_THROW(base::read_whole_file(in / "", 100), fs::filesystem_error);
+  BOOST_CHECK_THROW(base::read_whole_file(in / "none", 100),
                     fs::filesystem_error);
   BOOST_TEST(files_in(in) == 1U);
   const auto path = in / "users";
-  files::replace_file(path, "0123456789");
-  BOOST_TEST(files::read_whole_file(path, 10) == "0123456789");
-  BOOST_CHECK_THROW(files::read_whole_file(path, 9), fs::filesystem_error);
+  base::replace_file(path, "0123456789");
+  BOOST_TEST(base::read_whole_file(path, 10) == "0123456789");
+  BOOST_CHECK_THROW(base::read_whole_file(path, 9), fs::filesystem_error);
 }
 
 BOOST_AUTO_TEST_CASE(a_hundred_thousand_users_are_loaded_and_all_found) {
@@ -301,3 +303,5 @@ BOOST_AUTO_TEST_CASE(a_hundred_thousand_users_are_loaded_and_all_found) {
     BOOST_REQUIRE(table->find("device-" + std::to_string(i)).has_value());
   BOOST_TEST(!table->find("device-100000").has_value());
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -2,7 +2,7 @@
 """What `./dev bench cluster` measures with, on brokers whose faults are known, and
 what it makes of the results.
 
-usage: cluster_test.py PATH/TO/scripts [unittest arguments]
+usage: cluster_test.py PATH/TO/bench/scripts [unittest arguments]
 """
 
 import os
@@ -14,7 +14,7 @@ import tempfile
 import time
 import unittest
 
-from mosquitto import MOSQUITTO, Mosquitto
+from tests.bench.mosquitto import MOSQUITTO, Mosquitto
 
 sys.path.insert(0, sys.argv.pop(1))
 import bench_clients  # noqa: E402
@@ -174,13 +174,14 @@ class FiguresTest(unittest.TestCase):
         self.assertIn("## Cluster", text)
 
 
-@unittest.skipUnless("TROUPE_PROGRAM" in os.environ, "without a broker")
+@unittest.skipUnless(os.environ.get("TROUPE_PROGRAM"), "without a broker")
 class NodesTest(unittest.TestCase):
     def test_three_nodes_are_timed(self):
         with tempfile.TemporaryDirectory(prefix="troupe-test-") as name:
             programs = {"troupe": pathlib.Path(os.environ["TROUPE_PROGRAM"]),
                         "folder": pathlib.Path(name), "quick": True}
-            with bench_cluster.running(programs, wires=True) as nodes:
+            timeouts = 'node_timeout = "4s"\nelection_timeout = "500ms"\n'
+            with bench_cluster.running(programs, settings=timeouts, wires=True) as nodes:
                 ports = nodes.ports
                 self.assertEqual(
                     len(bench_clients.hops(ports[0], ports[1], 20)), 20)
@@ -190,7 +191,7 @@ class NodesTest(unittest.TestCase):
                 with bench_clients.Publishers(ports[:2], 16) as them:
                     them.run(1)
                     nodes.cut_off(nodes.all[2].name)
-                    found = them.longest_pauses(20)
+                    found = them.longest_pauses(10)
                     # Whoever had to wait is served again.
                     self.assertLess(max(time.monotonic() - x.acked_at
                                         for x in them.all), 5, found)

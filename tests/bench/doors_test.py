@@ -2,7 +2,7 @@
 """Runs troupe-bench over TLS and WebSocket: against Mosquitto, and against a
 broker that makes these hard or breaks their rules.
 
-usage: doors_test.py PATH/TO/troupe-bench PATH/TO/scripts [unittest arguments]
+usage: doors_test.py PATH/TO/troupe-bench [unittest arguments]
 """
 
 import json
@@ -14,9 +14,11 @@ import sys
 import tempfile
 import unittest
 
-from faulty_broker import FaultyBroker
-from mosquitto import MOSQUITTO, Mosquitto, free_port
-from ws_server import BINARY, CLOSE, WsSocket, frame, in_fragments
+from scripts.free_ports import free_port
+from scripts.make_certs import make_certificates
+from tests.bench.faulty_broker import FaultyBroker
+from tests.bench.mosquitto import MOSQUITTO, Mosquitto
+from tests.bench.ws_server import BINARY, CLOSE, WsSocket, frame, in_fragments
 
 BENCH = ""
 SHORT = ["--duration", "0.4", "--warmup", "0.1"]
@@ -305,6 +307,4 @@ class MistakeTest(unittest.TestCase):
 
 if __name__ == "__main__":
     BENCH = sys.argv.pop(1)
-    sys.path.insert(0, sys.argv.pop(1))
-    from make_certs import make_certificates
     unittest.main()

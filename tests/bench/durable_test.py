@@ -15,8 +15,8 @@ import sys
 import tempfile
 import unittest
 
-from faulty_broker import FaultyBroker
-from program_test import MOSQUITTO, Mosquitto
+from tests.bench.faulty_broker import FaultyBroker
+from tests.bench.mosquitto import MOSQUITTO, Mosquitto
 
 BENCH = ""
 SHORT = ["--duration", "0.4", "--warmup", "0.1"]

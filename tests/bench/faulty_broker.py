@@ -6,6 +6,8 @@ It speaks as much MQTT 3.1.1 at QoS 0 as one pair of clients needs.
 import socket
 import threading
 
+from tests.support.packets import packet
+
 
 class FaultyBroker:
     """Forwards the n-th PUBLISH as `fault(n, packet)` says: a list of the
@@ -68,14 +70,6 @@ class FaultyBroker:
             client.shutdown(socket.SHUT_RDWR)
         elif first >> 4 == 3:  # PUBLISH
             with self.lock:
-                packets = self.fault(self.count, encode(first, body))
+                packets = self.fault(self.count, packet(first, body))
                 self.count += 1
                 self.subscriber.sendall(b"".join(packets))
-
-
-def encode(first, body):
-    length, left = b"", len(body)
-    while left >= 128:
-        length += bytes([left & 0x7F | 0x80])
-        left >>= 7
-    return bytes([first]) + length + bytes([left]) + body

@@ -10,6 +10,8 @@
 #include <algorithm>
 #include <random>
 
+BOOST_AUTO_TEST_SUITE(parts_test)
+
 using namespace troupe::bench;
 
 namespace {
@@ -256,3 +258,5 @@ BOOST_AUTO_TEST_CASE(sources_are_addresses_and_ranges_of_them) {
   BOOST_CHECK_THROW(parse_sources("localhost"), run_error);
   BOOST_CHECK_THROW(parse_sources("127.0.0.2-"), run_error);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -12,8 +12,9 @@ import subprocess
 import sys
 import unittest
 
-from faulty_broker import FaultyBroker
-from mosquitto import MOSQUITTO, Mosquitto, free_port
+from scripts.free_ports import free_port
+from tests.bench.faulty_broker import FaultyBroker
+from tests.bench.mosquitto import MOSQUITTO, Mosquitto
 
 BENCH = ""
 SHORT = ["--duration", "0.4", "--warmup", "0.1"]

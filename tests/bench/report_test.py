@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""What scripts/bench.py and bench_report.py make of results.
+"""What bench/scripts/bench.py and bench_report.py make of results.
 
-usage: report_test.py PATH/TO/scripts [unittest arguments]
+usage: report_test.py PATH/TO/bench/scripts [unittest arguments]
 """
 
 import json
@@ -219,6 +219,58 @@ class DocumentTest(unittest.TestCase):
         for each in bench_rows.rows():
             self.assertIn(f"- {each.name}: `troupe-bench {each.command}`", text)
         self.assertIn("| 5 | 3 | 1.70x | 2.00x | 1.67x | **below** |", text)
+
+
+class FreshCloneTest(unittest.TestCase):
+    """The document is there, but the raw rounds behind it are not."""
+
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.docs = pathlib.Path(folder.name, "docs")
+        self.raw = pathlib.Path(folder.name, "build/bench")
+        self.docs.mkdir()
+        self.before = (bench.ROOT / "docs/benchmarks.md").read_text()
+        (self.docs / "benchmarks.md").write_text(self.before)
+
+    def write(self, section, rows, kept=()):
+        stored = {"machine": {"CPU": "another"}, "times": "", "rows": rows}
+        bench_report.write_document(self.docs, stored, section, self.raw, kept)
+        return (self.docs / "benchmarks.md").read_text()
+
+    def test_a_section_leaves_the_other_sections_as_they_are(self):
+        start = self.before.index("\n## HTTP\n")
+        end = self.before.index("\n## Rules\n")
+        text = self.write("http", {})
+        self.assertTrue(text.startswith(self.before[:start]))
+        self.assertTrue(text.endswith(self.before[end:]))
+        self.assertEqual(text.count("\n## HTTP\n"), 1)
+        self.assertEqual(text.count("| CPU | another |"), 1)
+
+    def test_raw_rounds_stay_out_of_the_manual(self):
+        rows = {"shared": found(troupe=[result(1)])}
+        self.write(None, rows)
+        self.assertEqual([x.name for x in self.docs.iterdir()], ["benchmarks.md"])
+        self.assertEqual(bench_report.kept_rows(self.raw, None), rows)
+        self.assertTrue(bench.RAW_ROUNDS.is_relative_to(bench.ROOT / "build"))
+
+    def test_rows_that_did_not_run_keep_their_lines(self):
+        # Rounds of a kept row may be older than the document.
+        rows = {"shared": found(troupe=[result(1)]),
+                "fan-in": found(troupe=[result(2)])}
+        text = self.write(None, rows,
+                          [each for each in bench.rows() if each.name != "shared"])
+        new = [line for line in text.splitlines()
+               if line.startswith("|") and line not in self.before.splitlines()]
+        self.assertEqual(new, ["| CPU | another |",
+                               *bench_report.summary([row("shared")], rows)[2:]])
+
+    def test_load_and_figure_identify_a_line_of_a_table(self):
+        for rows in (bench.rows, bench.durable_rows, bench.door_rows,
+                     bench.cluster_rows, bench.http_rows, bench.rules_rows):
+            keys = [(each.title, figure.title)
+                    for each in rows() for figure in each.figures]
+            self.assertEqual(len(set(keys)), len(keys), rows.__name__)
 
 
 if __name__ == "__main__":

@@ -6,6 +6,8 @@
 #include <set>
 #include <vector>
 
+BOOST_AUTO_TEST_SUITE(topics_test)
+
 using troupe::bench::bank_topics;
 
 namespace {
@@ -65,3 +67,5 @@ BOOST_AUTO_TEST_CASE(a_prefix_stands_before_each_topic_and_filter) {
   for (std::uint32_t i = 0; i < topics.filters_of(3); ++i)
     BOOST_TEST(topics.filter(3, i).starts_with("load/bank/b"));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

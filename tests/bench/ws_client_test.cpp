@@ -4,6 +4,8 @@
 
 #include <random>
 
+BOOST_AUTO_TEST_SUITE(ws_client_test)
+
 using namespace troupe::bench;
 
 namespace {
@@ -238,3 +240,5 @@ BOOST_AUTO_TEST_CASE(any_bytes_are_survived) {
     BOOST_REQUIRE(found.payload.size() <= in.size());
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,32 +1,24 @@
-if(TROUPE_WITHOUT_CAF)
-  return()
-endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 find_library(TROUPE_PAHO_CS paho-mqtt3cs)
 find_path(TROUPE_PAHO_C_HEADERS MQTTClient.h)
 find_program(TROUPE_NODE NAMES node nodejs)
 
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 set(with_broker Python3::Interpreter ${here}/with_broker.py)
-set(left_out Python3::Interpreter -c "import sys; print(sys.argv[1]); sys.exit(77)")
+set(left_out Python3::Interpreter -c "exit(print(__import__('sys').argv[1]) or 77)")
 
 # client_test(<name> COMMAND ...): left out, with exit code 77 and a reason,
 # where the client library is not installed.
 function(client_test name)
   cmake_parse_arguments(ARG "" "" "COMMAND" ${ARGN})
-  add_test(NAME clients_${name} COMMAND ${ARG_COMMAND})
-  set_tests_properties(clients_${name} PROPERTIES
-    LABELS clients TIMEOUT 120 SKIP_RETURN_CODE 77)
-  set(environment PYTHONDONTWRITEBYTECODE=1
-    TROUPE_PROGRAM=$<TARGET_FILE:troupe>)
   # Where Debian keeps JavaScript modules, for a node of another origin.
   if(NOT DEFINED ENV{NODE_PATH})
-    list(APPEND environment NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs)
+    set(modules NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs)
   endif()
-  set_tests_properties(clients_${name} PROPERTIES
-    ENVIRONMENT "${environment}")
+  troupe_test(clients_${name} TIER standard LABELS clients TIMEOUT 120
+    ENVIRONMENT ${modules} COMMAND ${ARG_COMMAND})
+  set_tests_properties(clients_${name} PROPERTIES SKIP_RETURN_CODE 77)
   if(NOT name MATCHES "chromium|fleet") # with less, below
-    also_with_three_nodes(clients_${name} COMMAND ${ARG_COMMAND})
+    also_with_three_nodes(clients_${name})
   endif()
 endfunction()
 
@@ -77,4 +69,7 @@ set(a_fleet ${with_broker} --set mqtt.max_mqueue_len=100000
   --set mqtt.shared_subscription_strategy=hash_clientid $<TARGET_FILE:fleet> {port})
 client_test(fleet COMMAND ${a_fleet})
 # Three nodes share the cores, so each device has less to say.
-also_with_three_nodes(clients_fleet COMMAND ${a_fleet} 14)
+if(TROUPE_RAFT)
+  troupe_test(clients_fleet_3_nodes TIER long LABELS clients members
+    ENVIRONMENT TROUPE_TEST_NODES=3 TROUPE_NODE__REACTORS=1 COMMAND ${a_fleet} 14)
+endif()

@@ -20,10 +20,11 @@ import tempfile
 import threading
 import urllib.parse
 
+from tests.support.broker import Broker
+from tests.support.tls_files import TlsFiles, openssl
+from tests.support.waiting import wait_until
+
 HERE = pathlib.Path(__file__).parent
-sys.path.insert(0, str(HERE.parent / "server"))
-from broker import Broker, wait_until  # noqa: E402
-from tls_files import TlsFiles, openssl  # noqa: E402
 
 PATIENCE = 60
 

@@ -10,7 +10,7 @@ import sys
 import time
 import unittest
 
-from cluster import serving
+from tests.support.cluster import serving
 
 VERSION = {"3.1.1": "mqttv311", "5": "mqttv5"}
 PATIENCE = 20

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs a program against a broker of its own, or a cluster: see cluster.py.
+"""Runs a program against a broker of its own, or a cluster: see tests/support/cluster.py.
 
 usage: with_broker.py [--set KEY=VALUE ...] PROGRAM [ARGUMENT ...]
 
@@ -8,14 +8,12 @@ usage: with_broker.py [--set KEY=VALUE ...] PROGRAM [ARGUMENT ...]
 stands for a test that was left out, since what it needs is not installed.
 """
 
-import pathlib
 import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).parent.parent / "server"))
-from cluster import serving  # noqa: E402
-from tls_files import TlsFiles  # noqa: E402
+from tests.support.cluster import serving
+from tests.support.tls_files import TlsFiles
 
 
 def main(words):

@@ -1,9 +1,6 @@
-troupe_test(config_values SOURCES values_test.cpp DEPENDS troupe::config)
-troupe_test(config_load SOURCES load_test.cpp DEPENDS troupe::config)
-troupe_test(config_problems SOURCES problems_test.cpp DEPENDS troupe::config)
-troupe_test(config_declarations SOURCES declarations_test.cpp
-  DEPENDS troupe::config)
+troupe_test_program(config TIER quick LABELS config DEPENDS troupe::config)
+troupe_suites(config declarations_test.cpp load_test.cpp problems_test.cpp
+  values_test.cpp)
 
 add_executable(config_docs config_docs.cpp)
 target_link_libraries(config_docs PRIVATE troupe::config)
-troupe_knows_paths(declarations_test.cpp)

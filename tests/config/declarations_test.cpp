@@ -2,12 +2,15 @@
 #include "config/nearest.hpp"
 #include "config/schema.hpp"
 #include "tests/config/support.hpp"
+#include "tests/support/paths.hpp"
 
 #include <algorithm>
 #include <fstream>
 #include <map>
 #include <set>
 #include <sstream>
+
+BOOST_AUTO_TEST_SUITE(declarations_test)
 
 using namespace troupe::config;
 
@@ -237,11 +240,14 @@ BOOST_AUTO_TEST_CASE(a_secret_is_compared_and_not_shown) {
 }
 
 BOOST_AUTO_TEST_CASE(the_reference_page_is_up_to_date) {
-  std::ifstream in{TROUPE_SOURCE_DIR "/docs/configuration.md"};
+  std::ifstream in{troupe::test::source_path("docs/configuration.md")};
   std::ostringstream committed;
   committed << in.rdbuf();
   BOOST_TEST(committed.str() == describe_markdown(),
              "docs/configuration.md is not what the declarations say; "
-             "regenerate it: " TROUPE_BINARY_DIR
-             "/config_docs > docs/configuration.md");
+             "regenerate it: "
+               << troupe::test::program_path("config_docs")
+               << " > docs/configuration.md");
 }
+
+BOOST_AUTO_TEST_SUITE_END()

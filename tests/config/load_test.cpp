@@ -7,6 +7,8 @@
 #include <fstream>
 #include <unistd.h>
 
+BOOST_AUTO_TEST_SUITE(load_test)
+
 using namespace troupe::config;
 
 namespace {
@@ -158,3 +160,5 @@ BOOST_AUTO_TEST_CASE(the_environment_of_the_process_is_filtered) {
   BOOST_TEST(variables.at("TROUPE_MQTT__MAX_INFLIGHT") == "11");
   BOOST_TEST(!variables.contains("PATH"));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

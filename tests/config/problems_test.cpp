@@ -1,6 +1,8 @@
 // Every kind of problem, and what it says.
 #include "tests/config/support.hpp"
 
+BOOST_AUTO_TEST_SUITE(problems_test)
+
 using namespace troupe::config;
 
 BOOST_AUTO_TEST_CASE(all_problems_are_reported_at_once) {
@@ -304,3 +306,5 @@ BOOST_AUTO_TEST_CASE(names_and_paths_are_checked) {
                .starts_with("default: ctl.socket: below node.data_dir"));
   must_load(set({"node.data_dir=" + std::string(100, 'd'), "ctl.socket=/s"}));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

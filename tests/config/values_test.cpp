@@ -2,6 +2,8 @@
 #include "config/text.hpp"
 #include "tests/config/support.hpp"
 
+BOOST_AUTO_TEST_SUITE(values_test)
+
 using namespace troupe::config;
 
 namespace {
@@ -130,3 +132,5 @@ BOOST_AUTO_TEST_CASE(strings_are_quoted_as_toml_has_it) {
   const std::string path[] = {"a-b_C9", "", "x.y"};
   BOOST_TEST(dotted(path, 3) == R"(a-b_C9.""."x.y")");
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,6 +1,8 @@
 #include "tests/conformance/scenarios.hpp"
 #include "tests/support/shared_brokers.hpp"
 
+BOOST_AUTO_TEST_SUITE(mqtt311_connect_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -334,3 +336,5 @@ BOOST_AUTO_TEST_CASE(mqtt311_3_2_2_6_just_closes_where_no_code_fits) {
   c.send(connect(v, {.client_id = unique("c"), .flags = 0x1E}));
   c.expect_closed();
 }
+
+BOOST_AUTO_TEST_SUITE_END()

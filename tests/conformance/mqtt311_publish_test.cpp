@@ -3,6 +3,8 @@
 
 #include <set>
 
+BOOST_AUTO_TEST_SUITE(mqtt311_publish_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -142,3 +144,5 @@ BOOST_AUTO_TEST_CASE(
   }
   watcher.expect_quiet();
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,6 +1,8 @@
 #include "tests/conformance/scenarios.hpp"
 #include "tests/support/shared_brokers.hpp"
 
+BOOST_AUTO_TEST_SUITE(mqtt311_session_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -150,3 +152,5 @@ BOOST_AUTO_TEST_CASE(mqtt311_7_0_0_2_needs_no_extension) {
   c.disconnect();
   sender.disconnect();
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,6 +1,8 @@
 #include "tests/conformance/scenarios.hpp"
 #include "tests/support/shared_brokers.hpp"
 
+BOOST_AUTO_TEST_SUITE(mqtt311_subscribe_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -143,3 +145,5 @@ BOOST_AUTO_TEST_CASE(mqtt311_3_14_4_2_ignores_what_follows_disconnect) {
   c.expect_closed();
   watcher.expect_quiet();
 }
+
+BOOST_AUTO_TEST_SUITE_END()

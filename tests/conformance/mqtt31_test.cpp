@@ -1,6 +1,8 @@
 #include "tests/conformance/scenarios.hpp"
 #include "tests/support/shared_brokers.hpp"
 
+BOOST_AUTO_TEST_SUITE(mqtt31_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -336,3 +338,5 @@ BOOST_AUTO_TEST_CASE(mqtt31_malformed_input_closes) {
   c.end_of_stream();
   c.expect_closed();
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -3,6 +3,8 @@
 
 #include <utility>
 
+BOOST_AUTO_TEST_SUITE(mqtt5_acks_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -103,3 +105,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_7_2_1_sends_and_takes_listed_pubcomp_codes_only) {
     expect_violation(v, ack(PUBCOMP, 5, other),
                      {code::malformed, code::protocol_error});
 }
+
+BOOST_AUTO_TEST_SUITE_END()

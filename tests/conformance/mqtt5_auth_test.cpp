@@ -1,6 +1,8 @@
 #include "tests/conformance/scenarios.hpp"
 #include "tests/support/shared_brokers.hpp"
 
+BOOST_AUTO_TEST_SUITE(mqtt5_auth_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -184,3 +186,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_4_12_1_2_closes_after_a_failed_re_authentication) {
   later.send(answer("wrong"));
   later.expect_disconnect({code::not_authorized});
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,6 +1,8 @@
 #include "tests/conformance/scenarios.hpp"
 #include "tests/support/shared_brokers.hpp"
 
+BOOST_AUTO_TEST_SUITE(mqtt5_connack_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -212,3 +214,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_2_2_18_closes_on_any_alias_without_a_maximum) {
   c.send(publish(v, {.topic = "t", .properties = prop::topic_alias(1)}));
   c.expect_disconnect({code::topic_alias_invalid});
 }
+
+BOOST_AUTO_TEST_SUITE_END()

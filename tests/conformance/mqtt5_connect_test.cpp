@@ -5,6 +5,8 @@
 #include <set>
 #include <thread>
 
+BOOST_AUTO_TEST_SUITE(mqtt5_connect_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -435,3 +437,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_1_4_5_answers_an_accepted_connect) {
   BOOST_TEST(in.reason == code::success);
   c.expect_quiet(50ms);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

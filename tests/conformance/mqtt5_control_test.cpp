@@ -1,6 +1,8 @@
 #include "tests/conformance/scenarios.hpp"
 #include "tests/support/shared_brokers.hpp"
 
+BOOST_AUTO_TEST_SUITE(mqtt5_control_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -103,3 +105,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_4_13_2_1_closes_with_a_code_of_an_error) {
   leaving.send(disconnect(0x80));
   leaving.expect_closed();
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,6 +1,8 @@
 #include "tests/conformance/scenarios.hpp"
 #include "tests/support/shared_brokers.hpp"
 
+BOOST_AUTO_TEST_SUITE(mqtt5_data_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -103,3 +105,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_2_2_2_1_states_the_length_of_no_properties) {
   expect_violation(v, framed(0x30, text("t")), {code::malformed});
   expect_violation(v, framed(0xE0, u8(0) + raw({0x05})), {code::malformed});
 }
+
+BOOST_AUTO_TEST_SUITE_END()

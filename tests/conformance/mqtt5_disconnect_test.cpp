@@ -1,6 +1,8 @@
 #include "tests/conformance/scenarios.hpp"
 #include "tests/support/shared_brokers.hpp"
 
+BOOST_AUTO_TEST_SUITE(mqtt5_disconnect_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -96,3 +98,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_14_4_3_drops_or_keeps_the_will_as_the_code_says) {
   connected(o).disconnect(0x80);
   BOOST_TEST(watcher.expect_publish().payload == "gone");
 }
+
+BOOST_AUTO_TEST_SUITE_END()

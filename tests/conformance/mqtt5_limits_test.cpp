@@ -9,6 +9,8 @@
 
 #include <array>
 
+BOOST_AUTO_TEST_SUITE(mqtt5_limits_test)
+
 using namespace troupe::test;
 namespace protocol = troupe::protocol;
 
@@ -241,3 +243,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_1_2_24_keeps_every_answer_within_the_limit) {
   within(c.expect(DISCONNECT));
   c.expect_closed();
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -4,6 +4,8 @@
 #include <set>
 #include <thread>
 
+BOOST_AUTO_TEST_SUITE(mqtt5_publish_properties_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -236,3 +238,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_3_2_20_forwards_the_content_type) {
     BOOST_TEST(in.text(content_type).value_or("-") == type);
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -3,6 +3,8 @@
 
 #include <set>
 
+BOOST_AUTO_TEST_SUITE(mqtt5_publish_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -261,3 +263,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_3_4_10_delays_nothing_else_with_a_full_window) {
   c.send(ack(PUBCOMP, first.id));
   BOOST_TEST(c.expect_publish().payload == "2");
 }
+
+BOOST_AUTO_TEST_SUITE_END()

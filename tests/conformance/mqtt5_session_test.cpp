@@ -4,6 +4,8 @@
 #include <set>
 #include <thread>
 
+BOOST_AUTO_TEST_SUITE(mqtt5_session_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -239,3 +241,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_4_4_0_2_settles_a_message_by_a_refusing_answer) {
     lasting_client(v, id).expect_quiet();
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

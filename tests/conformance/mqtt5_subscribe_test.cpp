@@ -1,6 +1,8 @@
 #include "tests/conformance/scenarios.hpp"
 #include "tests/support/shared_brokers.hpp"
 
+BOOST_AUTO_TEST_SUITE(mqtt5_subscribe_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -184,3 +186,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_11_3_2_sends_a_listed_unsuback_code_each) {
     BOOST_TEST((reason == code::topic_filter_invalid
                 || reason == code::no_subscription_existed));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

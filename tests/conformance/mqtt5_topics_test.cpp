@@ -1,6 +1,8 @@
 #include "tests/conformance/scenarios.hpp"
 #include "tests/support/shared_brokers.hpp"
 
+BOOST_AUTO_TEST_SUITE(mqtt5_topics_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -161,3 +163,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_4_8_2_6_passes_a_refused_message_to_nobody) {
     s.other.expect_quiet(50ms);
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -30,7 +30,7 @@ MUTATIONS = [
     Mutation(
         "mqtt311 3.1.4-3",
         "Clean Session of a client that takes over is not heeded",
-        [("cluster/state/session_registry.cpp",
+        [("shard/state/session_registry.cpp",
           "  wait(of, std::move(x));\n",
           "  if (live)\n    x.clean_start = false;\n"
           "  wait(of, std::move(x));\n")],
@@ -134,7 +134,7 @@ MUTATIONS = [
           "             || fail(wrong->reason, wrong->cause);")]),
     Mutation(
         "mqtt311 4.5.0-1", "one matching filter of those away is enough",
-        [("cluster/state/shard_state_machine.cpp",
+        [("shard/state/shard_state_machine.cpp",
           "    if (kept)\n      store(*row, sequence, message);\n",
           "    if (kept && (row->shared() || !somebody))\n"
           "      store(*row, sequence, message);\n")],

@@ -4,7 +4,7 @@
 Rows of the statements are drawn by a seed; for each of them mutation_list.py
 says how to break the broker so that it breaks that statement. One mutation at
 a time is made in a scratch copy of the tree, the broker is built and all
-programs of the conformance tests are run. Exactly the row's own tests should
+suites of the conformance tests are run. Exactly the row's own tests should
 fail, or with them those of rows that state the same duty, which are listed.
 
 mutations.py --draw                  the rows drawn, and which have a mutation
@@ -32,7 +32,7 @@ DRAWN = 64
 PAGE = os.path.join(report.HERE, "mutations.md")
 
 # What has parts of the broker in it: one test has its encoders.
-BROKEN = ["troupe", "troupe_with_test_method", "conformance_mqtt5_limits_test"]
+BROKEN = ["troupe", "troupe_with_test_method", report.PROGRAM]
 
 Outcome = collections.namedtuple("Outcome", "mutation own listed others note")
 
@@ -243,11 +243,10 @@ def main():
         return 1 if missing else 0
 
     copy_tree(options.run)
-    subprocess.run(["cmake", "--preset", "dev", "-B", "build",
+    subprocess.run(["cmake", "--preset", "release", "-B", "build",
                     "-DTROUPE_WERROR=OFF"],
                    cwd=options.run, check=True, stdout=subprocess.DEVNULL)
-    built, text = build(
-        options.run, ["troupe", *(f"{name}_test" for name in programs(tests))])
+    built, text = build(options.run, BROKEN)
     if not built:
         sys.exit(text)
     known = failing(options.run, tests, options.jobs)
@@ -265,11 +264,6 @@ def main():
               flush=True)
     write_page(page(outcomes))
     return 1 if any(one.note or one.others for one in outcomes) else 0
-
-
-def programs(tests):
-    """Targets of the build, without their common ending."""
-    return [name[:-len("_test")] for name in tests]
 
 
 if __name__ == "__main__":

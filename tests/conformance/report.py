@@ -4,7 +4,7 @@
 report.py --check         every row that binds a server has a test, every test
                           names a row, docs/conformance.md says so
 report.py --write         brings docs/conformance.md up to date, results kept
-report.py --run BINDIR    runs the test programs in BINDIR and writes the
+report.py --run BINDIR    runs conformance_test in BINDIR and writes the
                           results to docs/conformance.md
 """
 
@@ -23,6 +23,7 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 STATEMENTS = os.path.join(HERE, "statements.tsv")
 PAGE = os.path.join(ROOT, "docs", "conformance.md")
 VERSIONS = {"mqtt5": "MQTT 5.0", "mqtt311": "MQTT 3.1.1", "mqtt31": "MQTT 3.1"}
+PROGRAM = "conformance_test"
 NOT_RUN = "not run"
 
 Row = collections.namedtuple("Row", "version number binds text reason")
@@ -41,12 +42,12 @@ def prefix_of(row):
 
 
 def read_tests():
-    """Names of the test cases by program, in the order of the source."""
+    """Names of the test cases by suite, in the order of the source."""
     tests = {}
     for name in sorted(os.listdir(HERE)):
         if name.endswith("_test.cpp"):
             with open(os.path.join(HERE, name), encoding="utf-8") as source:
-                tests["conformance_" + name[:-4]] = re.findall(
+                tests[name.removesuffix(".cpp")] = re.findall(
                     r"BOOST_AUTO_TEST_CASE\(\s*(\w+)\s*\)", source.read())
     return tests
 
@@ -77,31 +78,33 @@ def problems(rows, by_row, strays):
             yield f"{where} has a test and a reason to have none"
 
 
-def run(program, quiet=False):
-    """Results by test of one program; what failed is printed."""
+def run(program, suite, quiet=False):
+    """Results by test of one suite; what failed is printed."""
     with tempfile.TemporaryDirectory() as directory:
         report = os.path.join(directory, "report.xml")
         done = subprocess.run(
-            [program, "--report_format=XML", "--report_level=detailed",
+            [program, f"--run_test={suite}",
+             "--report_format=XML", "--report_level=detailed",
              f"--report_sink={report}", "--color_output=no"],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
         try:
             tree = ElementTree.parse(report)
         except (OSError, ElementTree.ParseError):
-            sys.exit(f"{program} makes no report:\n"
+            sys.exit(f"{program} makes no report of {suite}:\n"
                      + done.stdout.decode(errors="replace"))
     if done.returncode != 0 and not quiet:
         sys.stdout.write(done.stdout.decode(errors="replace"))
+    # The report names the other suites too, as skipped.
     return {case.get("name"):
             "pass" if case.get("result") == "passed" else "FAIL"
-            for case in tree.iter("TestCase")}
+            for case in tree.iterfind(f".//TestSuite[@name='{suite}']//TestCase")}
 
 
 def run_all(binaries, tests, jobs, quiet=False):
-    programs = [os.path.join(binaries, name) for name in tests]
+    program = os.path.join(binaries, PROGRAM)
     results = {}
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        for one in pool.map(lambda program: run(program, quiet), programs):
+        for one in pool.map(lambda suite: run(program, suite, quiet), tests):
             results.update(one)
     return results
 

@@ -3,7 +3,7 @@
 
 #include "tests/support/test_method.hpp"
 
-#include "server/access.hpp"
+#include "server/access/access.hpp"
 
 namespace {
 

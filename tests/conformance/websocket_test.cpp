@@ -11,6 +11,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+BOOST_AUTO_TEST_SUITE(websocket_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -220,3 +222,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_6_0_0_4_the_answer_selects_mqtt) {
 BOOST_AUTO_TEST_CASE(mqtt311_6_0_0_4_the_answer_selects_mqtt) {
   the_answer_selects_mqtt();
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -8,8 +8,8 @@ as a check that had nothing to look at finds nothing.
 import collections
 from collections.abc import Iterable, Iterator
 
-from history import (FOREVER, LATE, Delivery, History, Member, Publication,
-                     RetainedRead, Subscription, Topic, WillSet, at, matches)
+from tests.crash.history import (FOREVER, LATE, Delivery, History, Member, Publication,
+                                 RetainedRead, Subscription, Topic, WillSet, at, matches)
 
 # A QoS 2 message of a shared group is given to one member only, crash or not.
 SHARED_QOS2_ONCE = True

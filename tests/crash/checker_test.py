@@ -9,13 +9,13 @@ import struct
 import unittest
 import unittest.mock
 
-import checker
-from checker import Checker, describe_wait
-from history import LATE, History, WillSet, matches, payload_of
-from mqtt_client import (PUBACK, PUBLISH, PUBREC, PUBREL, Client, Message,
-                         Observer, packet, string)
-from roles import Subscriber, Wills
-from world import World
+from tests.crash import checker
+from tests.crash.checker import Checker, describe_wait
+from tests.crash.history import LATE, History, WillSet, matches, payload_of
+from tests.crash.roles import Subscriber, Wills
+from tests.crash.world import World
+from tests.support.packets import PUBACK, PUBLISH, PUBREC, PUBREL, Message, packet, string
+from tests.support.session_client import Client, Observer
 
 
 class Recorded(History):
@@ -690,7 +690,7 @@ class RoleTest(unittest.IsolatedAsyncioTestCase):
             old.writers[0].close()
         await asyncio.sleep(0.8)
         await role.leave(politely=False)
-        with unittest.mock.patch("checker.TAKEOVER", 0.3):
+        with unittest.mock.patch.object(checker, "TAKEOVER", 0.3):
             return Checker(world.history).check(
                 ["takeovers from another address"])
 

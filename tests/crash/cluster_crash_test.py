@@ -20,12 +20,11 @@ import sys
 import tempfile
 import time
 
-import crash_test
-import processes
-from cluster_nodes import Cluster
-from crash_test import Faults, killing, run, tell
-from history import History
-from troubles import OF_FIVE, TROUBLES, Scene
+from tests.crash.cluster_nodes import ProxiedCluster
+from tests.crash.history import History
+from tests.crash.load import Faults, Ordeal, killing, run, tell
+from tests.crash.troubles import OF_FIVE, TROUBLES, Scene
+from tests.support import processes
 
 # Clients go elsewhere when they have waited so long, and it is a failure if the
 # test has not troubled their node. Tests beside this one take their time, too.
@@ -33,8 +32,8 @@ PATIENCE = 10.0
 SUBSCRIBERS = 60  # three brokers and the links between them need time as well
 
 
-def troubling(cluster: Cluster, kills: int,
-              names: list[str]) -> crash_test.Ordeal:
+def troubling(cluster: ProxiedCluster, kills: int,
+              names: list[str]) -> Ordeal:
     """These troubles, each at least once, with kills between them."""
     async def ordeal(faults: Faults) -> None:
         scene = Scene(cluster, faults)
@@ -51,7 +50,7 @@ def troubling(cluster: Cluster, kills: int,
     return ordeal
 
 
-async def play_in(cluster: Cluster, history: History,
+async def play_in(cluster: ProxiedCluster, history: History,
                   args: argparse.Namespace) -> None:
     try:
         ordeal = troubling(cluster, args.kills, args.trouble) \
@@ -79,7 +78,7 @@ def play(args: argparse.Namespace) -> bool:
                                               dir=in_memory()))
     print(f"TROUPE_TEST_SEED={args.seed}", flush=True)
     try:
-        asyncio.run(play_in(Cluster(args.nodes, directory, args.settings),
+        asyncio.run(play_in(ProxiedCluster(args.nodes, directory, args.settings),
                             history, args))
     finally:
         if args.keep:

@@ -9,13 +9,12 @@ import struct
 import subprocess
 from collections.abc import Sequence
 
-import broker as server
-import processes
-from fault_proxy import FaultProxy
-from mesh_process import MeshProcess
-from node import Node
+from tests.crash.node import Node
+from tests.support.cluster import lay_out
+from tests.support.fault_proxy import FaultProxy
+from tests.support.mesh_process import MeshProcess
 
-# Loaded into each node, it moves the wall clock: see tests/server/faults.c.
+# Loaded into each node, it moves the wall clock: see tests/support/faults.c.
 CLOCKS = os.environ.get("TROUPE_TEST_FAULTS_LIBRARY", "")
 
 
@@ -31,9 +30,11 @@ def listens(port: int) -> bool:
 class Member(Node):
     """A node of a cluster. It has the same ports in all its lives."""
 
-    def __init__(self, cluster: "Cluster", name: str) -> None:
+    def __init__(self, cluster: "ProxiedCluster", name: str,
+                 configuration: pathlib.Path) -> None:
         super().__init__(name, (name,), cluster.directory, [])
         self.cluster = cluster
+        self.words = ("--config", str(configuration))
         # Keep the ports while nobody listens there.
         self.keepers = [FaultProxy.bound(0), FaultProxy.bound(0)]
         self.mqtt_port, self.cluster_port = (
@@ -64,15 +65,8 @@ class Member(Node):
                  else mesh.port(self.name, x) for x in mesh.names]
         nodes = ",".join(f"{i} {name} 127.0.0.1:{port}" for i, (name, port)
                          in enumerate(zip(mesh.names, ports), start=1))
-        certificates = self.cluster.certificates
-        self.settings = [
-            f"node.name={self.name}", "cluster.enable=true",
-            f"cluster.bind=127.0.0.1:{self.cluster_port}",
-            f"cluster.nodes={nodes}",
-            f"cluster.cacertfile={certificates / 'ca.pem'}",
-            f"cluster.certfile={certificates / self.name}.pem",
-            f"cluster.keyfile={certificates / self.name}.key",
-            *self.cluster.settings]
+        self.settings = [f"cluster.bind=127.0.0.1:{self.cluster_port}",
+                         f"cluster.nodes={nodes}", *self.cluster.settings]
         child = super().launch()
         self.opening = asyncio.ensure_future(self.open_ways())
         return child
@@ -100,21 +94,17 @@ class Member(Node):
             self.clock.close()
 
 
-class Cluster:
+class ProxiedCluster:
     """Its nodes are named a, b, c, ... and know each other by the proxies."""
 
     def __init__(self, count: int, directory: pathlib.Path,
                  settings: Sequence[str] = ()) -> None:
         self.directory = directory
         self.settings = settings
-        self.certificates = directory / "certificates"
-        names = "abcdefg"[:count]
-        made = server.troupe("certs", self.certificates,
-                             *(word for x in names for word in ("--node", x)))
-        if made.returncode != 0:
-            raise processes.Failed(made.stderr)
-        self.mesh = MeshProcess(names)
-        self.members = [Member(self, x) for x in names]
+        layouts = lay_out(directory / "cluster", count)
+        self.mesh = MeshProcess([x.name for x in layouts])
+        self.members = [Member(self, x.name, x.folder / "troupe.toml")
+                        for x in layouts]
         for x in self.members:
             self.mesh.listens(x.name, x.cluster_port)
 

@@ -13,7 +13,7 @@ import time
 import zlib
 from collections.abc import Callable, Iterable
 
-from mqtt_client import Message
+from tests.support.packets import Message
 
 FOREVER = float("inf")
 # Seconds within which a live client has a message, or the watcher a will.

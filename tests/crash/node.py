@@ -3,8 +3,7 @@
 import pathlib
 import subprocess
 
-import broker as server
-import processes
+from tests.support import broker as server, processes
 
 
 class Node(processes.Process):
@@ -17,6 +16,7 @@ class Node(processes.Process):
         self.directory = directory
         self.settings = settings
         self.environment: dict[str, str] = {}
+        self.words: tuple[str, ...] = ()  # more arguments of `troupe serve`
         self.broker: server.Broker
 
     @property
@@ -35,7 +35,7 @@ class Node(processes.Process):
             *(f"listeners.tcp.{x}.bind={self.binds(x)}"
               for x in self.addresses),
             *self.settings, directory=folder, data_dir=self.data, wait=False,
-            env=self.environment)
+            env=self.environment, words=self.words)
         child: subprocess.Popen[bytes] = self.broker.process
         return child
 
@@ -46,5 +46,5 @@ class Node(processes.Process):
         return {x: self.broker.port_of(f"tcp:{x}") for x in self.addresses}
 
     def last_words(self) -> str:
-        text: str = self.broker.out.read_text() + self.broker.err.read_text()
+        text: str = self.broker.last_words()
         return text[-6000:]

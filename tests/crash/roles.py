@@ -3,11 +3,12 @@
 import asyncio
 from typing import Any
 
-from history import LATE, WillSet, payload_of
-from mqtt_client import (SERVER_BUSY, SERVER_SHUTTING_DOWN, SERVER_UNAVAILABLE,
-                         SESSION_TAKEN_OVER, USE_ANOTHER_SERVER, Client,
-                         Message, Observer, Refused, Will)
-from world import World
+from tests.crash.history import LATE, WillSet, payload_of
+from tests.crash.world import World
+from tests.support.packets import Message, Will
+from tests.support.session_client import (SERVER_BUSY, SERVER_SHUTTING_DOWN, SERVER_UNAVAILABLE,
+                                          SESSION_TAKEN_OVER, USE_ANOTHER_SERVER, Client, Observer,
+                                          Refused)
 
 EXPIRY = 3600
 WANDERS = 0.3  # how often a client goes to another address for no reason

@@ -11,11 +11,11 @@ import random
 import shutil
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 
-import processes
-from cluster_nodes import CLOCKS, Cluster, Member
-from crash_test import Faults
-from mesh_process import BACK, THERE, Part
-from mqtt_client import Client, Observer, Refused
+from tests.crash.cluster_nodes import CLOCKS, Member, ProxiedCluster
+from tests.crash.load import Faults
+from tests.support import processes
+from tests.support.mesh_process import BACK, THERE, Part
+from tests.support.session_client import Client, Observer, Refused
 
 HOUR = 3_600
 # Seconds within which every node serves after a trouble. One that was given up
@@ -27,7 +27,7 @@ TORN = 12.0  # likewise, where a third node reaches both
 class Scene:
     """A cluster, its clients, and whose turn it is."""
 
-    def __init__(self, cluster: Cluster, faults: Faults) -> None:
+    def __init__(self, cluster: ProxiedCluster, faults: Faults) -> None:
         self.cluster = cluster
         self.faults = faults
         self.world = faults.world

@@ -6,7 +6,7 @@ import collections
 import dataclasses
 import random
 
-from history import FOREVER, History
+from tests.crash.history import FOREVER, History
 
 
 @dataclasses.dataclass(eq=False)

@@ -1,25 +1,17 @@
 """A client that lasts, and what it is owed when it comes back."""
 
-import pathlib
 import struct
-import sys
 from dataclasses import dataclass, field
 
-sys.path.insert(0, str(pathlib.Path(__file__).parent.parent / "server"))
-from broker import (CONNACK, PUBACK, PUBCOMP, PUBLISH,  # noqa: E402
-                    PUBREC, PUBREL, SUBACK, Client, string)
+from tests.support.client import Client
+from tests.support.packets import (CONNACK, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL,
+                                   SESSION_EXPIRY, SUBACK, Will, acknowledgement, connect_packet,
+                                   publish_packet, read_publish, subscribe_packet)
 
 FOREVER = 0xFFFFFFFF  # Session Expiry Interval
 EXPIRY, IDENTIFIER, USER_PROPERTY = 0x02, 0x0B, 0x26
 
 SUBSCRIBES = 0xFFFF  # Packet Identifier
-
-
-@dataclass
-class Will:
-    topic: str
-    payload: str
-    delay: int = 0  # seconds
 
 
 @dataclass
@@ -76,11 +68,8 @@ class Device(Client):
 
     def enter(self, client_id: str, expiry: int = FOREVER,
               will: Will | None = None) -> "Device":
-        lasting = b"\x11" + struct.pack(">I", expiry)
-        self.send(0x10, string("MQTT")
-                  + bytes([self.version, 0x0C if will else 0])
-                  + struct.pack(">H", 0) + self.properties(lasting)
-                  + string(client_id) + self.will_of(will))
+        lasting = struct.pack(">BI", SESSION_EXPIRY, expiry)
+        self.send_data(connect_packet(self.version, client_id, False, 0, lasting, will))
         # Packet Identifiers whose PUBREL or SUBACK is to come.
         self.open: list[int] = []
         self.owed = Owed(client_id, self.version)
@@ -89,12 +78,6 @@ class Device(Client):
         self.session_present = bool(answer[0])
         return self
 
-    def will_of(self, will: Will | None) -> bytes:
-        if will is None:
-            return b""
-        return (self.properties(b"\x18" + struct.pack(">I", will.delay))
-                + string(will.topic) + string(will.payload))
-
     def say(self, topic: str, payload: str, qos: int = 1, retain: bool = False,
             properties: bytes = b"", identifier: int = 1, dup: bool = False,
             complete: bool = True) -> None:
@@ -102,10 +85,8 @@ class Device(Client):
 
         @param complete  false: a message of QoS 2 stops at its PUBREC.
         """
-        name = struct.pack(">H", identifier)
-        self.send(0x30 | dup << 3 | qos << 1 | retain,
-                  string(topic) + (name if qos else b"")
-                  + self.properties(properties) + payload.encode())
+        self.send_data(publish_packet(self.version, topic, payload.encode(), qos,
+                                      identifier, retain, dup, properties))
         if qos == 1:
             self.taken(self.expect(PUBACK))
         elif qos == 2:
@@ -124,8 +105,7 @@ class Device(Client):
     def begin_to_subscribe(self, topic_filter: str) -> None:
         """Messages may come before the SUBACK."""
         self.open.append(SUBSCRIBES)
-        self.send(0x82, struct.pack(">H", SUBSCRIBES) + self.properties()
-                  + string(topic_filter) + b"\1")
+        self.send_data(subscribe_packet(self.version, topic_filter, 1, SUBSCRIBES))
 
     def next_message(self) -> tuple[Message, int]:
         """@returns it with its Packet Identifier; nothing is acknowledged."""
@@ -134,23 +114,13 @@ class Device(Client):
         return self.read_message(got[1], got[2])
 
     def read_message(self, first: int, body: bytes) -> tuple[Message, int]:
-        end = 2 + struct.unpack_from(">H", body)[0]
-        topic, qos, identifier = body[2:end].decode(), first >> 1 & 3, 0
-        if qos:
-            identifier = struct.unpack_from(">H", body, end)[0]
-            end += 2
-        properties = b""
-        if self.version == 5:
-            assert body[end] < 128
-            properties = body[end + 1:end + 1 + body[end]]
-            end += 1 + body[end]
-        return Message(topic, body[end:].decode(), qos, bool(first & 1),
-                       without_expiry(properties).hex(),
-                       identifier if first & 8 else 0), identifier
+        got = read_publish(self.version, first, body)
+        return Message(got.topic, got.payload.decode(), got.qos, got.retain,
+                       without_expiry(got.properties).hex(),
+                       got.identifier if got.dup else 0), got.identifier
 
     def answer(self, kind: int, identifier: int) -> None:
-        first = kind << 4 | (2 if kind == PUBREL else 0)
-        self.send(first, struct.pack(">H", identifier))
+        self.send_data(acknowledgement(kind, identifier))
 
     def next_event(self) -> Message | int | None:
         """The next message, or the Packet Identifier of one whose PUBREL comes

@@ -2,7 +2,7 @@
 """Makes a data directory with everything that a broker keeps, ended by kill -9,
 and what its clients are owed: the file that `fixture_test.py` opens.
 
-    TROUPE_PROGRAM=troupe TROUPE_TEST_FAULTS_LIBRARY=libserver_faults.so \\
+    PYTHONPATH=. TROUPE_PROGRAM=troupe TROUPE_TEST_FAULTS_LIBRARY=libserver_faults.so \\
         tests/formats/fixture.py tests/formats/data/NAME.tar.xz
 
 Each release that writes another format than the one before it adds one. All is
@@ -27,11 +27,13 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from device import (FOREVER, IDENTIFIER, PUBREC, PUBREL, USER_PROPERTY, Device,
-                    Message, Owed, Publication, Will)
-from broker import Broker, string, troupe, wait_until
-import waiting_rule
-from data_test import wait_until_flushed
+from tests.formats import waiting_rule
+from tests.formats.device import (FOREVER, IDENTIFIER, USER_PROPERTY, Device, Message, Owed,
+                                  Publication)
+from tests.support.broker import Broker, troupe
+from tests.support.flushing import wait_until_flushed
+from tests.support.packets import PUBREC, PUBREL, Will, string
+from tests.support.waiting import wait_until
 
 BEGIN = 1_735_689_600  # 2025-01-01 00:00:00 UTC
 SETTINGS = ("shards.count=4", "mqtt.exclusive_subscription=true")
@@ -162,10 +164,10 @@ class Story:
         """Of clients that are gone without a word, or that are connected."""
         heard = self.plain.owed.messages
         for name, delay in (("mourned", SOON), ("away", LATE)):
-            self.client(name, will=Will(self.topic("wild/will"), name, delay)) \
+            self.client(name, will=Will(self.topic("wild/will"), name, 1, delay)) \
                 .socket.close()
         self.connected.append(self.client(
-            "killed", will=Will(self.topic("wild/killed"), "killed")))
+            "killed", will=Will(self.topic("wild/killed"), "killed", 1)))
         heard.append(Message(self.topic("wild/will"), "mourned"))
         heard.append(Message(self.topic("wild/killed"), "killed"))
 

@@ -12,9 +12,9 @@ import time
 import unittest
 from typing import Any
 
-from device import FOREVER, Device, Message, Owed, Publication
-from broker import Broker, troupe
-import waiting_rule
+from tests.formats import waiting_rule
+from tests.formats.device import FOREVER, Device, Message, Owed, Publication
+from tests.support.broker import Broker, troupe
 
 DATA = pathlib.Path(__file__).parent / "data"
 BANNED, QUOTA_EXCEEDED = 0x8A, 0x97

@@ -10,7 +10,6 @@ build that is on its way to one.
 
 import contextlib
 import json
-import pathlib
 import re
 import sys
 import threading
@@ -19,9 +18,9 @@ import urllib.request
 from collections.abc import Iterator
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).parent.parent / "server"))
-from broker import Broker, Client, ConfiguredBroker, troupe  # noqa: E402
-from help import commands  # noqa: E402
+from tests.support.broker import Broker, ConfiguredBroker, troupe
+from tests.support.client import Client
+from tests.support.help import commands
 
 # The pages of HTTP are found by asking for them: a new one has to be added.
 ROUTES = ("/status", "/status?format=json", "/metrics")

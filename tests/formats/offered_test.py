@@ -11,7 +11,7 @@ import re
 import unittest
 from typing import Any
 
-import offered
+from tests.formats import offered
 
 RELEASED = pathlib.Path(__file__).parent / "offered.json"
 # Differences that are meant, as the test words them, with the reason.

@@ -1,7 +1,8 @@
 """A rule whose action is paused, and the messages and events that wait for it."""
 
-from api import Api, administrator
-from broker import Broker, Client
+from tests.support.api import Api, administrator
+from tests.support.broker import Broker
+from tests.support.client import Client
 
 NAMED = {"type": "mqtt", "name": "itself"}
 

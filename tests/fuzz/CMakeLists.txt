@@ -1,51 +1,31 @@
+if(NOT TROUPE_FUZZ)
+  troupe_test_library(fuzz_replay)
+  target_sources(troupe_fuzz_replay PRIVATE replay_main.cpp)
+endif()
+
 foreach(target packets properties filters)
-  troupe_fuzzer(fuzz_${target} SOURCES fuzz_${target}.cpp
-    DEPENDS troupe_protocol_samples LABELS protocol
-    CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/fuzz_${target})
+  troupe_fuzzer(fuzz_${target} DEPENDS troupe::protocol_samples LABELS protocol)
 endforeach()
-
-# `make_corpus tests/fuzz/corpus` writes the seeds that are in the repository.
-add_executable(make_corpus make_corpus.cpp)
-target_link_libraries(make_corpus PRIVATE troupe_protocol_samples)
-
 foreach(target log_entry state_row)
-  troupe_fuzzer(fuzz_${target} SOURCES fuzz_${target}.cpp
-    DEPENDS troupe::cluster LABELS codec
-    CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/fuzz_${target})
+  troupe_fuzzer(fuzz_${target} DEPENDS troupe::shard LABELS shard codec)
 endforeach()
-
-# `make_record_corpus tests/fuzz/corpus` does the same for stored records.
-add_executable(make_record_corpus make_record_corpus.cpp)
-target_link_libraries(make_record_corpus PRIVATE troupe::cluster)
-
 foreach(target proxy psk websocket websocket_handshake websocket_inflate)
-  troupe_fuzzer(fuzz_${target} SOURCES fuzz_${target}.cpp
-    DEPENDS troupe::net troupe::test_support LABELS codec
-    CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/fuzz_${target})
+  troupe_fuzzer(fuzz_${target} DEPENDS troupe::net troupe::test_support LABELS net codec)
 endforeach()
-
-# `make_net_corpus tests/fuzz/corpus` does the same for what comes before MQTT.
-add_executable(make_net_corpus make_net_corpus.cpp)
-target_link_libraries(make_net_corpus PRIVATE
-  troupe::net troupe::test_support)
-
-foreach(target acl bans)
-  troupe_fuzzer(fuzz_${target} SOURCES fuzz_${target}.cpp
-    DEPENDS troupe::auth LABELS auth
-    CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/fuzz_${target})
+foreach(target acl bans users)
+  troupe_fuzzer(fuzz_${target} DEPENDS troupe::auth LABELS auth)
 endforeach()
-troupe_fuzzer(fuzz_users SOURCES fuzz_users.cpp
-  DEPENDS troupe::auth LABELS auth
-  CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/fuzz_users)
+troupe_fuzzer(fuzz_config DEPENDS troupe::config)
+troupe_fuzzer(fuzz_link DEPENDS troupe::links LABELS links codec)
+troupe_fuzzer(fuzz_sql DEPENDS troupe::sql LABELS sql rules)
 
-troupe_fuzzer(fuzz_link SOURCES fuzz_link.cpp
-  DEPENDS troupe::links LABELS codec
-  CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/fuzz_link)
-
-# `make_link_corpus tests/fuzz/corpus` does the same for links between nodes.
-add_executable(make_link_corpus make_link_corpus.cpp)
-target_link_libraries(make_link_corpus PRIVATE troupe::links)
-
-troupe_fuzzer(fuzz_sql SOURCES fuzz_sql.cpp
-  DEPENDS troupe::sql LABELS rules
-  CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/fuzz_sql)
+# `<program> tests/fuzz/corpus` writes the seeds that are in the repository: those of
+# MQTT packets, of stored records, of what comes before MQTT, and of links between nodes.
+function(corpus_maker name)
+  add_executable(${name} EXCLUDE_FROM_ALL ${name}.cpp)
+  target_link_libraries(${name} PRIVATE troupe_test_options ${ARGN})
+endfunction()
+corpus_maker(make_corpus troupe::protocol_samples)
+corpus_maker(make_record_corpus troupe::shard)
+corpus_maker(make_net_corpus troupe::net troupe::test_support)
+corpus_maker(make_link_corpus troupe::links)

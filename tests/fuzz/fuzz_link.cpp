@@ -2,13 +2,13 @@
 // end listens and how the rest is cut. A link ends once at most, says nothing
 // after its reason, and holds no more than it may.
 
-#include "links/link_end.hpp"
+#include "cluster/links/link_end.hpp"
 
 #include <cstdlib>
 
 namespace {
 
-using namespace troupe::links;
+using namespace troupe::cluster::links;
 
 void check(bool holds) {
   if (!holds)

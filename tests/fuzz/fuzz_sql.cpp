@@ -1,16 +1,16 @@
 // Any statement, template and payload: the first line, the second, the rest.
 
-#include "sql/json.hpp"
-#include "sql/path.hpp"
-#include "sql/statement.hpp"
-#include "sql/text_template.hpp"
+#include "rules/sql/json.hpp"
+#include "rules/sql/path.hpp"
+#include "rules/sql/statement.hpp"
+#include "rules/sql/text_template.hpp"
 
 #include <cstdlib>
 #include <iostream>
 
 namespace {
 
-using namespace troupe::sql;
+using namespace troupe::rules::sql;
 
 /// Stops the fuzzer unless the property named holds.
 void require(bool holds, std::string_view property) {

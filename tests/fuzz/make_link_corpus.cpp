@@ -1,6 +1,6 @@
 // Writes the seeds of the fuzzer of links below the folder given.
 
-#include "links/frames.hpp"
+#include "cluster/links/frames.hpp"
 
 #include <cstdio>
 #include <filesystem>
@@ -8,7 +8,7 @@
 
 namespace {
 
-using namespace troupe::links;
+using namespace troupe::cluster::links;
 
 /// @param how  see `fuzz_link.cpp`.
 void write(const std::filesystem::path& path, std::uint8_t how,

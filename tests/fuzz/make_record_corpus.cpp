@@ -1,6 +1,6 @@
 // Writes the seeds of the fuzzers of stored records below the folder given.
 
-#include "tests/cluster/codec_support.hpp"
+#include "tests/shard/codec_support.hpp"
 
 #include <cstdio>
 #include <filesystem>
@@ -27,27 +27,27 @@ void write_entries(const std::filesystem::path& folder) {
     "restart", "forwarded",   "group_cursor",   "limits",          "forward"};
   record_source random{1};
   const auto write_entry = [&](const std::string& name,
-                               std::vector<cluster::command>&& commands) {
-    cluster::log_entry x;
+                               std::vector<shard::command>&& commands) {
+    shard::log_entry x;
     x.at = random.time();
     x.commands = std::move(commands);
-    write(folder / name, cluster::encode_entry(x, record_times));
+    write(folder / name, shard::encode_entry(x, record_times));
   };
   for (std::uint32_t kind = 0; kind < record_source::kinds; ++kind) {
     // Of some of them the one that has most in it, and is not long.
     std::string longest;
     for (auto i = 0; i < 30; ++i) {
-      cluster::log_entry x;
+      shard::log_entry x;
       x.at = random.time();
       x.commands.push_back(random.command(kind));
-      auto bytes = cluster::encode_entry(x, record_times);
+      auto bytes = shard::encode_entry(x, record_times);
       if (bytes.size() > longest.size() && bytes.size() < 1'200)
         longest = std::move(bytes);
     }
     write(folder / names[kind], longest);
   }
   write_entry("empty", {});
-  std::vector<cluster::command> several;
+  std::vector<shard::command> several;
   for (const std::uint32_t kind : {0U, 2U, 0U, 14U})
     several.push_back(random.command(kind));
   write_entry("several", std::move(several));
@@ -61,11 +61,11 @@ void write_rows(const std::filesystem::path& folder) {
   std::map<std::string, int> seen;
   for (int round = 0; round < 4; ++round)
     for (const auto& x : random_rows(random, 3, lines)) {
-      const auto family = static_cast<cluster::row_family>(x.family);
-      const bool several = family == cluster::row_family::filter
-                           || family == cluster::row_family::timer;
-      std::string name = cluster::row_family_names.at(x.family);
-      if (family == cluster::row_family::holder && x.key.ends_with('\0'))
+      const auto family = static_cast<shard::row_family>(x.family);
+      const bool several = family == shard::row_family::filter
+                           || family == shard::row_family::timer;
+      std::string name = shard::row_family_names.at(x.family);
+      if (family == shard::row_family::holder && x.key.ends_with('\0'))
         name += "_cursor";
       if (const auto number = ++seen[name]; number > 1) {
         if (!several)

@@ -1,12 +1,5 @@
-foreach(subject timing_wheel reactor tcp unix_socket proxy_protocol record_buffers
-    websocket_frames websocket_handshake websocket_deflate)
-  troupe_test(net_${subject} SOURCES ${subject}_test.cpp
-    DEPENDS troupe::net troupe::test_support LABELS net)
-endforeach()
-troupe_test(net_websocket_stream SOURCES websocket_stream_test.cpp
-  tls_support.cpp
-  DEPENDS troupe::net troupe::test_support LABELS net)
-troupe_test(net_tls SOURCES tls_test.cpp tls_support.cpp
-  DEPENDS troupe::net LABELS net)
-troupe_test(net_tls_files SOURCES tls_files_test.cpp tls_support.cpp
-  DEPENDS troupe::net LABELS net)
+troupe_test_program(net TIER quick LABELS net DEPENDS troupe::net troupe::test_support)
+troupe_suites(net tls_support.cpp proxy_protocol_test.cpp reactor_test.cpp
+  record_buffers_test.cpp tcp_test.cpp timing_wheel_test.cpp tls_files_test.cpp
+  tls_test.cpp unix_socket_test.cpp websocket_deflate_test.cpp websocket_frames_test.cpp
+  websocket_handshake_test.cpp websocket_stream_test.cpp)

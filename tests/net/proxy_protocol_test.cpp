@@ -9,6 +9,8 @@
 
 #include <memory>
 
+BOOST_AUTO_TEST_SUITE(proxy_protocol_test)
+
 using namespace troupe::net;
 using namespace troupe::test;
 
@@ -375,3 +377,5 @@ BOOST_AUTO_TEST_CASE(random_headers_are_read_as_they_were_written) {
     }
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -10,6 +10,8 @@
 #include <system_error>
 #include <unistd.h>
 
+BOOST_AUTO_TEST_SUITE(reactor_test)
+
 using namespace troupe::net;
 using namespace std::chrono_literals;
 
@@ -396,3 +398,5 @@ BOOST_AUTO_TEST_CASE(whoever_adopts_a_reactor_is_its_thread) {
   BOOST_TEST(on.on_this_thread());
   std::thread([&] { BOOST_TEST(!on.on_this_thread()); }).join();
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -8,6 +8,8 @@
 #include <thread>
 #include <vector>
 
+BOOST_AUTO_TEST_SUITE(record_buffers_test)
+
 namespace {
 
 /// Before anything of OpenSSL's, as the program does.
@@ -70,3 +72,5 @@ BOOST_AUTO_TEST_CASE(a_thread_leaves_nothing_and_may_free_what_is_not_its_own) {
     OPENSSL_free(mine);
   }).join(); // a leak would be told by the sanitizer
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -8,6 +8,8 @@
 #include <poll.h>
 #include <unistd.h>
 
+BOOST_AUTO_TEST_SUITE(tcp_test)
+
 using namespace troupe::net;
 
 namespace {
@@ -153,3 +155,5 @@ BOOST_AUTO_TEST_CASE(an_address_is_made_from_its_bytes) {
   for (const std::size_t size : {0U, 3U, 5U, 15U})
     BOOST_TEST(!endpoint::from_bytes(std::span{v6}.first(size), 1), size);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

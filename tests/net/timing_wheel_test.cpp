@@ -9,6 +9,8 @@
 #include <random>
 #include <vector>
 
+BOOST_AUTO_TEST_SUITE(timing_wheel_test)
+
 using namespace troupe::net;
 using namespace std::chrono_literals;
 using clock_time = timing_wheel::clock_time;
@@ -192,3 +194,5 @@ BOOST_AUTO_TEST_CASE(next_is_never_behind_the_first_deadline) {
     BOOST_TEST((now <= deadline + tick));
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -10,6 +10,8 @@
 
 #include <array>
 
+BOOST_AUTO_TEST_SUITE(tls_files_test)
+
 using namespace troupe;
 using namespace troupe::test;
 using namespace std::chrono_literals;
@@ -307,3 +309,5 @@ BOOST_AUTO_TEST_CASE(renewing_forgets_all) {
   BOOST_TEST(!keys.find(first.name.data(), start + 101s).has_value());
   BOOST_TEST((keys.current(start + 101s).name != first.name));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -11,6 +11,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+BOOST_AUTO_TEST_SUITE(tls_test)
+
 using namespace troupe;
 using namespace troupe::test;
 
@@ -447,3 +449,5 @@ BOOST_AUTO_TEST_CASE(no_tickets_are_given_where_they_are_not_wanted) {
   BOOST_TEST(link.is_up());
   BOOST_TEST(link.tickets.empty());
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -15,6 +15,8 @@
 #include <utility>
 #include <vector>
 
+BOOST_AUTO_TEST_SUITE(unix_socket_test)
+
 using namespace troupe;
 using namespace troupe::net;
 
@@ -113,3 +115,5 @@ BOOST_AUTO_TEST_CASE(a_file_goes_away_unless_another_one_has_its_place) {
   BOOST_TEST(std::filesystem::exists(path));
   const socket_file of_nothing{(in.path() / "none").string()};
 }
+
+BOOST_AUTO_TEST_SUITE_END()

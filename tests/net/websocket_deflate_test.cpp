@@ -10,6 +10,8 @@
 #include <algorithm>
 #include <random>
 
+BOOST_AUTO_TEST_SUITE(websocket_deflate_test)
+
 using namespace troupe::net;
 using namespace troupe::test;
 
@@ -215,3 +217,5 @@ BOOST_AUTO_TEST_CASE(random_messages_come_back_as_they_were) {
     }
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -10,6 +10,8 @@
 #include <memory>
 #include <numeric>
 
+BOOST_AUTO_TEST_SUITE(websocket_frames_test)
+
 using namespace troupe::net;
 using namespace troupe::test;
 
@@ -455,3 +457,5 @@ BOOST_AUTO_TEST_CASE(with_compression_a_step_ends_with_its_message) {
   feed(other, websocket_frame(0xC0, "y"), refused);
   BOOST_TEST(refused.fail == 1'002U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

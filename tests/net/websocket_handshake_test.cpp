@@ -9,6 +9,8 @@
 #include <algorithm>
 #include <memory>
 
+BOOST_AUTO_TEST_SUITE(websocket_handshake_test)
+
 using namespace troupe::net;
 using namespace troupe::test;
 
@@ -345,3 +347,5 @@ BOOST_AUTO_TEST_CASE(a_changed_byte_is_accepted_or_refused_with_a_reason) {
       BOOST_TEST(got.consumed <= changed.size());
     }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -11,6 +11,8 @@
 #include <algorithm>
 #include <random>
 
+BOOST_AUTO_TEST_SUITE(websocket_stream_test)
+
 using namespace troupe::net;
 using namespace troupe::test;
 namespace data = boost::unit_test::data;
@@ -501,5 +503,7 @@ BOOST_AUTO_TEST_CASE(compressed_data_without_content_has_an_end) {
 BOOST_AUTO_TEST_CASE(an_idle_one_is_small) {
   BOOST_TEST(sizeof(websocket_stream) <= 208U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

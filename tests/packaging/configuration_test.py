@@ -8,8 +8,8 @@ import tempfile
 import tomllib
 import unittest
 
-from broker import troupe
-from unit_file import Unit
+from tests.packaging.unit_file import Unit
+from tests.support.broker import troupe
 
 FILE = pathlib.Path(os.environ["TROUPE_SOURCE_DIR"], "packaging",
                     "troupe.toml")

@@ -12,12 +12,14 @@ import subprocess
 import tempfile
 import tomllib
 import unittest
+import yaml
 from typing import Any
 
-import machine
-import yaml
-from broker import Broker, Client, troupe, wait_until
-from debian import make_package, run
+from tests.packaging import machine
+from tests.packaging.debian import make_package, run
+from tests.support.broker import Broker, troupe
+from tests.support.client import Client
+from tests.support.waiting import wait_until
 
 SOURCE = pathlib.Path(os.environ["TROUPE_SOURCE_DIR"])
 IMAGE = SOURCE / "packaging" / "container"

@@ -16,11 +16,12 @@ import subprocess
 import tempfile
 import unittest
 
-import machine
-from broker import Client, wait_until
-from debian import make_package
-from notify import Manager
-from unit_file import Unit
+from tests.packaging import machine
+from tests.packaging.debian import make_package
+from tests.packaging.unit_file import Unit
+from tests.support.client import Client
+from tests.support.notify import Manager
+from tests.support.waiting import wait_until
 
 KINDS = {"StateDirectory": "/var/lib", "RuntimeDirectory": "/run",
          "LogsDirectory": "/var/log"}

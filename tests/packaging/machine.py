@@ -15,7 +15,7 @@ import struct
 import subprocess
 import tempfile
 
-from debian import run
+from tests.packaging.debian import run
 
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 MS_BIND, MS_REC, MS_PRIVATE, MNT_DETACH = 4096, 0x4000, 1 << 18, 2

@@ -9,10 +9,10 @@ import shutil
 import subprocess
 import tempfile
 import unittest
+import yaml
 from typing import Any
 
-import yaml
-from broker import Broker, troupe
+from tests.support.broker import Broker, troupe
 
 SOURCE = pathlib.Path(os.environ["TROUPE_SOURCE_DIR"])
 FOLDER = SOURCE / "packaging" / "monitoring"

@@ -8,9 +8,9 @@ import shutil
 import tempfile
 import unittest
 
-from broker import troupe
-from debian import make_package, run
-from unit_file import SOURCE
+from tests.packaging.debian import make_package, run
+from tests.packaging.unit_file import SOURCE
+from tests.support.broker import troupe
 
 
 class PackageTest(unittest.TestCase):

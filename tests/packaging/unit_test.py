@@ -11,10 +11,11 @@ import sys
 import tempfile
 import unittest
 
-import sandbox
-from api import Api, administrator
-from broker import PROGRAM, Broker, Client, troupe
-from unit_file import SOURCE, UNIT, Unit
+from tests.packaging import sandbox
+from tests.packaging.unit_file import SOURCE, UNIT, Unit
+from tests.support.api import Api, administrator
+from tests.support.broker import PROGRAM, Broker, troupe
+from tests.support.client import Client
 
 
 def analyze(*words):
@@ -64,7 +65,7 @@ class UnitTest(unittest.TestCase):
         self.assertGreaterEqual(self.unit.seconds("WatchdogSec"), 10)
 
     def test_what_does_not_mend_itself_is_not_tried_again(self):
-        header = (SOURCE / "server" / "exit_codes.hpp").read_text()
+        header = (SOURCE / "server/process/exit_codes.hpp").read_text()
         codes = dict(re.findall(r"^  exit_(\w+) = (\d+),", header, re.M))
         self.assertEqual("on-failure", self.unit["Restart"])
         self.assertEqual(
@@ -72,7 +73,7 @@ class UnitTest(unittest.TestCase):
             self.unit.words("RestartPreventExitStatus"))
 
     def test_operators_are_told_every_exit_code(self):
-        header = (SOURCE / "server" / "exit_codes.hpp").read_text()
+        header = (SOURCE / "server/process/exit_codes.hpp").read_text()
         page = (SOURCE / "docs" / "operations.md").read_text()
         self.assertEqual(re.findall(r"^  exit_\w+ = (\d+),", header, re.M),
                          re.findall(r"^\| (\d) \|", page, re.M))

@@ -5,6 +5,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(answer_test)
+
 using namespace troupe::protocol;
 using namespace troupe::test;
 
@@ -298,3 +300,5 @@ BOOST_AUTO_TEST_CASE(what_clients_refuse_in_a_suback) {
   BOOST_TEST(reason_of(decode_unsuback(frame_of(late), v3_1_1, room))
              == reason_code::malformed_packet);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -6,6 +6,8 @@
 #include <set>
 #include <thread>
 
+BOOST_AUTO_TEST_SUITE(block_cache_test)
+
 using troupe::protocol::block_cache;
 
 BOOST_AUTO_TEST_CASE(
@@ -25,3 +27,5 @@ BOOST_AUTO_TEST_CASE(
     }}.join();
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

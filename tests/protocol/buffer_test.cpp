@@ -7,6 +7,8 @@
 
 #include <random>
 
+BOOST_AUTO_TEST_SUITE(buffer_test)
+
 using namespace troupe::protocol;
 using namespace troupe::test;
 using namespace std::chrono_literals;
@@ -159,3 +161,5 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_3_2_6_the_interval_shrinks_by_the_time_waited) {
   BOOST_TEST(expiring(0xFFFFFFFF)->remaining_expiry(start + 5s)
              == 0xFFFFFFFFU - 5);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

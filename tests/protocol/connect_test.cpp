@@ -3,6 +3,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(connect_test)
+
 using namespace troupe::protocol;
 using namespace troupe::test;
 
@@ -376,3 +378,5 @@ BOOST_AUTO_TEST_CASE(encoded_connects_are_read_as_they_were) {
     BOOST_TEST(describe(decode(whole).value()) == describe(packet));
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

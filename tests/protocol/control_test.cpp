@@ -8,6 +8,8 @@
 
 #include <set>
 
+BOOST_AUTO_TEST_SUITE(control_test)
+
 using namespace troupe::protocol;
 using namespace troupe::test;
 
@@ -366,3 +368,5 @@ BOOST_AUTO_TEST_CASE(encoded_subscribes_are_read_as_they_were) {
   encode_pingreq(out);
   BOOST_TEST(copy(out.view()) == packet(0xC0));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

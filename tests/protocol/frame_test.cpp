@@ -7,6 +7,8 @@
 #include <memory>
 #include <random>
 
+BOOST_AUTO_TEST_SUITE(frame_test)
+
 using namespace troupe::protocol;
 using namespace troupe::test;
 
@@ -187,3 +189,5 @@ BOOST_AUTO_TEST_CASE(codes_and_types_have_the_names_of_the_standard) {
   BOOST_TEST(to_string(static_cast<packet_type>(0)) == "Unknown");
   BOOST_TEST(to_string(static_cast<packet_type>(16)) == "Unknown");
 }
+
+BOOST_AUTO_TEST_SUITE_END()

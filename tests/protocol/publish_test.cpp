@@ -3,6 +3,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(publish_test)
+
 using namespace troupe::protocol;
 using namespace troupe::test;
 using namespace std::chrono_literals;
@@ -294,3 +296,5 @@ BOOST_AUTO_TEST_CASE(encoded_publishes_are_read_as_they_were) {
                == describe(packet));
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

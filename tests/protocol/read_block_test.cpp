@@ -11,6 +11,8 @@
 #include <optional>
 #include <string>
 
+BOOST_AUTO_TEST_SUITE(read_block_test)
+
 using namespace troupe::protocol;
 
 namespace {
@@ -171,3 +173,5 @@ BOOST_AUTO_TEST_CASE(what_is_kept_does_not_borrow) {
   BOOST_TEST(text_of(kept) == "payload");
   BOOST_TEST(kept->topic() == "t");
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -2,6 +2,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(safe_text_test)
+
 using namespace troupe::protocol;
 
 BOOST_AUTO_TEST_CASE(what_a_terminal_obeys_is_shown) {
@@ -54,3 +56,5 @@ BOOST_AUTO_TEST_CASE(long_texts_are_cut_between_characters) {
   BOOST_TEST(shortened("abc", 3) == "abc");
   BOOST_TEST(shortened("ab\u00fcc", 3) == "ab...");
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -3,6 +3,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(topic_test)
+
 using namespace troupe::protocol;
 using troupe::test::reason_of;
 
@@ -237,3 +239,5 @@ BOOST_AUTO_TEST_CASE(delayed_topics_that_are_none) {
                  == reason_code::topic_name_invalid,
                "accepted: " << bad);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

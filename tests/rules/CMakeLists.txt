@@ -1,5 +1,5 @@
-foreach(subject ring client_session client_session_queue client_session_model
-    publish_rules)
-  troupe_test(rules_${subject} SOURCES ${subject}_test.cpp
-    DEPENDS troupe::protocol LABELS rules)
-endforeach()
+add_subdirectory(sql)
+add_subdirectory(connectors)
+if(NOT TROUPE_WITHOUT_CAF)
+  add_subdirectory(sinks)
+endif()

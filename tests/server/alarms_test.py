@@ -8,8 +8,10 @@ import signal
 import time
 import unittest
 
-from broker import Broker, Client, wait_until
-from faults_test import LIBRARY, WithFaults
+from tests.server.faults_case import LIBRARY, WithFaults
+from tests.support.broker import Broker
+from tests.support.client import Client
+from tests.support.waiting import eventually, wait_until
 
 
 class Alarms(WithFaults):
@@ -65,17 +67,10 @@ class Alarms(WithFaults):
                              data_dir=self.folder / "data")
         self.addCleanup(self.broker.close)
         clients = [self.connect(f"c{i}") for i in range(few // 2)]
-        wait_for = 30
-        until = time.monotonic() + wait_for
-        while "files" not in self.names():
-            self.assertLess(time.monotonic(), until, "no alarm")
-            time.sleep(0.1)
+        eventually(lambda: "files" in self.names(), "no alarm", 30)
         for x in clients:
             x.socket.close()
-        until = time.monotonic() + wait_for
-        while "files" not in self.names("--history"):
-            self.assertLess(time.monotonic(), until, "it does not go")
-            time.sleep(0.1)
+        eventually(lambda: "files" in self.names("--history"), "it does not go", 30)
         self.assertEqual([], self.names())
 
     def test_limits_change_with_a_reload(self):

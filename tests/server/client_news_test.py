@@ -5,7 +5,10 @@ import json
 import time
 import unittest
 
-from broker import ConfiguredBroker, Client, packet, wait_until
+from tests.support.broker import ConfiguredBroker
+from tests.support.client import Client
+from tests.support.packets import packet
+from tests.support.waiting import wait_until
 
 
 class ClientNewsTest(unittest.TestCase):

@@ -1,11 +1,14 @@
 // What operators are told of a cluster.
-#include "server/cluster_rules.hpp"
-#include "server/ctl/ctl_cluster.hpp"
-#include "tests/members/view_support.hpp"
+#include "admin/ctl/ctl_cluster.hpp"
+#include "server/monitoring/cluster_rules.hpp"
+#include "tests/cluster/members/view_support.hpp"
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(cluster_rules_test)
+
 using namespace troupe;
+using namespace troupe::admin;
 using namespace troupe::server;
 using namespace troupe::test;
 using namespace std::chrono_literals;
@@ -19,7 +22,7 @@ std::string names(const std::vector<cluster_fault>& all) {
   return text;
 }
 
-std::string faults(const members::cluster_view& x) {
+std::string faults(const cluster::members::cluster_view& x) {
   return names(faults_of(x, 2s));
 }
 
@@ -82,7 +85,8 @@ BOOST_AUTO_TEST_CASE(a_refused_link_says_why) {
   seen.nodes[1].up = false;
   auto& lane = seen.nodes[1].link.of[0];
   lane.up = false;
-  lane.last_end = {links::cause::wrong_certificate, "not of the authority"};
+  lane.last_end = {cluster::links::cause::wrong_certificate,
+                   "not of the authority"};
   const auto all = faults_of(seen, 2s);
   BOOST_TEST(names(all) == "link_refused:b ");
   BOOST_TEST(all[0].message.ends_with("not of the authority"));
@@ -136,3 +140,5 @@ BOOST_AUTO_TEST_CASE(many_shards_are_counted) {
   BOOST_TEST(name_shards({0, 3, 7}) == "shards 0, 3 and 7");
   BOOST_TEST(name_shards(std::vector<std::uint16_t>(9)) == "9 shards");
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -12,8 +12,10 @@ import threading
 import time
 import unittest
 
-import authority
-from broker import PATIENCE, PROGRAM, Broker, Client, troupe, wait_until
+from tests.support import authority
+from tests.support.broker import PROGRAM, Broker, troupe
+from tests.support.client import Client
+from tests.support.waiting import PATIENCE, wait_until
 
 
 class DialsTest(unittest.TestCase):

@@ -12,8 +12,10 @@ import tempfile
 import time
 import unittest
 
-from broker import (PATIENCE, PUBREC, Broker, Client, string,
-                    wait_until)
+from tests.support.broker import Broker
+from tests.support.client import Client
+from tests.support.packets import PUBREC, string
+from tests.support.waiting import PATIENCE, wait_until
 
 DAY = 86_400
 EXIT_STORAGE = 5

@@ -13,7 +13,8 @@ import subprocess
 import tempfile
 import unittest
 
-from broker import PROGRAM, Client, ConfiguredBroker, troupe
+from tests.support.broker import PROGRAM, ConfiguredBroker, troupe
+from tests.support.client import Client
 
 EXIT_CONFIGURATION, EXIT_UNAVAILABLE = 3, 4
 BANNED, NOT_AUTHORIZED = 0x8A, 0x87

@@ -1,9 +1,10 @@
-#define BOOST_TEST_MODULE server_health_rules
-#include "server/health_rules.hpp"
+#include "server/monitoring/health_rules.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 #include <algorithm>
+
+BOOST_AUTO_TEST_SUITE(health_rules_test)
 
 using namespace troupe;
 using namespace troupe::server;
@@ -185,3 +186,5 @@ BOOST_AUTO_TEST_CASE(
   board.set_history(1);
   BOOST_TEST(board.history().size() == 1U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -6,8 +6,9 @@ import pathlib
 import struct
 import unittest
 
-from broker import DISCONNECT, PUBACK, packet, string, wait_until
-from limits_test import Limits, receive_answers, receive_messages, send_all
+from tests.server.limits_case import Limits, receive_answers, receive_messages, send_all
+from tests.support.packets import DISCONNECT, PUBACK, packet, string
+from tests.support.waiting import wait_until
 
 MEGABYTE = 1 << 20
 PACKET_TOO_LARGE = 0x95

@@ -1,141 +1,12 @@
 #!/usr/bin/env python3
 """The largest numbers that the protocol has, for sessions that last."""
 
-import select
-import signal
-import struct
 import unittest
 
-from broker import (PATIENCE, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, SUBACK,
-                    Broker, Client, packet, string)
-
-DAY = 86_400
-IDENTIFIERS = 65_535
-NOBODY = 0x10
-SETTINGS = ("mqtt.max_inflight=65535", "mqtt.max_awaiting_rel=infinity",
-            "mqtt.max_mqueue_len=infinity", "mqtt.max_mqueue_bytes=infinity")
-
-
-def send_all(client, data):
-    """All of it, although the broker writes meanwhile.
-    @returns what came, not looked at."""
-    data, came = memoryview(data), []
-    client.socket.setblocking(False)
-    try:
-        while data:
-            readable, writable, _ = select.select([client.socket],
-                                                  [client.socket], [], 10)
-            assert readable or writable, "the broker takes nothing"
-            if readable:
-                came.append(client.socket.recv(1 << 20))
-                assert came[-1], "the broker has closed"
-            if writable:
-                data = data[client.socket.send(data[:1 << 20]):]
-    finally:
-        client.socket.settimeout(PATIENCE)
-    client.input += b"".join(came)
-
-
-def publication(topic, identifier, payload, qos, dup=False):
-    return packet(0x30 | dup << 3 | qos << 1,
-                  string(topic) + struct.pack(">HB", identifier, 0) + payload)
-
-
-def short(kind, identifier):
-    first = kind << 4 | (2 if kind == PUBREL else 0)
-    return struct.pack(">BBH", first, 2, identifier)
-
-
-def receive_packets(client, count):
-    """Many, at once. @returns first byte and body of each."""
-    data, at, found = client.input, 0, []
-    while len(found) < count:
-        size, shift, begin = 0, 0, at + 1
-        while begin < len(data):
-            digit = data[begin]
-            size |= (digit & 127) << shift
-            shift += 7
-            begin += 1
-            if digit < 128:
-                break
-        else:
-            size = IDENTIFIERS  # not known yet
-        if len(data) < begin + size:
-            more = client.socket.recv(1 << 20)
-            assert more, f"the end after {len(found)} of {count} packets"
-            data += more
-            continue
-        found.append((data[at], bytes(memoryview(data)[begin:begin + size])))
-        at = begin + size
-    del data[:at]
-    return found
-
-
-class Received:
-    """A PUBLISH of QoS 1 or 2."""
-
-    def __init__(self, first, body):
-        assert first >> 4 == PUBLISH, f"type {first >> 4} instead of PUBLISH"
-        end = 2 + struct.unpack_from(">H", body)[0]
-        self.topic = body[2:end].decode()
-        self.qos, self.dup = first >> 1 & 3, bool(first & 8)
-        self.retain = bool(first & 1)
-        self.identifier = struct.unpack_from(">H", body, end)[0]
-        self.payload = body[end + 3 + body[end + 2]:]
-
-
-def receive_messages(client, count):
-    return [Received(*x) for x in receive_packets(client, count)]
-
-
-def receive_answers(client, kind, count):
-    """@returns identifiers in their order, all of success."""
-    found = []
-    for first, body in receive_packets(client, count):
-        assert first >> 4 == kind, f"type {first >> 4} instead of {kind}"
-        assert len(body) == 2 or body[2] < 0x80, f"Reason Code {body[2]:#x}"
-        found.append(body[0] << 8 | body[1])
-    return found
-
-
-def publish_all(client, topic, payloads, qos):
-    """As many as there are Packet Identifiers, at most."""
-    identifiers = list(range(1, len(payloads) + 1))
-    send_all(client, b"".join(publication(topic, i, x, qos)
-                              for i, x in zip(identifiers, payloads)))
-    if qos == 1:
-        receive_answers(client, PUBACK, len(payloads))
-        return
-    receive_answers(client, PUBREC, len(payloads))
-    send_all(client, b"".join(short(PUBREL, x) for x in identifiers))
-    receive_answers(client, PUBCOMP, len(payloads))
-
-
-class Limits(unittest.TestCase):
-    def start(self, *settings, **more):
-        self.broker = Broker(*SETTINGS, *settings, **more)
-        self.addCleanup(self.broker.close)
-        self.settings = settings
-
-    def restart(self):
-        """After a kill."""
-        self.broker.end(signal.SIGKILL)
-        self.start(*self.settings, data_dir=self.broker.data_dir)
-
-    def client(self, client_id, **more):
-        made = Client(self.broker.port)
-        self.addCleanup(made.socket.close)
-        made.socket.settimeout(PATIENCE)
-        return made.connect(client_id, clean=False, expiry=DAY, **more)
-
-    def back(self, client_id, **more):
-        made = self.client(client_id, **more)
-        self.assertTrue(made.session_present)
-        return made
-
-    def silent(self, client):
-        """Nothing comes but the answer."""
-        client.ping()
+from tests.server.limits_case import (IDENTIFIERS, NOBODY, Limits, publication, publish_all,
+                                      receive_answers, receive_messages, send_all)
+from tests.support.client import Client
+from tests.support.packets import PUBACK, PUBCOMP, PUBREC, PUBREL, SUBACK, acknowledgement, string
 
 
 class OutboundTest(Limits):
@@ -184,7 +55,7 @@ class OutboundTest(Limits):
     def finish(self, reader, qos, messages):
         """Acknowledges all; the rest comes, and then nothing any more."""
         def answer(kind, of):
-            send_all(reader, b"".join(short(kind, x.identifier) for x in of))
+            send_all(reader, b"".join(acknowledgement(kind, x.identifier) for x in of))
         for some in (messages, None):
             if some is None:
                 some = receive_messages(reader, self.MORE)
@@ -229,14 +100,14 @@ class OutboundTest(Limits):
         reader = self.come_back()
         self.same_again(reader, messages)
         identifiers = [x.identifier for x in messages]
-        send_all(reader, b"".join(short(PUBREC, x) for x in identifiers))
+        send_all(reader, b"".join(acknowledgement(PUBREC, x) for x in identifiers))
         self.assertEqual(identifiers,
                          receive_answers(reader, PUBREL, IDENTIFIERS))
         self.restart()
         reader = self.come_back()
         self.assertEqual(sorted(identifiers), sorted(
             receive_answers(reader, PUBREL, IDENTIFIERS)))
-        send_all(reader, b"".join(short(PUBCOMP, x) for x in identifiers))
+        send_all(reader, b"".join(acknowledgement(PUBCOMP, x) for x in identifiers))
         self.finish(reader, 2, [])
 
 
@@ -259,7 +130,7 @@ class InboundTest(Limits):
             self.restart()
             writer = self.back("writer")
             publish(dup=True)
-        send_all(writer, b"".join(short(PUBREL, x) for x in identifiers))
+        send_all(writer, b"".join(acknowledgement(PUBREL, x) for x in identifiers))
         self.assertEqual(identifiers, sorted(
             receive_answers(writer, PUBCOMP, IDENTIFIERS)))
         self.restart()
@@ -301,7 +172,7 @@ class SubscriptionsTest(Limits):
         got = []
         while len(got) < len(wanted):
             x, = receive_messages(reader, 1)
-            reader.socket.sendall(short(PUBACK, x.identifier))
+            reader.socket.sendall(acknowledgement(PUBACK, x.identifier))
             # What was acknowledged just before a kill may come again.
             if x.payload.startswith(b"%d " % self.round):
                 got.append((x.topic, x.payload))

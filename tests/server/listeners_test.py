@@ -7,9 +7,11 @@ import stat
 import time
 import unittest
 
-from broker import (DISCONNECT, SUBACK, Client, ConfiguredBroker, string,
-                    troupe, wait_until)
-from ports import free_port
+from scripts.free_ports import free_port
+from tests.support.broker import ConfiguredBroker, troupe
+from tests.support.client import Client
+from tests.support.packets import DISCONNECT, SUBACK, string
+from tests.support.waiting import wait_until
 
 
 def section(name, *lines, kind="tcp", bind="127.0.0.1:0"):

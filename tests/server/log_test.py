@@ -8,7 +8,9 @@ import tempfile
 import time
 import unittest
 
-from broker import Broker, Client, wait_until
+from tests.support.broker import Broker
+from tests.support.client import Client
+from tests.support.waiting import wait_until
 
 
 def refused(broker, times=1):
@@ -21,10 +23,7 @@ def refused(broker, times=1):
 
 
 def wait_for(broker, cause):
-    until = time.monotonic() + 10
-    while cause not in broker.log():
-        assert time.monotonic() < until, broker.log()
-        time.sleep(0.01)
+    wait_until(lambda: cause in broker.log(), broker.log, 10)
 
 
 class LogTest(unittest.TestCase):

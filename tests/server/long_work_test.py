@@ -6,8 +6,10 @@ import pathlib
 import threading
 import unittest
 
-from broker import SUBACK, Broker, Client, packet, string
-from threads import threads_of
+from tests.support.broker import Broker
+from tests.support.client import Client
+from tests.support.packets import SUBACK, packet, string
+from tests.support.threads import threads_of
 
 UNSUBACK = 11
 FILTERS = 100_000

@@ -1,8 +1,10 @@
 // How often a process may begin again by itself.
 
-#include "server/new_life.hpp"
+#include "server/process/new_life.hpp"
 
 #include <boost/test/unit_test.hpp>
+
+BOOST_AUTO_TEST_SUITE(new_life_test)
 
 using troupe::server::new_lives;
 
@@ -27,3 +29,5 @@ BOOST_AUTO_TEST_CASE(what_cannot_be_read_counts_for_nothing) {
   BOOST_TEST(!new_lives{"x 1 2"}.again());
   BOOST_TEST((new_lives{"7 x"}.next(8) == "7 8"));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,7 +1,7 @@
 // Nodes that a DNS server of this test has.
 
 #include "config/cluster_nodes.hpp"
-#include "server/node_discovery.hpp"
+#include "server/membership/node_discovery.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 #include <boost/asio/buffer.hpp>
@@ -16,6 +16,8 @@
 #include <mutex>
 #include <optional>
 #include <thread>
+
+BOOST_AUTO_TEST_SUITE(node_discovery_test)
 
 using namespace troupe;
 using namespace troupe::server;
@@ -304,3 +306,5 @@ BOOST_AUTO_TEST_CASE(who_begins_the_cluster_has_to_be_there) {
     {2, "2 troupe-1 b:1"}, {3, "3 troupe-2 c:1"}, {4, "4 troupe-3 d:1"}};
   BOOST_TEST(has(missing_in(found, of), "not node 1, which begins"));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,12 +1,14 @@
 // Defaults are said twice: where settings are declared, for users, and in the
 // structs that parts of the node are made with, for tests.
 
-#include "server/options.hpp"
+#include "server/settings/options.hpp"
 
 #include <boost/pfr.hpp>
 #include <boost/test/unit_test.hpp>
 
 #include <concepts>
+
+BOOST_AUTO_TEST_SUITE(options_test)
 
 using namespace troupe;
 
@@ -43,3 +45,5 @@ BOOST_AUTO_TEST_CASE(settings_and_options_have_the_same_defaults) {
   BOOST_TEST_CONTEXT("storage_options")
   compare(*made.storage, {});
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -9,8 +9,11 @@ import struct
 import time
 import unittest
 
-from broker import PUBACK, Broker, Client, packet, string, wait_until
-from faults_test import LIBRARY, WithFaults
+from tests.server.faults_case import LIBRARY, WithFaults
+from tests.support.broker import Broker
+from tests.support.client import Client
+from tests.support.packets import PUBACK, packet, string
+from tests.support.waiting import wait_until
 
 KB, MB = 1 << 10, 1 << 20
 

@@ -9,7 +9,9 @@ import tempfile
 import time
 import unittest
 
-from broker import DISCONNECT, Broker, Client, troupe
+from tests.support.broker import Broker, troupe
+from tests.support.client import Client
+from tests.support.packets import DISCONNECT
 
 
 class CommandLineTest(unittest.TestCase):

@@ -9,9 +9,11 @@ import tempfile
 import time
 import unittest
 
-from broker import PATIENCE, Broker, Client, troupe, wait_until
-from tls_files import TlsFiles
-from websocket import WebSocket
+from tests.server.websocket import WebSocket
+from tests.support.broker import Broker, troupe
+from tests.support.client import Client
+from tests.support.tls_files import TlsFiles
+from tests.support.waiting import PATIENCE, wait_until
 
 SIGNATURE = b"\r\n\r\n\0\r\nQUIT\n"
 SSL, CN, VERSION = 0x20, 0x22, 0x21

@@ -10,8 +10,9 @@ import subprocess
 import tempfile
 import unittest
 
-from broker import PROGRAM, wait_until
-from ports import free_port
+from scripts.free_ports import free_port
+from tests.support.broker import PROGRAM
+from tests.support.waiting import wait_until
 
 README = pathlib.Path(os.environ["TROUPE_SOURCE_DIR"]) / "README.md"
 

@@ -1,7 +1,7 @@
 // What the service manager says and hears, and when a process may say that it
 // is alive.
-#include "server/service_manager.hpp"
-#include "server/watchdog_rules.hpp"
+#include "server/process/service_manager.hpp"
+#include "server/process/watchdog_rules.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -11,6 +11,8 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
+
+BOOST_AUTO_TEST_SUITE(service_manager_test)
 
 using namespace troupe::server;
 using namespace std::chrono_literals;
@@ -285,3 +287,5 @@ BOOST_AUTO_TEST_CASE(no_sign_without_an_answer_of_every_part_since_the_last) {
     }
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -8,9 +8,11 @@ import subprocess
 import time
 import unittest
 
-from broker import PATIENCE, PROGRAM, Broker, Client, wait_until
-from notify import Manager
-from threads import StoppedThread, threads_of
+from tests.support.broker import PROGRAM, Broker
+from tests.support.client import Client
+from tests.support.notify import Manager
+from tests.support.threads import StoppedThread, threads_of
+from tests.support.waiting import PATIENCE, wait_until
 
 ALIVE = {"WATCHDOG": "1"}
 

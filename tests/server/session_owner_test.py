@@ -3,8 +3,9 @@
 
 import unittest
 
-from access_test import Access
-from broker import PUBLISH, ConfiguredBroker
+from tests.server.access_case import Access
+from tests.support.broker import ConfiguredBroker
+from tests.support.packets import PUBLISH
 
 TAKEN, TAKEN_BEFORE_5 = 0x85, 2
 NOT_AUTHORIZED = 0x87

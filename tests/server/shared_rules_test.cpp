@@ -1,8 +1,10 @@
 // Rules as EMQX's API writes them.
 
-#include "server/shared_rules.hpp"
+#include "server/access/shared_rules.hpp"
 
 #include <boost/test/unit_test.hpp>
+
+BOOST_AUTO_TEST_SUITE(shared_rules_test)
 
 using namespace troupe;
 using server::rule_subject;
@@ -76,3 +78,5 @@ BOOST_AUTO_TEST_CASE(the_first_mistake_is_told_with_its_rule) {
        "retain");
   says(R"([{"topic":["a"],"permission":"deny","action":"all"}])", "a text");
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -4,7 +4,9 @@
 import struct
 import unittest
 
-from broker import DISCONNECT, Broker, Client
+from tests.support.broker import Broker
+from tests.support.client import Client
+from tests.support.packets import DISCONNECT
 
 ROUNDS = 300
 REACTORS = {"TROUPE_NODE__REACTORS": "4"}

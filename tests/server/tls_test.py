@@ -12,10 +12,12 @@ import tempfile
 import time
 import unittest
 
-import authority
-from broker import (DISCONNECT, Client, ConfiguredBroker, TlsClient,
-                    tls_context, troupe, wait_until)
-from ports import free_port
+from scripts.free_ports import free_port
+from tests.support import authority
+from tests.support.broker import ConfiguredBroker, troupe
+from tests.support.client import Client, TlsClient, tls_context
+from tests.support.packets import DISCONNECT
+from tests.support.waiting import wait_until
 
 LISTENER = """
 [listeners.ssl.default]

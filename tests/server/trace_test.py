@@ -7,8 +7,10 @@ import subprocess
 import tempfile
 import unittest
 
-from broker import (DISCONNECT, PROGRAM, Broker, Client, string,
-                    wait_until)
+from tests.support.broker import PROGRAM, Broker
+from tests.support.client import Client
+from tests.support.packets import DISCONNECT, string
+from tests.support.waiting import wait_until
 
 RULES = """
 [[rule]]

@@ -6,7 +6,8 @@ import os
 import socket
 import struct
 
-from broker import PATIENCE, Client, packet
+from tests.support.client import Client
+from tests.support.waiting import PATIENCE
 
 CONTINUATION, TEXT, BINARY = 0, 1, 2
 CLOSE, PING, PONG = 8, 9, 10
@@ -94,9 +95,6 @@ class WebSocket(Client):
         return self
 
     # ---- frames -------------------------------------------------------------
-
-    def send(self, first_byte, body=b""):
-        self.send_data(packet(first_byte, body))
 
     def send_data(self, data):
         self.socket.sendall(frame(BINARY, data))

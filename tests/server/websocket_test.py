@@ -8,11 +8,13 @@ import time
 import unittest
 import zlib
 
-from broker import (CONNACK, PATIENCE, PINGRESP, Broker, Client, packet,
-                    string, wait_until)
-from tls_files import TlsFiles
-from websocket import (BINARY, CLOSE, CONTINUATION, PING, PONG, TEXT,
-                       WebSocket, close_body, frame, request)
+from tests.server.websocket import (BINARY, CLOSE, CONTINUATION, PING, PONG, TEXT, WebSocket,
+                                    close_body, frame, request)
+from tests.support.broker import Broker
+from tests.support.client import Client
+from tests.support.packets import CONNACK, PINGRESP, packet, string
+from tests.support.tls_files import TlsFiles
+from tests.support.waiting import PATIENCE, wait_until
 
 
 def connect_packet(name):

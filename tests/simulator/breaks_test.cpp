@@ -1,11 +1,13 @@
 // The simulator notices when a rule is broken: each case breaks one in the
 // production code, and some run has to find it.
 
-#include "cluster/state/rows.hpp"
+#include "shard/state/rows.hpp"
 #include "tests/simulator/seeds.hpp"
 
+BOOST_AUTO_TEST_SUITE(breaks_test)
+
 using namespace troupe::simulator;
-using troupe::cluster::row_family;
+using troupe::shard::row_family;
 
 namespace {
 
@@ -49,3 +51,5 @@ BOOST_AUTO_TEST_CASE(a_packet_identifier_used_again_is_noticed) {
   shape.reuses_identifiers = true;
   finds(shape, {"I4"});
 }
+
+BOOST_AUTO_TEST_SUITE_END()

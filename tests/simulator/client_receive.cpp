@@ -10,7 +10,7 @@ using protocol::packet_type;
 
 namespace {
 
-constexpr milliseconds slack{1'500};
+constexpr milliseconds expiry_slack{1'500};
 
 std::string text_of(protocol::bytes_view x) {
   return {reinterpret_cast<const char*>(x.data()), x.size()};
@@ -61,7 +61,8 @@ void client::on_connack(const protocol::frame& in) {
   const bool present = read.value().session_present;
   if (present && (clean_start_ || session_ == belief::none))
     violated("session", "Session Present is 1 where there was none");
-  else if (present && noticed_ && seen_.time > *noticed_ + expiry() + slack)
+  else if (present && noticed_
+           && seen_.time > *noticed_ + expiry() + expiry_slack)
     violated("session", "Session Present is 1, but it has expired");
   else if (!present && !clean_start_ && session_ == belief::there
            && seen_.time < closed_at_ + expiry())

@@ -14,10 +14,7 @@ using actors::node_storage;
 
 machine::machine(const machine_shape& shape, random_source& random)
   : shape_(shape),
-    random_(random) {
-  if (shape_.replicas)
-    peers_ = shape_.replicas({random_, [this] { return elapsed_; }});
-}
+    random_(random) {}
 
 machine::~machine() {
   if (up())
@@ -50,10 +47,6 @@ actors::node_options machine::options() {
   };
   made.world.random = [this] { return random_(); };
   made.world.drive = [this] { return drive(); };
-  if (peers_)
-    made.world.make_log = [this](actors::log_parts&& parts) {
-      return peers_->make_log(std::move(parts));
-    };
   if (shape_.next_life)
     made.life = shape_.next_life();
   if (shape_.make_log)
@@ -72,16 +65,6 @@ bool machine::drive() {
     worked |= turn(i);
   for (const auto which : node_storage::all_work)
     worked |= step(which);
-  if (peers_ && !crashing_)
-    worked |= peers_->work();
-  if (starting_ && !worked) {
-    // A node that nobody can be reached from would wait for ever.
-    if (peers_ && elapsed_ - *starting_ > 5s)
-      peers_->heal();
-    if (elapsed_ - *starting_ > 60s)
-      throw std::runtime_error("the node never leads its shards");
-    let_pass(10ms);
-  }
   return worked;
 }
 
@@ -91,38 +74,22 @@ void machine::start() {
   // A process knows nothing of the steady clock of the one before it.
   boot_ = std::chrono::steady_clock::time_point{std::chrono::nanoseconds{
     1'000'000'000ULL * (1 + random_() % 10'000) + random_() % 1'000'000'000}};
-  if (peers_) {
-    peers_->node_starts(shape_.reactors);
-    starting_ = elapsed_;
-  }
   node_ =
     std::make_unique<actors::node>(options(), [](const actors::log_line&) {});
   node_->start();
-  starting_.reset();
 }
 
 void machine::stop() {
   disk_.on_sync({});
   node_->stop();
-  if (peers_)
-    peers_->node_ends();
   node_.reset();
-  if (peers_)
-    peers_->node_is_gone();
 }
 
 void machine::crash() {
   disk_.on_sync({});
   disk_.cut_power();
-  if (peers_)
-    peers_->node_ends();
-  starting_.reset();
-  crashing_ = true;
   node_->stop(); // whatever it writes now will not have happened
   node_.reset();
-  if (peers_)
-    peers_->node_is_gone();
-  crashing_ = false;
   disk_.restore_power(random_);
   power_gone_ = false;
 }
@@ -141,9 +108,7 @@ void machine::fail_at_next_sync() {
 // ---- work ------------------------------------------------------------------
 
 bool machine::turn(std::size_t reactor) {
-  auto& on = *node_->shared().reactors[reactor];
-  const bool logs = peers_ && peers_->node_turns(reactor, on);
-  return on.turn(boot_ + elapsed_) || logs;
+  return node_->shared().reactors[reactor]->turn(boot_ + elapsed_);
 }
 
 bool machine::step(node_storage::work which) {
@@ -163,17 +128,6 @@ int machine::attach(std::size_t reactor) {
   return ends[1];
 }
 
-// ---- replicas --------------------------------------------------------------
-
-bool machine::settled() const {
-  if (!peers_)
-    return true;
-  const auto& all = node_->shared().shard_actors;
-  return peers_->node_leads()
-         && std::none_of(all.begin(), all.end(),
-                         [](const auto* x) { return x->busy(); });
-}
-
 void machine::write_rows() {
   for (auto* x : node_->shared().shard_actors) {
     x->here().adopt_this_thread();
@@ -183,31 +137,10 @@ void machine::write_rows() {
   }
 }
 
-void machine::compare_replicas() {
-  write_rows();
-  peers_->compare(node_->storage()->state());
-}
-
 // ---- time ------------------------------------------------------------------
 
-void machine::let_pass(std::chrono::milliseconds time) {
-  elapsed_ += time;
-  if (peers_)
-    peers_->time_passed();
-}
-
 std::chrono::milliseconds machine::pass(std::chrono::milliseconds most) {
-  if (peers_ && !up()) {
-    const auto end = elapsed_ + most;
-    while (elapsed_ < end) {
-      let_pass(std::min(end - elapsed_, peers_->until_tick()));
-      while (peers_->work()) {
-      }
-    }
-    return most;
-  }
-  const auto least =
-    until_timer(peers_ ? std::min(most, peers_->until_tick()) : most);
+  const auto least = until_timer(most);
   let_pass(least);
   return least;
 }

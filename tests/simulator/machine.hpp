@@ -3,7 +3,7 @@
 
 #include "actors/node.hpp"
 #include "actors/shards/node_storage.hpp"
-#include "tests/simulator/peers.hpp"
+#include "tests/simulator/draws.hpp"
 #include "tests/storage/support/faulty_env.hpp"
 #include "tests/support/temporary_directory.hpp"
 
@@ -11,7 +11,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 
 namespace troupe::simulator {
 
@@ -22,12 +21,11 @@ struct machine_shape {
   bool sync = true; ///< false breaks a rule: a write is told without sync
   storage::broken_rules broken{};
   bool reuses_identifiers = false;
-  peers_maker replicas{}; ///< empty: its disk is all there is
   std::function<void(actors::node_options&)> configures{}; ///< beyond the usual
   std::chrono::milliseconds wall_ahead{0}; ///< what its wall clock is wrong by
   /// For a member of a cluster: its next life, and the logs of it.
-  std::function<cluster::node_life()> next_life{};
-  std::function<std::unique_ptr<cluster::replicated_log>(actors::log_parts&&)>
+  std::function<shard::node_life()> next_life{};
+  std::function<std::unique_ptr<shard::replicated_log>(actors::log_parts&&)>
     make_log{};
 };
 
@@ -56,6 +54,8 @@ public:
   /// The power goes in the middle of the next sync; the machine does not
   /// notice, and has to be crashed right after what it did then.
   void fail_at_next_sync();
+  /// Takes back `fail_at_next_sync`, if that sync has not come yet.
+  void keep_power() { disk_.on_sync({}); }
   bool has_failed() const noexcept { return power_gone_; }
 
   // ---- work ----------------------------------------------------------------
@@ -65,28 +65,18 @@ public:
   bool step(actors::node_storage::work which);
   /// The client's end of a new connection.
   int attach(std::size_t reactor);
-
-  // ---- replicas ------------------------------------------------------------
-  /// Null: there are no others.
-  peers* others() noexcept { return peers_.get(); }
-  /// Whether all that shards were given is committed. Without others it is,
-  /// when there is nothing left to do.
-  bool settled() const;
   /// Writes all that is applied.
   void write_rows();
-  /// And has it compared.
-  void compare_replicas();
 
   // ---- time ----------------------------------------------------------------
   /// Since the simulation began, over all lives.
   std::chrono::milliseconds elapsed() const noexcept { return elapsed_; }
-  /// Lets time pass, but not beyond the node's next timer. The others work
-  /// meanwhile only if the node is not up.
+  /// Lets time pass, but not beyond the node's next timer.
   /// @returns what has passed.
   std::chrono::milliseconds pass(std::chrono::milliseconds most);
   /// Until the node's next timer, if that is before `most`.
   std::chrono::milliseconds until_timer(std::chrono::milliseconds most) const;
-  void let_pass(std::chrono::milliseconds time);
+  void let_pass(std::chrono::milliseconds time) noexcept { elapsed_ += time; }
 
   /// Where its files are.
   const std::filesystem::path& directory() const noexcept {
@@ -108,9 +98,6 @@ private:
   std::chrono::milliseconds elapsed_{0};
   std::chrono::steady_clock::time_point boot_; ///< of the steady clock
   bool power_gone_ = false;
-  std::optional<std::chrono::milliseconds> starting_; ///< since
-  bool crashing_ = false; ///< nobody else does anything meanwhile
-  std::unique_ptr<peers> peers_;
   std::unique_ptr<actors::node> node_;
 };
 

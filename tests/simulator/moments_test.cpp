@@ -7,6 +7,8 @@
 
 #include <functional>
 
+BOOST_AUTO_TEST_SUITE(moments_test)
+
 using namespace troupe::simulator;
 using troupe::protocol::retain_handling;
 
@@ -160,3 +162,5 @@ BOOST_AUTO_TEST_CASE(what_was_under_way_is_completed_after_two_crashes) {
     on.unsubscribe("t/1"); // before the node has read what it had sent
   });
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,7 +1,8 @@
-add_library(storage_test_support STATIC support/faulty_env.cpp)
-target_link_libraries(storage_test_support PUBLIC troupe::storage troupe_rocksdb)
-foreach(subject data_format keys log log_faults member_data opening row_files space
-    space_guard state state_faults wal_pages wal_tail)
-  troupe_test(storage_${subject} SOURCES ${subject}_test.cpp
-    DEPENDS storage_test_support LABELS storage)
-endforeach()
+troupe_test_library(faulty_env DEPENDS troupe::storage troupe_rocksdb)
+target_sources(troupe_faulty_env PRIVATE support/faulty_env.cpp)
+
+troupe_test_program(storage TIER quick LABELS storage DEPENDS troupe::faulty_env)
+troupe_suites(storage data_format_test.cpp keys_test.cpp log_faults_test.cpp
+  log_test.cpp member_data_test.cpp opening_test.cpp row_files_test.cpp
+  space_guard_test.cpp space_test.cpp state_faults_test.cpp state_test.cpp
+  wal_pages_test.cpp wal_tail_test.cpp)

@@ -10,6 +10,8 @@
 #include <iterator>
 #include <string>
 
+BOOST_AUTO_TEST_SUITE(data_format_test)
+
 using namespace troupe::storage;
 using namespace troupe::test;
 namespace fs = std::filesystem;
@@ -152,5 +154,7 @@ BOOST_AUTO_TEST_CASE(a_directory_with_databases_and_no_format_is_refused) {
                 {"format", "backup"});
   BOOST_TEST(!data_format::exists(home.path()));
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -2,6 +2,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(keys_test)
+
 using namespace troupe::storage;
 using namespace std::string_literals;
 
@@ -29,3 +31,5 @@ BOOST_AUTO_TEST_CASE(a_prefix_ends_before_the_next_one) {
   BOOST_TEST(end_of_prefix("\xFF\xFF"s) == "");
   BOOST_TEST(end_of_prefix("") == "");
 }
+
+BOOST_AUTO_TEST_SUITE_END()

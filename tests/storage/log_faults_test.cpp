@@ -14,6 +14,8 @@
 #include <random>
 #include <thread>
 
+BOOST_AUTO_TEST_SUITE(log_faults_test)
+
 using namespace troupe::storage;
 using namespace troupe::test;
 
@@ -274,5 +276,7 @@ BOOST_AUTO_TEST_CASE(a_slow_disk_makes_large_groups) {
   BOOST_TEST(log.counters().groups < 100);
   BOOST_TEST(log.counters().longest_write >= 5'000'000);
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

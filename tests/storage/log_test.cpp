@@ -10,6 +10,8 @@
 #include <future>
 #include <thread>
 
+BOOST_AUTO_TEST_SUITE(log_test)
+
 using namespace troupe::storage;
 using namespace troupe::test;
 
@@ -478,5 +480,7 @@ BOOST_AUTO_TEST_CASE(sizes_are_known) {
   BOOST_TEST(log.disk().total() >= log.disk().wal);
   BOOST_TEST(log.memory().memtables >= 1U << 20);
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

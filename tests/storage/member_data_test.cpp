@@ -9,6 +9,8 @@
 #include <fstream>
 #include <string>
 
+BOOST_AUTO_TEST_SUITE(member_data_test)
+
 using namespace troupe::storage;
 using namespace troupe::test;
 
@@ -94,5 +96,7 @@ BOOST_AUTO_TEST_CASE(half_an_identity_is_refused) {
   std::ofstream{home / "format"} << "troupe-data 1\nshards 16\nlater 2 3\n";
   BOOST_TEST(!data_format::read(home.path()).member.has_value());
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -17,6 +17,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+BOOST_AUTO_TEST_SUITE(opening_test)
+
 using namespace troupe::storage;
 using namespace troupe::test;
 using namespace std::string_literals;
@@ -420,5 +422,7 @@ BOOST_AUTO_TEST_CASE(verifying_sees_what_no_reader_meets) {
   state.scan(0, {}, [](auto, auto) { return true; });
   BOOST_CHECK_THROW(state.verify(), storage_error);
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -16,6 +16,8 @@
 #include <utility>
 #include <vector>
 
+BOOST_AUTO_TEST_SUITE(row_files_test)
+
 using namespace troupe::storage;
 using namespace troupe::test;
 using namespace std::chrono_literals;
@@ -171,5 +173,7 @@ BOOST_AUTO_TEST_CASE(a_power_failure_leaves_the_old_rows_or_the_new_ones) {
   BOOST_TEST(olds > 0);
   BOOST_TEST(news > 0);
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

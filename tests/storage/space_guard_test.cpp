@@ -13,10 +13,6 @@
 #include <sys/stat.h>
 #include <utility>
 
-using namespace troupe::storage;
-using namespace troupe::test;
-namespace fs = std::filesystem;
-
 namespace troupe::storage {
 
 std::ostream& operator<<(std::ostream& out, space_level x) {
@@ -26,6 +22,12 @@ std::ostream& operator<<(std::ostream& out, space_level x) {
 }
 
 } // namespace troupe::storage
+
+BOOST_AUTO_TEST_SUITE(space_guard_test)
+
+using namespace troupe::storage;
+using namespace troupe::test;
+namespace fs = std::filesystem;
 
 namespace {
 
@@ -243,5 +245,7 @@ BOOST_AUTO_TEST_CASE(a_disk_that_is_full_at_the_start_gets_the_reserve_back) {
   start();
   BOOST_TEST(!fs::exists(reserve()));
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

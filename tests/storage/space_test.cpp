@@ -8,6 +8,8 @@
 
 #include <algorithm>
 
+BOOST_AUTO_TEST_SUITE(space_test)
+
 using namespace troupe::storage;
 using namespace troupe::test;
 
@@ -40,3 +42,5 @@ BOOST_AUTO_TEST_CASE(a_log_that_is_trimmed_stays_small) {
   const log_store log{{.directory = home / "log.db"}};
   BOOST_TEST(log.disk().total() < 60 * mib);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -14,6 +14,8 @@
 #include <random>
 #include <thread>
 
+BOOST_AUTO_TEST_SUITE(state_faults_test)
+
 using namespace troupe::storage;
 using namespace troupe::test;
 using namespace std::chrono_literals;
@@ -224,5 +226,7 @@ BOOST_AUTO_TEST_CASE(no_write_succeeds_after_one_that_failed) {
     std::this_thread::sleep_for(100ms);
   }
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

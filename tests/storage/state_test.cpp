@@ -11,6 +11,8 @@
 #include <future>
 #include <thread>
 
+BOOST_AUTO_TEST_SUITE(state_test)
+
 using namespace troupe::storage;
 using namespace troupe::test;
 using namespace std::chrono_literals;
@@ -308,5 +310,7 @@ BOOST_AUTO_TEST_CASE(memory_and_rows_are_known) {
   BOOST_TEST(state.estimated_rows(session) == 0);
   BOOST_TEST(state.disk().wal > 1'000'000);
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

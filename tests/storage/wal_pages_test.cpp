@@ -15,6 +15,8 @@
 #include <unistd.h>
 #include <vector>
 
+BOOST_AUTO_TEST_SUITE(wal_pages_test)
+
 using namespace troupe::storage;
 using namespace troupe::test;
 namespace fs = std::filesystem;
@@ -115,3 +117,5 @@ BOOST_AUTO_TEST_CASE(synced_rows_leave_the_cache,
   }
   expect_little_cached(options.directory);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -10,6 +10,8 @@
 #include <fstream>
 #include <vector>
 
+BOOST_AUTO_TEST_SUITE(wal_tail_test)
+
 using namespace troupe::storage;
 using namespace troupe::test;
 namespace fs = std::filesystem;
@@ -101,3 +103,5 @@ BOOST_FIXTURE_TEST_CASE(every_changed_byte_is_refused, fixture) {
   rewrite(bytes);
   BOOST_TEST(refusal().empty());
 }
+
+BOOST_AUTO_TEST_SUITE_END()

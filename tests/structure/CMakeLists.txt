@@ -1,12 +1,15 @@
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+set(properties TIER quick LABELS structure TIMEOUT 60)
+troupe_test(structure ${properties}
+  COMMAND Python3::Interpreter ${here}/includes.py ${PROJECT_SOURCE_DIR})
+troupe_test(structure_documents ${properties}
+  COMMAND Python3::Interpreter ${here}/documents.py ${PROJECT_SOURCE_DIR})
+troupe_scripts(structure ${properties} SCRIPTS includes registration)
+troupe_scripts(structure TIER standard LABELS structure SCRIPTS build)
 
-add_test(NAME structure
-  COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/includes.py
-    ${PROJECT_SOURCE_DIR})
-add_test(NAME structure_self_test
-  COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/includes_test.py)
-add_test(NAME structure_documents
-  COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/documents.py
-    ${PROJECT_SOURCE_DIR})
-set_tests_properties(structure structure_self_test structure_documents PROPERTIES
-  LABELS structure TIMEOUT 60 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+# A build that lacks a part, or has sanitizers, leaves out some test files on purpose.
+if(NOT TROUPE_PARTS_OFF AND NOT TROUPE_WITHOUT_CAF
+   AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+  troupe_test(structure_tiers ${properties} COMMAND Python3::Interpreter
+    ${here}/registration.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
+endif()

@@ -1,45 +1,64 @@
 #!/usr/bin/env python3
 """Fails when a folder includes what lies above it.
 
-A folder may include itself and the folders before it in ORDER. `config` is for
-`server` alone: everything else receives a struct of options.
+A folder may include itself and the folders in the rows below its own. `config`
+is for the folders that assemble the program: all others receive a struct of options.
+Within a folder, the subfolders of LAYERS may include only those listed before them.
 """
 
 import pathlib
 import re
 import sys
 
-ORDER = ["protocol", "files", "config", "storage", "net", "links", "cluster", "auth", "sql",
-         "connectors", "actors", "members", "sinks", "server"]
-ONLY_FOR = {"config": {"config", "server"}}
+ROWS = [["cli"],
+        ["admin"],
+        ["server"],
+        ["cluster", "rules", "devices"],
+        ["actors"],
+        ["shard", "auth"],
+        ["config", "storage", "net"],
+        ["protocol", "base"]]
+ROW_OF = {folder: number for number, row in enumerate(ROWS) for folder in row}
+WITH_CONFIG = ["cli", "admin", "server"]
+LAYERS = {"cluster": ["links", "raft", "members"], "rules": ["sql", "connectors", "sinks"]}
+NOT_THE_PROGRAM = {"tests", "bench", "build", "packaging"}
 SUFFIXES = {".hpp", ".cpp", ".h", ".c"}
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')
 
 
-def problem_with(folder: str, included: str) -> str | None:
-    """What is wrong with `#include "included"` in a file of `folder`."""
-    target = included.split("/")[0]
-    if "/" not in included or target in {".", ".."}:
+def problem_with(path: tuple[str, ...], included: str) -> str | None:
+    """What is wrong with `#include "included"` in the file with these path components."""
+    folder = path[0]
+    target, _, rest = included.partition("/")
+    if not rest or target in {".", ".."}:
         return "is not written from the root of the repository"
-    if target not in ORDER:
-        return f"reaches {target}/, which is none of {', '.join(ORDER)}"
-    if folder not in ONLY_FOR.get(target, ORDER):
-        return f"reaches {target}/, which is for server/ alone"
-    if ORDER.index(target) > ORDER.index(folder):
+    if target not in ROW_OF:
+        return f"reaches {target}/, which is none of {', '.join(ROW_OF)}"
+    if target == folder:
+        layers, own, other = LAYERS.get(folder, []), path[1], rest.split("/")[0]
+        if own in layers and other in layers[layers.index(own) + 1:]:
+            return f"reaches upwards, from {folder}/{own}/ to {folder}/{other}/"
+    elif target == "config" and folder not in WITH_CONFIG:
+        return f"reaches config/, which is for {', '.join(WITH_CONFIG)} alone"
+    elif ROW_OF[target] < ROW_OF[folder]:
         return f"reaches upwards, from {folder}/ to {target}/"
+    elif ROW_OF[target] == ROW_OF[folder]:
+        return f"reaches sideways, from {folder}/ to {target}/"
     return None
 
 
 def problems(root: pathlib.Path) -> list[str]:
-    found = []
-    for folder in ORDER:
+    found = [f"{build_file.parent.name}/ is in no row of the layout"
+             for build_file in sorted(root.glob("*/CMakeLists.txt"))
+             if build_file.parent.name not in {*ROW_OF, *NOT_THE_PROGRAM}]
+    for folder in ROW_OF:
         for file in sorted((root / folder).rglob("*")):
             if file.suffix not in SUFFIXES:
                 continue
             lines = file.read_text(encoding="utf-8").splitlines()
             for number, line in enumerate(lines, start=1):
                 match = INCLUDE.match(line)
-                wrong = match and problem_with(folder, match[1])
+                wrong = match and problem_with(file.relative_to(root).parts, match[1])
                 if wrong:
                     found.append(f"{file.relative_to(root)}:{number}: "
                                  f'"{match[1]}" {wrong}')

@@ -5,7 +5,7 @@ import pathlib
 import tempfile
 import unittest
 
-import includes
+from tests.structure import includes
 
 
 class Includes(unittest.TestCase):
@@ -45,7 +45,30 @@ class Includes(unittest.TestCase):
                               config__a='#include "config/values.hpp"\n')
         self.assertEqual(1, len(wrong))
         self.assertIn("actors/a.hpp:1", wrong[0])
-        self.assertIn("for server/ alone", wrong[0])
+        self.assertIn("for cli, admin, server alone", wrong[0])
+
+    def test_refuses_a_folder_of_the_same_row(self):
+        self.assertEqual(
+            ['rules/a.hpp:1: "cluster/links/hub.hpp" reaches sideways, from rules/ to cluster/'],
+            self.problems(rules__a='#include "cluster/links/hub.hpp"\n'))
+
+    def test_refuses_the_operators_interfaces_in_the_server(self):
+        wrong = self.problems(server__broker='#include "admin/http_service.hpp"\n',
+                              admin__a='#include "server/broker.hpp"\n'
+                                       '#include "config/load.hpp"\n')
+        self.assertEqual(1, len(wrong))
+        self.assertIn("upwards, from server/ to admin/", wrong[0])
+
+    def test_refuses_a_higher_layer_of_the_same_folder(self):
+        wrong = self.problems(rules__sql__a='#include "rules/sinks/engine.hpp"\n',
+                              rules__sinks__a='#include "rules/sql/value.hpp"\n')
+        self.assertEqual(1, len(wrong))
+        self.assertIn("upwards, from rules/sql/ to rules/sinks/", wrong[0])
+
+    def test_refuses_a_folder_that_is_in_no_row(self):
+        (self.root / "misc").mkdir()
+        (self.root / "misc" / "CMakeLists.txt").touch()
+        self.assertEqual(["misc/ is in no row of the layout"], self.problems())
 
     def test_refuses_tests_and_unknown_folders(self):
         wrong = self.problems(

@@ -1,15 +1,21 @@
-troupe_library(test_support SOURCES
-  broker.cpp bytes.cpp client.cpp packet.cpp proxy_header.cpp
-  websocket.cpp
-  DEPENDS Boost::headers)
-troupe_knows_paths(broker.cpp)
-troupe_test(test_support SOURCES packet_test.cpp DEPENDS troupe::test_support)
+add_library(troupe_test_main OBJECT test_main.cpp)
+target_link_libraries(troupe_test_main PRIVATE troupe_test_options)
 
-# What tests in Python use.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-foreach(name fault_proxy processes)
-  add_test(NAME test_support_${name} COMMAND
-    Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set_tests_properties(test_support_${name} PROPERTIES
-    LABELS support TIMEOUT 60 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
-endforeach()
+troupe_test_library(test_paths)
+target_sources(troupe_test_paths PRIVATE paths.cpp)
+set_property(SOURCE paths.cpp PROPERTY COMPILE_DEFINITIONS
+  TROUPE_SOURCE_DIR="${PROJECT_SOURCE_DIR}"
+  TROUPE_BINARY_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+
+troupe_test_library(test_support DEPENDS troupe::test_paths Boost::headers)
+troupe_batch(troupe_test_support broker.cpp bytes.cpp client.cpp packet.cpp
+  proxy_header.cpp websocket.cpp)
+
+# Tests preload it into a broker to make its system calls fail.
+add_library(server_faults MODULE faults.c)
+target_compile_definitions(server_faults PRIVATE _GNU_SOURCE)
+target_link_libraries(server_faults PRIVATE ${CMAKE_DL_LIBS})
+
+troupe_test_program(support TIER quick LABELS support DEPENDS troupe::test_support)
+troupe_suites(support packet_test.cpp)
+troupe_scripts(support TIER quick LABELS support TIMEOUT 60 SCRIPTS fault_proxy processes)

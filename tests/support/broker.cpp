@@ -1,5 +1,7 @@
 #include "tests/support/broker.hpp"
 
+#include "tests/support/paths.hpp"
+
 #include <chrono>
 #include <cstdlib>
 #include <fcntl.h>
@@ -158,7 +160,7 @@ broker::~broker() {
 void broker::start(const std::vector<std::string>& settings,
                    const std::string& name, std::size_t count) {
   static unsigned next_port = 7'000; // for other nodes, at `own_address`
-  const auto program = TROUPE_BINARY_DIR "/" + name;
+  const auto program = program_path(name);
   auto all = settings;
   if (const auto* more = std::getenv("TROUPE_TEST_SETTINGS")) {
     std::istringstream in{more};

@@ -7,7 +7,7 @@ namespace troupe::test {
 
 namespace {
 
-bytes property(property_id id, std::string_view value) {
+bytes property_bytes(property_id id, std::string_view value) {
   return u8(static_cast<unsigned>(id)) + bytes{value};
 }
 
@@ -74,58 +74,58 @@ bytes with_flags(bytes packet, unsigned flags) {
 
 namespace prop {
 bytes payload_format(unsigned x) {
-  return property(property_id::payload_format_indicator, u8(x));
+  return property_bytes(property_id::payload_format_indicator, u8(x));
 }
 bytes message_expiry(std::uint32_t seconds) {
-  return property(property_id::message_expiry_interval, u32(seconds));
+  return property_bytes(property_id::message_expiry_interval, u32(seconds));
 }
 bytes content_type(std::string_view x) {
-  return property(property_id::content_type, text(x));
+  return property_bytes(property_id::content_type, text(x));
 }
 bytes response_topic(std::string_view x) {
-  return property(property_id::response_topic, text(x));
+  return property_bytes(property_id::response_topic, text(x));
 }
 bytes correlation_data(std::string_view x) {
-  return property(property_id::correlation_data, text(x));
+  return property_bytes(property_id::correlation_data, text(x));
 }
 bytes subscription_identifier(std::uint32_t x) {
-  return property(property_id::subscription_identifier, variable(x));
+  return property_bytes(property_id::subscription_identifier, variable(x));
 }
 bytes session_expiry(std::uint32_t seconds) {
-  return property(property_id::session_expiry_interval, u32(seconds));
+  return property_bytes(property_id::session_expiry_interval, u32(seconds));
 }
 bytes authentication_method(std::string_view x) {
-  return property(property_id::authentication_method, text(x));
+  return property_bytes(property_id::authentication_method, text(x));
 }
 bytes authentication_data(std::string_view x) {
-  return property(property_id::authentication_data, text(x));
+  return property_bytes(property_id::authentication_data, text(x));
 }
 bytes request_problem_information(unsigned x) {
-  return property(property_id::request_problem_information, u8(x));
+  return property_bytes(property_id::request_problem_information, u8(x));
 }
 bytes will_delay(std::uint32_t seconds) {
-  return property(property_id::will_delay_interval, u32(seconds));
+  return property_bytes(property_id::will_delay_interval, u32(seconds));
 }
 bytes request_response_information(unsigned x) {
-  return property(property_id::request_response_information, u8(x));
+  return property_bytes(property_id::request_response_information, u8(x));
 }
 bytes reason_string(std::string_view x) {
-  return property(property_id::reason_string, text(x));
+  return property_bytes(property_id::reason_string, text(x));
 }
 bytes receive_maximum(unsigned x) {
-  return property(property_id::receive_maximum, u16(x));
+  return property_bytes(property_id::receive_maximum, u16(x));
 }
 bytes topic_alias_maximum(unsigned x) {
-  return property(property_id::topic_alias_maximum, u16(x));
+  return property_bytes(property_id::topic_alias_maximum, u16(x));
 }
 bytes topic_alias(unsigned x) {
-  return property(property_id::topic_alias, u16(x));
+  return property_bytes(property_id::topic_alias, u16(x));
 }
 bytes user(std::string_view name, std::string_view value) {
-  return property(property_id::user_property, text(name) + text(value));
+  return property_bytes(property_id::user_property, text(name) + text(value));
 }
 bytes maximum_packet_size(std::uint32_t x) {
-  return property(property_id::maximum_packet_size, u32(x));
+  return property_bytes(property_id::maximum_packet_size, u32(x));
 }
 } // namespace prop
 

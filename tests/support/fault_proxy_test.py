@@ -6,7 +6,7 @@ import time
 import unittest
 from collections.abc import Callable
 
-from fault_proxy import FaultProxy, Mesh, reset
+from tests.support.fault_proxy import FaultProxy, Mesh, reset
 
 PATIENCE = 30.0
 

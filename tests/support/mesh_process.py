@@ -13,7 +13,7 @@ import subprocess
 import sys
 from collections.abc import Sequence
 
-from fault_proxy import Mesh
+from tests.support.fault_proxy import Mesh
 
 THERE, BACK = "there", "back"
 

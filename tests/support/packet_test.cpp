@@ -2,6 +2,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(packet_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -105,3 +107,5 @@ BOOST_AUTO_TEST_CASE(knows_well_formed_text) {
         bytes{"\xF4\x90\x80\x80"}, bytes{"\xE2\x82"}, bytes{"\xFF"}})
     BOOST_TEST(!is_text(bad));
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -10,8 +10,8 @@ import sys
 import tempfile
 import unittest
 
-from processes import (KILL, STOP, Failed, Fault, Observer, Process,
-                       carry_out, make_plan, sleep)
+from tests.support.processes import (KILL, STOP, Failed, Fault, Observer, Process, carry_out,
+                                     make_plan, sleep)
 
 # Counts on, ten times a second.
 PROGRAM = """

@@ -4,7 +4,7 @@
 
 namespace troupe::test {
 
-using namespace cluster;
+using namespace shard;
 
 agreement::agreement(std::uint16_t shards,
                      std::function<void(const std::string& what)> wrong)

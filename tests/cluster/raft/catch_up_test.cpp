@@ -4,7 +4,10 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(catch_up_test)
+
 using namespace troupe::cluster;
+using namespace troupe::shard;
 using namespace troupe::test;
 
 namespace {
@@ -265,5 +268,7 @@ BOOST_AUTO_TEST_CASE(a_state_decides_what_was_proposed_and_is_in_it) {
   all.a.turn();
   all_are_equal(all);
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,11 +1,14 @@
 // What one replica does, message by message and write by write.
 
-#include "cluster/raft/raft_records.hpp"
+#include "shard/log/raft_records.hpp"
 #include "tests/cluster/raft/three.hpp"
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(log_test)
+
 using namespace troupe::cluster;
+using namespace troupe::shard;
 using namespace troupe::test;
 using troupe::storage::storage_error;
 
@@ -375,5 +378,7 @@ BOOST_AUTO_TEST_CASE(a_log_that_is_not_the_states_is_refused) {
   BOOST_CHECK_EXCEPTION(one.start(1), storage_error,
                         refused("begins with entry 2"));
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -5,7 +5,10 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(member_log_test)
+
 using namespace troupe::cluster;
+using namespace troupe::shard;
 using namespace troupe::test;
 using namespace std::chrono_literals;
 
@@ -50,3 +53,5 @@ BOOST_AUTO_TEST_CASE(an_entry_that_is_offered_again_keeps_its_first_time) {
   BOOST_CHECK(committed[0].second == start_time);
   BOOST_CHECK(committed[1].second == start_time + 1s);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

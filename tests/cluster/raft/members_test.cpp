@@ -6,7 +6,10 @@
 
 #include <algorithm>
 
+BOOST_AUTO_TEST_SUITE(members_test)
+
 using namespace troupe::cluster;
+using namespace troupe::shard;
 using namespace troupe::test;
 
 namespace {
@@ -268,5 +271,7 @@ BOOST_AUTO_TEST_CASE(nobody_is_told_to_stand_while_a_change_is_on_its_way) {
   hear(all.b, stand);
   BOOST_CHECK((all.b.log->role() == raft_role::candidate));
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

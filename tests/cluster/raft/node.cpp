@@ -1,10 +1,11 @@
 #include "tests/cluster/raft/node.hpp"
 
-#include "cluster/log_codec.hpp"
+#include "shard/log_codec.hpp"
 
 namespace troupe::test {
 
 using namespace cluster;
+using namespace shard;
 
 namespace {
 
@@ -33,7 +34,7 @@ raft_node::replica::replica(const shard_options& options, memory_rows found)
 }
 
 disk_finds raft_node::replica::find(const disk_wants& what) const {
-  return cluster::find(disk, shard, times, what);
+  return shard::find(disk, shard, times, what);
 }
 
 void raft_node::replica::apply(command& x, time_point now) {

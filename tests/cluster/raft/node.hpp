@@ -4,7 +4,7 @@
 
 #include "cluster/raft/raft_log.hpp"
 #include "storage/log_store.hpp"
-#include "tests/cluster/row_store.hpp"
+#include "tests/shard/row_store.hpp"
 #include "tests/storage/support/faulty_env.hpp"
 #include "tests/support/temporary_directory.hpp"
 
@@ -43,7 +43,7 @@ class raft_node;
 /// The rows of a shard, and where its log goes on.
 struct stored_state {
   memory_rows rows;
-  cluster::log_start start;
+  shard::log_start start;
 };
 
 /// What is around a node.
@@ -53,26 +53,26 @@ public:
   virtual std::uint64_t random(std::uint64_t from, std::uint64_t to) = 0;
   /// There may be something for its disk: `write` is due some time.
   virtual void to_write(raft_node& by) = 0;
-  virtual void send(cluster::node_id from, cluster::node_id to,
-                    std::uint16_t shard, std::vector<std::uint8_t> message) = 0;
+  virtual void send(shard::node_id from, shard::node_id to, std::uint16_t shard,
+                    std::vector<std::uint8_t> message) = 0;
   /// @param entry  its bytes; empty for Raft's own.
   /// @param own    proposed by this node, in this life.
-  virtual void applied(cluster::node_id by, std::uint16_t shard,
-                       cluster::log_index index, const std::string& entry,
+  virtual void applied(shard::node_id by, std::uint16_t shard,
+                       shard::log_index index, const std::string& entry,
                        bool own) = 0;
   /// What `to` needs in place of entries. The answer goes to `state_sent`.
   virtual void
-  send_state(cluster::node_id /*from*/, cluster::node_id /*to*/,
+  send_state(shard::node_id /*from*/, shard::node_id /*to*/,
              std::uint16_t /*shard*/,
              const std::shared_ptr<const stored_state>& /*state*/) {
     wrong("a state is needed, though no log is trimmed");
   }
   virtual void granted(std::uint16_t shard,
-                       const std::vector<cluster::claim_granted>& all) = 0;
+                       const std::vector<shard::claim_granted>& all) = 0;
   virtual void lost(std::uint16_t shard, const std::string& entry) = 0;
-  virtual void leads(cluster::node_id by, std::uint16_t shard,
+  virtual void leads(shard::node_id by, std::uint16_t shard,
                      std::uint64_t term) = 0;
-  virtual void rows(std::uint16_t shard, cluster::log_index index,
+  virtual void rows(std::uint16_t shard, shard::log_index index,
                     lines&& dump) = 0;
   virtual void truncated() = 0;
   virtual void members_changed() {}
@@ -96,10 +96,10 @@ struct node_shape {
 class raft_node {
 public:
   /// Off.
-  raft_node(cluster::node_id id, node_world& world, const node_shape& shape);
+  raft_node(shard::node_id id, node_world& world, const node_shape& shape);
   ~raft_node();
 
-  cluster::node_id id() const noexcept { return id_; }
+  shard::node_id id() const noexcept { return id_; }
   bool up() const noexcept { return engine_ != nullptr; }
   /// Counts starts and crashes.
   std::uint64_t life() const noexcept { return life_; }
@@ -113,22 +113,22 @@ public:
   const cluster::raft_log& log(std::uint16_t shard) const {
     return *replicas_[shard]->log;
   }
-  cluster::log_index applied(std::uint16_t shard) const {
+  shard::log_index applied(std::uint16_t shard) const {
     return replicas_[shard]->applied;
   }
-  void propose(std::uint16_t shard, std::vector<cluster::command> commands);
+  void propose(std::uint16_t shard, std::vector<shard::command> commands);
   void receive(std::uint16_t shard, const std::vector<std::uint8_t>& message);
   void campaign(std::uint16_t shard);
   /// Where it leads: has another node lead.
-  void transfer(std::uint16_t shard, cluster::node_id to);
+  void transfer(std::uint16_t shard, shard::node_id to);
   /// A state from another node is being written.
-  bool expect(std::uint16_t shard, cluster::log_index index);
+  bool expect(std::uint16_t shard, shard::log_index index);
   /// Puts it in place of the one that is here. @param whole  false: it will
   /// crash before it comes to the log.
   void install(std::uint16_t shard, const stored_state& state, bool whole);
-  void state_sent(std::uint16_t shard, cluster::node_id to,
-                  std::optional<cluster::log_index> index);
-  void change(std::uint16_t shard, const cluster::member_change& x);
+  void state_sent(std::uint16_t shard, shard::node_id to,
+                  std::optional<shard::log_index> index);
+  void change(std::uint16_t shard, const shard::member_change& x);
   void leader_is_dead(std::uint16_t shard);
   void read(std::uint16_t shard, cluster::read_callback done);
   /// Its disk writes what it was given. @returns false: nothing.
@@ -141,53 +141,53 @@ public:
 
 private:
   struct proposal {
-    cluster::log_index index;
+    shard::log_index index;
     std::string bytes;
   };
   struct replica {
-    replica(const cluster::shard_options& options, memory_rows found);
-    cluster::disk_finds find(const cluster::disk_wants& what) const;
-    void apply(cluster::command& x, time_point now);
+    replica(const shard::shard_options& options, memory_rows found);
+    shard::disk_finds find(const shard::disk_wants& what) const;
+    void apply(shard::command& x, time_point now);
     /// Answers what the state asked its disk.
     void answer_reads();
 
     std::uint16_t shard;
     recorder effects;
-    std::vector<cluster::disk_wants> reads;
+    std::vector<shard::disk_wants> reads;
     memory_rows disk; ///< as it is read, synced or not
-    cluster::shard_state_machine state;
+    shard::shard_state_machine state;
     std::unique_ptr<cluster::raft_log> log;
-    cluster::log_start start; ///< of its state
-    cluster::log_index applied = 0;
-    cluster::log_index last_seen = 0; ///< in the log
-    time_point proposed_at{};         ///< time of the last entry proposed
-    std::map<cluster::entry_ptr, proposal> proposed;
+    shard::log_start start; ///< of its state
+    shard::log_index applied = 0;
+    shard::log_index last_seen = 0; ///< in the log
+    time_point proposed_at{};       ///< time of the last entry proposed
+    std::map<shard::entry_ptr, proposal> proposed;
   };
   struct outgoing {
-    cluster::node_id to;
+    shard::node_id to;
     std::uint16_t shard;
     std::vector<std::uint8_t> bytes;
   };
 
   struct wish {
     std::uint16_t shard;
-    cluster::log_index from;
-    cluster::log_index to;
+    shard::log_index from;
+    shard::log_index to;
   };
 
-  cluster::shard_options options_of(std::uint16_t shard) const;
+  shard::shard_options options_of(std::uint16_t shard) const;
   storage::log_store_options store_options();
   void open_store();
   cluster::raft_callbacks callbacks(std::uint16_t shard);
-  void committed(std::uint16_t shard, cluster::log_index index,
-                 const cluster::entry_ptr& entry);
+  void committed(std::uint16_t shard, shard::log_index index,
+                 const shard::entry_ptr& entry);
   /// Has the rows searched for what nobody needs any more.
   void sweep(std::uint16_t shard);
-  void hand_over(std::uint16_t shard, std::vector<cluster::command> commands);
+  void hand_over(std::uint16_t shard, std::vector<shard::command> commands);
   /// What the states want proposed, where they lead.
   void propose_next();
   void send(outgoing what);
-  void send_state(std::uint16_t shard, cluster::node_id to);
+  void send_state(std::uint16_t shard, shard::node_id to);
   /// Reads older entries for followers; now and then it cannot.
   void fetch();
   /// Turns until the engine has nothing more to do.
@@ -197,7 +197,7 @@ private:
   void keep_suffixes(const std::vector<std::vector<std::string>>& before);
   void bring_suffixes_back();
 
-  cluster::node_id id_;
+  shard::node_id id_;
   node_world& world_;
   node_shape shape_;
   temporary_directory home_;

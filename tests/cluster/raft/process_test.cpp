@@ -3,7 +3,7 @@
 
 #include "cluster/raft/raft_log.hpp"
 #include "storage/log_store.hpp"
-#include "tests/cluster/support.hpp"
+#include "tests/shard/support.hpp"
 #include "tests/storage/support/faulty_env.hpp"
 #include "tests/support/temporary_directory.hpp"
 
@@ -16,7 +16,10 @@
 #include <thread>
 #include <unistd.h>
 
+BOOST_AUTO_TEST_SUITE(process_test)
+
 using namespace troupe::cluster;
+using namespace troupe::shard;
 using namespace troupe::test;
 
 namespace {
@@ -117,5 +120,7 @@ BOOST_AUTO_TEST_CASE(engines_on_several_threads_do_not_meet) {
   for (const auto x : counts)
     BOOST_TEST(x == 501U);
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,11 +1,14 @@
 // What a replica has on its disk beside the shard's commands.
 
 #include "cluster/raft/log_history.hpp"
-#include "cluster/raft/raft_records.hpp"
+#include "shard/log/raft_records.hpp"
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(records_test)
+
 using namespace troupe::cluster;
+using namespace troupe::shard;
 
 namespace {
 
@@ -85,5 +88,7 @@ BOOST_AUTO_TEST_CASE(a_history_knows_terms_and_members_since_its_start) {
   BOOST_CHECK((all.at(14) == log_start{14, 3, three}));
   BOOST_CHECK(all.members() == three);
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

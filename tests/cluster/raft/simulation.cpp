@@ -7,6 +7,7 @@
 namespace troupe::test {
 
 using namespace cluster;
+using namespace shard;
 
 namespace {
 

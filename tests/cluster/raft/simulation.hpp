@@ -5,7 +5,7 @@
 
 #include "tests/cluster/raft/agreement.hpp"
 #include "tests/cluster/raft/node.hpp"
-#include "tests/cluster/random_commands.hpp"
+#include "tests/shard/random_commands.hpp"
 
 #include <functional>
 #include <map>
@@ -72,21 +72,18 @@ private:
     return std::uniform_int_distribution<std::uint64_t>{from, to}(random_);
   }
   void to_write(raft_node& by) override;
-  void send(cluster::node_id from, cluster::node_id to, std::uint16_t shard,
+  void send(shard::node_id from, shard::node_id to, std::uint16_t shard,
             std::vector<std::uint8_t> message) override;
-  void applied(cluster::node_id by, std::uint16_t shard,
-               cluster::log_index index, const std::string& entry,
-               bool own) override;
-  void send_state(cluster::node_id from, cluster::node_id to,
-                  std::uint16_t shard,
+  void applied(shard::node_id by, std::uint16_t shard, shard::log_index index,
+               const std::string& entry, bool own) override;
+  void send_state(shard::node_id from, shard::node_id to, std::uint16_t shard,
                   const std::shared_ptr<const stored_state>& state) override;
   void granted(std::uint16_t shard,
-               const std::vector<cluster::claim_granted>& all) override;
+               const std::vector<shard::claim_granted>& all) override;
   void lost(std::uint16_t shard, const std::string& entry) override;
-  void leads(cluster::node_id by, std::uint16_t shard,
+  void leads(shard::node_id by, std::uint16_t shard,
              std::uint64_t term) override;
-  void rows(std::uint16_t shard, cluster::log_index index,
-            lines&& dump) override;
+  void rows(std::uint16_t shard, shard::log_index index, lines&& dump) override;
   void truncated() override { ++counters_.truncations; }
   void members_changed() override { ++counters_.changes; }
   void wrong(const std::string& what) override;
@@ -94,7 +91,7 @@ private:
   bool chance(double probability) {
     return std::bernoulli_distribution{probability}(random_);
   }
-  raft_node& node(cluster::node_id id) {
+  raft_node& node(shard::node_id id) {
     return *nodes_[static_cast<std::size_t>(id) - 1];
   }
   raft_node& any_node() { return *nodes_[random(0, nodes_.size() - 1)]; }
@@ -126,9 +123,9 @@ private:
   bool calm_ = false;
   double drop_ = 0;
   std::uint64_t delay_max_ms_ = 8;
-  std::set<std::pair<cluster::node_id, cluster::node_id>> cut_;
-  std::set<cluster::node_id> slow_;    ///< writes take long
-  std::set<cluster::node_id> writing_; ///< a write is on its way
+  std::set<std::pair<shard::node_id, shard::node_id>> cut_;
+  std::set<shard::node_id> slow_;    ///< writes take long
+  std::set<shard::node_id> writing_; ///< a write is on its way
   agreement agreed_{simulated_shards,
                     [this](const std::string& what) { wrong(what); }};
   std::optional<std::string> wrong_;

@@ -5,6 +5,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(simulation_test)
+
 using namespace troupe::test;
 
 namespace {
@@ -115,5 +117,7 @@ BOOST_AUTO_TEST_CASE(a_log_that_is_not_reset_behind_a_state_is_noticed) {
 BOOST_AUTO_TEST_CASE(a_read_that_asks_nobody_is_noticed) {
   is_noticed(broken_rule::reads_ask_a_majority);
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,12 +1,14 @@
 // Logs that begin later than with their first entry.
 
-#include "cluster/log_codec.hpp"
-#include "cluster/raft/raft_records.hpp"
+#include "shard/log/raft_records.hpp"
+#include "shard/log_codec.hpp"
 #include "tests/cluster/raft/three.hpp"
 
 #include <boost/test/unit_test.hpp>
 
-using namespace troupe::cluster;
+BOOST_AUTO_TEST_SUITE(start_test)
+
+using namespace troupe::shard;
 using namespace troupe::test;
 using troupe::storage::storage_error;
 
@@ -144,5 +146,7 @@ BOOST_AUTO_TEST_CASE(members_are_those_of_what_is_applied) {
   BOOST_CHECK(
     (members(3) == log_members{{node_id{1}, node_id{2}}, {node_id{3}}}));
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -4,7 +4,10 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(succession_test)
+
 using namespace troupe::cluster;
+using namespace troupe::shard;
 using namespace troupe::test;
 
 namespace {
@@ -136,5 +139,7 @@ BOOST_AUTO_TEST_CASE(without_a_majority_a_question_fails_in_time) {
   BOOST_REQUIRE_EQUAL(of_c.all.size(), 1U);
   BOOST_TEST(!of_c.all[0]);
 }
+
+BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -5,6 +5,7 @@
 namespace troupe::test {
 
 using namespace cluster;
+using namespace shard;
 
 namespace {
 

@@ -4,8 +4,8 @@
 
 #include "cluster/raft/raft_log.hpp"
 #include "storage/log_store.hpp"
-#include "tests/cluster/row_store.hpp"
-#include "tests/cluster/support.hpp"
+#include "tests/shard/row_store.hpp"
+#include "tests/shard/support.hpp"
 #include "tests/storage/support/faulty_env.hpp"
 #include "tests/support/temporary_directory.hpp"
 
@@ -20,10 +20,10 @@ namespace troupe::test {
 inline constexpr std::uint16_t by_hand_shard = 2;
 
 /// An entry that is known from its one command.
-cluster::entry_ptr by_hand_entry(const std::string& topic);
+shard::entry_ptr by_hand_entry(const std::string& topic);
 
 /// The members that a log begins with: nodes 1 to `voters`.
-cluster::log_start first_members(std::uint64_t voters);
+shard::log_start first_members(std::uint64_t voters);
 
 class replica {
 public:
@@ -35,7 +35,7 @@ public:
 
   /// With what is on its disk, and in `options`.
   /// @param turns  false: the test hands something over before the first turn.
-  void start(cluster::log_index applied = 0, bool turns = true);
+  void start(shard::log_index applied = 0, bool turns = true);
   void stop();
   /// What was not synced is gone.
   void cut_power();
@@ -50,16 +50,16 @@ public:
   std::unique_ptr<cluster::raft_log> log;
   time_point now = start_time;
   std::deque<std::pair<std::uint64_t, std::vector<std::uint8_t>>> sent;
-  std::vector<cluster::log_index> indexes; ///< of proposals
+  std::vector<shard::log_index> indexes; ///< of proposals
   lines committed;
   lines lost;
   lines undecided;
   std::size_t refused = 0; ///< changes of members
   lines states;            ///< that it was asked to send
-  std::deque<std::pair<cluster::log_index, cluster::log_index>> fetches;
+  std::deque<std::pair<shard::log_index, shard::log_index>> fetches;
   bool reads = true;    ///< `write` reads older entries, too
   std::size_t read = 0; ///< how often it did
-  std::vector<cluster::entry_ptr> given_back;
+  std::vector<shard::entry_ptr> given_back;
 
 private:
   cluster::raft_callbacks callbacks();

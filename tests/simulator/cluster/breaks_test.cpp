@@ -11,9 +11,12 @@
 #include <iostream>
 #include <string_view>
 
+BOOST_AUTO_TEST_SUITE(breaks_test)
+
 using namespace troupe::simulator;
-using troupe::cluster::rule;
+using troupe::shard::rule;
 using early = nodes_shape::early;
+using unsynced = nodes_shape::unsynced;
 
 namespace {
 
@@ -46,7 +49,7 @@ void finds(cluster_options how, std::initializer_list<const char*> expected,
 
 void finds(rule what, std::initializer_list<const char*> expected,
            std::uint32_t first = 1) {
-  if (!troupe::cluster::rules_can_break) {
+  if (!troupe::shard::rules_can_break) {
     std::cout << "a program without assertions has no rules to break\n";
     return;
   }
@@ -64,6 +67,30 @@ BOOST_AUTO_TEST_CASE(a_leader_whose_own_disk_is_enough_is_noticed) {
 BOOST_AUTO_TEST_CASE(applying_before_the_commit_is_noticed) {
   finds(cluster_options{.nodes = {.acts_early = early::everybody}},
         {"I", "node", "replicas", "session"}, 2);
+}
+
+BOOST_AUTO_TEST_CASE(an_acknowledgement_before_a_majority_has_it_is_noticed) {
+  finds({.disk_faults = true,
+         .nodes = {.acts_early = early::leader, .faulty_nodes = 1}},
+        {"I", "replicas"});
+}
+
+BOOST_AUTO_TEST_CASE(a_node_that_does_not_wait_for_its_own_disk_is_noticed) {
+  finds({.disk_faults = true,
+         .nodes = {.before_sync = unsynced::reported, .faulty_nodes = 1}},
+        {"I", "node", "replicas"});
+}
+
+BOOST_AUTO_TEST_CASE(a_reply_before_the_fsync_is_noticed) {
+  finds({.disk_faults = true,
+         .nodes = {.before_sync = unsynced::replied, .faulty_nodes = 2}},
+        {"I", "node", "replicas"});
+}
+
+BOOST_AUTO_TEST_CASE(applying_before_the_fsync_is_noticed) {
+  finds({.disk_faults = true,
+         .nodes = {.before_sync = unsynced::applied, .faulty_nodes = 2}},
+        {"I", "node", "replicas"});
 }
 
 BOOST_AUTO_TEST_CASE(a_proposal_that_counts_twice_is_noticed) {
@@ -86,3 +113,5 @@ BOOST_AUTO_TEST_CASE(the_time_of_a_new_leaders_clock_is_noticed) {
   finds(cluster_options{.nodes = {.agree_on_time = false}},
         {"I", "session", "live"});
 }
+
+BOOST_AUTO_TEST_SUITE_END()

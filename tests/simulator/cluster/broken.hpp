@@ -1,22 +1,22 @@
 #pragma once
-// Rules of `cluster/rules.hpp` that tests break.
+// Rules of `shard/rules.hpp` that tests break.
 
-#include "cluster/rules.hpp"
+#include "shard/rules.hpp"
 
 namespace troupe::simulator {
 
 /// While it lasts a rule is broken; in a program without assertions it is not.
 class broken {
 public:
-  explicit broken(cluster::rule x) { set(x); }
-  ~broken() { set(cluster::rule::none); }
+  explicit broken(shard::rule x) { set(x); }
+  ~broken() { set(shard::rule::none); }
   broken(const broken&) = delete;
   broken& operator=(const broken&) = delete;
 
 private:
-  static void set([[maybe_unused]] cluster::rule x) {
+  static void set([[maybe_unused]] shard::rule x) {
 #ifndef NDEBUG
-    cluster::broken_rule = x;
+    shard::broken_rule = x;
 #endif
   }
 };

@@ -1,9 +1,9 @@
 #pragma once
 // Breaks a rule: a node acts on entries before they are committed.
 
-#include "cluster/log/replicated_log.hpp"
-#include "cluster/log_codec.hpp"
-#include "cluster/raft/raft_records.hpp"
+#include "shard/log/raft_records.hpp"
+#include "shard/log/replicated_log.hpp"
+#include "shard/log_codec.hpp"
 #include "storage/log_store.hpp"
 
 #include <deque>
@@ -14,12 +14,12 @@
 namespace troupe::simulator {
 
 /// Reports what this node has on its own disk for committed.
-class early_log final : public cluster::replicated_log {
+class early_log final : public shard::replicated_log {
 public:
   /// @param acts  whether it does so now, or waits as it should.
   early_log(std::uint16_t shard, storage::log_store& store,
-            const cluster::time_base& times, cluster::log_index applied,
-            cluster::replicated_log::committed next, std::function<bool()> acts)
+            const shard::time_base& times, shard::log_index applied,
+            shard::replicated_log::committed next, std::function<bool()> acts)
     : shard_(shard),
       store_(store),
       times_(times),
@@ -27,11 +27,11 @@ public:
       next_(std::move(next)),
       acts_(std::move(acts)) {}
 
-  void begin(std::unique_ptr<cluster::replicated_log> log) {
+  void begin(std::unique_ptr<shard::replicated_log> log) {
     log_ = std::move(log);
   }
   /// For the log that is behind this one.
-  void commit(cluster::log_index index, const cluster::entry_ptr& entry) {
+  void commit(shard::log_index index, const shard::entry_ptr& entry) {
     tell(index, entry);
     if (!queue_.empty() && log_->outstanding() == 0) {
       log_->propose(std::move(queue_.front()));
@@ -45,18 +45,18 @@ public:
     return log_->outstanding();
   }
   std::size_t take_size() noexcept override { return log_->take_size(); }
-  cluster::log_index propose(cluster::entry_ptr entry) override {
+  shard::log_index propose(shard::entry_ptr entry) override {
     own_ = entry;
     if (log_->outstanding() == 0)
       return log_->propose(std::move(entry));
     queue_.push_back(std::move(entry)); // the one before it was told too early
     return 0;
   }
-  void appended(cluster::log_index index) override {
+  void appended(shard::log_index index) override {
     log_->appended(index);
     if (index == 0 || !acts_())
       return;
-    std::deque<std::pair<cluster::log_index, cluster::entry_ptr>> all;
+    std::deque<std::pair<shard::log_index, shard::entry_ptr>> all;
     store_.read(shard_, told_ + 1,
                 [&](std::uint64_t at, std::span<const std::uint8_t> in) {
                   if (at <= index)
@@ -68,19 +68,19 @@ public:
   }
 
 private:
-  cluster::entry_ptr read(std::span<const std::uint8_t> in) const {
-    const auto x = cluster::decode_raft_entry(in);
-    if (x.bytes.empty() || x.type == cluster::entry_type::members)
-      return std::make_shared<cluster::log_entry>();
-    auto entry = std::make_shared<cluster::log_entry>(
-      cluster::decode_entry(x.bytes, times_));
+  shard::entry_ptr read(std::span<const std::uint8_t> in) const {
+    const auto x = shard::decode_raft_entry(in);
+    if (x.bytes.empty() || x.type == shard::entry_type::members)
+      return std::make_shared<shard::log_entry>();
+    auto entry =
+      std::make_shared<shard::log_entry>(shard::decode_entry(x.bytes, times_));
     if (own_ == nullptr || entry->from != own_->from
         || entry->number != own_->number)
       return entry;
     own_->at = entry->at;
     return own_;
   }
-  void tell(cluster::log_index index, const cluster::entry_ptr& entry) {
+  void tell(shard::log_index index, const shard::entry_ptr& entry) {
     if (index <= told_)
       return;
     told_ = index;
@@ -89,13 +89,13 @@ private:
 
   std::uint16_t shard_;
   storage::log_store& store_;
-  const cluster::time_base& times_;
-  cluster::log_index told_;
-  cluster::replicated_log::committed next_;
+  const shard::time_base& times_;
+  shard::log_index told_;
+  shard::replicated_log::committed next_;
   std::function<bool()> acts_;
-  std::unique_ptr<cluster::replicated_log> log_;
-  cluster::entry_ptr own_; ///< proposed last
-  std::deque<cluster::entry_ptr> queue_;
+  std::unique_ptr<shard::replicated_log> log_;
+  shard::entry_ptr own_; ///< proposed last
+  std::deque<shard::entry_ptr> queue_;
 };
 
 } // namespace troupe::simulator

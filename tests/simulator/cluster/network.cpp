@@ -6,26 +6,27 @@
 namespace troupe::simulator {
 
 using namespace std::chrono_literals;
-using links::bytes_view;
-using links::cause;
-using links::link_end;
+using cluster::links::bytes_view;
+using cluster::links::cause;
+using cluster::links::link_end;
 
 /// One end of a stream.
-struct network::side final : links::link_events {
+struct network::side final : cluster::links::link_events {
   side(network& its_network, std::uint32_t its_node, std::uint32_t its_peer,
-       link_end::role role, const links::hello& own,
-       std::optional<links::pairing::place> at)
+       link_end::role role, const cluster::links::hello& own,
+       std::optional<cluster::links::pairing::place> at)
     : all(its_network),
       node(its_node),
       peer(its_peer),
       place(at),
       its(*this, all.limits_, own, role,
-          role == link_end::role::dials ? links::node_id{its_peer + 1U}
-                                        : links::node_id::none,
+          role == link_end::role::dials ? cluster::links::node_id{its_peer + 1U}
+                                        : cluster::links::node_id::none,
           all.now_) {}
 
-  std::optional<links::ending> judge(const links::hello& theirs,
-                                     links::hello& own) override {
+  std::optional<cluster::links::ending>
+  judge(const cluster::links::hello& theirs,
+        cluster::links::hello& own) override {
     auto& rules = all.nodes_[node].pairs[peer];
     if (!place)
       place = rules.begin(own);
@@ -33,7 +34,7 @@ struct network::side final : links::link_events {
     all.close(node, peer, made.give_way);
     return made.refused;
   }
-  void on_up(const links::hello& theirs) override {
+  void on_up(const cluster::links::hello& theirs) override {
     all.close(node, peer, all.nodes_[node].pairs[peer].come_up(*place, theirs));
     up = true;
     ++all.came_up;
@@ -45,7 +46,7 @@ struct network::side final : links::link_events {
     return true;
   }
   void on_full(bool) override {}
-  void on_end(const links::ending&) override {
+  void on_end(const cluster::links::ending&) override {
     up = false;
     if (place)
       all.nodes_[node].pairs[peer].end(*place);
@@ -54,7 +55,7 @@ struct network::side final : links::link_events {
   network& all;
   std::uint32_t node;
   std::uint32_t peer;
-  std::optional<links::pairing::place> place;
+  std::optional<cluster::links::pairing::place> place;
   bool up = false;
   bool closed = false; ///< it has nothing more to do with the stream
   std::vector<std::uint8_t> coming{}; ///< was sent by the other end
@@ -74,7 +75,7 @@ network::network(random_source& random, network_events& events)
     auto& own = nodes_[i].own;
     own.cluster.fill(7);
     own.cluster_name = "simulated";
-    own.node = links::node_id{i + 1U};
+    own.node = cluster::links::node_id{i + 1U};
     own.node_name = "n" + std::to_string(i + 1);
   }
 }
@@ -87,7 +88,7 @@ void network::node_starts(std::uint32_t node) {
   auto& x = nodes_[node];
   ++x.own.incarnation;
   x.own.instance = 1 + one_of(1'000'000'000);
-  x.pairs.fill(links::pairing{});
+  x.pairs.fill(cluster::links::pairing{});
   x.next_dial = {};
   x.up = true;
   x.held = false;
@@ -105,7 +106,8 @@ void network::node_ends(std::uint32_t node, bool refuses) {
       }
 }
 
-void network::send(std::uint32_t from, std::vector<links::letter>& all) {
+void network::send(std::uint32_t from,
+                   std::vector<cluster::links::letter>& all) {
   if (!nodes_[from].up)
     return;
   for (auto& x : all) {
@@ -116,7 +118,7 @@ void network::send(std::uint32_t from, std::vector<links::letter>& all) {
 }
 
 network::side* network::find(std::uint32_t node, std::uint32_t peer,
-                             links::lane by) {
+                             cluster::links::lane by) {
   for (auto& x : streams_)
     for (auto& end : x->ends)
       if (end->node == node && end->peer == peer && end->up
@@ -126,7 +128,7 @@ network::side* network::find(std::uint32_t node, std::uint32_t peer,
 }
 
 void network::close(std::uint32_t node, std::uint32_t peer,
-                    const std::vector<links::pairing::place>& places) {
+                    const std::vector<cluster::links::pairing::place>& places) {
   for (const auto& place : places)
     for (auto& x : streams_)
       for (auto& end : x->ends)
@@ -137,7 +139,8 @@ void network::close(std::uint32_t node, std::uint32_t peer,
 
 // ---- streams ---------------------------------------------------------------
 
-void network::dial(std::uint32_t from, std::uint32_t to, links::lane by) {
+void network::dial(std::uint32_t from, std::uint32_t to,
+                   cluster::links::lane by) {
   auto said = nodes_[from].own;
   said.lane = by;
   const auto place = nodes_[from].pairs[to].begin(said);
@@ -201,14 +204,15 @@ bool network::carry(bool everything) {
 }
 
 void network::tick(std::chrono::milliseconds now) {
-  now_ = links::time_point{now};
+  now_ = cluster::links::time_point{now};
   for (auto& x : streams_)
     for (auto& end : x->ends)
       if (!end->closed && !nodes_[end->node].held)
         end->its.tick(now_);
   for (std::uint32_t from = 0; from < count; ++from)
     for (std::uint32_t to = 0; to < count; ++to)
-      for (const auto by : {links::lane::consensus, links::lane::bulk}) {
+      for (const auto by :
+           {cluster::links::lane::consensus, cluster::links::lane::bulk}) {
         auto& next = nodes_[from].next_dial[to][static_cast<std::size_t>(by)];
         if (from == to || !nodes_[from].up || nodes_[from].held || next > now)
           continue;

@@ -1,8 +1,8 @@
 #pragma once
 // The links of three nodes, over byte streams that break anywhere.
 
-#include "links/hub.hpp"
-#include "links/pairing.hpp"
+#include "cluster/links/hub.hpp"
+#include "cluster/links/pairing.hpp"
 #include "tests/simulator/draws.hpp"
 
 #include <array>
@@ -18,7 +18,8 @@ namespace troupe::simulator {
 class network_events {
 public:
   virtual void on_letter(std::uint32_t at, std::uint32_t from,
-                         std::uint16_t channel, links::bytes_view bytes) = 0;
+                         std::uint16_t channel,
+                         cluster::links::bytes_view bytes) = 0;
   /// The bulk lane is there again; what was on its way before may be lost.
   virtual void on_link_up(std::uint32_t at, std::uint32_t peer) = 0;
   virtual void on_process_ended(std::uint32_t at, std::uint32_t peer) = 0;
@@ -42,7 +43,7 @@ public:
   /// The process does nothing for a while, and others do not notice.
   void hold(std::uint32_t node, bool held) { nodes_[node].held = held; }
   /// Takes them; what has no way is dropped.
-  void send(std::uint32_t from, std::vector<links::letter>& all);
+  void send(std::uint32_t from, std::vector<cluster::links::letter>& all);
 
   /// Carries bytes: some, or all that can be.
   /// @returns whether there were any.
@@ -69,9 +70,10 @@ private:
     bool up = false;
     bool refuses = false;
     bool held = false;
-    links::hello own;
-    std::array<links::pairing, count> pairs;
-    std::array<std::array<std::chrono::milliseconds, links::lanes>, count>
+    cluster::links::hello own;
+    std::array<cluster::links::pairing, count> pairs;
+    std::array<std::array<std::chrono::milliseconds, cluster::links::lanes>,
+               count>
       next_dial{};
   };
   using matrix = std::array<std::array<bool, count>, count>;
@@ -79,15 +81,15 @@ private:
   bool reaches(std::uint32_t a, std::uint32_t b) const {
     return !cut_[a][b] && !cut_[b][a];
   }
-  side* find(std::uint32_t node, std::uint32_t peer, links::lane by);
-  void dial(std::uint32_t from, std::uint32_t to, links::lane by);
+  side* find(std::uint32_t node, std::uint32_t peer, cluster::links::lane by);
+  void dial(std::uint32_t from, std::uint32_t to, cluster::links::lane by);
   void close(std::uint32_t node, std::uint32_t peer,
-             const std::vector<links::pairing::place>& places);
+             const std::vector<cluster::links::pairing::place>& places);
   bool carry(stream& x, std::size_t from, bool everything);
 
   network_events& events_;
-  links::link_limits limits_;
-  links::time_point now_{};
+  cluster::links::link_limits limits_;
+  cluster::links::time_point now_{};
   std::array<process, count> nodes_;
   std::vector<std::unique_ptr<stream>> streams_;
   matrix cut_{};

@@ -1,23 +1,31 @@
 #include "tests/simulator/cluster/nodes.hpp"
 
 #include "actors/shards/shard_actor.hpp"
-#include "cluster/log_codec.hpp"
+#include "shard/log_codec.hpp"
 #include "tests/simulator/cluster/early_log.hpp"
 #include "tests/simulator/stored_rows.hpp"
 
 #include <algorithm>
 #include <fstream>
+#include <iterator>
+#include <variant>
 
 namespace troupe::simulator {
 
 using actors::node_storage;
-using cluster::node_id;
+using shard::node_id;
 using test::text;
+using unsynced = nodes_shape::unsynced;
 
 namespace {
 
 constexpr node_id id_of(std::uint32_t node) noexcept {
   return static_cast<node_id>(node + 1);
+}
+
+bool releases_a_stored_session(const shard::command& command) {
+  const auto* release = std::get_if<shard::release_command>(&command);
+  return release != nullptr && release->record != nullptr;
 }
 
 } // namespace
@@ -33,17 +41,21 @@ nodes::member::member(nodes& in, std::uint32_t which) : all(in), number(which) {
   on = std::make_unique<machine>(shape(), in.random_);
 }
 
-void nodes::member::send(std::vector<links::letter>& letters) {
-  all.network_.send(number, letters);
+void nodes::member::send(std::vector<cluster::links::letter>& letters) {
+  if (has_fault(unsynced::applied))
+    std::move(letters.begin(), letters.end(), std::back_inserter(unsent));
+  else
+    all.network_.send(number, letters);
 }
 
 machine_shape nodes::member::shape() {
   machine_shape made;
   made.reactors = 1 + all.random_() % 2;
   made.wall_ahead = wall_ahead;
+  made.broken.tells_before_it_writes = has_fault(unsynced::reported);
   made.configures = [this](actors::node_options& x) { configure(x); };
   made.next_life = [this] {
-    return life = cluster::life_of(number + 1, ++starts);
+    return life = shard::life_of(number + 1, ++starts);
   };
   made.make_log = [this](actors::log_parts&& parts) {
     return make_log(std::move(parts));
@@ -72,30 +84,34 @@ void nodes::member::let_pass(std::chrono::milliseconds time) {
   on->let_pass(std::max(0ms, time + std::chrono::milliseconds{more}));
 }
 
-std::unique_ptr<cluster::replicated_log>
+std::unique_ptr<shard::replicated_log>
 nodes::member::make_log(actors::log_parts&& parts) {
   auto& its = replicas[&parts.on];
   if (its == nullptr) {
-    members::replica_options how;
+    cluster::members::replica_options how;
     how.self = life;
     for (std::uint32_t i = 0; i < count; ++i)
       how.voters.push_back(id_of(i));
     how.kept_bytes = all.kept_bytes_;
     how.state_part_bytes = 4'000;
     how.node_timeout = all.shape_.node_timeout;
-    its = std::make_unique<members::replicas>(parts.on, how, *this);
+    its = std::make_unique<cluster::members::replicas>(parts.on, how, *this);
   }
-  parts.committed =
-    [this, shard = parts.shard, &times = parts.times,
-     next = std::move(parts.committed)](cluster::log_index index,
-                                        const cluster::entry_ptr& entry) {
-      // What begins a term is no entry of anybody's, and has no time.
-      const bool empty = entry->from == cluster::node_life::alone;
-      all.agreed_.applied(id_of(number), shard, index,
-                          empty ? "" : cluster::encode_entry(*entry, times));
-      next(index, entry);
-    };
-  if (all.shape_.acts_early == nodes_shape::early::none)
+  const bool acts_early = all.shape_.acts_early != nodes_shape::early::none
+                          && number < all.shape_.faulty_nodes;
+  parts.committed = [this, shard = parts.shard, &times = parts.times,
+                     acts_early, by = its.get(),
+                     next = std::move(parts.committed)](
+                      shard::log_index index, const shard::entry_ptr& entry) {
+    // What begins a term is no entry of anybody's, and has no time.
+    const bool empty = entry->from == shard::node_life::alone;
+    all.agreed_.applied(id_of(number), shard, index,
+                        empty ? "" : shard::encode_entry(*entry, times));
+    if (!acts_early) // else Raft does not know the entry's term yet
+      count_situations(shard, index, *entry, *by->raft(shard));
+    next(index, entry);
+  };
+  if (!acts_early)
     return its->make_log(std::move(parts));
   auto made = std::make_unique<early_log>(
     parts.shard, parts.store, parts.times, parts.applied,
@@ -103,12 +119,66 @@ nodes::member::make_log(actors::log_parts&& parts) {
       return all.shape_.acts_early == nodes_shape::early::everybody
              || by->raft(shard)->role() == cluster::raft_role::leader;
     });
-  parts.committed = [to = made.get()](cluster::log_index index,
-                                      const cluster::entry_ptr& entry) {
+  parts.committed = [to = made.get()](shard::log_index index,
+                                      const shard::entry_ptr& entry) {
     to->commit(index, entry);
   };
   made->begin(its->make_log(std::move(parts)));
   return made;
+}
+
+void nodes::member::process_ended() {
+  held = false;
+  replicas.clear();
+  stalled_until.clear();
+  unsent.clear();
+  reported = {};
+}
+
+bool nodes::member::has_fault(unsynced fault) const {
+  return all.shape_.before_sync == fault && number < all.shape_.faulty_nodes;
+}
+
+bool nodes::member::stalls(node_storage::work which) const {
+  const auto found = stalled_until.find(which);
+  return found != stalled_until.end() && all.elapsed_ < found->second;
+}
+
+void nodes::member::report_unsynced_writes() {
+  for (auto& [reactor, its] : replicas)
+    for (std::uint16_t shard = 0; shard < shards; ++shard) {
+      const auto* log = its->raft(shard);
+      if (log == nullptr)
+        continue;
+      // A report schedules a turn, so a node that repeats it is never idle.
+      const position now{log->term(), log->last_index()};
+      if (std::exchange(reported[shard], now) == now)
+        continue;
+      reactor->adopt_this_thread();
+      auto& actor = *on->node().shared().shard_actors[shard];
+      actor.appended(0);
+      actor.appended(log->last_index());
+    }
+}
+
+void nodes::member::count_situations(std::uint16_t shard,
+                                     shard::log_index index,
+                                     const shard::log_entry& entry,
+                                     const cluster::raft_log& log) {
+  auto& counts = all.situations_;
+  const auto term = log.at(index).term;
+  if (const auto seen = all.uncommitted_[shard].extract(index))
+    counts.replaced += seen.mapped() != term ? 1 : 0;
+  if (entry.from != shard::node_life::alone
+      && shard::node_of(entry.from) != shard::node_of(life))
+    ++counts.foreign;
+  if (entry.from != life || !log.leads() || term != log.term())
+    return;
+  const position now{term, entry.number};
+  if (std::exchange(own_committed[shard], now) == now
+      && std::any_of(entry.commands.begin(), entry.commands.end(),
+                     releases_a_stored_session))
+    ++counts.repeated_releases;
 }
 
 // ---- lives -----------------------------------------------------------------
@@ -116,8 +186,9 @@ nodes::member::make_log(actors::log_parts&& parts) {
 nodes::nodes(random_source& random, const nodes_shape& shape)
   : random_(random),
     shape_(shape),
-    kept_bytes_(shape.short_logs ? 5'000 + random() % 50'000
-                                 : members::replica_options{}.kept_bytes),
+    kept_bytes_(shape.short_logs
+                  ? 5'000 + random() % 50'000
+                  : cluster::members::replica_options{}.kept_bytes),
     agreed_(shards,
             [this](const std::string& what) {
               if (wrong_.empty())
@@ -143,14 +214,31 @@ void nodes::start(std::uint32_t node) {
 
 void nodes::crash(std::uint32_t node, bool refuses) {
   network_.node_ends(node, refuses);
-  members_[node]->held = false;
   members_[node]->on->crash();
-  members_[node]->replicas.clear();
+  members_[node]->process_ended();
+}
+
+void nodes::stop(std::uint32_t node) {
+  members_[node]->on->stop();
+  network_.node_ends(node, true);
+  members_[node]->process_ended();
 }
 
 void nodes::hold(std::uint32_t node, bool held) {
   members_[node]->held = held;
   network_.hold(node, held);
+}
+
+void nodes::stall(std::uint32_t node, node_storage::work which,
+                  std::chrono::milliseconds time) {
+  members_[node]->stalled_until[which] = elapsed_ + time;
+}
+
+void nodes::heal_disks() {
+  for (auto& x : members_) {
+    x->stalled_until.clear();
+    x->on->keep_power();
+  }
 }
 
 void nodes::damage(std::uint32_t node) {
@@ -170,15 +258,39 @@ void nodes::replace_disk(std::uint32_t node) {
 
 // ---- work ------------------------------------------------------------------
 
+bool nodes::turn(std::uint32_t node, std::size_t reactor) {
+  auto& x = *members_[node];
+  const bool worked = x.on->turn(reactor);
+  if (x.has_fault(unsynced::replied) || x.has_fault(unsynced::applied))
+    x.report_unsynced_writes();
+  return worked;
+}
+
+bool nodes::step(std::uint32_t node, node_storage::work which) {
+  auto& x = *members_[node];
+  if (x.stalls(which) || x.on->has_failed())
+    return false;
+  // A state that is ahead of its log would be noticed before any early reply.
+  if (x.has_fault(unsynced::replied) && x.stalls(node_storage::work::log))
+    return false;
+  const bool worked = x.on->step(which);
+  if (which != node_storage::work::log || x.unsent.empty()
+      || x.on->has_failed())
+    return worked;
+  network_.send(node, x.unsent);
+  x.unsent.clear();
+  return true;
+}
+
 bool nodes::work() {
   bool worked = network_.carry(true);
   for (auto& x : members_) {
     if (!runs(x->number))
       continue;
     for (std::size_t i = 0; i < x->on->reactors(); ++i)
-      worked |= x->on->turn(i);
+      worked |= turn(x->number, i);
     for (const auto which : node_storage::all_work)
-      worked |= x->on->step(which);
+      worked |= step(x->number, which);
   }
   return worked;
 }
@@ -218,7 +330,7 @@ bool nodes::leads(std::uint32_t node, std::uint16_t shard) const {
 }
 
 void nodes::on_letter(std::uint32_t at, std::uint32_t from,
-                      std::uint16_t channel, links::bytes_view bytes) {
+                      std::uint16_t channel, cluster::links::bytes_view bytes) {
   for (auto& [on, its] : members_[at]->replicas)
     its->receive(id_of(from), channel, bytes);
 }
@@ -240,8 +352,11 @@ void nodes::watch() {
     for (auto& [on, its] : members_[i]->replicas)
       for (std::uint16_t shard = 0; shard < shards; ++shard)
         if (const auto* x = its->raft(shard);
-            x != nullptr && x->role() == cluster::raft_role::leader)
+            x != nullptr && x->role() == cluster::raft_role::leader) {
           agreed_.leads(id_of(i), shard, x->term());
+          if (x->leads() && x->last_index() > agreed_.last(shard))
+            uncommitted_[shard].emplace(x->last_index(), x->term());
+        }
 }
 
 bool nodes::settled() const {

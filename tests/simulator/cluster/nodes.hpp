@@ -1,7 +1,7 @@
 #pragma once
 // Three whole nodes of a cluster, each on its machine.
 
-#include "members/replicas.hpp"
+#include "cluster/members/replicas.hpp"
 #include "tests/cluster/raft/agreement.hpp"
 #include "tests/simulator/cluster/network.hpp"
 #include "tests/simulator/machine.hpp"
@@ -10,6 +10,8 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace troupe::simulator {
 
@@ -30,6 +32,25 @@ struct nodes_shape {
     leader,   ///< as soon as its own disk has them
     everybody ///< likewise
   } acts_early = early::none;
+  /// Breaks a rule: a node relies on a write of its log before it is synced.
+  enum class unsynced : std::uint8_t {
+    none,
+    reported, ///< the log store reports each group before it writes it
+    replied,  ///< Raft replies to its peers before the sync
+    applied,  ///< Raft's messages wait for the sync, but entries are applied
+  } before_sync = unsynced::none;
+  /// `acts_early` and `before_sync` apply to this many nodes, from node 0 on.
+  std::uint32_t faulty_nodes = network::count;
+};
+
+/// How often the logs met the situations that the checks are about.
+struct log_situations {
+  /// Entries that a node applied and another node had proposed.
+  std::uint64_t foreign = 0;
+  /// Entries of a leader that gave way to those of a later leader.
+  std::uint64_t replaced = 0;
+  /// Releases of a stored session that a leader logged twice in its term.
+  std::uint64_t repeated_releases = 0;
 };
 
 /// Nodes are numbered from 0. As a machine, they do nothing by themselves.
@@ -48,16 +69,24 @@ public:
   /// Sockets are the caller's to close before.
   /// @param refuses  others learn at once that the process has ended.
   void crash(std::uint32_t node, bool refuses);
+  /// Shuts the node down gracefully.
+  void stop(std::uint32_t node);
   bool up(std::uint32_t node) const { return members_[node]->on->up(); }
   /// Its process is stopped, and goes on for others.
   void hold(std::uint32_t node, bool held);
   bool runs(std::uint32_t node) const {
-    return up(node) && !members_[node]->held;
+    return up(node) && !members_[node]->held
+           && !members_[node]->on->has_failed();
   }
   /// The others have ended its life: it has to begin again.
   bool given_up(std::uint32_t node) const {
     return up(node) && members_[node]->given_up;
   }
+  /// One database of the node does no work for `time`, or until a crash.
+  void stall(std::uint32_t node, actors::node_storage::work which,
+             std::chrono::milliseconds time);
+  /// Ends all stalls, and takes back power failures that have not come yet.
+  void heal_disks();
   /// While it is down, a file of it is damaged.
   void damage(std::uint32_t node);
   /// While it is down, it gets an empty disk. The others are told, and have to
@@ -67,6 +96,9 @@ public:
   // ---- work ----------------------------------------------------------------
   machine& on(std::uint32_t node) { return *members_[node]->on; }
   network& between() noexcept { return network_; }
+  /// As those of `machine`, with stalls and planted faults.
+  bool turn(std::uint32_t node, std::size_t reactor);
+  bool step(std::uint32_t node, actors::node_storage::work which);
   /// Everybody does what there is to do. @returns whether there was anything.
   bool work();
   /// Lets time pass, but not beyond the next timer of any of them.
@@ -90,33 +122,53 @@ public:
   const test::agreement_counters& counters() const noexcept {
     return agreed_.counters();
   }
+  const log_situations& situations() const noexcept { return situations_; }
 
 private:
-  struct member final : members::post {
+  struct member final : cluster::members::post {
     member(nodes& in, std::uint32_t which);
-    void send(std::vector<links::letter>& letters) override;
+    void send(std::vector<cluster::links::letter>& letters) override;
     machine_shape shape();
     void configure(actors::node_options& made);
     void let_pass(std::chrono::milliseconds time);
-    std::unique_ptr<cluster::replicated_log>
-    make_log(actors::log_parts&& parts);
+    std::unique_ptr<shard::replicated_log> make_log(actors::log_parts&& parts);
+    /// Forgets what only the process had.
+    void process_ended();
+    bool has_fault(nodes_shape::unsynced fault) const;
+    bool stalls(actors::node_storage::work which) const;
+    /// Tells Raft that the log is synced, whatever the disk has.
+    void report_unsynced_writes();
+    void count_situations(std::uint16_t shard, shard::log_index index,
+                          const shard::log_entry& entry,
+                          const cluster::raft_log& log);
+
+    /// A term, and an index or the number of a proposal.
+    using position = std::pair<std::uint64_t, std::uint64_t>;
 
     nodes& all;
     std::uint32_t number;
     std::uint64_t starts = 0;
-    cluster::node_life life{};
+    shard::node_life life{};
     /// After the node, whose logs are in them.
-    std::map<actors::reactor*, std::unique_ptr<members::replicas>> replicas;
+    std::map<actors::reactor*, std::unique_ptr<cluster::members::replicas>>
+      replicas;
     std::chrono::milliseconds wall_ahead{0};
     std::int64_t fast = 0; ///< its clock: microseconds in a second
     std::int64_t left = 0; ///< nanoseconds that its clock has yet to show
     bool held = false;
     bool given_up = false;
+    std::map<actors::node_storage::work, std::chrono::milliseconds>
+      stalled_until;
+    /// With `unsynced::applied`, the messages that wait for the next sync.
+    std::vector<cluster::links::letter> unsent;
+    std::array<position, shards> reported{}; ///< by `report_unsynced_writes`
+    /// The last proposal of its own that it has committed as the leader.
+    std::array<position, shards> own_committed{};
     std::unique_ptr<machine> on;
   };
 
   void on_letter(std::uint32_t at, std::uint32_t from, std::uint16_t channel,
-                 links::bytes_view bytes) override;
+                 cluster::links::bytes_view bytes) override;
   void on_link_up(std::uint32_t at, std::uint32_t peer) override;
   void on_process_ended(std::uint32_t at, std::uint32_t peer) override;
 
@@ -126,6 +178,9 @@ private:
   std::chrono::milliseconds elapsed_{0};
   std::string wrong_;
   test::agreement agreed_;
+  log_situations situations_;
+  /// By shard and index, the term of entries that were seen uncommitted.
+  std::array<std::map<shard::log_index, std::uint64_t>, shards> uncommitted_;
   network network_;
   std::array<std::unique_ptr<member>, count> members_;
 };

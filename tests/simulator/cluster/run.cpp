@@ -65,6 +65,7 @@ cluster_result cluster_run::run() {
   result_.connections = nodes_.between().came_up;
   result_.elapsed = nodes_.elapsed();
   result_.replicas = nodes_.counters();
+  result_.situations = nodes_.situations();
   if (seen_.sound())
     return result_;
   result_.report = "seed " + std::to_string(options_.seed) + ", event "
@@ -91,6 +92,10 @@ void cluster_run::begin() {
 // ---- events ----------------------------------------------------------------
 
 void cluster_run::event() {
+  if (options_.disk_faults && one_of(100) == 0)
+    return trouble_disks();
+  if (options_.maintenance && one_of(300) == 0)
+    return maintain();
   const auto what = one_of(1'000);
   if (what < 250) {
     crowd_.act();
@@ -117,11 +122,11 @@ void cluster_run::work_some() {
     if (!nodes_.runs(i) || chance(30))
       continue;
     for (std::size_t j = 0; j < on.reactors(); ++j)
-      on.turn(j);
+      nodes_.turn(i, j);
     if (chance(70))
-      on.step(node_storage::work::log);
+      nodes_.step(i, node_storage::work::log);
     const auto& all = node_storage::all_work;
-    on.step(all[one_of(static_cast<std::uint32_t>(all.size()))]);
+    nodes_.step(i, all[one_of(static_cast<std::uint32_t>(all.size()))]);
   }
 }
 
@@ -171,6 +176,50 @@ void cluster_run::trouble_links() {
   }
 }
 
+void cluster_run::trouble_disks() {
+  const auto node = one_of(nodes::count);
+  if (!nodes_.runs(node))
+    return;
+  const auto name = "node " + std::to_string(node + 1);
+  const auto what = one_of(100);
+  if (what < 75) {
+    const bool log = what < 55;
+    const milliseconds time{1 + one_of(8'000)};
+    note((log ? "the log of " : "the state of ") + name + " stalls for "
+         + std::to_string(time.count()) + " ms");
+    ++result_.stalls;
+    nodes_.stall(
+      node, log ? node_storage::work::log : node_storage::work::state, time);
+  } else if (what < 85) {
+    note("the power of " + name + " will fail");
+    nodes_.on(node).fail_at_next_sync();
+  } else {
+    note("the power of several nodes fails");
+    for (std::uint32_t i = 0; i < nodes::count; ++i)
+      if (nodes_.up(i) && (i == node || chance(70)))
+        restart_after_crash(i);
+  }
+}
+
+void cluster_run::maintain() {
+  const auto node = one_of(nodes::count);
+  if (!nodes_.runs(node))
+    return;
+  if (chance(70)) {
+    note("a shard is handed to node " + std::to_string(node + 1));
+    nodes_.hand_over(node, static_cast<std::uint16_t>(one_of(nodes::shards)));
+    return;
+  }
+  note("stop node " + std::to_string(node + 1));
+  ++result_.stops;
+  nodes_.stop(node);
+  for (auto& x : crowd_.all())
+    if (x->open() && at_[x.get()] == node)
+      x->cut(0, chance(80));
+  seen_.node_ended();
+  start(node);
+}
+
 void cluster_run::start(std::uint32_t node) {
   note("start node " + std::to_string(node + 1));
   nodes_.start(node);
@@ -190,6 +239,12 @@ void cluster_run::crash(std::uint32_t node) {
     start(node);
 }
 
+void cluster_run::restart_after_crash(std::uint32_t node) {
+  while (nodes_.up(node)) // `crash` may start it again
+    crash(node);
+  start(node);
+}
+
 void cluster_run::pause(std::uint32_t node, milliseconds time) {
   note("node " + std::to_string(node + 1) + " stops for "
        + std::to_string(time.count()) + " ms");
@@ -201,10 +256,10 @@ void cluster_run::wake() {
   for (std::uint32_t i = 0; i < nodes::count; ++i) {
     if (nodes_.given_up(i)) {
       note("node " + std::to_string(i + 1) + " was given up");
-      while (nodes_.up(i))
-        crash(i);
-      start(i);
+      restart_after_crash(i);
     }
+    if (nodes_.on(i).has_failed())
+      restart_after_crash(i);
     if (paused_[i] && *paused_[i] <= nodes_.elapsed()) {
       note("node " + std::to_string(i + 1) + " goes on");
       nodes_.hold(i, false);
@@ -285,10 +340,18 @@ void cluster_run::break_for_good(std::uint32_t node) {
   }
 }
 
+void cluster_run::heal() {
+  nodes_.between().heal();
+  nodes_.heal_disks();
+  for (std::uint32_t i = 0; i < nodes::count; ++i)
+    if (nodes_.on(i).has_failed())
+      restart_after_crash(i);
+}
+
 void cluster_run::lose_one() {
   const auto node = one_of(nodes::count);
   ++result_.minorities;
-  nodes_.between().heal();
+  heal();
   for (std::uint32_t i = 0; i < nodes::count; ++i) {
     paused_[i].reset();
     nodes_.hold(i, false);
@@ -317,7 +380,7 @@ void cluster_run::quiet() {
   if (!seen_.sound())
     return;
   note("quiet");
-  nodes_.between().heal();
+  heal();
   for (std::uint32_t i = 0; i < nodes::count; ++i) {
     paused_[i].reset();
     nodes_.hold(i, false);
@@ -365,6 +428,8 @@ void cluster_run::look() {
 cluster_result& cluster_result::operator+=(const cluster_result& x) {
   events += x.events;
   crashes += x.crashes;
+  stops += x.stops;
+  stalls += x.stalls;
   minorities += x.minorities;
   publications += x.publications;
   deliveries += x.deliveries;
@@ -374,6 +439,9 @@ cluster_result& cluster_result::operator+=(const cluster_result& x) {
   replicas.committed += x.replicas.committed;
   replicas.leaders += x.replicas.leaders;
   replicas.compared += x.replicas.compared;
+  situations.foreign += x.situations.foreign;
+  situations.replaced += x.situations.replaced;
+  situations.repeated_releases += x.situations.repeated_releases;
   return *this;
 }
 

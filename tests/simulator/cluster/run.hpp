@@ -20,6 +20,10 @@ struct cluster_options {
   bool breaks_links = true;
   bool moves_leaders = true;
   bool loses_minorities = true; ///< now and then a node stays broken
+  /// Databases stall, and the power fails: within a sync, or on several nodes.
+  bool disk_faults = false;
+  /// Nodes restart gracefully, and leaders hand their shards over.
+  bool maintenance = false;
   nodes_shape nodes{};
 };
 
@@ -29,6 +33,8 @@ struct cluster_result {
   std::size_t events = 0;              ///< carried out
   std::uint64_t hash = 0;              ///< of all that happened
   std::size_t crashes = 0;
+  std::size_t stops = 0;      ///< graceful ones
+  std::size_t stalls = 0;     ///< of a database
   std::size_t minorities = 0; ///< that stayed broken while others served
   std::size_t publications = 0;
   std::size_t deliveries = 0;
@@ -36,6 +42,7 @@ struct cluster_result {
   std::uint64_t connections = 0; ///< of links
   std::chrono::milliseconds elapsed{0};
   test::agreement_counters replicas;
+  log_situations situations;
   std::string report; ///< seed, event, violations and what happened last
 
   cluster_result& operator+=(const cluster_result& x);
@@ -60,16 +67,21 @@ private:
   void work_some();
   void something_rare();
   void trouble_links();
+  void trouble_disks();
+  void maintain();
   void start(std::uint32_t node);
   void crash(std::uint32_t node);
+  void restart_after_crash(std::uint32_t node);
   void pause(std::uint32_t node, milliseconds time);
-  /// Those whose pause is over go on.
+  /// Those whose pause is over go on; those without power restart.
   void wake();
 
   // ---- until nothing happens any more --------------------------------------
   void settle();
   void advance(std::chrono::milliseconds time);
   void everybody_comes();
+  /// Links and disks work again.
+  void heal();
   /// All faults end, and everything that is due comes.
   void quiet();
   /// One node stays broken, and the others have to serve.

@@ -1,6 +1,6 @@
 #include "tests/simulator/cluster/stage.hpp"
 
-#include "cluster/command.hpp"
+#include "shard/command.hpp"
 
 #include <stdexcept>
 
@@ -45,12 +45,11 @@ void stage::come(client& x, std::uint32_t node,
 }
 
 bool stage::same_shard(std::string_view a, std::string_view b) {
-  return cluster::shard_of(a, nodes::shards)
-         == cluster::shard_of(b, nodes::shards);
+  return shard::shard_of(a, nodes::shards) == shard::shard_of(b, nodes::shards);
 }
 
 void stage::lead(std::uint32_t node, std::string_view key) {
-  const auto shard = cluster::shard_of(key, nodes::shards);
+  const auto shard = shard::shard_of(key, nodes::shards);
   for (int tries = 0; !nodes_.leads(node, shard); ++tries) {
     if (tries == 20)
       throw std::runtime_error("the node never leads the shard");
@@ -63,6 +62,11 @@ void stage::cut(std::uint32_t from, std::uint32_t to) {
   note("cut from " + std::to_string(from + 1) + " to "
        + std::to_string(to + 1));
   nodes_.between().cut(from, to);
+}
+
+void stage::stall_log(std::uint32_t node, milliseconds time) {
+  note("the log of node " + std::to_string(node + 1) + " stalls");
+  nodes_.stall(node, actors::node_storage::work::log, time);
 }
 
 void stage::crash(std::uint32_t node) {

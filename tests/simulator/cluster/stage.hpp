@@ -33,6 +33,8 @@ public:
   /// Nothing passes this way until `heal`.
   void cut(std::uint32_t from, std::uint32_t to);
   void heal() { nodes_.between().heal(); }
+  /// The node's log is not written for `time`.
+  void stall_log(std::uint32_t node, milliseconds time);
   /// Its clients lose their connections.
   void crash(std::uint32_t node);
 
@@ -48,6 +50,9 @@ public:
 
   bool sound() const { return seen_.sound(); }
   const history& seen() const noexcept { return seen_; }
+  const log_situations& situations() const noexcept {
+    return nodes_.situations();
+  }
   /// What happened, and what of it may not be.
   std::string report() const;
   std::uint64_t hash() const noexcept { return notes_.hash(); }

@@ -3,6 +3,7 @@
 
 #include "tests/simulator/cluster/broken.hpp"
 #include "tests/simulator/cluster/stage.hpp"
+#include "tests/simulator/replay_line.hpp"
 #include "tests/support/seed.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -14,9 +15,11 @@
 #include <string_view>
 #include <vector>
 
+BOOST_AUTO_TEST_SUITE(stories_test)
+
 using namespace troupe::simulator;
-using troupe::cluster::rule;
 using troupe::protocol::retain_handling;
+using troupe::shard::rule;
 
 namespace {
 
@@ -49,7 +52,7 @@ void ends_well(story of, const nodes_shape& shape = {}) {
     given.value_or(1), given ? 1 : 5, given ? 0s : 5s, [&](auto seed) {
       const auto x = tell(of, seed, shape);
       BOOST_REQUIRE_MESSAGE(x.violations.empty(),
-                            troupe::test::say_seed(seed) + '\n' + x.report);
+                            replay_line(seed) + '\n' + x.report);
     });
   std::cout << "told " << told << " times\n";
   const auto hash = tell(of, 1, shape).hash;
@@ -60,7 +63,7 @@ void ends_well(story of, const nodes_shape& shape = {}) {
 /// @param expected  what is wrong first.
 void notices(rule what, story of, std::string_view expected,
              const nodes_shape& shape = {}) {
-  if (!troupe::cluster::rules_can_break) {
+  if (!troupe::shard::rules_can_break) {
     std::cout << "a program without assertions has no rules to break\n";
     return;
   }
@@ -149,6 +152,25 @@ void a_node_is_cut_off(stage& on) {
   on.end(other);
 }
 
+/// A client leaves the node that leads its shard. The followers' disks are
+/// slow, so the leader logs the release again after a second, and then applies
+/// the first one. All replicas have to report the same second entry.
+void a_release_is_logged_twice(stage& on) {
+  const auto leader = on.one_of(nodes::count);
+  auto& client = on.add({.id = "client", .expiry = 3'600});
+  on.lead(leader, "client");
+  on.come(client, leader);
+  client.subscribe("t", qos::at_least_once, retain_handling::do_not_send);
+  on.advance(1s);
+  for (std::uint32_t i = 0; i < nodes::count; ++i)
+    if (i != leader)
+      on.stall_log(i, 1'200ms);
+  client.cut(0, true);
+  on.expect("the leader logs the release twice",
+            [&] { return on.situations().repeated_releases != 0; });
+  on.end(leader);
+}
+
 const nodes_shape with_leases{.node_timeout = 10s};
 
 } // namespace
@@ -165,6 +187,12 @@ BOOST_AUTO_TEST_CASE(a_node_without_a_majority_ends_its_clients_first) {
   ends_well(a_node_is_cut_off, with_leases);
 }
 
+BOOST_AUTO_TEST_CASE(a_repeated_entry_is_reported_as_it_was_logged) {
+  ends_well(a_release_is_logged_twice);
+}
+
 BOOST_AUTO_TEST_CASE(serving_without_a_lease_is_noticed) {
   notices(rule::leases_end, a_node_is_cut_off, "I7", with_leases);
 }
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,0 +1,83 @@
+#include "actors/operations/client_subscriptions.hpp"
+
+#include "actors/clients/connection.hpp"
+#include "actors/clients/session.hpp"
+#include "actors/operations/one_client.hpp"
+#include "protocol/byte_buffer.hpp"
+#include "protocol/topic.hpp"
+
+#include <algorithm>
+#include <functional>
+
+namespace troupe::actors {
+
+namespace {
+
+/// `f(connection&, session&)` where the client is, if it does nothing of the
+/// kind itself.
+subscribed if_free(node& of, const std::string& client_id,
+                   const std::function<subscribed(connection&, session&)>& f) {
+  auto said = subscribed::no_client;
+  with_client(of, client_id, [&](connection& at, session& its) {
+    said = its.has_open_request() ? subscribed::busy : f(at, its);
+  });
+  return said;
+}
+
+bool has(const session& its, const std::string& filter) {
+  const auto all = its.describe_subscriptions();
+  return std::any_of(all.begin(), all.end(), [&](const subscription_info& x) {
+    if (x.share_name.empty())
+      return x.filter == filter;
+    return (x.share_name.starts_with('$') ? x.share_name
+                                          : "$share/" + x.share_name)
+             + '/' + x.filter
+           == filter;
+  });
+}
+
+} // namespace
+
+subscribed subscribe_for(node& of, const std::string& client_id,
+                         const std::string& filter,
+                         const protocol::subscription_options& how) {
+  if (!protocol::parse_subscription_filter(filter))
+    return subscribed::refused;
+  return if_free(of, client_id, [&](connection& at, session& its) {
+    const protocol::subscription_request one{filter, how};
+    const auto may = at.may_subscribe(one);
+    if (may != auth::decision::allow)
+      return may == auth::decision::later ? subscribed::busy
+                                          : subscribed::refused;
+    protocol::byte_buffer bytes;
+    bytes.append_u16(static_cast<std::uint16_t>(filter.size()));
+    bytes.append(std::string_view{filter});
+    bytes.append_u8(static_cast<std::uint8_t>(
+      static_cast<unsigned>(how.maximum_qos) | (how.no_local ? 4U : 0U)
+      | (how.retain_as_published ? 8U : 0U)
+      | static_cast<unsigned>(how.handling) << 4U));
+    protocol::subscribe_packet packet; // without identifier: no SUBACK
+    packet.filters = bytes.view();
+    packet.filter_count = 1;
+    its.on_subscribe(packet);
+    return has(its, filter) ? subscribed::done : subscribed::refused;
+  });
+}
+
+subscribed unsubscribe_for(node& of, const std::string& client_id,
+                           const std::string& filter) {
+  return if_free(of, client_id, [&](connection&, session& its) {
+    if (!has(its, filter))
+      return subscribed::no_subscription;
+    protocol::byte_buffer bytes;
+    bytes.append_u16(static_cast<std::uint16_t>(filter.size()));
+    bytes.append(std::string_view{filter});
+    protocol::unsubscribe_packet packet;
+    packet.filters = bytes.view();
+    packet.filter_count = 1;
+    its.on_unsubscribe(packet);
+    return subscribed::done;
+  });
+}
+
+} // namespace troupe::actors

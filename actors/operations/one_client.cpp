@@ -1,0 +1,67 @@
+#include "actors/operations/one_client.hpp"
+
+#include "actors/clients/connection.hpp"
+#include "actors/clients/session.hpp"
+#include "actors/node.hpp"
+#include "actors/shards/shard_actor.hpp"
+
+#include <future>
+
+namespace troupe::actors {
+
+namespace {
+
+void run_on(reactor& on, const std::function<void()>& f) {
+  std::promise<void> done;
+  on.post([&] {
+    try {
+      f();
+      done.set_value();
+    } catch (...) {
+      done.set_exception(std::current_exception());
+    }
+  });
+  done.get_future().get();
+}
+
+} // namespace
+
+shard::client_ref find_client(shared_state& of, const std::string& client_id) {
+  const auto shard = shard::shard_of(client_id, of.options.actors.shards);
+  shard::client_ref who;
+  run_on(*of.reactors[shard % of.reactors.size()],
+         [&] { who = of.shard_actors[shard]->owner_of(client_id); });
+  if (who || !of.clustered())
+    return who;
+  // The row of its session is no longer in memory as soon as the disk has it.
+  constexpr std::size_t at_once = 2'048;
+  for (const auto& on : of.reactors) {
+    bool more = !who;
+    for (std::size_t from = 0; more; from += at_once)
+      run_on(*on, [&] {
+        more = on->for_each_connection(from, at_once, [&](const connection& x) {
+          if (x.its_session() != nullptr
+              && x.its_session()->client_id() == client_id)
+            who = x.self();
+        }) && !who;
+      });
+  }
+  return who;
+}
+
+bool with_client(node& of, const std::string& client_id,
+                 const std::function<void(connection&, session&)>& f) {
+  auto& shared = of.shared();
+  const auto who = find_client(shared, client_id);
+  bool found = false;
+  if (who)
+    run_on(*shared.reactors[who.reactor], [&] {
+      auto* x = shared.reactors[who.reactor]->connection_of(who);
+      found = x != nullptr && x->its_session() != nullptr;
+      if (found)
+        f(*x, *x->its_session());
+    });
+  return found;
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,239 @@
+#pragma once
+// Questions and commands of operators to reactors, shards and the disk.
+
+#include "actors/node.hpp"
+#include "actors/operations/client_messages.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::actors {
+
+/// Each call waits on the caller's thread, which is no reactor, ten seconds for
+/// a shard at most. Reactors are asked for so many clients at a time that these
+/// do not notice. Thread-safe; between `node::start` and `node::stop`.
+class operations {
+public:
+  static constexpr std::chrono::seconds patience{10};
+
+  explicit operations(node& of) : of_(of), shared_(of.shared()) {}
+
+  // ---- clients -------------------------------------------------------------
+
+  /// Empty texts let all through.
+  struct client_filter {
+    std::string like; ///< in the Client Identifier
+    std::string user_name;
+    std::string listener;
+  };
+  struct clients_found {
+    std::vector<client_info> rows; ///< the first by Client Identifier
+    std::size_t all = 0;           ///< of those that pass the filter
+  };
+  clients_found clients(const client_filter& which, std::size_t most);
+
+  std::optional<client_info> client(const std::string& client_id);
+
+  /// Of a list by pages. Empty lists and texts let all through.
+  struct client_query {
+    std::vector<std::string> client_ids;
+    std::vector<std::string> user_names;
+    std::string like_client_id; ///< a part of it
+    std::string like_user_name;
+    std::string address; ///< without port
+    std::string listener;
+    std::optional<bool> clean_start;
+    std::optional<int> version;                         ///< 3, 4 or 5
+    std::optional<std::chrono::seconds> connected_most; ///< for so long
+    std::optional<std::chrono::seconds> connected_least;
+
+    bool takes_all() const;
+    bool takes(const client_info& x) const;
+  };
+  struct client_page {
+    std::vector<client_info> rows;
+    std::size_t passed = 0; ///< that were found before these
+    bool more = false;      ///< there are further ones
+  };
+  /// Goes through clients in the order of their places, which they keep as long
+  /// as they are connected, and no further than it has to.
+  client_page clients(const client_query& which, std::size_t skip,
+                      std::size_t most);
+  /// All that pass.
+  std::size_t count_clients(const client_query& which);
+  /// Connected clients for whom at least `queued` messages wait, or whose
+  /// sockets have taken nothing for `blocked`; the first `most` of each
+  /// reactor.
+  std::vector<client_info> behind(std::size_t queued,
+                                  std::chrono::milliseconds blocked,
+                                  std::size_t most);
+
+  /// Ends the connection; with `discard` its session, too.
+  /// @returns false: it is not connected.
+  bool disconnect(const std::string& client_id, bool discard);
+
+  struct subscription {
+    std::string client_id;
+    bool connected = true;
+    subscription_info what;
+  };
+  struct subscriptions_found {
+    std::vector<subscription> rows; ///< by client and filter
+    std::size_t all = 0;
+  };
+  /// Of live clients and of durable sessions without one.
+  /// `live`: where another node tells of sessions without a client.
+  enum class whose : std::uint8_t { all, live };
+  /// @param client_id  empty: of all.
+  /// @param which  of the filter, `$share/…` included; may be empty.
+  using subscription_filter = std::function<bool(std::string_view filter)>;
+  subscriptions_found subscriptions(const std::string& client_id,
+                                    const subscription_filter& which,
+                                    std::size_t most, whose of = whose::all);
+
+  struct filter_count {
+    std::string filter; ///< with `$share/…`
+    std::uint64_t connected = 0;
+    std::uint64_t offline = 0;
+  };
+  struct filters_found {
+    std::vector<filter_count> rows; ///< by filter
+    std::size_t all = 0;
+  };
+  filters_found filters(std::string_view like, std::size_t most,
+                        whose of = whose::all);
+
+  // ---- durable sessions without a connection -------------------------------
+
+  struct offline_session {
+    std::string client_id;
+    std::string user_name;
+    std::uint32_t expiry_interval = 0;
+    /// Until it ends; nullopt: never.
+    std::optional<std::chrono::seconds> expires_in;
+    std::vector<shard::subscription_record> subscriptions;
+    std::uint64_t in_flight = 0; ///< sent, not acknowledged
+    std::vector<shard::cursor> cursors;
+    std::uint64_t kept = 0; ///< of its record: in flight or waiting
+    std::vector<open_message> kept_messages; ///< these; of `offline` only
+    bool has_will = false;
+  };
+  /// @throws storage::storage_error, cluster::record_error
+  std::optional<offline_session> offline(const std::string& client_id);
+  /// Messages that wait for it in shards. @param most  that are counted there.
+  struct waiting_messages {
+    std::uint64_t count = 0;
+    bool more = false; ///< there are more than that
+  };
+  waiting_messages waiting_for(const offline_session& who, std::size_t most);
+  /// The oldest `most` of its messages. @returns nullopt: no answer in time.
+  std::optional<std::vector<open_message>>
+  messages_for(const offline_session& who, open_messages which,
+               std::size_t most);
+  /// Calls `use` for each session, in an order that is mostly the same, until
+  /// it returns false.
+  /// @throws as above
+  void for_each_offline(const std::function<bool(offline_session&&)>& use);
+
+  enum class outcome : std::uint8_t {
+    done, ///< and committed
+    none, ///< there was no such thing
+    late, ///< no answer in time: it may be done later
+  };
+  /// Ends a session without a connection, as Clean Start does.
+  outcome end_session(const std::string& client_id);
+
+  /// Keeps messages for a group though it has no members, or no longer. The
+  /// name and the filter are valid. @returns false if a shard did not say in
+  /// time that this is committed.
+  bool declare_group(const shard::filter_name& name, bool declared);
+
+  // ---- messages ------------------------------------------------------------
+
+  struct retained_found {
+    std::vector<protocol::message_ptr> rows;
+    bool more = false;
+    bool late = false; ///< no answer in time
+  };
+  retained_found retained(const std::string& filter, std::size_t most);
+  outcome remove_retained(const std::string& topic);
+
+  struct publication {
+    std::string topic; ///< a valid name
+    std::string payload;
+    protocol::qos qos = protocol::qos::at_most_once;
+    bool retain = false;
+    std::uint32_t delay_seconds = 0;
+  };
+  struct published {
+    bool late = false;
+    /// No matching subscribers is among them.
+    protocol::reason_code reason = protocol::reason_code::success;
+    std::size_t filters = 0; ///< of connected clients that match
+    bool committed = false;
+    std::size_t payload_max = 0; ///< bytes, if it was Packet too large
+  };
+  /// Waits until it is accepted, and on the disk if a client's PUBACK would
+  /// promise that.
+  published publish(const publication& what);
+
+  // ---- activity ------------------------------------------------------------
+
+  struct busy_client {
+    std::string client_id;
+    std::string listener;
+    double messages = 0; ///< a second, both ways
+    double bytes = 0;    ///< likewise
+    std::uint64_t queued = 0;
+    std::chrono::milliseconds blocked_for{0};
+  };
+  struct busy_topic {
+    std::string name;
+    double messages = 0; ///< a second
+    double bytes = 0;    ///< of payloads, likewise
+  };
+  struct activity_found {
+    /// Since the question before; 0: there was none for a while, rates are 0.
+    std::chrono::milliseconds over{0};
+    std::vector<busy_client> busiest; ///< by messages
+    std::vector<busy_client> largest; ///< by bytes
+    std::vector<busy_client> longest; ///< by messages that wait
+    std::vector<busy_client> slowest; ///< by how long they have read nothing
+    std::vector<busy_topic> topics;
+    bool topics_are_lower_bounds = false; ///< there were too many names
+  };
+  activity_found look(std::size_t most);
+
+private:
+  /// Where the client is; nobody: it is not connected here.
+  client_ref find(const std::string& client_id) const;
+  /// On one reactor's thread; waits for it.
+  void on_one(std::size_t index, const std::function<void(reactor&)>& f) const;
+  /// On each reactor's thread; waits for all.
+  void on_all(const std::function<void(reactor&)>& f) const;
+  /// For each connection on its reactor, so many in one turn.
+  void on_clients(const std::function<void(reactor&, connection&)>& f) const;
+  /// Lets `begin(reactor&, client_ref)` ask something of shards in that name.
+  /// @param go_on  on the reactor, with the answer; false: it is the last.
+  /// @returns the last answer; nullopt: it did not come in time.
+  std::optional<client_event> ask(
+    std::size_t on, std::function<void(reactor&, client_ref)> begin,
+    std::function<bool(reactor&, client_ref, client_event&)> go_on = {}) const;
+  /// Until all is committed that reactor `on` has sent to the client's shard.
+  void wait_for_shard_of(const std::string& client_id, std::size_t on) const;
+  /// Reads what a shard has for a session. Null: no answer in time.
+  fetched_page_ptr fetch(const std::string& client_id, std::uint16_t shard,
+                         std::uint64_t after, std::size_t limit) const;
+  offline_session describe(const std::string& client_id,
+                           const shard::session_row& row) const;
+
+  node& of_;
+  shared_state& shared_;
+};
+
+} // namespace troupe::actors

@@ -1,0 +1,157 @@
+#include "actors/operations/outside_messages.hpp"
+
+#include "actors/rules/origins.hpp"
+#include "protocol/publish_rules.hpp"
+
+#include <algorithm>
+
+namespace troupe::actors {
+
+using protocol::qos;
+using protocol::reason_code;
+
+outside_answer publish_outside(reactor& on, message_ptr&& message,
+                               std::uint32_t delay_seconds, client_ref who,
+                               std::uint32_t token, bool behind_others) {
+  using way = protocol::publish_answer::way;
+  const auto& to = on.match(message->topic());
+  const auto shard = on.shard_of(message->topic());
+  protocol::publish_packet in;
+  in.qos = message->qos();
+  protocol::publish_answer decided;
+  decided.delay_seconds = delay_seconds;
+  protocol::publish_surroundings at;
+  at.retains = message->retain()
+               && (on.mqtt().retainer_enable
+                   || on.shared().retained_in_shard[shard].load() > 0);
+  at.durable_filter = to.durable;
+  at.durable_group = to.durable_group;
+  at.clustered = on.shared().clustered();
+  at.disk_full = on.shared().disk_full.load(std::memory_order_relaxed);
+  at.behind_others = behind_others;
+  protocol::choose_way(decided, in, at);
+
+  auto& numbers = on.numbers();
+  count(numbers.messages_received);
+  count(in.qos == qos::at_most_once    ? numbers.qos0_received
+        : in.qos == qos::at_least_once ? numbers.qos1_received
+                                       : numbers.qos2_received);
+  outside_answer said;
+  said.filters = to.nodes.size() + to.groups.size();
+  if (decided.what == way::refuse) {
+    count(numbers.accepted_refused);
+    said.reason = decided.reason;
+    return said;
+  }
+  if ((to.ruled || delay_seconds != 0) && message->origin().empty()) {
+    auto from = new_origin(on.shared(), on.now());
+    from.client_id = "http_api"; // as EMQX calls such a publisher
+    message = protocol::with_origin(*message, from);
+  }
+  if (decided.what != way::shard) {
+    if (to.ruled)
+      on.tell_rules(message, to);
+    const bool somebody = on.route(std::move(message), {}, to, nullptr);
+    count(somebody ? numbers.accepted_routed : numbers.accepted_unrouted);
+    said.reason =
+      somebody ? reason_code::success : reason_code::no_matching_subscribers;
+    return said;
+  }
+  if (delay_seconds != 0)
+    count(numbers.messages_delayed);
+  said.committed = decided.logged;
+  shard::publish_command command;
+  command.message = std::move(message);
+  command.publisher = who;
+  command.token = token;
+  command.delay_seconds = delay_seconds;
+  command.logged = decided.logged;
+  on.to_shard(shard, std::move(command));
+  return said;
+}
+
+outside_messages::outside_messages(node& of, std::function<void()> told)
+  : shared_(of.shared()),
+    answers_(std::make_shared<answers>()) {
+  answers_->told = std::move(told);
+}
+
+std::size_t outside_messages::reactor_for(std::string_view topic) const {
+  return shard::shard_of(topic, shared_.options.actors.shards)
+         % shared_.reactors.size();
+}
+
+void outside_messages::send(std::size_t reactor,
+                            std::shared_ptr<outside_batch> what) {
+  auto& on = *shared_.reactors[reactor];
+  on.post(
+    [&on, what = std::move(what), to = answers_] { carry_out(on, what, to); });
+}
+
+std::vector<outside_messages::answer> outside_messages::fetch() {
+  std::vector<answer> all;
+  const std::lock_guard lock(answers_->mutex);
+  all.swap(answers_->all);
+  return all;
+}
+
+void outside_messages::answers::add(std::vector<answer>&& more) {
+  if (more.empty())
+    return;
+  bool first = false;
+  {
+    const std::lock_guard lock(mutex);
+    first = all.empty();
+    if (first)
+      all = std::move(more);
+    else
+      all.insert(all.end(), std::move_iterator{more.begin()},
+                 std::move_iterator{more.end()});
+  }
+  if (first)
+    told();
+}
+
+void outside_messages::carry_out(reactor& on,
+                                 const std::shared_ptr<outside_batch>& what,
+                                 const std::shared_ptr<answers>& to) {
+  // One question stands for all that shards answer.
+  const auto open = std::make_shared<std::size_t>(0);
+  const auto who =
+    on.questions().add(on.whose(), [what, to, open](client_event& event) {
+      const auto* acked = std::get_if<publish_acked>(&event);
+      if (acked == nullptr || acked->token >= what->items.size())
+        return true;
+      what->items[acked->token].reason = acked->reason;
+      to->add({{what, acked->token}});
+      return --*open != 0;
+    });
+  std::vector<answer> done;
+  done.reserve(what->items.size());
+  std::uint64_t origin = 0;
+  std::vector<std::uint16_t> waits_in; ///< shards that have some of `origin`
+  for (std::uint32_t i = 0; i != what->items.size(); ++i) {
+    auto& x = what->items[i];
+    if (std::exchange(origin, x.origin) != x.origin)
+      waits_in.clear();
+    const auto shard = on.shard_of(x.message->topic());
+    const bool behind =
+      !waits_in.empty()
+      && std::find(waits_in.begin(), waits_in.end(), shard) != waits_in.end();
+    const auto said = publish_outside(on, std::move(x.message), x.delay_seconds,
+                                      who, i, behind);
+    if (said.reason) {
+      x.reason = *said.reason;
+      done.emplace_back(what, i);
+      continue;
+    }
+    ++*open;
+    if (!behind)
+      waits_in.push_back(shard);
+  }
+  if (*open == 0)
+    on.questions().remove(who);
+  to->add(std::move(done));
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,37 @@
+include(http/files.cmake)
+troupe_library(dashboard SOURCES ${dashboard})
+
+troupe_library(admin DEPENDS troupe::server troupe::dashboard Boost::url)
+# These batches are small, so that a change of the API is built quickly.
+troupe_batch(troupe_admin api/api_callers.cpp api/api_document.cpp api/api_keys.cpp
+  api/api_input.cpp api/api_path.cpp api/api_request.cpp api/api_scopes.cpp
+  api/api_subjects.cpp api/audit_log.cpp api/people.cpp api/prometheus_page.cpp
+  api/zip_archive.cpp http/dashboard_file.cpp http/dashboard_folder.cpp)
+troupe_batch(troupe_admin api/all_nodes.cpp api/api_server.cpp api/monitor.cpp
+  api/setting_changes.cpp api/trace_plans.cpp api/troubles.cpp)
+troupe_batch(troupe_admin api/device_asker.cpp api/group_consumers.cpp
+  api/http_publisher.cpp api/inside_client.cpp api/message_stream.cpp)
+troupe_batch(troupe_admin api/static_files.cpp http/http_connection.cpp
+  http/http_server.cpp http/http_socket.cpp)
+troupe_batch(troupe_admin admin_service.cpp http_service.cpp pages.cpp start_desk.cpp)
+troupe_batch(troupe_admin api/calls/calls_accounts.cpp api/calls/calls_audit.cpp
+  api/calls/calls_banned.cpp api/calls/calls_clients.cpp api/calls/calls_cluster.cpp
+  api/calls/calls_consumers.cpp api/calls/calls_devices.cpp api/calls/calls_document.cpp
+  api/calls/calls_groups.cpp)
+troupe_batch(troupe_admin api/calls/calls_keys.cpp api/calls/calls_listeners.cpp
+  api/calls/calls_nodes.cpp api/calls/calls_people.cpp api/calls/calls_prometheus.cpp
+  api/calls/calls_publish.cpp api/calls/calls_retained.cpp api/calls/calls_rules.cpp
+  api/calls/calls_settings.cpp)
+troupe_batch(troupe_admin api/calls/calls_streams.cpp api/calls/calls_subscriptions.cpp
+  api/calls/calls_trace.cpp api/rules/calls_connectors.cpp
+  api/rules/calls_rule_engine.cpp api/rules/calls_schemas.cpp
+  api/rules/definition_desk.cpp api/rules/definition_views.cpp)
+troupe_batch(troupe_admin ctl/ctl_alarms.cpp ctl/ctl_api_keys.cpp ctl/ctl_bans.cpp
+  ctl/ctl_cluster.cpp ctl/ctl_hops.cpp ctl/ctl_messages.cpp ctl/ctl_rules.cpp
+  ctl/ctl_server.cpp ctl/ctl_settings.cpp ctl/ctl_status.cpp ctl/ctl_subscribe.cpp
+  ctl/ctl_top.cpp ctl/ctl_workers.cpp)
+troupe_batch(troupe_admin ctl/ctl_answers.cpp ctl/ctl_backlog.cpp
+  ctl/ctl_client_pages.cpp ctl/ctl_clients.cpp ctl/ctl_cluster_changes.cpp
+  ctl/ctl_files.cpp ctl/ctl_leases.cpp ctl/ctl_listeners.cpp ctl/ctl_nodes.cpp
+  ctl/ctl_commands.cpp ctl/ctl_subscriptions.cpp ctl/ctl_users.cpp
+  ctl/password_input.cpp ctl/ctl_trace.cpp ctl/ctl_lists.cpp)

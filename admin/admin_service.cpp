@@ -1,0 +1,89 @@
+#include "admin/admin_service.hpp"
+
+#include "admin/http_service.hpp"
+#include "admin/start_desk.hpp"
+#include "server/broker.hpp"
+#include "server/settings/checked_settings.hpp"
+
+namespace troupe::admin {
+
+admin_service::admin_service(server::broker& broker,
+                             boost::asio::io_context& control)
+  : broker_(broker),
+    answers_(*this, broker, control),
+    http_(std::make_unique<http_service>(
+      broker.settings(), broker, answers_, control,
+      page_sources{broker.settings().node.name,
+                   [this] { return broker_.stopping(); },
+                   [this] { return broker_.look(); },
+                   [this] { return broker_.unready(); }})),
+    ctl_(control, broker.settings().ctl.group_access,
+         [this](std::string_view request, const std::string& user,
+                const ctl_server::reply& reply) {
+           answers_.answer(request, user, reply);
+         }) {}
+
+admin_service::~admin_service() = default;
+
+void admin_service::read_files(const config::settings& settings) {
+  next_file_keys_ = keys_of_file(settings);
+}
+
+std::vector<std::string> admin_service::open(const tls& https) {
+  const auto& settings = broker_.settings();
+  auto& listener = http_->listener();
+  std::vector<std::string> problems;
+  if (settings.http.enable)
+    server::attempt(problems, [&] { listener.open(settings.http.bind); });
+  if (https)
+    server::attempt(problems,
+                    [&] { listener.open_tls(settings.https.bind, https); });
+  server::attempt(problems, [&] {
+    ctl_.open(ctl_socket_path(settings.node.data_dir, settings.ctl.socket));
+  });
+  return problems;
+}
+
+std::vector<admin_service::address> admin_service::addresses() {
+  const auto& listener = http_->listener();
+  std::vector<address> all{{"http", listener.address()},
+                           {"https", listener.tls_address()}};
+  std::erase_if(all, [](const address& each) { return each.text.empty(); });
+  return all;
+}
+
+void admin_service::report_progress(const server::start_wait& wait) {
+  const auto& settings = broker_.settings();
+  progress_ = std::make_unique<start_desk>(
+    settings, settings.serves_http() ? &http_->listener() : nullptr, ctl_, wait,
+    broker_.log());
+}
+
+void admin_service::start() {
+  progress_.reset();
+  file_keys_ = std::move(next_file_keys_);
+  if (broker_.settings().serves_http())
+    http_->start(file_keys_, broker_.node().options().mqtt);
+  ctl_.start();
+}
+
+void admin_service::apply_reload(const actors::mqtt_options& mqtt,
+                                 const tls& https) {
+  file_keys_ = std::move(next_file_keys_);
+  if (broker_.settings().serves_http())
+    http_->api().change(file_keys_, mqtt);
+  if (https)
+    http_->set_tls(https);
+}
+
+void admin_service::answer_peer(const std::string& request,
+                                const std::function<void(std::string)>& reply) {
+  answers_.answer(request, {}, reply);
+}
+
+void admin_service::join() {
+  http_->api().join();
+  answers_.join();
+}
+
+} // namespace troupe::admin

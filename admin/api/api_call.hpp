@@ -1,0 +1,172 @@
+#pragma once
+// How a call of the HTTP API is declared: routing, checks of what comes and the
+// OpenAPI document are made from this alone.
+
+#include "admin/api/api_request.hpp"
+
+#include <cstdint>
+#include <limits>
+#include <span>
+#include <string_view>
+#include <variant>
+
+namespace troupe::admin {
+
+class api_server;
+
+enum class api_type : std::uint8_t {
+  text,
+  integer,
+  number,
+  boolean,
+  object, ///< with `fields`
+  map,    ///< texts by names that the caller chooses
+  any,
+  file, ///< a whole body: as it is, or the part of multipart/form-data
+};
+
+/// A value: a parameter, a field of an object, or a whole body.
+struct api_field {
+  std::string_view name;
+  api_type type = api_type::text;
+  std::string_view help{};
+  std::span<const api_field> fields{};
+  /// The only texts that it may be, `a|b|c`; empty: any.
+  std::string_view choices{};
+  /// Of integers; of texts the bytes they have.
+  std::int64_t least = std::numeric_limits<std::int64_t>::min();
+  std::int64_t most = std::numeric_limits<std::int64_t>::max();
+  bool required = false;
+  bool list = false;     ///< several of it; a parameter is repeated then
+  bool nullable = false; ///< or null
+  bool old = false;      ///< taken for old programs, and not shown
+
+  constexpr api_field must() const {
+    auto x = *this;
+    x.required = true;
+    return x;
+  }
+  constexpr api_field one_of(std::string_view all) const {
+    auto x = *this;
+    x.choices = all;
+    return x;
+  }
+  constexpr api_field in(std::int64_t from, std::int64_t to) const {
+    auto x = *this;
+    x.least = from;
+    x.most = to;
+    return x;
+  }
+  constexpr api_field many() const {
+    auto x = *this;
+    x.list = true;
+    return x;
+  }
+  constexpr api_field or_null() const {
+    auto x = *this;
+    x.nullable = true;
+    return x;
+  }
+  constexpr api_field outdated() const {
+    auto x = *this;
+    x.old = true;
+    return x;
+  }
+};
+
+constexpr api_field text(std::string_view name, std::string_view help) {
+  return {name, api_type::text, help};
+}
+constexpr api_field integer(std::string_view name, std::string_view help) {
+  return {name, api_type::integer, help};
+}
+constexpr api_field number(std::string_view name, std::string_view help) {
+  return {name, api_type::number, help};
+}
+constexpr api_field boolean(std::string_view name, std::string_view help) {
+  return {name, api_type::boolean, help};
+}
+constexpr api_field map(std::string_view name, std::string_view help) {
+  return {name, api_type::map, help};
+}
+constexpr api_field any(std::string_view name, std::string_view help) {
+  return {name, api_type::any, help};
+}
+constexpr api_field object(std::string_view name, std::string_view help,
+                           std::span<const api_field> fields) {
+  return {name, api_type::object, help, fields};
+}
+/// A body that is no JSON. A call gets its content as a text.
+inline constexpr api_field uploaded_file{"filename", api_type::file};
+/// A body: a value without a name.
+constexpr api_field object(std::span<const api_field> fields) {
+  return {{}, api_type::object, {}, fields};
+}
+/// `{"data":[…],"meta":{…}}`, see `api_page`.
+constexpr api_field page_of(std::span<const api_field> fields) {
+  return {"data", api_type::object, {}, fields};
+}
+
+/// Of calls that answer pages, among `parameters`.
+inline constexpr api_field page_parameter =
+  integer("page", "Which page; 1 is the first").in(1, 1'000'000'000);
+inline constexpr api_field limit_parameter =
+  integer("limit", "Rows of a page; 100 unless said otherwise").in(1, 10'000);
+
+struct api_outcome {
+  unsigned status;
+  std::string_view help;
+  api_field body{}; ///< without fields: there is none
+  bool has_body = false;
+  bool paged = false; ///< `body` is that of each row
+
+  constexpr api_outcome(unsigned code, std::string_view what)
+    : status(code),
+      help(what) {}
+  constexpr api_outcome(unsigned code, std::string_view what, api_field x)
+    : status(code),
+      help(what),
+      body(x),
+      has_body(true),
+      paged(x.name == "data") {}
+};
+
+enum class api_method : std::uint8_t { get, post, put, del };
+std::string_view to_string(api_method x) noexcept;
+
+/// Who may have an answer.
+enum class api_access : std::uint8_t {
+  anybody,
+  read,    ///< viewers and administrators
+  publish, ///< publishers and administrators
+  change,  ///< administrators
+  people,  ///< administrators that logged in: no key
+};
+
+/// Answers at once, or later on the API's thread: must not wait.
+using api_quick = void (*)(api_server& api, api_request&& request,
+                           const http_reply& to);
+/// Has a thread of its own for as long as it needs, and may ask reactors,
+/// shards, the disk and other nodes.
+using api_patient = api_result (*)(api_server& api, const api_request& request);
+
+struct api_call {
+  api_method method;
+  /// Below `/api/v5`; a part in braces is one segment: `/clients/{clientid}`.
+  std::string_view path;
+  std::string_view summary;
+  api_access access;
+  std::variant<api_quick, api_patient> answer;
+  /// Of the query, and those of the path if there is something to say.
+  std::span<const api_field> parameters{};
+  std::span<const api_outcome> outcomes{};
+  const api_field* body = nullptr; ///< null: there is none
+};
+
+/// Calls about one subject, which is a section of the document.
+struct api_subject {
+  std::string_view name;
+  std::span<const api_call> calls;
+};
+
+} // namespace troupe::admin

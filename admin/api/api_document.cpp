@@ -1,0 +1,247 @@
+#include "admin/api/api_document.hpp"
+
+#include "admin/api/api_path.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <limits>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+
+std::string_view type_of(api_type x) {
+  switch (x) {
+  case api_type::text:
+    return "string";
+  case api_type::integer:
+    return "integer";
+  case api_type::number:
+    return "number";
+  case api_type::boolean:
+    return "boolean";
+  case api_type::object:
+  case api_type::map:
+  case api_type::any:
+  case api_type::file:
+    break;
+  }
+  return "object";
+}
+
+json::object schema_of(const api_field& x);
+
+json::object schema_of_object(const api_field& x) {
+  json::object made{{"type", "object"}};
+  json::object fields;
+  json::array required;
+  for (const auto& one : x.fields) {
+    if (one.old)
+      continue;
+    fields[one.name] = schema_of(one);
+    if (one.required)
+      required.emplace_back(one.name);
+  }
+  made["properties"] = std::move(fields);
+  if (!required.empty())
+    made["required"] = std::move(required);
+  return made;
+}
+
+json::object schema_of_one(const api_field& x) {
+  constexpr api_field free;
+  if (x.type == api_type::object)
+    return schema_of_object(x);
+  json::object made;
+  if (x.type != api_type::any)
+    made["type"] = type_of(x.type);
+  if (x.type == api_type::map)
+    made["additionalProperties"] = json::object{{"type", "string"}};
+  if (!x.choices.empty()) {
+    json::array all;
+    auto rest = x.choices;
+    while (!rest.empty()) {
+      const auto end = rest.find('|');
+      all.emplace_back(rest.substr(0, end));
+      rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
+    }
+    made["enum"] = std::move(all);
+  }
+  const bool is_text = x.type == api_type::text;
+  if (x.least != free.least)
+    made[is_text ? "minLength" : "minimum"] = x.least;
+  if (x.most != free.most)
+    made[is_text ? "maxLength" : "maximum"] = x.most;
+  return made;
+}
+
+json::object schema_of(const api_field& x) {
+  auto made = schema_of_one(x);
+  if (x.list)
+    made = json::object{{"type", "array"}, {"items", std::move(made)}};
+  if (x.nullable)
+    made["nullable"] = true;
+  if (!x.help.empty())
+    made["description"] = x.help;
+  return made;
+}
+
+json::object content_of(json::object&& schema) {
+  return {{"application/json", json::object{{"schema", std::move(schema)}}}};
+}
+
+json::object content_of_body(const api_field& x) {
+  if (x.type != api_type::file)
+    return content_of(schema_of(x));
+  const json::object file{{"type", "string"}, {"format", "binary"}};
+  return {
+    {"multipart/form-data",
+     json::object{{"schema", json::object{{"type", "object"},
+                                          {"properties",
+                                           json::object{{x.name, file}}}}}}}};
+}
+
+json::object page_schema(const api_field& row) {
+  return {
+    {"type", "object"},
+    {"required", json::array{"data", "meta"}},
+    {"properties",
+     json::object{
+       {"data", json::object{{"type", "array"}, {"items", schema_of_one(row)}}},
+       {"meta", json::object{{"$ref", "#/components/schemas/meta"}}}}}};
+}
+
+json::object responses_of(const api_call& x) {
+  json::object made;
+  for (const auto& one : x.outcomes) {
+    json::object its{{"description", one.help}};
+    if (one.has_body)
+      its["content"] =
+        content_of(one.paged ? page_schema(one.body) : schema_of(one.body));
+    else if (one.status >= 400)
+      its["content"] = content_of({{"$ref", "#/components/schemas/error"}});
+    made[std::to_string(one.status)] = std::move(its);
+  }
+  made["default"] = json::object{{"$ref", "#/components/responses/refused"}};
+  return made;
+}
+
+json::array parameters_of(const api_call& x) {
+  json::array made;
+  std::vector<std::string_view> places;
+  for (const auto segment : segments_of(x.path))
+    if (segment.starts_with('{'))
+      places.push_back(segment.substr(1, segment.size() - 2));
+  for (const auto name : places)
+    made.push_back(json::object{{"name", name},
+                                {"in", "path"},
+                                {"required", true},
+                                {"schema", json::object{{"type", "string"}}}});
+  for (const auto& one : x.parameters) {
+    if (one.old)
+      continue;
+    auto schema = schema_of(one);
+    schema.erase("description");
+    made.push_back(json::object{{"name", one.name},
+                                {"in", "query"},
+                                {"required", one.required},
+                                {"description", one.help},
+                                {"schema", std::move(schema)}});
+  }
+  return made;
+}
+
+std::string_view access_name(api_access x) {
+  switch (x) {
+  case api_access::anybody:
+    return "Needs no log-in.";
+  case api_access::read:
+    return "For viewers and administrators.";
+  case api_access::publish:
+    return "For publishers and administrators.";
+  case api_access::change:
+    return "For administrators.";
+  case api_access::people:
+    break;
+  }
+  return "For administrators that logged in; keys are refused.";
+}
+
+json::object operation_of(const api_call& x, std::string_view subject) {
+  json::object made{{"tags", json::array{subject}},
+                    {"summary", x.summary},
+                    {"description", access_name(x.access)},
+                    {"responses", responses_of(x)}};
+  if (auto its = parameters_of(x); !its.empty())
+    made["parameters"] = std::move(its);
+  if (x.body != nullptr)
+    made["requestBody"] =
+      json::object{{"required", true}, {"content", content_of_body(*x.body)}};
+  if (x.access == api_access::anybody)
+    made["security"] = json::array{};
+  return made;
+}
+
+json::object components() {
+  const auto typed = [](std::string_view type) {
+    return json::object{{"type", type}};
+  };
+  json::object meta{
+    {"type", "object"},
+    {"properties", json::object{{"page", typed("integer")},
+                                {"limit", typed("integer")},
+                                {"count", typed("integer")},
+                                {"hasnext", typed("boolean")}}}};
+  json::object error{
+    {"type", "object"},
+    {"required", json::array{"code", "message"}},
+    {"properties",
+     json::object{{"code", typed("string")}, {"message", typed("string")}}}};
+  json::object made;
+  made["schemas"] =
+    json::object{{"meta", std::move(meta)}, {"error", std::move(error)}};
+  made["responses"] = json::object{
+    {"refused",
+     json::object{
+       {"description", "The request is wrong, or not permitted"},
+       {"content", content_of({{"$ref", "#/components/schemas/error"}})}}}};
+  made["securitySchemes"] = json::object{
+    {"key", json::object{{"type", "http"}, {"scheme", "basic"}}},
+    {"token", json::object{{"type", "http"}, {"scheme", "bearer"}}}};
+  return made;
+}
+
+} // namespace
+
+json::object api_document(std::span<const api_subject> all,
+                          std::string_view base) {
+  json::object paths;
+  json::array tags;
+  for (const auto& subject : all) {
+    tags.push_back(json::object{{"name", subject.name}});
+    for (const auto& x : subject.calls) {
+      auto method = std::string{to_string(x.method)};
+      std::transform(method.begin(), method.end(), method.begin(),
+                     [](char c) { return static_cast<char>(c | 0x20); });
+      auto& at = paths[x.path];
+      if (!at.is_object())
+        at = json::object{};
+      at.get_object()[method] = operation_of(x, subject.name);
+    }
+  }
+  json::object made;
+  made["openapi"] = "3.0.3";
+  made["info"] = json::object{{"title", "Troupe"}, {"version", TROUPE_VERSION}};
+  made["servers"] = json::array{json::object{{"url", base}}};
+  made["security"] = json::array{json::object{{"key", json::array{}}},
+                                 json::object{{"token", json::array{}}}};
+  made["tags"] = std::move(tags);
+  made["paths"] = std::move(paths);
+  made["components"] = components();
+  return made;
+}
+
+} // namespace troupe::admin

@@ -1,0 +1,26 @@
+#pragma once
+// Checks what comes against what was declared.
+
+#include "admin/api/api_path.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace troupe::admin {
+
+/// Fills `into.parameters` from the places of the path and the query.
+/// @param query  without `?`
+/// @returns what is wrong and what was expected, or nothing.
+std::string read_parameters(const api_router::found& of, std::string_view query,
+                            api_request& into);
+
+/// Fills `into.body`.
+/// @returns as above
+std::string read_body(const api_call& of, std::string_view text,
+                      api_request& into);
+
+/// @returns as above, with the place of the value, e.g. `[3].properties`
+std::string check(const boost::json::value& x, const api_field& as);
+
+} // namespace troupe::admin

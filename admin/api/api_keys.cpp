@@ -1,0 +1,268 @@
+#include "admin/api/api_keys.hpp"
+
+#include "base/secrets.hpp"
+#include "base/text_file.hpp"
+#include "base/wall_time.hpp"
+#include "server/text/json_fields.hpp"
+#include "server/text/text.hpp"
+
+#include <boost/algorithm/string/join.hpp>
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <charconv>
+#include <filesystem>
+#include <stdexcept>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+
+/// A number below is one of seconds: as milliseconds it would be long past.
+constexpr std::int64_t least_ms = 100'000'000'000;
+
+bool has_control(std::string_view x) {
+  return std::any_of(x.begin(), x.end(), [](char c) {
+    return static_cast<unsigned char>(c) < 0x20 || c == 0x7F;
+  });
+}
+
+} // namespace
+
+std::string digest_of(std::string_view id, std::string_view secret) {
+  std::string both;
+  both.reserve(id.size() + 1 + secret.size());
+  both += id;
+  both += ':'; // an id has none
+  both += secret;
+  const auto made = base::sha256(both);
+  base::wipe(both);
+  return base::to_hex(base::view(made));
+}
+
+std::string fill_in_secret(api_key& of) {
+  of.id = base::to_hex(base::random_bytes(8));
+  auto secret = base::to_hex(base::random_bytes(24));
+  of.digest = digest_of(of.id, secret);
+  return secret;
+}
+
+std::string to_record(const api_key& x) {
+  return json::serialize(json::object{{"name", x.name},
+                                      {"api_key", x.id},
+                                      {"digest", x.digest},
+                                      {"role", to_string(x.role)},
+                                      {"desc", x.description},
+                                      {"enable", x.enabled},
+                                      {"created_at", x.created_ms},
+                                      {"expired_at", x.expires_ms},
+                                      {"scopes", print_scopes(x.scopes)}});
+}
+
+std::optional<api_key> api_key_from(std::string_view record) {
+  boost::system::error_code error;
+  const auto read = json::parse(record, error);
+  const auto* x = error ? nullptr : read.if_object();
+  if (x == nullptr)
+    return std::nullopt;
+  const auto role = api_role_from(server::text_in(*x, "role"));
+  api_key made{server::text_in(*x, "name"), server::text_in(*x, "api_key"),
+               server::text_in(*x, "digest")};
+  if (!role || made.id.empty() || made.digest.empty())
+    return std::nullopt;
+  made.role = *role;
+  made.description = server::text_in(*x, "desc");
+  made.enabled = server::text_in(*x, "enable") == "true";
+  made.created_ms =
+    static_cast<std::int64_t>(server::number_in(*x, "created_at"));
+  made.expires_ms =
+    static_cast<std::int64_t>(server::number_in(*x, "expired_at"));
+  if (x->contains("scopes")) // one that is not known here allows nothing
+    read_scopes(server::text_in(*x, "scopes"), made.scopes);
+  return made;
+}
+
+json::object api_key_object(const api_key& x, std::int64_t now_ms) {
+  json::object made{{"name", x.name},
+                    {"api_key", x.id},
+                    {"role", to_string(x.role)},
+                    {"desc", x.description},
+                    {"enable", x.enabled},
+                    {"expired", x.expired(now_ms)},
+                    {"expired_at", x.expires_ms == api_key::never
+                                     ? std::string{"infinity"}
+                                     : base::print_time(x.expires_ms)},
+                    {"created_at", x.created_ms == 0
+                                     ? std::string{}
+                                     : base::print_time(x.created_ms)}};
+  if (!x.file.empty())
+    made["file"] = x.file;
+  if (x.scopes)
+    made["scopes"] = json::array(x.scopes->begin(), x.scopes->end());
+  return made;
+}
+
+std::optional<std::int64_t> read_expiry(std::string_view text) {
+  if (text.empty() || text == "infinity" || text == "undefined")
+    return api_key::never;
+  if (const auto moment = base::read_time(text))
+    return *moment > 0 ? moment : std::nullopt;
+  std::int64_t number = 0;
+  const auto* end = text.data() + text.size();
+  const auto got = std::from_chars(text.data(), end, number);
+  if (got.ec != std::errc{} || got.ptr != end || number <= 0)
+    return std::nullopt;
+  return number < least_ms ? number * 1'000 : number;
+}
+
+std::string problem_of_key_name(std::string_view name) {
+  if (name.empty() || name.size() > api_key::name_max)
+    return "the name of a key has 1 to " + std::to_string(api_key::name_max)
+           + " bytes";
+  return has_control(name) ? "the name of a key has no control characters"
+                           : std::string{};
+}
+
+std::vector<api_key> read_key_file(std::string_view text,
+                                   const std::string& file,
+                                   std::vector<std::string>& problems) {
+  std::vector<api_key> all;
+  std::size_t number = 0;
+  while (!text.empty()) {
+    const auto end = text.find('\n');
+    const auto line = text.substr(0, end);
+    text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
+    ++number;
+    if (line.find_first_not_of(" \t") == line.npos || line.starts_with('#'))
+      continue;
+    const auto wrong = [&](std::string_view what) {
+      problems.push_back(file + ':' + std::to_string(number) + ": "
+                         + std::string{what});
+    };
+    const auto first = line.find(':');
+    const auto second = first == line.npos ? first : line.find(':', first + 1);
+    const auto id = line.substr(0, first);
+    const auto secret =
+      first == line.npos
+        ? std::string_view{}
+        : line.substr(first + 1,
+                      second == line.npos ? second : second - first - 1);
+    if (id.empty() || secret.empty()) {
+      wrong("expected key:secret or key:secret:role");
+      continue;
+    }
+    if (!base::is_utf8(line) || has_control(line)) {
+      wrong("has to be UTF-8 without control characters");
+      continue;
+    }
+    const auto rest = second == line.npos ? std::string_view{"administrator"}
+                                          : line.substr(second + 1);
+    const auto named = rest.substr(0, rest.find(':'));
+    const auto role = api_role_from(named);
+    if (!role) {
+      wrong("the role has to be administrator, viewer or publisher, not "
+            + server::printable(server::shortened(named, 64))
+            + "; a secret has no colon");
+      continue;
+    }
+    if (std::any_of(all.begin(), all.end(),
+                    [&](const api_key& x) { return x.id == id; })) {
+      wrong("the key " + server::printable(id) + " stands there twice");
+      continue;
+    }
+    api_key made{std::string{id}, std::string{id}, digest_of(id, secret)};
+    made.role = *role;
+    made.file = file;
+    if (named.size() < rest.size())
+      if (const auto no =
+            read_scopes(rest.substr(named.size() + 1), made.scopes);
+          !no.empty())
+        wrong(no);
+    all.push_back(std::move(made));
+  }
+  return all;
+}
+
+std::vector<api_key> keys_of_file(const config::settings& from) {
+  constexpr std::uint64_t largest = std::uint64_t{1} << 20;
+  const auto& file = from.api_key.bootstrap_file;
+  if (file.empty())
+    return {};
+  std::vector<std::string> problems;
+  std::vector<api_key> all;
+  try {
+    all = read_key_file(base::read_text_file(file, largest), file, problems);
+  } catch (const std::filesystem::filesystem_error& e) {
+    throw std::runtime_error(file + ": cannot be read: " + e.code().message()
+                             + "; api_key.bootstrap_file names it");
+  }
+  if (!problems.empty())
+    throw std::runtime_error(boost::algorithm::join(problems, "\n"));
+  return all;
+}
+
+// ---- those in force ---------------------------------------------------------
+
+void api_keys::put(api_key&& x) {
+  const auto at = by_id_.find(x.id);
+  if (at != by_id_.end()) {
+    at->second.key = std::move(x);
+    return;
+  }
+  auto id = x.id;
+  by_id_.emplace(std::move(id),
+                 entry{std::move(x), base::token_bucket{rate_, clock::now()}});
+}
+
+void api_keys::changed(const std::string& record, const std::string* now) {
+  auto made = now == nullptr ? std::nullopt : api_key_from(*now);
+  const auto before = ids_.find(record);
+  if (before != ids_.end() && (!made || made->id != before->second)) {
+    by_id_.erase(before->second);
+    ids_.erase(before);
+  }
+  if (!made)
+    return;
+  const auto there = by_id_.find(made->id);
+  if (there != by_id_.end() && !there->second.key.file.empty())
+    return; // the file is looked at first
+  ids_[record] = made->id;
+  put(std::move(*made));
+}
+
+void api_keys::set_file(std::vector<api_key>&& all) {
+  for (const auto& id : of_file_)
+    by_id_.erase(id);
+  of_file_.clear();
+  for (auto& x : all) {
+    of_file_.push_back(x.id);
+    by_id_.erase(x.id);
+    put(std::move(x));
+  }
+}
+
+const api_key* api_keys::find(std::string_view id, std::string_view secret,
+                              std::int64_t now_ms) const {
+  const auto at = by_id_.find(std::string{id});
+  if (at == by_id_.end())
+    return nullptr;
+  const auto& x = at->second.key;
+  return base::equal_in_constant_time(digest_of(id, secret), x.digest)
+             && x.enabled && !x.expired(now_ms)
+           ? &x
+           : nullptr;
+}
+
+std::optional<std::chrono::seconds> api_keys::charge(const api_key& of,
+                                                     clock::time_point now) {
+  const auto at = by_id_.find(of.id);
+  if (at == by_id_.end() || at->second.calls.take(1, now))
+    return std::nullopt;
+  const auto wait = at->second.calls.ready_at(1, now) - now;
+  return std::max(std::chrono::ceil<std::chrono::seconds>(wait),
+                  std::chrono::seconds{1});
+}
+
+} // namespace troupe::admin

@@ -1,0 +1,81 @@
+#pragma once
+// A request that was understood, and what is answered to it.
+
+#include "admin/http/http_message.hpp"
+
+#include <boost/json/value.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace troupe::admin {
+
+struct api_call;
+
+enum class api_role : std::uint8_t { viewer, publisher, administrator };
+std::string_view to_string(api_role x) noexcept;
+std::optional<api_role> api_role_from(std::string_view text) noexcept;
+
+/// Who asks.
+struct api_caller {
+  enum class kind : std::uint8_t { nobody, key, person };
+  kind as = kind::nobody;
+  std::string name{}; ///< of the key or the person
+  api_role role = api_role::viewer;
+};
+
+struct api_request {
+  const api_call* call = nullptr;
+  api_caller who{};
+  std::string from{};      ///< address of the other side
+  std::string token{};     ///< that a person sent, where a call is about it
+  std::string path{};      ///< of a call that changes something, as it came
+  bool wants_json = false; ///< `Accept` names it; for calls with another answer
+  /// Each parameter of the path and the query, decoded and checked; a repeated
+  /// one as often as it came.
+  std::vector<std::pair<std::string_view, std::string>> parameters{};
+  boost::json::value body{}; ///< checked; null if the call has none
+
+  /// Empty if it is missing.
+  const std::string& parameter(std::string_view name) const;
+  bool has(std::string_view name) const;
+  std::vector<std::string> all(std::string_view name) const;
+  std::uint64_t number(std::string_view name, std::uint64_t otherwise) const;
+  std::size_t page() const { return number("page", 1); }
+  std::size_t limit() const { return number("limit", 100); }
+};
+
+/// A status with a body of JSON, or none.
+struct api_result {
+  unsigned status = 200;
+  std::optional<boost::json::value> body{};
+  std::vector<std::pair<std::string_view, std::string>> headers{};
+  std::string_view content_type{}; ///< static; if set, `body` is the bytes
+
+  api_result(boost::json::value x) : body(std::move(x)) {} // NOLINT: an answer
+  api_result(unsigned code, std::optional<boost::json::value> x)
+    : status(code),
+      body(std::move(x)) {}
+  /// `{"code":"…","message":"…"}`
+  static api_result failure(unsigned status, std::string_view code,
+                            std::string_view message);
+  static api_result nothing() { return {204, std::nullopt}; }
+  /// 200 with a body that is no JSON.
+  static api_result bytes(std::string_view content_type, std::string_view body);
+};
+
+http_answer to_http(api_result&& x);
+
+/// Rows of one page: `{"data":[…],"meta":{"page":1,"limit":100,"count":7,
+/// "hasnext":false}}`.
+/// @param count  of all pages; nullopt: not known.
+boost::json::value api_page(boost::json::array&& rows, const api_request& of,
+                            std::optional<std::size_t> count, bool more);
+/// Likewise, cut out of all rows.
+boost::json::value api_page(boost::json::array&& all, const api_request& of);
+
+} // namespace troupe::admin

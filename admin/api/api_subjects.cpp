@@ -1,0 +1,44 @@
+// All calls of the API. A new subject is a file with its calls, a function
+// here, and a row.
+
+#include "admin/api/api_server.hpp"
+#include "admin/api/calls/calls.hpp"
+#include "admin/api/rules/calls.hpp"
+
+#include <vector>
+
+namespace troupe::admin {
+
+std::span<const api_subject> api_subjects() {
+  static const std::vector<api_subject> all{
+    {"Publish", publish_calls()},
+    {"Ask a device", device_calls()},
+    {"Consume", consumer_calls()},
+    {"API keys", key_calls()},
+    {"Users", account_calls()},
+    {"Access rules", rule_calls()},
+    {"Rules", rule_engine_calls()},
+    {"Connectors", connector_calls()},
+    {"Actions", action_calls()},
+    {"Sources", source_calls()},
+    {"Schemas", schema_calls()},
+    {"Clients", client_calls()},
+    {"Subscriptions", subscription_calls()},
+    {"Retained messages", retained_calls()},
+    {"Groups and troubles", group_calls()},
+    {"Streams", stream_calls()},
+    {"Nodes", node_calls()},
+    {"Cluster", cluster_calls()},
+    {"Prometheus", prometheus_calls()},
+    {"Listeners", listener_calls()},
+    {"Settings", setting_calls()},
+    {"Bans", ban_calls()},
+    {"Traces", trace_calls()},
+    {"People", people_calls()},
+    {"Audit", audit_calls()},
+    {"This document", document_calls()},
+  };
+  return all;
+}
+
+} // namespace troupe::admin

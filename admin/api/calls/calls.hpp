@@ -1,0 +1,32 @@
+#pragma once
+// The calls of the API by subject, each in a file `calls_….cpp`.
+
+#include "admin/api/api_call.hpp"
+
+#include <span>
+
+namespace troupe::admin {
+
+std::span<const api_call> account_calls();
+std::span<const api_call> audit_calls();
+std::span<const api_call> ban_calls();
+std::span<const api_call> client_calls();
+std::span<const api_call> cluster_calls();
+std::span<const api_call> consumer_calls();
+std::span<const api_call> device_calls();
+std::span<const api_call> document_calls();
+std::span<const api_call> group_calls();
+std::span<const api_call> key_calls();
+std::span<const api_call> listener_calls();
+std::span<const api_call> node_calls();
+std::span<const api_call> people_calls();
+std::span<const api_call> prometheus_calls();
+std::span<const api_call> publish_calls();
+std::span<const api_call> retained_calls();
+std::span<const api_call> rule_calls();
+std::span<const api_call> setting_calls();
+std::span<const api_call> stream_calls();
+std::span<const api_call> subscription_calls();
+std::span<const api_call> trace_calls();
+
+} // namespace troupe::admin

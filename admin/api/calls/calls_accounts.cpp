@@ -1,0 +1,377 @@
+// Users with passwords, as EMQX's built-in database has them.
+
+#include "admin/api/api_server.hpp"
+#include "admin/api/calls/calls.hpp"
+#include "auth/user_import.hpp"
+#include "server/access/password_hasher.hpp"
+#include "server/broker.hpp"
+#include "server/text/json_fields.hpp"
+#include "server/text/text.hpp"
+
+#include <algorithm>
+#include <future>
+#include <sys/resource.h>
+#include <unistd.h>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+namespace accounts_routes {
+
+using outcome = actors::record_board::outcome;
+
+constexpr int nice = 5; ///< of threads that compute hashes
+
+constexpr std::string_view database = "password_based:built_in_database";
+
+constexpr api_field authenticator =
+  text("id", "password_based:built_in_database, its colon as it is or as %3A");
+constexpr api_field superuser =
+  boolean("is_superuser", "Whether it may do whatever rules forbid");
+
+constexpr api_field user_fields[] = {
+  text("user_id", "The user name").must(),
+  superuser,
+  text("file", "The file that it stands in, if it does"),
+};
+constexpr api_field new_user_fields[] = {
+  text("user_id", "The user name")
+    .must()
+    .in(1, static_cast<std::int64_t>(server::shared_access::name_max)),
+  text("password", "What it logs in with").must().in(1, 65'535),
+  superuser,
+};
+constexpr api_field changed_user_fields[] = {
+  text("password", "Left out: it stays").in(1, 65'535),
+  superuser,
+};
+constexpr api_field new_user = object(new_user_fields);
+constexpr api_field changed_user = object(changed_user_fields);
+
+json::value row_of(const std::string& name, bool is_superuser) {
+  return json::object{{"user_id", name}, {"is_superuser", is_superuser}};
+}
+
+std::optional<api_result> wrong_place(const api_request& request) {
+  if (request.parameter("id") == database)
+    return std::nullopt;
+  return api_result::failure(
+    404, "NOT_FOUND",
+    "there is no authenticator " + server::printable(request.parameter("id"))
+      + " with users: there is " + std::string{database});
+}
+
+api_result no_such_user(const std::string& name) {
+  return api_result::failure(404, "NOT_FOUND",
+                             "there is no user " + server::printable(name));
+}
+
+struct user_file {
+  std::shared_ptr<const auth::user_table> users; ///< null: there is none
+  std::string name;
+};
+
+user_file file_of(api_server& api) {
+  return api.on_control([](server::broker& of) {
+    return user_file{of.accounts().of_files().users,
+                     of.settings().auth_users.file};
+  });
+}
+
+/// The file is looked at first, and changed by hand alone.
+std::optional<api_result> stands_in_file(api_server& api,
+                                         const std::string& name) {
+  const auto file = file_of(api);
+  if (!file.users || !file.users->find(name))
+    return std::nullopt;
+  return api_result::failure(409, "ALREADY_EXISTS",
+                             "the user " + server::printable(name)
+                               + " stands in " + server::printable(file.name)
+                               + ": change it there (troupe passwd), and "
+                                 "reload");
+}
+
+/// In force here when this returns.
+std::optional<api_result> not_kept(api_server& api,
+                                   const server::shared_access::answer& said) {
+  if (said.what == outcome::no_majority)
+    return api_result::failure(503, "SERVICE_UNAVAILABLE",
+                               "no majority of the cluster's nodes answers; "
+                               "it takes effect when there is one");
+  api.on_control([](server::broker& of) { of.shared_accounts().apply(); });
+  return std::nullopt;
+}
+
+/// Takes long, on a thread that gives way to those of clients.
+/// @returns what is wrong with the password, or nothing.
+std::string set_password(auth::user& into, const std::string& password) {
+  const auto work = [&] {
+    ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), nice);
+    return server::password_hasher{
+      auth::hash_algorithm::argon2id, {}, auth::scram_keys::iterations_default}
+      .run(into, password);
+  };
+  return std::async(std::launch::async, work).get();
+}
+
+api_result list_users(api_server& api, const api_request& request) {
+  if (auto no = wrong_place(request))
+    return std::move(*no);
+  const auto& like = request.parameter("like_user_id");
+  const auto& wanted = request.parameter("is_superuser");
+  const auto fits = [&](const std::string& name, bool is_superuser) {
+    return name.find(like) != name.npos
+           && (wanted.empty() || (wanted == "true") == is_superuser);
+  };
+  const auto file = file_of(api);
+  const auto from = (request.page() - 1) * request.limit();
+  std::size_t count = 0;
+  json::array rows;
+  std::vector<std::pair<std::string, bool>> shared; // by name
+  const auto add = [&](const std::string& name, bool is_superuser, bool here) {
+    if (!fits(name, is_superuser))
+      return;
+    if (count++ < from || rows.size() == request.limit())
+      return;
+    auto row = row_of(name, is_superuser);
+    if (here)
+      row.as_object()["file"] = file.name;
+    rows.push_back(std::move(row));
+  };
+  if (file.users)
+    file.users->each([&](const std::string& name, const auto& x) {
+      add(name, x.superuser, true);
+    });
+  if (const auto all = api.on_control(
+        [](server::broker& of) { return of.accounts().shared_users(); }))
+    all->each([&](const std::string& name, const auto& x) {
+      if (!file.users || !file.users->find(name))
+        shared.emplace_back(name, x.superuser);
+    });
+  std::sort(shared.begin(), shared.end());
+  for (const auto& [name, is_superuser] : shared)
+    add(name, is_superuser, false);
+  const bool more = count > from + rows.size();
+  return api_page(std::move(rows), request, count, more);
+}
+
+api_result create_user(api_server& api, const api_request& request) {
+  if (auto no = wrong_place(request))
+    return std::move(*no);
+  const auto& body = request.body.as_object();
+  auth::user made;
+  made.name = server::text_in(body, "user_id");
+  made.superuser = server::text_in(body, "is_superuser") == "true";
+  if (const auto wrong = auth::problem_of_name(made.name); !wrong.empty())
+    return api_result::failure(400, "BAD_REQUEST", wrong);
+  if (auto no = stands_in_file(api, made.name))
+    return std::move(*no);
+  if (const auto wrong = set_password(made, server::text_in(body, "password"));
+      !wrong.empty())
+    return api_result::failure(400, "BAD_REQUEST", wrong);
+  auto& shared =
+    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
+  const auto said = shared.put(made, true);
+  if (said.what == outcome::other_revision)
+    return api_result::failure(409, "ALREADY_EXISTS",
+                               "there is a user " + server::printable(made.name)
+                                 + " already: PUT changes it");
+  if (auto no = not_kept(api, said))
+    return std::move(*no);
+  return {201, row_of(made.name, made.superuser)};
+}
+
+api_result show_user(api_server& api, const api_request& request) {
+  if (auto no = wrong_place(request))
+    return std::move(*no);
+  const auto& name = request.parameter("user_id");
+  const auto file = file_of(api);
+  if (const auto found = file.users ? file.users->find(name) : std::nullopt) {
+    auto row = row_of(name, found->superuser);
+    row.as_object()["file"] = file.name;
+    return row;
+  }
+  const auto found =
+    api.on_control([](server::broker& of) { return &of.shared_accounts(); })
+      ->find_user(name);
+  return found ? api_result{row_of(name, found->superuser)}
+               : no_such_user(name);
+}
+
+api_result change_user(api_server& api, const api_request& request) {
+  if (auto no = wrong_place(request))
+    return std::move(*no);
+  const auto& name = request.parameter("user_id");
+  const auto& body = request.body.as_object();
+  if (auto no = stands_in_file(api, name))
+    return std::move(*no);
+  auto& shared =
+    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
+  auto found = shared.find_user(name);
+  if (!found)
+    return no_such_user(name);
+  if (body.contains("is_superuser"))
+    found->superuser = server::text_in(body, "is_superuser") == "true";
+  if (body.contains("password"))
+    if (const auto wrong =
+          set_password(*found, server::text_in(body, "password"));
+        !wrong.empty())
+      return api_result::failure(400, "BAD_REQUEST", wrong);
+  if (auto no = not_kept(api, shared.put(*found, false)))
+    return std::move(*no);
+  return row_of(name, found->superuser);
+}
+
+api_result delete_user(api_server& api, const api_request& request) {
+  if (auto no = wrong_place(request))
+    return std::move(*no);
+  const auto& name = request.parameter("user_id");
+  if (auto no = stands_in_file(api, name))
+    return std::move(*no);
+  auto& shared =
+    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
+  if (!shared.find_user(name))
+    return no_such_user(name);
+  if (auto no = not_kept(api, shared.remove_user(name)))
+    return std::move(*no);
+  return api_result::nothing();
+}
+
+/// All users of a file or none; those who are there are replaced.
+api_result import_users(api_server& api, const api_request& request) {
+  if (auto no = wrong_place(request))
+    return std::move(*no);
+  auth::import_options options;
+  const auto& how = request.parameter("hashed_with");
+  auto hashes = auth::hashed_with::parse(how.empty() ? "sha256-suffix" : how);
+  if (!hashes)
+    return api_result::failure(400, "BAD_REQUEST", hashes.error());
+  options.hashes = hashes.value();
+  const auto work = [&] {
+    ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), nice);
+    auto read = auth::import_users(request.body.as_string(), options);
+    if (read.problems.count == 0)
+      server::password_hasher{auth::hash_algorithm::argon2id,
+                              {},
+                              auth::scram_keys::iterations_default}
+        .run_all(read.users, read.problems);
+    return read;
+  };
+  auto read = std::async(std::launch::async, work).get();
+  std::vector<auth::user> all;
+  for (auto& x : read.users) {
+    if (auto no = stands_in_file(api, x.who.name))
+      return std::move(*no);
+    if (x.who.name.size() > server::shared_access::name_max)
+      read.problems.add(x.line, "the name is too long");
+    all.push_back(std::move(x.who));
+  }
+  if (read.problems.count != 0)
+    return api_result::failure(
+      400, "BAD_REQUEST",
+      read.problems.listed.front().in("the file")
+        + (read.problems.count == 1
+             ? ""
+             : "; and " + std::to_string(read.problems.count - 1) + " more"));
+  if (all.empty())
+    return api_result::failure(400, "BAD_REQUEST", "the file has no user");
+  auto& shared =
+    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
+  if (auto no = not_kept(api, shared.put(all)))
+    return std::move(*no);
+  return api_result::nothing();
+}
+
+constexpr api_field import_parameters[] = {
+  authenticator,
+  text("type", "plain or hash: passed over, the file says it itself"),
+  text("hashed_with", "How hashes were made: sha256-suffix unless said "
+                      "otherwise, as troupe passwd import has it"),
+};
+constexpr api_field list_parameters[] = {
+  authenticator,
+  text("like_user_id", "Names that have this text in them"),
+  boolean("is_superuser", "Only those that are, or are not"),
+  page_parameter,
+  limit_parameter,
+};
+constexpr api_field one_parameters[] = {authenticator,
+                                        text("user_id", "The user name")};
+constexpr api_outcome listed[] = {
+  {200, "Users of the file first, then those that all nodes share",
+   page_of(user_fields)},
+  {404, "There is no such authenticator"}};
+constexpr api_outcome made[] = {
+  {201, "It can log in at all nodes", object(user_fields)},
+  {400, "The name or the password cannot be taken"},
+  {409, "There is one already, here or in the file"}};
+constexpr api_outcome imported[] = {
+  {204, "All of them can log in at all nodes"},
+  {400, "A user is wrong, and none was taken"},
+  {409, "One stands in the file of users, and none was taken"}};
+constexpr api_outcome shown[] = {{200, "The user", object(user_fields)},
+                                 {404, "There is none"}};
+constexpr api_outcome changed[] = {
+  {200, "Its clients have to log in again", object(user_fields)},
+  {404, "There is none"},
+  {409, "It stands in the file"}};
+constexpr api_outcome deleted[] = {{204, "Its clients are disconnected"},
+                                   {404, "There is none"},
+                                   {409, "It stands in the file"}};
+
+constexpr api_call calls[] = {
+  {.method = api_method::get,
+   .path = "/authentication/{id}/users",
+   .summary = "List users",
+   .access = api_access::read,
+   .answer = &list_users,
+   .parameters = list_parameters,
+   .outcomes = listed},
+  {.method = api_method::post,
+   .path = "/authentication/{id}/users",
+   .summary = "Make a user",
+   .access = api_access::change,
+   .answer = &create_user,
+   .parameters = {&authenticator, 1},
+   .outcomes = made,
+   .body = &new_user},
+  {.method = api_method::post,
+   .path = "/authentication/{id}/import_users",
+   .summary = "Take the users of a CSV or JSON file",
+   .access = api_access::change,
+   .answer = &import_users,
+   .parameters = import_parameters,
+   .outcomes = imported,
+   .body = &uploaded_file},
+  {.method = api_method::get,
+   .path = "/authentication/{id}/users/{user_id}",
+   .summary = "Show a user",
+   .access = api_access::read,
+   .answer = &show_user,
+   .parameters = one_parameters,
+   .outcomes = shown},
+  {.method = api_method::put,
+   .path = "/authentication/{id}/users/{user_id}",
+   .summary = "Change a user; what is left out stays",
+   .access = api_access::change,
+   .answer = &change_user,
+   .parameters = one_parameters,
+   .outcomes = changed,
+   .body = &changed_user},
+  {.method = api_method::del,
+   .path = "/authentication/{id}/users/{user_id}",
+   .summary = "Delete a user",
+   .access = api_access::change,
+   .answer = &delete_user,
+   .parameters = one_parameters,
+   .outcomes = deleted},
+};
+
+} // namespace accounts_routes
+} // namespace
+
+std::span<const api_call> account_calls() { return accounts_routes::calls; }
+
+} // namespace troupe::admin

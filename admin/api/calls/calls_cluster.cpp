@@ -1,0 +1,160 @@
+// The nodes of a cluster: who belongs to it, comes and goes.
+
+#include "admin/api/all_nodes.hpp"
+#include "admin/api/calls/calls.hpp"
+#include "server/broker.hpp"
+#include "server/text/text.hpp"
+
+#include <algorithm>
+#include <thread>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+namespace cluster_routes {
+
+api_result show_cluster(api_server& api, const api_request& request) {
+  const auto names = node_names(api);
+  json::object made{{"name", "troupe"},
+                    {"self", api.node().options().name},
+                    {"nodes", json::array(names.begin(), names.end())}};
+  if (auto said = api.ask(request, "cluster status");
+      std::holds_alternative<json::value>(said))
+    made["status"] = std::move(std::get<json::value>(said));
+  return json::value(std::move(made));
+}
+
+api_result show_topology(api_server& api, const api_request&) {
+  json::array all;
+  for (const auto& name : node_names(api))
+    all.push_back(
+      json::object{{"core_node", name}, {"replicant_nodes", json::array{}}});
+  return json::value(std::move(all));
+}
+
+/// A change that the cluster refuses is a wrong request, not a missing thing.
+api_result from_change(ctl_answer&& said) {
+  if (auto* why = std::get_if<ctl_failure>(&said);
+      why != nullptr && why->code == server::exit_failure)
+    why->code = server::exit_usage;
+  return from_ctl(std::move(said));
+}
+
+std::uint64_t next_number(server::broker& of) {
+  std::uint64_t highest = 0;
+  if (const auto now = of.cluster().view())
+    for (const auto& x : now->nodes)
+      highest = std::max(highest, static_cast<std::uint64_t>(x.number));
+  return highest + 1;
+}
+
+api_result invite_node(api_server& api, const api_request& request) {
+  const auto& name = request.parameter("node");
+  auto address = request.parameter("address");
+  if (const auto at = name.rfind('@'); address.empty() && at != name.npos) {
+    const auto port = api.on_control(
+      [](server::broker& of) { return of.settings().cluster.bind.port; });
+    address = name.substr(at + 1) + ':' + std::to_string(port);
+  }
+  if (address.empty())
+    return api_result::failure(400, "BAD_REQUEST",
+                               "the parameter address is missing: it is where "
+                               "the others reach the node, HOST:PORT");
+  const auto number = request.number("number", api.on_control(next_number));
+  return from_change(api.ask(request, "cluster join",
+                             {{"number", std::to_string(number)},
+                              {"name", name},
+                              {"address", address}}));
+}
+
+api_result remove_node(api_server& api, const api_request& request) {
+  using namespace std::chrono_literals;
+  const auto& name = request.parameter("node");
+  if (std::ranges::count(node_names(api), name) == 0)
+    return api_result::failure(404, "NOT_FOUND",
+                               "there is no node " + server::printable(name)
+                                 + "; GET /cluster has all");
+  // This node would end before it could tell that it has left.
+  const auto until = std::chrono::steady_clock::now()
+                     + (name == api.node().options().name ? 0s : 20s);
+  for (;; std::this_thread::sleep_for(250ms)) {
+    auto said =
+      from_change(api.ask(request, "cluster remove", {{"name", name}}));
+    if (said.status != 200)
+      return said;
+    if (said.body->at("done").as_bool())
+      return api_result::nothing();
+    if (std::chrono::steady_clock::now() >= until)
+      return {202, std::move(said.body)};
+  }
+}
+
+constexpr api_field cluster_fields[] = {
+  text("name", "For programs that look at it"),
+  text("self", "The node that answers").must(),
+  text("nodes", "All names").many().must(),
+  any("status", "Who leads what, and what is wrong"),
+};
+constexpr api_field topology_fields[] = {
+  text("core_node", "Name").must(),
+  any("replicant_nodes", "Empty: all nodes are alike").many().must(),
+};
+constexpr api_field change_fields[] = {
+  boolean("done", "Whether the change is complete").must(),
+  text("text", "What comes next").must(),
+};
+constexpr api_field invitation[] = {
+  text("address", "HOST:PORT where the others reach it; of a node NAME@HOST by "
+                  "default that host, with this node's port"),
+  integer("number", "As its cluster.nodes has it; by default the next one")
+    .in(1, 4'095),
+};
+
+constexpr api_outcome shown[] = {{200, "The cluster", object(cluster_fields)}};
+constexpr api_outcome topology[] = {
+  {200, "All nodes", object(topology_fields).many()}};
+constexpr api_outcome invited[] = {
+  {200, "It may join, and then gets all data", object(change_fields)},
+  {400, "The cluster refuses, and says why"}};
+constexpr api_outcome removed[] = {
+  {202, "It is leaving still", object(change_fields)},
+  {204, "It has left"},
+  {400, "The cluster refuses, and says why"},
+  {404, "There is no such node"}};
+
+constexpr api_call calls[] = {
+  {.method = api_method::get,
+   .path = "/cluster",
+   .summary = "Show the cluster",
+   .access = api_access::read,
+   .answer = &show_cluster,
+   .outcomes = shown},
+  {.method = api_method::get,
+   .path = "/cluster/topology",
+   .summary = "List the nodes with their roles",
+   .access = api_access::read,
+   .answer = &show_topology,
+   .outcomes = topology},
+  {.method = api_method::put,
+   .path = "/cluster/{node}/invite",
+   .summary = "Let a new node join",
+   .access = api_access::change,
+   .answer = &invite_node,
+   .parameters = invitation,
+   .outcomes = invited},
+  {.method = api_method::del,
+   .path = "/cluster/{node}/force_leave",
+   .summary = "Take a node out for good, whether it runs or is lost",
+   .access = api_access::change,
+   .answer = &remove_node,
+   .outcomes = removed},
+};
+
+} // namespace cluster_routes
+} // namespace
+
+std::span<const api_call> cluster_calls() { return cluster_routes::calls; }
+
+} // namespace troupe::admin

@@ -1,0 +1,218 @@
+// Consuming from durable shared groups without an MQTT client.
+
+#include "actors/node.hpp"
+#include "admin/api/api_server.hpp"
+#include "admin/api/calls/calls.hpp"
+#include "admin/api/group_consumers.hpp"
+#include "admin/ctl/ctl_leases.hpp"
+#include "protocol/topic.hpp"
+#include "server/text/json_fields.hpp"
+
+#include <boost/json.hpp>
+
+#include <map>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+using protocol::subscription_filter;
+
+namespace {
+namespace consumers_routes {
+
+constexpr api_field fetch_fields[] = {
+  text("topic", "The group's topic filter").must(),
+  integer("limit", "Most messages; 100 unless said otherwise").in(1, 1'000),
+  integer("wait", "Seconds to wait for the first one; 0 unless said otherwise")
+    .in(0, 60),
+  integer("lease", "Seconds until others get them; 30 unless said otherwise")
+    .in(1, 3'600),
+};
+constexpr api_field fetch = object(fetch_fields);
+constexpr api_field id_list_fields[] = {
+  text("ids", "Of messages that were fetched").must().many(),
+};
+constexpr api_field id_list = object(id_list_fields);
+constexpr api_field extend_fields[] = {
+  text("ids", "Of messages that were fetched").must().many(),
+  integer("lease", "Seconds from now").must().in(1, 3'600),
+};
+constexpr api_field extension = object(extend_fields);
+
+constexpr api_field message_fields[] = {
+  text("id", "To acknowledge it, to give it back, to keep it longer").must(),
+  text("topic", "That it was published to").must(),
+  text("payload", "A text, or base64 if payload_encoding says so").must(),
+  text("payload_encoding", "plain or base64").must(),
+  integer("qos", "It was received with").must(),
+  boolean("retain", "Whether it is retained").must(),
+  any("properties", "Of MQTT 5, if it has any"),
+};
+constexpr api_field messages_fields[] = {
+  object("data", "Messages, the oldest first", message_fields).must().many(),
+};
+constexpr api_field unknown_fields[] = {
+  text("unknown", "Ids whose lease is over: others have the messages")
+    .must()
+    .many(),
+};
+
+std::chrono::milliseconds seconds_in(const json::object& from, const char* name,
+                                     std::int64_t otherwise) {
+  const auto* x = from.if_contains(name);
+  return std::chrono::seconds{x == nullptr ? otherwise : x->as_int64()};
+}
+
+std::vector<std::string> ids_in(const json::object& from) {
+  std::vector<std::string> all;
+  for (const auto& x : from.at("ids").as_array())
+    all.emplace_back(x.as_string().data(), x.as_string().size());
+  return all;
+}
+
+api_result unknown(std::vector<std::string>&& ids) {
+  json::array all;
+  for (auto& x : ids)
+    all.emplace_back(std::move(x));
+  return json::value(json::object{{"unknown", std::move(all)}});
+}
+
+group_consumers::group group_of(const api_request& request) {
+  return {request.parameter("group"),
+          server::text_in(request.body.as_object(), "topic")};
+}
+
+/// Messages are kept for the group from now on, whoever is there.
+std::optional<api_result> create_group(api_server& api, api_request& request) {
+  const auto group = group_of(request);
+  auto said = api.ask(request, "groups create",
+                      {{"name", group.name}, {"filter", group.filter}});
+  if (std::holds_alternative<ctl_failure>(said))
+    return from_ctl(std::move(said));
+  return std::nullopt;
+}
+
+void fetch_messages(api_server& api, api_request&& request,
+                    const http_reply& to) {
+  const auto group = group_of(request);
+  const auto text = "$share/" + group.name + '/' + group.filter;
+  const auto parsed = protocol::parse_subscription_filter(text);
+  if (!parsed || parsed.value().what != subscription_filter::kind::shared
+      || parsed.value().share_name != group.name) {
+    to(to_http(api_result::failure(
+      400, "BAD_REQUEST",
+      "a group has a name without /, + and #, and a topic filter such as "
+      "orders/#")));
+    return;
+  }
+  const auto& body = request.body.as_object();
+  group_consumers::order order;
+  order.patience = seconds_in(body, "wait", 0);
+  order.lease = seconds_in(body, "lease", 30);
+  if (const auto* most = body.if_contains("limit"))
+    order.most = static_cast<std::size_t>(most->as_int64());
+  if (api.consumers().knows(group)) {
+    api.consumers().fetch(group, order, to);
+    return;
+  }
+  api.after(create_group, std::move(request), to,
+            [&api, group, order, to](api_request&&) {
+              api.consumers().fetch(group, order, to);
+            });
+}
+
+/// What this node did not lend, another one may have.
+std::optional<api_result> settle_elsewhere(api_server& api,
+                                           api_request& request) {
+  auto said =
+    api.ask(request, "groups settle", request.body.as_object(), {}, true);
+  if (std::holds_alternative<ctl_failure>(said))
+    return from_ctl(std::move(said));
+  std::map<std::string, std::size_t> missing;
+  const auto& parts = std::get<json::value>(said).at("data").as_array();
+  for (const auto& part : parts)
+    for (const auto& id : part.at("unknown").as_array())
+      ++missing[std::string{id.as_string()}];
+  std::vector<std::string> nowhere;
+  for (const auto& [id, nodes] : missing)
+    if (nodes == parts.size())
+      nowhere.push_back(id);
+  return unknown(std::move(nowhere));
+}
+
+void settle(api_server& api, api_request&& request, lease_change&& x,
+            const http_reply& to) {
+  auto& here = api.consumers();
+  x.ids = x.extended
+            ? here.extend(x.ids, *x.extended)
+            : here.end(x.ids, x.returned ? group_consumers::ending::returned
+                                         : group_consumers::ending::done);
+  if (x.ids.empty() || !api.node().shared().clustered()) {
+    to(to_http(unknown(std::move(x.ids))));
+    return;
+  }
+  request.body = to_arguments(x);
+  api.after(settle_elsewhere, std::move(request), to, [](api_request&&) {});
+}
+
+void acknowledge(api_server& api, api_request&& request, const http_reply& to) {
+  lease_change x{ids_in(request.body.as_object())};
+  settle(api, std::move(request), std::move(x), to);
+}
+
+void give_back(api_server& api, api_request&& request, const http_reply& to) {
+  lease_change x{ids_in(request.body.as_object()), true};
+  settle(api, std::move(request), std::move(x), to);
+}
+
+void keep_longer(api_server& api, api_request&& request, const http_reply& to) {
+  const auto& body = request.body.as_object();
+  lease_change x{ids_in(body), false,
+                 std::chrono::seconds{body.at("lease").as_int64()}};
+  settle(api, std::move(request), std::move(x), to);
+}
+
+constexpr api_outcome fetched[] = {
+  {200, "Leased until they are acknowledged, given back, or time is over",
+   object(messages_fields)},
+  {400, "The group is wrong"}};
+constexpr api_outcome settled[] = {
+  {200, "All but these", object(unknown_fields)}};
+
+constexpr api_call calls[] = {
+  {.method = api_method::post,
+   .path = "/groups/{group}/fetch",
+   .summary = "Take messages of a shared group, which is made if it is new",
+   .access = api_access::publish,
+   .answer = &fetch_messages,
+   .outcomes = fetched,
+   .body = &fetch},
+  {.method = api_method::post,
+   .path = "/groups/{group}/ack",
+   .summary = "Be done with messages: nobody gets them again",
+   .access = api_access::publish,
+   .answer = &acknowledge,
+   .outcomes = settled,
+   .body = &id_list},
+  {.method = api_method::post,
+   .path = "/groups/{group}/return",
+   .summary = "Give messages back: another member gets them",
+   .access = api_access::publish,
+   .answer = &give_back,
+   .outcomes = settled,
+   .body = &id_list},
+  {.method = api_method::post,
+   .path = "/groups/{group}/extend",
+   .summary = "Keep messages longer",
+   .access = api_access::publish,
+   .answer = &keep_longer,
+   .outcomes = settled,
+   .body = &extension},
+};
+
+} // namespace consumers_routes
+} // namespace
+
+std::span<const api_call> consumer_calls() { return consumers_routes::calls; }
+
+} // namespace troupe::admin

@@ -1,0 +1,273 @@
+// Keys that programs use this API with.
+
+#include "admin/api/api_input.hpp"
+#include "admin/api/api_server.hpp"
+#include "admin/api/calls/calls.hpp"
+#include "admin/ctl/ctl_api_keys.hpp"
+#include "server/broker.hpp"
+#include "server/text/json_fields.hpp"
+#include "server/text/text.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+namespace keys_routes {
+
+constexpr api_field role =
+  text("role", "What it may do").one_of("administrator|viewer|publisher");
+constexpr api_field expired_at =
+  any("expired_at", "When it ends: RFC 3339, seconds since 1970 or infinity");
+constexpr api_field desc = text("desc", "A note for people").in(0, 4'096);
+constexpr api_field enable = boolean("enable", "Whether it is taken");
+constexpr api_field scopes =
+  any("scopes", "The only subjects that it may use, names of GET "
+                "/api_key_scopes; missing or \"unset\": all");
+
+constexpr api_field key_fields[] = {
+  text("name", "For people").must(),
+  text("api_key", "The user name of HTTP Basic").must(),
+  role.must(),
+  scopes,
+  desc,
+  enable,
+  boolean("expired", "Whether it is over"),
+  text("expired_at", "When it ends; infinity: never"),
+  text("created_at", "When it was made; empty: it is in a file"),
+  text("file", "The file that it stands in, if it does"),
+};
+constexpr api_field new_key_fields[] = {
+  text("name", "For people; no two have the same").must().in(1, 256),
+  role,
+  scopes,
+  desc,
+  enable,
+  expired_at,
+  boolean("expired", "Passed over").outdated(),
+};
+constexpr api_field changed_fields[] = {
+  role,   scopes,     desc,
+  enable, expired_at, boolean("expired", "Passed over").outdated(),
+};
+constexpr api_field made_fields[] = {
+  text("name", "For people").must(),
+  text("api_key", "The user name of HTTP Basic").must(),
+  text("api_secret", "Its password, told this once").must(),
+  role.must(),
+  scopes,
+  desc,
+  enable,
+  boolean("expired", "Whether it is over"),
+  text("expired_at", "When it ends; infinity: never"),
+  text("created_at", "When it was made"),
+};
+constexpr api_field new_key = object(new_key_fields);
+constexpr api_field changed_key = object(changed_fields);
+
+json::array all_keys(api_server& api) {
+  auto said = api.on_control(
+    [&](server::broker&) { return api_key_list(api.service(), {}); });
+  return std::move(std::get<json::value>(said).as_array());
+}
+
+std::optional<json::object> find_key(api_server& api, const std::string& name) {
+  for (auto& x : all_keys(api))
+    if (server::text_in(x.as_object(), "name") == name)
+      return std::move(x.as_object());
+  return std::nullopt;
+}
+
+api_result no_such_key(const std::string& name) {
+  return api_result::failure(404, "NOT_FOUND",
+                             "there is no key " + server::printable(name));
+}
+
+/// A key of a file cannot be changed here.
+std::optional<api_result> refuse_change(api_server& api,
+                                        const std::string& name) {
+  const auto its = find_key(api, name);
+  if (!its)
+    return no_such_key(name);
+  const auto file = server::text_in(*its, "file");
+  if (file.empty())
+    return std::nullopt;
+  return api_result::failure(409, "CONFLICT",
+                             "the key " + server::printable(name)
+                               + " stands in " + server::printable(file)
+                               + ": change it there, and reload");
+}
+
+api_result list_keys(api_server& api, const api_request&) {
+  return json::value(all_keys(api));
+}
+
+/// @returns what is wrong with `expired_at`, or nothing.
+std::string read_end(const json::object& from, std::string& into) {
+  const auto* x = from.if_contains("expired_at");
+  if (x == nullptr)
+    return {};
+  into = server::text_in(from, "expired_at");
+  return (x->is_string() || x->is_int64()) && read_expiry(into)
+           ? std::string{}
+           : "expired_at has to be a time such as 2027-07-01T12:00:00Z, "
+             "seconds since 1970 or infinity, not "
+               + server::printable(server::shortened(json::serialize(*x), 64));
+}
+
+/// @returns what is wrong with `scopes`, or nothing.
+std::string read_scopes_in(const json::object& from, key_scopes& into) {
+  const auto* x = from.if_contains("scopes");
+  if (x == nullptr || *x == "unset")
+    return {};
+  if (!check(*x, text({}, {}).many()).empty())
+    return "scopes has to be an array of texts, or \"unset\"";
+  std::string names;
+  for (const auto& one : x->get_array())
+    names += std::string{one.get_string()} + ',';
+  return read_scopes(names, into);
+}
+
+api_result list_scopes(api_server&, const api_request&) {
+  json::array all;
+  for (const auto& x : api_scopes())
+    all.push_back(json::object{{"name", x.name}, {"desc", x.help}});
+  return json::value(json::object{{"scopes", std::move(all)}});
+}
+
+api_result create_key(api_server& api, const api_request& request) {
+  const auto& body = request.body.as_object();
+  key_scopes only;
+  if (const auto wrong = read_scopes_in(body, only); !wrong.empty())
+    return api_result::failure(400, "BAD_REQUEST", wrong);
+  std::string expires;
+  if (const auto wrong = read_end(body, expires); !wrong.empty())
+    return api_result::failure(400, "BAD_REQUEST", wrong);
+  json::object with{{"name", server::text_in(body, "name")},
+                    {"role", server::text_in(body, "role")},
+                    {"note", server::text_in(body, "desc")},
+                    {"enable", server::text_in(body, "enable")},
+                    {"scopes", print_scopes(only)},
+                    {"expires", expires}};
+  if (find_key(api, server::text_in(body, "name")))
+    return api_result::failure(400, "BAD_REQUEST",
+                               "there is a key of this name already");
+  return from_ctl(api.ask(request, "api-key create", std::move(with)));
+}
+
+api_result show_key(api_server& api, const api_request& request) {
+  const auto& name = request.parameter("name");
+  auto found = find_key(api, name);
+  if (!found)
+    return no_such_key(name);
+  return json::value(std::move(*found));
+}
+
+api_result change_key(api_server& api, const api_request& request) {
+  const auto& name = request.parameter("name");
+  const auto& body = request.body.as_object();
+  key_scopes only;
+  if (const auto wrong = read_scopes_in(body, only); !wrong.empty())
+    return api_result::failure(400, "BAD_REQUEST", wrong);
+  std::string expires;
+  if (const auto wrong = read_end(body, expires); !wrong.empty())
+    return api_result::failure(400, "BAD_REQUEST", wrong);
+  if (auto no = refuse_change(api, name))
+    return std::move(*no);
+  return from_ctl(change_api_key(api.node(), name, [&](api_key& x) {
+    if (body.contains("role"))
+      x.role = *api_role_from(server::text_in(body, "role"));
+    if (body.contains("scopes"))
+      x.scopes = only;
+    if (body.contains("desc"))
+      x.description = server::text_in(body, "desc");
+    if (body.contains("enable"))
+      x.enabled = body.at("enable").as_bool();
+    if (body.contains("expired_at"))
+      x.expires_ms = *read_expiry(expires);
+  }));
+}
+
+api_result delete_key(api_server& api, const api_request& request) {
+  const auto& name = request.parameter("name");
+  if (auto no = refuse_change(api, name))
+    return std::move(*no);
+  auto said = api.ask(request, "api-key delete", {{"name", name}});
+  if (std::holds_alternative<json::value>(said))
+    return api_result::nothing();
+  return from_ctl(std::move(said));
+}
+
+constexpr api_field scope_fields[] = {text("name", "As keys have it").must(),
+                                      text("desc", "What it allows").must()};
+constexpr api_field scope_list[] = {
+  object("scopes", "All there are", scope_fields).many().must()};
+constexpr api_outcome listed_scopes[] = {
+  {200, "The scopes", object(scope_list)}};
+constexpr api_outcome listed[] = {
+  {200, "All keys, without secrets", object(key_fields).many()}};
+constexpr api_outcome made[] = {
+  {200, "The key with its secret, which is told this once",
+   object(made_fields)},
+  {400, "There is one of this name"}};
+constexpr api_outcome shown[] = {{200, "The key", object(key_fields)},
+                                 {404, "There is none"}};
+constexpr api_outcome changed[] = {
+  {200, "The key as it is now", object(key_fields)},
+  {404, "There is none"},
+  {409, "It stands in a file"}};
+constexpr api_outcome deleted[] = {{204, "It is refused from now on"},
+                                   {404, "There is none"},
+                                   {409, "It stands in a file"}};
+
+constexpr api_call calls[] = {
+  {.method = api_method::get,
+   .path = "/api_key",
+   .summary = "List all keys",
+   .access = api_access::people,
+   .answer = &list_keys,
+   .outcomes = listed},
+  {.method = api_method::post,
+   .path = "/api_key",
+   .summary = "Make a key",
+   .access = api_access::people,
+   .answer = &create_key,
+   .outcomes = made,
+   .body = &new_key},
+  {.method = api_method::get,
+   .path = "/api_key/{name}",
+   .summary = "Show a key",
+   .access = api_access::people,
+   .answer = &show_key,
+   .outcomes = shown},
+  {.method = api_method::put,
+   .path = "/api_key/{name}",
+   .summary = "Change a key; what is left out stays",
+   .access = api_access::people,
+   .answer = &change_key,
+   .outcomes = changed,
+   .body = &changed_key},
+  {.method = api_method::del,
+   .path = "/api_key/{name}",
+   .summary = "Delete a key",
+   .access = api_access::people,
+   .answer = &delete_key,
+   .outcomes = deleted},
+  {.method = api_method::get,
+   .path = "/api_key_scopes",
+   .summary = "List the scopes that a key can be limited to",
+   .access = api_access::read,
+   .answer = &list_scopes,
+   .outcomes = listed_scopes},
+};
+
+} // namespace keys_routes
+} // namespace
+
+std::span<const api_call> key_calls() { return keys_routes::calls; }
+
+} // namespace troupe::admin

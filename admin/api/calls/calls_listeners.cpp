@@ -1,0 +1,395 @@
+// Listeners.
+
+#include "admin/api/all_nodes.hpp"
+#include "admin/api/calls/calls.hpp"
+#include "admin/api/setting_changes.hpp"
+#include "config/schema.hpp"
+#include "server/broker.hpp"
+#include "server/settings/shared_settings.hpp"
+#include "server/text/json_fields.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <map>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+namespace listeners_routes {
+
+constexpr std::string_view no_listener = "BAD_LISTENER_ID";
+
+constexpr api_field status_fields[] = {
+  boolean("running", "Whether it takes clients").must(),
+  any("max_connections", "At most; infinity: no limit"),
+  integer("current_connections", "Clients that are connected").must(),
+};
+constexpr api_field node_fields[] = {
+  text("node", "Name").must(),
+  object("status", "There", status_fields).must(),
+};
+constexpr api_field listener_fields[] = {
+  text("id", "type:name").must(),
+  text("type", "tcp, ssl, ws, wss or unix").must(),
+  text("name", "As configured").must(),
+  boolean("enable", "Whether it runs").must(),
+  text("bind", "Address as configured").must(),
+  object("status", "On all nodes together", status_fields).must(),
+  object("node_status", "On each node", node_fields).many().must(),
+};
+
+constexpr api_field type_fields[] = {
+  text("type", "tcp, ssl, ws, wss or unix").must(),
+  text("ids", "Its listeners").many().must(),
+  boolean("enable", "Whether all of them run").must(),
+  object("status", "On all nodes together", status_fields).must(),
+  object("node_status", "On each node", node_fields).many().must(),
+};
+constexpr api_field settings =
+  any({}, "An object: type and name, and the settings of a section "
+          "[listeners.TYPE.NAME]. Answers add the fields of the list");
+
+// ---- looking ---------------------------------------------------------------
+
+using row_groups = std::map<std::string, json::array>;
+
+row_groups grouped(const json::array& rows, std::string_view by) {
+  row_groups all;
+  for (const auto& x : rows)
+    all[server::text_in(x.as_object(), by)].push_back(x);
+  return all;
+}
+
+json::object status_of(const json::array& rows) {
+  bool running = true;
+  bool limited = true;
+  std::uint64_t most = 0;
+  std::uint64_t current = 0;
+  for (const auto& x : rows) {
+    running = running && x.at("running").as_bool();
+    limited = limited && x.at("max_connections").is_number();
+    most += server::number_in(x.as_object(), "max_connections");
+    current += server::number_in(x.as_object(), "current_connections");
+  }
+  return {
+    {"running", running},
+    {"max_connections", limited ? json::value(most) : json::value("infinity")},
+    {"current_connections", current}};
+}
+
+/// Rows of several nodes as one. @param same  fields that they have in common.
+json::object summary_of(const json::array& rows,
+                        std::initializer_list<std::string_view> same) {
+  json::object made;
+  for (const auto key : same)
+    made[key] = rows.front().at(key);
+  const auto status = status_of(rows);
+  made["enable"] = status.at("running");
+  made["status"] = status;
+  auto& nodes = made["node_status"].emplace_array();
+  for (const auto& [node, its] : grouped(rows, "node"))
+    nodes.push_back(json::object{{"node", node}, {"status", status_of(its)}});
+  return made;
+}
+
+/// Listeners with `enable = false`, which the node does not know of.
+json::array disabled_listeners(server::broker& of) {
+  json::array rows;
+  config::for_each_kind(of.settings().listeners, [&](auto kind,
+                                                     const auto& all) {
+    for (const auto& [name, x] : all) {
+      if (x.common.enable)
+        continue;
+      const auto id = config::listener_id(kind, name);
+      auto row =
+        *server::values_of(of.settings(), config::listener_section(kind, name));
+      row.insert({{"id", id},
+                  {"type", id.substr(0, id.find(':'))},
+                  {"name", name},
+                  {"running", false},
+                  {"node", of.settings().node.name}});
+      rows.push_back(std::move(row));
+    }
+  });
+  return rows;
+}
+
+node_rows all_listeners(api_server& api, const api_request& request) {
+  auto said = ask_all(api, request, "listeners list");
+  for (auto& x : api.on_control(disabled_listeners))
+    said.rows.push_back(std::move(x));
+  return said;
+}
+
+api_result list_listeners(api_server& api, const api_request& request) {
+  auto said = all_listeners(api, request);
+  if (said.failure)
+    return from_ctl(std::move(*said.failure));
+  json::array rows;
+  for (const auto& [id, its] : grouped(said.rows, "id"))
+    if (!request.has("type") || id.starts_with(request.parameter("type") + ':'))
+      rows.push_back(summary_of(its, {"id", "type", "name", "bind"}));
+  return naming_missing(json::value(std::move(rows)), said);
+}
+
+api_result list_types(api_server& api, const api_request& request) {
+  auto said = all_listeners(api, request);
+  if (said.failure)
+    return from_ctl(std::move(*said.failure));
+  json::array rows;
+  for (const auto& [type, its] : grouped(said.rows, "type")) {
+    auto row = summary_of(its, {"type"});
+    auto& ids = row["ids"].emplace_array();
+    for (const auto& x : grouped(its, "id"))
+      ids.emplace_back(x.first);
+    rows.push_back(std::move(row));
+  }
+  return naming_missing(json::value(std::move(rows)), said);
+}
+
+api_result no_such_listener() {
+  return api_result::failure(
+    404, no_listener, "there is no such listener; GET /listeners has all");
+}
+
+/// Of `tcp:default`. Empty: no configuration could have this listener.
+std::string section_of(const std::string& id) {
+  const auto colon = id.find(':');
+  const auto type = id.substr(0, colon);
+  const auto name = colon == id.npos ? "" : id.substr(colon + 1);
+  const bool valid = std::ranges::count(config::listener_kinds, type) != 0
+                     && config::is_listener_name(name);
+  return valid ? "listeners." + type + '.' + name : "";
+}
+
+api_result describe(api_server& api, const api_request& request,
+                    const std::string& id) {
+  auto said = all_listeners(api, request);
+  if (said.failure)
+    return from_ctl(std::move(*said.failure));
+  const auto rows = grouped(said.rows, "id")[id];
+  if (rows.empty())
+    return no_such_listener();
+  auto made = summary_of(rows, {"id", "type", "name", "bind"});
+  if (const auto values = values_in_force(api, section_of(id)))
+    for (const auto& x : server::with_nested_keys(*values))
+      made[x.key()] = x.value();
+  return naming_missing(json::value(std::move(made)), said);
+}
+
+api_result show_listener(api_server& api, const api_request& request) {
+  return describe(api, request, request.parameter("id"));
+}
+
+// ---- changing --------------------------------------------------------------
+
+using refusal = std::optional<api_result>;
+
+/// Without what answers add, and what only tunes EMQX's own machinery.
+json::object settings_in(json::object body) {
+  for (const auto* key : {"id", "type", "name", "status", "node_status",
+                          "running", "current_connections", "acceptors"})
+    body.erase(key);
+  return server::with_dotted_keys(body);
+}
+
+api_result no_object() {
+  return api_result::failure(400, "BAD_REQUEST",
+                             "the body has to be an object with settings");
+}
+
+api_result create_listener(api_server& api, const api_request& request) {
+  const auto* body = request.body.if_object();
+  if (body == nullptr)
+    return no_object();
+  const auto id = body->contains("name") ? server::text_in(*body, "type") + ':'
+                                             + server::text_in(*body, "name")
+                                         : server::text_in(*body, "id");
+  const auto section = section_of(id);
+  if (section.empty())
+    return api_result::failure(
+      400, no_listener,
+      "type has to be tcp, ssl, ws, wss or unix, and name has 1 to 64 "
+      "lower-case letters, digits, - and single _");
+  const auto values = settings_in(*body);
+  auto no = change_settings(
+    api, request,
+    [&](server::broker& of, server::changed_settings& all) -> refusal {
+      if (server::values_of(of.settings(), section))
+        return api_result::failure(400, "ALREADY_EXISTS",
+                                   "there is a listener " + id
+                                     + ": PUT changes it");
+      all.create(section, values);
+      return std::nullopt;
+    });
+  return no ? std::move(*no) : describe(api, request, id);
+}
+
+api_result change_listener(api_server& api, const api_request& request) {
+  const auto* body = request.body.if_object();
+  if (body == nullptr)
+    return no_object();
+  const auto& id = request.parameter("id");
+  const auto section = section_of(id);
+  if (section.empty())
+    return no_such_listener();
+  if ((body->contains("id") && server::text_in(*body, "id") != id)
+      || (body->contains("type")
+          && !id.starts_with(server::text_in(*body, "type") + ':'))
+      || (body->contains("name")
+          && !id.ends_with(':' + server::text_in(*body, "name"))))
+    return api_result::failure(
+      400, no_listener, "a listener keeps its type and name: make a new one");
+  const auto values = settings_in(*body);
+  auto no = change_settings(
+    api, request,
+    [&](server::broker& of, server::changed_settings& all) -> refusal {
+      // As it is meant to be, also where a mistake keeps that from being in
+      // force.
+      std::vector<std::string> mistakes;
+      const auto now = server::values_of(
+        all.laid_over(of.api_settings().configured(), mistakes), section);
+      if (!now)
+        return no_such_listener();
+      all.change(section, differing_values(values, *now));
+      return std::nullopt;
+    });
+  return no ? std::move(*no) : describe(api, request, id);
+}
+
+api_result delete_listener(api_server& api, const api_request& request) {
+  const auto section = section_of(request.parameter("id"));
+  if (section.empty())
+    return no_such_listener();
+  auto no = change_settings(
+    api, request,
+    [&](server::broker& of, server::changed_settings& all) -> refusal {
+      const auto before = all;
+      if (server::values_of(of.api_settings().configured(), section))
+        all.remove(section);
+      else
+        all.forget(section);
+      return all.differences(before).empty() ? no_such_listener() : refusal{};
+    });
+  return no ? std::move(*no) : api_result::nothing();
+}
+
+/// Node after node, so that a restart leaves the others open, and a node that
+/// fails keeps none from its turn.
+api_result carry_out(api_server& api, const api_request& request,
+                     std::initializer_list<std::string_view> commands) {
+  const auto& id = request.parameter("id");
+  if (grouped(api.on_control(disabled_listeners), "id").contains(id))
+    return api_result::failure(
+      400, "BAD_REQUEST", R"(it is disabled: PUT {"enable":true} opens it)");
+  std::optional<ctl_failure> failed;
+  for (const auto& node : node_names(api))
+    for (const auto command : commands) {
+      // Also after a stop without an answer, which may be carried out late.
+      const auto said = api.ask(request, command, {{"id", id}}, node);
+      if (const auto* why = std::get_if<ctl_failure>(&said))
+        failed = {why->code, (failed ? failed->text + '\n' : "")
+                               + std::string{command} + " on " + node + ": "
+                               + why->text};
+    }
+  return failed ? from_ctl(std::move(*failed), no_listener)
+                : api_result{200, std::nullopt};
+}
+api_result start_listener(api_server& api, const api_request& request) {
+  return carry_out(api, request, {"listeners start"});
+}
+api_result stop_listener(api_server& api, const api_request& request) {
+  return carry_out(api, request, {"listeners stop"});
+}
+api_result restart_listener(api_server& api, const api_request& request) {
+  return carry_out(api, request, {"listeners stop", "listeners start"});
+}
+
+constexpr api_outcome all[] = {
+  {200, "All listeners", object(listener_fields).many()}};
+constexpr api_outcome one[] = {{200, "The listener", settings},
+                               {404, "There is none"}};
+constexpr api_outcome types[] = {
+  {200, "Each type that has listeners", object(type_fields).many()}};
+constexpr api_outcome changed[] = {
+  {200, "The listener as it is now", settings},
+  {400, "It cannot be so; nothing was changed"},
+  {404, "There is none"},
+  {500, "It is kept, but another node cannot have it so"}};
+constexpr api_outcome deleted[] = {{204, "Its connections have ended"},
+                                   {404, "There is none"}};
+constexpr api_field of_type[] = {text("type", "Only those of this type")};
+constexpr api_outcome done[] = {{200, "Done on all nodes"},
+                                {400, "It is disabled"},
+                                {503, "Done but on the nodes that are named"},
+                                {404, "There is none"}};
+
+constexpr api_call calls[] = {
+  {.method = api_method::get,
+   .path = "/listeners",
+   .summary = "List the listeners of MQTT",
+   .access = api_access::read,
+   .answer = &list_listeners,
+   .parameters = of_type,
+   .outcomes = all},
+  {.method = api_method::get,
+   .path = "/listeners/{id}",
+   .summary = "Show a listener",
+   .access = api_access::read,
+   .answer = &show_listener,
+   .outcomes = one},
+  {.method = api_method::post,
+   .path = "/listeners/{id}/start",
+   .summary = "Open a listener that was stopped",
+   .access = api_access::change,
+   .answer = &start_listener,
+   .outcomes = done},
+  {.method = api_method::post,
+   .path = "/listeners/{id}/stop",
+   .summary = "Close a listener and end its connections",
+   .access = api_access::change,
+   .answer = &stop_listener,
+   .outcomes = done},
+  {.method = api_method::post,
+   .path = "/listeners/{id}/restart",
+   .summary = "Close a listener, end its connections and open it again",
+   .access = api_access::change,
+   .answer = &restart_listener,
+   .outcomes = done},
+  {.method = api_method::post,
+   .path = "/listeners",
+   .summary = "Make a listener on all nodes",
+   .access = api_access::change,
+   .answer = &create_listener,
+   .outcomes = changed,
+   .body = &settings},
+  {.method = api_method::put,
+   .path = "/listeners/{id}",
+   .summary = "Change a listener on all nodes; what is left out stays",
+   .access = api_access::change,
+   .answer = &change_listener,
+   .outcomes = changed,
+   .body = &settings},
+  {.method = api_method::del,
+   .path = "/listeners/{id}",
+   .summary = "Remove a listener from all nodes",
+   .access = api_access::change,
+   .answer = &delete_listener,
+   .outcomes = deleted},
+  {.method = api_method::get,
+   .path = "/listeners_status",
+   .summary = "Count connections by type of listener",
+   .access = api_access::read,
+   .answer = &list_types,
+   .outcomes = types},
+};
+
+} // namespace listeners_routes
+} // namespace
+
+std::span<const api_call> listener_calls() { return listeners_routes::calls; }
+
+} // namespace troupe::admin

@@ -1,0 +1,350 @@
+// Nodes, what they count, and their alarms.
+
+#include "actors/node.hpp"
+#include "admin/api/all_nodes.hpp"
+#include "admin/api/calls/calls.hpp"
+#include "base/wall_time.hpp"
+#include "server/text/json_fields.hpp"
+#include "server/text/text.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <map>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+namespace nodes_routes {
+
+constexpr api_field node_fields[] = {
+  text("node", "Name").must(),
+  text("node_status", "running or stopped").must(),
+  text("version", "Of the program"),
+  text("edition", "For programs that look at it"),
+  text("role", "Likewise"),
+  integer("uptime", "Milliseconds"),
+  integer("connections", "Sessions, those without a client included"),
+  integer("live_connections", "Clients that are connected"),
+  integer("cluster_sessions", "Sessions"),
+  number("load1", "Load average of the machine"),
+  number("load5", "Load average of the machine"),
+  number("load15", "Load average of the machine"),
+  integer("max_fds", "Files that it may open"),
+  integer("memory_total", "Bytes of the machine"),
+  integer("memory_used", "Bytes of the machine"),
+  integer("process_used", "Bytes of the process"),
+  text("log_path", "The folder of log.file; empty: standard error"),
+  text("reason", "Why it does not answer"),
+};
+
+/// What each node says of itself; those that are silent have `reason`.
+node_rows ask_figures(api_server& api, const api_request& request,
+                      std::string_view what = "node") {
+  return ask_all(api, request, "metrics", {{"figures", what}});
+}
+
+api_result list_nodes(api_server& api, const api_request& request) {
+  auto all = ask_figures(api, request);
+  if (all.failure)
+    return from_ctl(std::move(*all.failure));
+  for (auto& row : all.rows) {
+    row.as_object().erase("counters");
+    row.as_object().erase("stats");
+  }
+  for (auto& x : all.missing) {
+    x.as_object()["node_status"] = "stopped";
+    all.rows.push_back(std::move(x));
+  }
+  std::sort(all.rows.begin(), all.rows.end(),
+            [](const json::value& a, const json::value& b) {
+              return server::text_in(a.as_object(), "node")
+                     < server::text_in(b.as_object(), "node");
+            });
+  return json::value(std::move(all.rows));
+}
+
+std::optional<json::object> find_node(api_server& api,
+                                      const api_request& request) {
+  for (auto& x : ask_figures(api, request).rows)
+    if (server::text_in(x.as_object(), "node") == request.parameter("node"))
+      return std::move(x.as_object());
+  return std::nullopt;
+}
+
+api_result no_such_node(const api_request& request) {
+  return api_result::failure(404, "NOT_FOUND",
+                             "node "
+                               + server::printable(request.parameter("node"))
+                               + " is not there, or does not answer");
+}
+
+api_result show_node(api_server& api, const api_request& request) {
+  auto x = find_node(api, request);
+  if (!x)
+    return no_such_node(request);
+  x->erase("counters");
+  x->erase("stats");
+  return json::value(std::move(*x));
+}
+
+api_result node_metrics(api_server& api, const api_request& request) {
+  auto x = find_node(api, request);
+  return x ? api_result{std::move(x->at("counters"))} : no_such_node(request);
+}
+api_result node_stats(api_server& api, const api_request& request) {
+  auto x = find_node(api, request);
+  return x ? api_result{std::move(x->at("stats"))} : no_such_node(request);
+}
+
+/// Adds the figures of a node to those of others. Each has a replica of what is
+/// stored, which counts once: of sessions only the connected ones are its own.
+void add_numbers(json::object& to, const json::object& from) {
+  for (const auto& one : from) {
+    const std::string key{one.key()};
+    if (!one.value().is_number() || key == "time_stamp")
+      continue;
+    const auto name = key.ends_with(".count") || key.ends_with(".max")
+                        ? key.substr(0, key.rfind('.'))
+                        : key;
+    auto more = server::number_in(from, key);
+    if (to.contains(key)) {
+      if (name == "retained" || name == "retained_msg_count"
+          || name == "delayed")
+        continue;
+      if (name == "connections" || name == "sessions"
+          || name == "cluster_sessions")
+        more =
+          server::number_in(from, "live_connections" + key.substr(name.size()));
+    }
+    to[key] = server::number_in(to, key) + more;
+  }
+}
+
+/// One part of what nodes say: of each, or the sums.
+api_result part_of_all(api_server& api, const api_request& request,
+                       std::string_view part) {
+  auto all = ask_figures(api, request);
+  if (all.failure)
+    return from_ctl(std::move(*all.failure));
+  const bool sums = request.parameter("aggregate") == "true";
+  json::array rows;
+  json::object sum;
+  for (auto& x : all.rows) {
+    auto& its = x.as_object().at(part).as_object();
+    if (sums) {
+      add_numbers(sum, its);
+      continue;
+    }
+    its["node"] = x.at("node");
+    rows.push_back(std::move(its));
+  }
+  return naming_missing(
+    sums ? json::value(std::move(sum)) : json::value(std::move(rows)), all);
+}
+api_result all_metrics_of(api_server& api, const api_request& request) {
+  return part_of_all(api, request, "counters");
+}
+api_result all_stats(api_server& api, const api_request& request) {
+  return part_of_all(api, request, "stats");
+}
+
+api_result monitor_current(api_server& api, const api_request& request) {
+  const auto all = ask_figures(api, request, "current");
+  if (all.failure)
+    return from_ctl(ctl_failure{*all.failure});
+  json::object sum;
+  for (const auto& x : all.rows)
+    add_numbers(sum, x.as_object());
+  return naming_missing(json::value(std::move(sum)), all);
+}
+
+api_result monitor_samples(api_server& api, const api_request& request) {
+  const auto seconds = request.number("latest", 3'600);
+  const auto all =
+    ask_all(api, request, "metrics",
+            {{"figures", "samples"}, {"latest", std::to_string(seconds)}});
+  if (all.failure)
+    return from_ctl(ctl_failure{*all.failure});
+  // All nodes take theirs at full ten seconds.
+  std::map<std::int64_t, json::object> by_time;
+  for (const auto& x : all.rows) {
+    const auto at = x.at("time_stamp").to_number<std::int64_t>();
+    auto& to = by_time[at];
+    to["time_stamp"] = at;
+    add_numbers(to, x.as_object());
+  }
+  json::array rows;
+  for (auto& [at, x] : by_time)
+    rows.push_back(std::move(x));
+  return naming_missing(json::value(std::move(rows)), all);
+}
+
+api_result sessions_count(api_server& api, const api_request& request) {
+  auto all = monitor_current(api, request);
+  if (all.status == 200)
+    all.body = server::number_in(all.body->as_object(), "connections");
+  return all;
+}
+
+api_result list_alarms(api_server& api, const api_request& request) {
+  json::object with;
+  if (request.parameter("activated") == "false")
+    with["history"] = "true";
+  auto all = ask_all(api, request, "alarms", std::move(with));
+  for (auto& row : all.rows) {
+    auto& x = row.as_object();
+    const auto from = base::read_time(server::text_in(x, "activate_at"));
+    const auto to = base::read_time(server::text_in(x, "deactivate_at"));
+    x["duration"] =
+      to.value_or(base::wall_ms()) - from.value_or(base::wall_ms());
+  }
+  return page_of_all(std::move(all), request);
+}
+
+api_result forget_alarms(api_server& api, const api_request& request) {
+  auto said = ask_all(api, request, "alarms", {{"forget", true}});
+  return said.failure ? from_ctl(std::move(*said.failure))
+                      : api_result::nothing();
+}
+
+api_result end_alarm(api_server& api, const api_request& request) {
+  const auto name = server::text_in(request.body.as_object(), "name");
+  const auto said = ask_all(api, request, "alarms", {{"end", name}});
+  if (said.failure)
+    return from_ctl(ctl_failure{*said.failure});
+  const bool ended =
+    std::any_of(said.rows.begin(), said.rows.end(),
+                [](const auto& x) { return x.at("ended").as_bool(); });
+  return ended
+           ? api_result::nothing()
+           : api_result::failure(404, "NOT_FOUND",
+                                 "there is no alarm " + server::printable(name)
+                                   + " now; GET /alarms has all");
+}
+
+/// For balancers, as /status is; without words.
+api_result check_availability(api_server& api, const api_request&) {
+  const auto& node = api.node().shared();
+  if (!node.stopping.load() && !node.cut_off.load())
+    return json::value(json::object{});
+  return api_result::failure(503, "SERVICE_UNAVAILABLE",
+                             "this node takes no clients now: /status says "
+                             "why");
+}
+
+constexpr api_field sample_fields[] = {
+  integer("time_stamp", "Milliseconds since 1970").must(),
+  integer("connections", "Sessions, those without a client included"),
+  integer("live_connections", "Clients that are connected"),
+  integer("subscriptions", "Of clients that are connected"),
+  integer("topics", "Topic filters"),
+  integer("received", "Messages since the sample before"),
+  integer("sent", "Messages since the sample before"),
+  integer("dropped", "Messages since the sample before"),
+};
+constexpr api_field current_fields[] = {
+  integer("connections", "Sessions, those without a client included").must(),
+  integer("live_connections", "Clients that are connected").must(),
+  integer("subscriptions", "Of clients that are connected"),
+  integer("topics", "Topic filters"),
+  integer("retained_msg_count", "Retained messages"),
+  integer("received_msg_rate", "Messages a second").must(),
+  integer("sent_msg_rate", "Messages a second").must(),
+  integer("dropped_msg_rate", "Messages a second").must(),
+};
+constexpr api_field alarm_fields[] = {
+  text("name", "What is wrong").must(),
+  text("message", "In words").must(),
+  any("details", "Figures by name"),
+  text("node", "Where"),
+  text("activate_at", "Since when"),
+  text("deactivate_at", "Until when").or_null(),
+  integer("duration", "Milliseconds"),
+};
+
+constexpr api_field aggregate[] = {
+  boolean("aggregate", "Sums in place of a row for each node")};
+constexpr api_field since[] = {
+  integer("latest", "Seconds; 3600 by default").in(1, 86'400)};
+constexpr api_field count_since[] = {
+  integer("since", "Passed over: there are sessions of now only")};
+constexpr api_field alarm_parameters[] = {
+  page_parameter, limit_parameter,
+  boolean("activated", "false: those that are over")};
+
+constexpr api_outcome nodes[] = {
+  {200, "All nodes", object(node_fields).many()}};
+constexpr api_outcome node[] = {{200, "The node", object(node_fields)},
+                                {404, "It does not answer"}};
+constexpr api_outcome numbers[] = {{200, "Numbers by name", any({}, "")}};
+constexpr api_outcome numbers_or_none[] = {
+  {200, "Numbers by name", any({}, "")}, {404, "It does not answer"}};
+constexpr api_outcome samples[] = {
+  {200, "One for each ten seconds", object(sample_fields).many()}};
+constexpr api_outcome current[] = {
+  {200, "All nodes together", object(current_fields)}};
+constexpr api_outcome count[] = {{200, "The number", integer({}, "")}};
+constexpr api_outcome forgotten[] = {{204, "Alarms that are on stay"}};
+constexpr api_field ended_fields[] = {text("name", "Of the alarm").must()};
+constexpr api_field ended_body = object(ended_fields);
+constexpr api_outcome ended[] = {
+  {204, "It comes back if the reason for it does"},
+  {404, "There is no such alarm"}};
+constexpr api_outcome available[] = {
+  {200, "It takes clients", any({}, "Nothing in it")},
+  {503, "Clients should go to another node"}};
+constexpr api_outcome alarm_page[] = {{200, "Alarms", page_of(alarm_fields)}};
+
+constexpr api_call get(std::string_view path, std::string_view summary,
+                       api_patient answer, std::span<const api_outcome> with,
+                       std::span<const api_field> parameters = {}) {
+  return {api_method::get, path,       summary, api_access::read,
+          answer,          parameters, with};
+}
+
+constexpr api_call calls[] = {
+  get("/nodes", "List the nodes", &list_nodes, nodes),
+  get("/nodes/{node}", "Show a node", &show_node, node),
+  get("/nodes/{node}/metrics", "Counters of a node", &node_metrics,
+      numbers_or_none),
+  get("/nodes/{node}/stats", "How much a node has", &node_stats,
+      numbers_or_none),
+  get("/metrics", "Counters of all nodes", &all_metrics_of, numbers, aggregate),
+  get("/stats", "How much there is on all nodes", &all_stats, numbers,
+      aggregate),
+  get("/monitor", "Messages and clients over the last hours", &monitor_samples,
+      samples, since),
+  get("/monitor_current", "Messages a second, and clients", &monitor_current,
+      current),
+  get("/sessions_count", "Count sessions", &sessions_count, count, count_since),
+  get("/alarms", "List alarms", &list_alarms, alarm_page, alarm_parameters),
+  {.method = api_method::del,
+   .path = "/alarms",
+   .summary = "Forget alarms that are over",
+   .access = api_access::change,
+   .answer = &forget_alarms,
+   .outcomes = forgotten},
+  {.method = api_method::post,
+   .path = "/alarms/force_deactivate",
+   .summary = "End an alarm",
+   .access = api_access::change,
+   .answer = &end_alarm,
+   .outcomes = ended,
+   .body = &ended_body},
+  {.method = api_method::get,
+   .path = "/load_rebalance/availability_check",
+   .summary = "Whether this node takes clients",
+   .access = api_access::anybody,
+   .answer = &check_availability,
+   .outcomes = available},
+};
+
+} // namespace nodes_routes
+} // namespace
+
+std::span<const api_call> node_calls() { return nodes_routes::calls; }
+
+} // namespace troupe::admin

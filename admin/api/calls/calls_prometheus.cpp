@@ -1,0 +1,116 @@
+// Metrics for Prometheus, on the pages that EMQX has them on.
+
+#include "admin/api/all_nodes.hpp"
+#include "admin/api/calls/calls.hpp"
+#include "admin/api/prometheus_page.hpp"
+#include "server/monitoring/metrics.hpp"
+#include "server/text/json_fields.hpp"
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+namespace prometheus_routes {
+
+using mode = prometheus_page::mode;
+
+/// How the names of the metrics of a page begin.
+std::span<const std::string_view> prefixes_of(std::string_view path) {
+  static constexpr std::string_view all[] = {""};
+  static constexpr std::string_view auth[] = {
+    "troupe_authentication_", "troupe_authorization_", "troupe_client_refused_",
+    "troupe_client_ended_"};
+  static constexpr std::string_view data[] = {
+    "troupe_rule_", "troupe_action_", "troupe_connector_", "troupe_source_"};
+  if (path == "/prometheus/stats")
+    return all;
+  if (path == "/prometheus/auth")
+    return auth;
+  if (path == "/prometheus/data_integration")
+    return data;
+  return {};
+}
+
+mode mode_of(const api_request& request) {
+  const auto& name = request.parameter("mode");
+  return name == "all_nodes_aggregated"     ? mode::sums
+         : name == "all_nodes_unaggregated" ? mode::by_node
+                                            : mode::one_node;
+}
+
+std::string as_text(const prometheus_page& page, const json::array& missing) {
+  std::string text;
+  for (const auto& x : missing)
+    text +=
+      "# node " + server::text_in(x.as_object(), "node") + " did not answer\n";
+  for (const auto& [name, family] : page.families()) {
+    text += family.comments;
+    for (const auto& x : family.samples)
+      text += x.series + ' ' + server::print(x.value) + '\n';
+  }
+  return text;
+}
+
+json::value as_json(const prometheus_page& page, const json::array& missing) {
+  json::object all;
+  for (const auto& [name, family] : page.families())
+    for (const auto& x : family.samples)
+      all[x.series] = x.value;
+  if (!missing.empty())
+    all["missing"] = missing;
+  return all;
+}
+
+api_result show_metrics(api_server& api, const api_request& request) {
+  const auto how = mode_of(request);
+  auto said =
+    ask_node_or_all(api, request, "metrics", {{"figures", "prometheus"}},
+                    how == mode::one_node ? api.node().options().name : "");
+  if (said.failure)
+    return from_ctl(std::move(*said.failure));
+  prometheus_page page{how, prefixes_of(request.call->path)};
+  for (const auto& x : said.rows)
+    page.add(server::text_in(x.as_object(), "node"),
+             server::text_in(x.as_object(), "text"));
+  if (request.wants_json)
+    return as_json(page, said.missing);
+  return api_result::bytes("text/plain; version=0.0.4; charset=utf-8",
+                           as_text(page, said.missing));
+}
+
+constexpr api_field parameters[] = {
+  text("mode", "This node, the default; all, with sums of counters and of "
+               "clients; or all, each under the label node")
+    .one_of("node|all_nodes_aggregated|all_nodes_unaggregated")};
+constexpr api_outcome outcomes[] = {
+  {200, "Text, or numbers by name for who accepts application/json",
+   any({}, "")}};
+
+constexpr api_call page(std::string_view path, std::string_view summary) {
+  return {api_method::get, path,       summary, api_access::read,
+          &show_metrics,   parameters, outcomes};
+}
+
+/// Jobs that were written for EMQX would be down without these pages.
+constexpr std::string_view empty = "Empty: Troupe does not have this feature";
+
+constexpr api_call calls[] = {
+  page("/prometheus/stats", "All metrics, as /metrics has them"),
+  page("/prometheus/auth", "Metrics of log-ins and access rules"),
+  page("/prometheus/data_integration",
+       "Metrics of data rules, actions, sources and connectors"),
+  page("/prometheus/schema_validation", empty),
+  page("/prometheus/message_transformation", empty),
+  page("/prometheus/namespaced_stats", empty),
+  page("/prometheus/topic_metrics", empty),
+};
+
+} // namespace prometheus_routes
+} // namespace
+
+std::span<const api_call> prometheus_calls() {
+  return prometheus_routes::calls;
+}
+
+} // namespace troupe::admin

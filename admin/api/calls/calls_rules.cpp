@@ -1,0 +1,315 @@
+// Rules about publishing and subscribing, as EMQX's built-in database has them.
+
+#include "admin/api/api_server.hpp"
+#include "admin/api/calls/calls.hpp"
+#include "server/broker.hpp"
+#include "server/text/json_fields.hpp"
+#include "server/text/text.hpp"
+
+#include <set>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+namespace rules_routes {
+
+using outcome = actors::record_board::outcome;
+
+constexpr api_field rule_fields[] = {
+  text("topic", "A filter; `eq a/#` means this text alone").must(),
+  text("permission", "What it does").must().one_of("allow|deny"),
+  text("action", "What it is about").must().one_of("all|publish|subscribe"),
+  any("qos", "0, 1, 2 or a list of these; left out: all"),
+  any("retain", "true, false or all: of publications; left out: all"),
+};
+constexpr api_field rules =
+  object("rules", "The first that fits decides", rule_fields).many().must();
+constexpr api_field name_of_user =
+  text("username", "The user name")
+    .must()
+    .in(1, static_cast<std::int64_t>(server::shared_access::name_max));
+constexpr api_field name_of_client =
+  text("clientid", "The Client Identifier")
+    .must()
+    .in(1, static_cast<std::int64_t>(server::shared_access::name_max));
+constexpr api_field user_fields[] = {name_of_user, rules};
+constexpr api_field client_fields[] = {name_of_client, rules};
+constexpr api_field all_fields[] = {rules};
+constexpr api_field users = object(user_fields).many();
+constexpr api_field clients = object(client_fields).many();
+constexpr api_field one_user = object(user_fields);
+constexpr api_field one_client = object(client_fields);
+constexpr api_field for_all = object(all_fields);
+
+constexpr std::string_view name_key(server::rule_subject of) {
+  return of == server::rule_subject::user ? "username" : "clientid";
+}
+
+server::shared_access& shared_of(api_server& api) {
+  return *api.on_control(
+    [](server::broker& of) { return &of.shared_accounts(); });
+}
+
+json::object row_of(server::rule_subject of,
+                    server::shared_access::subject_rules&& x) {
+  json::object made;
+  if (of != server::rule_subject::all)
+    made[name_key(of)] = x.who;
+  made["rules"] = std::move(x.rules);
+  return made;
+}
+
+api_result no_such_rules(const std::string& who) {
+  return api_result::failure(
+    404, "NOT_FOUND", "there are no rules for " + server::printable(who));
+}
+
+api_result already(const std::string& who) {
+  return api_result::failure(409, "ALREADY_EXISTS",
+                             "there are rules for " + server::printable(who)
+                               + " already: PUT replaces them");
+}
+
+void apply(api_server& api) {
+  api.on_control([](server::broker& of) { of.shared_accounts().apply(); });
+}
+
+/// Keeps them; they are in force here when this returns.
+api_result keep(api_server& api, server::rule_subject of,
+                const std::vector<server::shared_access::subject_rules>& all,
+                bool are_new) {
+  constexpr std::size_t most = shard::shared_records::value_max;
+  for (const auto& x : all)
+    if (json::serialize(x.rules).size() > most)
+      return api_result::failure(400, "BAD_REQUEST",
+                                 "there are too many rules for "
+                                   + server::printable(x.who)
+                                   + ": 256 KB of them are taken");
+  const auto said = shared_of(api).put(of, all, are_new);
+  if (said.what == outcome::no_majority)
+    return api_result::failure(503, "SERVICE_UNAVAILABLE",
+                               "no majority of the cluster's nodes answers; "
+                               "it takes effect when there is one");
+  apply(api);
+  return said.what == outcome::other_revision ? already("one of these")
+                                              : api_result::nothing();
+}
+
+/// @param into  gets the rules as they are kept.
+std::optional<api_result> check(const json::object& from,
+                                server::rule_subject of,
+                                server::shared_access::subject_rules& into) {
+  auto read = server::rules_of_json(from.at("rules").as_array(), of, into.who);
+  if (!read.problem.empty())
+    return api_result::failure(
+      400, "BAD_REQUEST",
+      (into.who.empty() ? std::string{} : server::printable(into.who) + ", ")
+        + read.problem);
+  into.rules = std::move(read.as_written);
+  return std::nullopt;
+}
+
+template <server::rule_subject Of>
+api_result list_rules(api_server& api, const api_request& request) {
+  const auto& like = request.parameter(
+    Of == server::rule_subject::user ? "like_username" : "like_clientid");
+  json::array rows;
+  for (auto& x : shared_of(api).all_rules(Of))
+    if (x.who.find(like) != x.who.npos)
+      rows.emplace_back(row_of(Of, std::move(x)));
+  return api_page(std::move(rows), request);
+}
+
+/// All of them or none, unless somebody else makes the same meanwhile.
+template <server::rule_subject Of>
+api_result create_rules(api_server& api, const api_request& request) {
+  std::vector<server::shared_access::subject_rules> all;
+  std::set<std::string> names;
+  auto& shared = shared_of(api);
+  for (const auto& x : request.body.as_array()) {
+    server::shared_access::subject_rules one;
+    one.who = server::text_in(x.as_object(), name_key(Of));
+    if (auto no = check(x.as_object(), Of, one))
+      return std::move(*no);
+    if (!names.insert(one.who).second || shared.find_rules(Of, one.who))
+      return already(one.who);
+    all.push_back(std::move(one));
+  }
+  return keep(api, Of, all, true);
+}
+
+template <server::rule_subject Of>
+api_result show_rules(api_server& api, const api_request& request) {
+  const auto& who = request.parameter(name_key(Of));
+  auto found = shared_of(api).find_rules(Of, who);
+  return found ? api_result{json::value(row_of(Of, std::move(*found)))}
+               : no_such_rules(who);
+}
+
+template <server::rule_subject Of>
+api_result replace_rules(api_server& api, const api_request& request) {
+  server::shared_access::subject_rules one;
+  one.who = request.parameter(name_key(Of));
+  const auto& body = request.body.as_object();
+  if (server::text_in(body, name_key(Of)) != one.who)
+    return api_result::failure(400, "BAD_REQUEST",
+                               std::string{name_key(Of)}
+                                 + " is another one than in the path");
+  if (auto no = check(body, Of, one))
+    return std::move(*no);
+  return keep(api, Of, {std::move(one)}, false);
+}
+
+template <server::rule_subject Of>
+api_result delete_rules(api_server& api, const api_request& request) {
+  const std::string who =
+    Of == server::rule_subject::all ? "" : request.parameter(name_key(Of));
+  auto& shared = shared_of(api);
+  if (Of != server::rule_subject::all && !shared.find_rules(Of, who))
+    return no_such_rules(who);
+  if (shared.remove_rules(Of, who).what == outcome::no_majority)
+    return api_result::failure(503, "SERVICE_UNAVAILABLE",
+                               "no majority of the cluster's nodes answers");
+  apply(api);
+  return api_result::nothing();
+}
+
+api_result show_all(api_server& api, const api_request&) {
+  auto found = shared_of(api).find_rules(server::rule_subject::all, "");
+  return json::value(
+    row_of(server::rule_subject::all,
+           found ? std::move(*found) : server::shared_access::subject_rules{}));
+}
+
+api_result replace_all(api_server& api, const api_request& request) {
+  server::shared_access::subject_rules one;
+  if (auto no = check(request.body.as_object(), server::rule_subject::all, one))
+    return std::move(*no);
+  return keep(api, server::rule_subject::all, {std::move(one)}, false);
+}
+
+constexpr api_field user_parameters[] = {
+  text("like_username", "Names that have this text in them"), page_parameter,
+  limit_parameter};
+constexpr api_field client_parameters[] = {
+  text("like_clientid", "Names that have this text in them"), page_parameter,
+  limit_parameter};
+constexpr api_outcome users_listed[] = {
+  {200, "Users with their rules", page_of(user_fields)}};
+constexpr api_outcome clients_listed[] = {
+  {200, "Clients with their rules", page_of(client_fields)}};
+constexpr api_outcome user_shown[] = {{200, "The rules", object(user_fields)},
+                                      {404, "There are none"}};
+constexpr api_outcome client_shown[] = {
+  {200, "The rules", object(client_fields)}, {404, "There are none"}};
+constexpr api_outcome all_shown[] = {{200, "The rules", object(all_fields)}};
+constexpr api_outcome made[] = {
+  {204, "They are in force on all nodes, behind those of the file"},
+  {400, "One of them is wrong, and none was made"},
+  {409, "There are some for one of them, and none was made"}};
+constexpr api_outcome changed[] = {
+  {204, "They are in force on all nodes, behind those of the file"},
+  {400, "One of them is wrong"}};
+constexpr api_outcome deleted[] = {{204, "They are gone on all nodes"},
+                                   {404, "There are none"}};
+constexpr api_outcome all_deleted[] = {{204, "They are gone on all nodes"}};
+
+constexpr auto user = server::rule_subject::user;
+constexpr auto client = server::rule_subject::client;
+
+constexpr api_call calls[] = {
+  {.method = api_method::get,
+   .path = "/authorization/sources/built_in_database/rules/users",
+   .summary = "List the rules of users",
+   .access = api_access::read,
+   .answer = &list_rules<user>,
+   .parameters = user_parameters,
+   .outcomes = users_listed},
+  {.method = api_method::post,
+   .path = "/authorization/sources/built_in_database/rules/users",
+   .summary = "Make rules for users that have none",
+   .access = api_access::change,
+   .answer = &create_rules<user>,
+   .outcomes = made,
+   .body = &users},
+  {.method = api_method::get,
+   .path = "/authorization/sources/built_in_database/rules/users/{username}",
+   .summary = "Show the rules of a user",
+   .access = api_access::read,
+   .answer = &show_rules<user>,
+   .outcomes = user_shown},
+  {.method = api_method::put,
+   .path = "/authorization/sources/built_in_database/rules/users/{username}",
+   .summary = "Replace the rules of a user",
+   .access = api_access::change,
+   .answer = &replace_rules<user>,
+   .outcomes = changed,
+   .body = &one_user},
+  {.method = api_method::del,
+   .path = "/authorization/sources/built_in_database/rules/users/{username}",
+   .summary = "Delete the rules of a user",
+   .access = api_access::change,
+   .answer = &delete_rules<user>,
+   .outcomes = deleted},
+  {.method = api_method::get,
+   .path = "/authorization/sources/built_in_database/rules/clients",
+   .summary = "List the rules of clients",
+   .access = api_access::read,
+   .answer = &list_rules<client>,
+   .parameters = client_parameters,
+   .outcomes = clients_listed},
+  {.method = api_method::post,
+   .path = "/authorization/sources/built_in_database/rules/clients",
+   .summary = "Make rules for clients that have none",
+   .access = api_access::change,
+   .answer = &create_rules<client>,
+   .outcomes = made,
+   .body = &clients},
+  {.method = api_method::get,
+   .path = "/authorization/sources/built_in_database/rules/clients/{clientid}",
+   .summary = "Show the rules of a client",
+   .access = api_access::read,
+   .answer = &show_rules<client>,
+   .outcomes = client_shown},
+  {.method = api_method::put,
+   .path = "/authorization/sources/built_in_database/rules/clients/{clientid}",
+   .summary = "Replace the rules of a client",
+   .access = api_access::change,
+   .answer = &replace_rules<client>,
+   .outcomes = changed,
+   .body = &one_client},
+  {.method = api_method::del,
+   .path = "/authorization/sources/built_in_database/rules/clients/{clientid}",
+   .summary = "Delete the rules of a client",
+   .access = api_access::change,
+   .answer = &delete_rules<client>,
+   .outcomes = deleted},
+  {.method = api_method::get,
+   .path = "/authorization/sources/built_in_database/rules/all",
+   .summary = "Show the rules for everybody",
+   .access = api_access::read,
+   .answer = &show_all,
+   .outcomes = all_shown},
+  {.method = api_method::post,
+   .path = "/authorization/sources/built_in_database/rules/all",
+   .summary = "Replace the rules for everybody",
+   .access = api_access::change,
+   .answer = &replace_all,
+   .outcomes = changed,
+   .body = &for_all},
+  {.method = api_method::del,
+   .path = "/authorization/sources/built_in_database/rules/all",
+   .summary = "Delete the rules for everybody",
+   .access = api_access::change,
+   .answer = &delete_rules<server::rule_subject::all>,
+   .outcomes = all_deleted},
+};
+
+} // namespace rules_routes
+} // namespace
+
+std::span<const api_call> rule_calls() { return rules_routes::calls; }
+
+} // namespace troupe::admin

@@ -1,0 +1,251 @@
+// Settings of retained messages and of access; what the API has changed.
+
+#include "admin/api/all_nodes.hpp"
+#include "admin/api/api_server.hpp"
+#include "admin/api/audit_log.hpp"
+#include "admin/api/calls/calls.hpp"
+#include "admin/api/setting_changes.hpp"
+#include "config/text.hpp"
+#include "server/broker.hpp"
+#include "server/settings/shared_settings.hpp"
+
+#include <boost/json.hpp>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+namespace settings_routes {
+
+// ---- settings --------------------------------------------------------------
+
+api_result show_retainer(api_server& api, const api_request&) {
+  const auto its =
+    api.on_control([](server::broker& of) { return of.settings().retainer; });
+  return json::value(json::object{
+    {"enable", its.enable},
+    {"max_payload_size", config::print(its.max_payload_size)},
+    {"backend",
+     json::object{{"type", "built_in_database"},
+                  {"storage_type", "disc"},
+                  {"max_retained_messages", its.max_retained_messages}}}});
+}
+
+api_result change_retainer(api_server& api, const api_request& request) {
+  if (const auto* size =
+        request.body.as_object().if_contains("max_payload_size");
+      size != nullptr && size->is_object())
+    return api_result::failure(
+      400, "BAD_REQUEST",
+      "max_payload_size has to be a size such as 1MB, not an object");
+  const auto body = server::with_dotted_keys(request.body.as_object());
+  json::object wanted;
+  for (const std::string_view key :
+       {"enable", "max_payload_size", "backend.max_retained_messages"})
+    if (const auto* x = body.if_contains(key))
+      wanted[key.substr(key.find('.') + 1)] = *x;
+  auto no = change_settings(
+    api, request, [&](server::broker& of, server::changed_settings& all) {
+      all.change("retainer",
+                 differing_values(
+                   wanted, *server::values_of(of.settings(), "retainer")));
+      return std::nullopt;
+    });
+  return no ? std::move(*no) : show_retainer(api, request);
+}
+
+api_result list_changes(api_server& api, const api_request& request) {
+  const auto record =
+    api.node().shared().records.find(server::shared_settings::record_key);
+  const auto all = record ? server::changed_settings{record->value}
+                          : server::changed_settings{};
+  auto nodes = ask_all(api, request, "metrics", {{"figures", "settings"}});
+  return json::value(json::object{{"sections", without_secrets(all.sections())},
+                                  {"nodes", std::move(nodes.rows)},
+                                  {"missing", std::move(nodes.missing)}});
+}
+
+api_result reset_changes(api_server& api, const api_request& request) {
+  const auto& section = request.parameter("section");
+  if (section != "retainer" && !(section + '.').starts_with("listeners."))
+    return api_result::failure(400, "BAD_REQUEST",
+                               "the section has to be retainer, listeners, or "
+                               "one such as listeners.tcp.default");
+  auto no = change_settings(
+    api, request, [&](server::broker&, server::changed_settings& all) {
+      all.forget(section);
+      return std::nullopt;
+    });
+  return no ? std::move(*no) : list_changes(api, request);
+}
+
+json::object authenticator(std::string_view mechanism, bool enable) {
+  return {{"id", std::string{mechanism} + ":built_in_database"},
+          {"mechanism", mechanism},
+          {"backend", "built_in_database"},
+          {"enable", enable}};
+}
+
+api_result list_authenticators(api_server& api, const api_request&) {
+  const auto now = api.on_control([](server::broker& of) {
+    return std::pair{of.settings().auth_users,
+                     of.settings().auth_certificate.enable};
+  });
+  json::array all{authenticator("password_based", true),
+                  authenticator("scram", now.first.scram)};
+  if (!now.first.file.empty())
+    for (auto& x : all)
+      x.as_object()["file"] = now.first.file;
+  all.push_back(json::object{{"id", "certificate"},
+                             {"mechanism", "certificate"},
+                             {"enable", now.second}});
+  return json::value(std::move(all));
+}
+
+api_result list_sources(api_server& api, const api_request&) {
+  const auto file = api.on_control(
+    [](server::broker& of) { return of.settings().auth_acl.file; });
+  json::array all;
+  if (!file.empty())
+    all.push_back(
+      json::object{{"type", "file"}, {"enable", true}, {"path", file}});
+  all.push_back(json::object{{"type", "built_in_database"}, {"enable", true}});
+  return json::value(json::object{{"sources", std::move(all)}});
+}
+
+// ---- decisions -------------------------------------------------------------
+
+/// Those that were made by other rules than the present ones count no more, so
+/// there is none to be forgotten.
+api_result forget_decisions(api_server&, const api_request&) {
+  return api_result::nothing();
+}
+api_result forget_decisions_of(api_server& api, const api_request& request) {
+  auto said =
+    api.ask(request, "clients show", {{"id", request.parameter("clientid")}});
+  return std::holds_alternative<json::value>(said)
+           ? api_result::nothing()
+           : from_ctl(std::move(said), "CLIENTID_NOT_FOUND");
+}
+
+// ---- declarations ----------------------------------------------------------
+
+constexpr api_field backend_fields[] = {
+  text("type", "For programs that look at it"),
+  text("storage_type", "Likewise"),
+  integer("max_retained_messages", "0: no limit"),
+};
+constexpr api_field retainer_fields[] = {
+  boolean("enable", "Whether messages are retained").must(),
+  text("max_payload_size", "Larger ones are not").must(),
+  object("backend", "Where they are", backend_fields).must(),
+};
+constexpr api_field authenticator_fields[] = {
+  text("id", "As paths have it").must(),
+  text("mechanism", "password_based, scram or certificate").must(),
+  text("backend", "Where its users are"),
+  boolean("enable", "Whether clients can log in by it").must(),
+  text("file", "Of users, beside those that all nodes share"),
+};
+constexpr api_field source_fields[] = {
+  text("type", "file or built_in_database").must(),
+  boolean("enable", "Whether it is asked").must(),
+  text("path", "Of the file"),
+};
+constexpr api_field sources_fields[] = {
+  object("sources", "In the order in which they are asked", source_fields)
+    .must()
+    .many(),
+};
+constexpr api_field new_retainer_fields[] = {
+  boolean("enable", "Whether messages are retained"),
+  any("max_payload_size", "Larger ones are not: bytes, or a size such as 1MB"),
+  object("backend", "Where they are", backend_fields),
+};
+constexpr api_field new_retainer = object(new_retainer_fields);
+constexpr api_field state_fields[] = {
+  text("node", "Name").must(),
+  integer("revision", "Of the changes that it has seen").must(),
+  text("problems", "Why they are not in force there").many().must(),
+};
+constexpr api_field changes_fields[] = {
+  any("sections",
+      "By name: whether it is changed, created or removed, and its values")
+    .must(),
+  object("nodes", "Those that answer", state_fields).many().must(),
+  any("missing", "The others").many().must(),
+};
+
+constexpr api_outcome retainer[] = {
+  {200, "Settings of retained messages", object(retainer_fields)}};
+constexpr api_outcome changes[] = {
+  {200, "What is laid over the configuration", object(changes_fields)}};
+constexpr api_outcome authenticators[] = {
+  {200, "How clients log in", object(authenticator_fields).many()}};
+constexpr api_outcome sources[] = {
+  {200, "Where rules stand", object(sources_fields)}};
+constexpr api_outcome forgotten[] = {
+  {204, "Always: decisions end with the rules that they were made by"}};
+constexpr api_outcome forgotten_of[] = {
+  {204, "Decisions end with the rules that they were made by"},
+  {404, "Neither the client nor a session of it is there"}};
+
+constexpr api_call calls[] = {
+  {.method = api_method::get,
+   .path = "/mqtt/retainer",
+   .summary = "Show the settings of retained messages",
+   .access = api_access::read,
+   .answer = &show_retainer,
+   .outcomes = retainer},
+  {.method = api_method::put,
+   .path = "/mqtt/retainer",
+   .summary = "Change them on all nodes; what is left out stays",
+   .access = api_access::change,
+   .answer = &change_retainer,
+   .outcomes = retainer,
+   .body = &new_retainer},
+  {.method = api_method::get,
+   .path = "/configs_changed",
+   .summary = "List the settings that were changed over this API",
+   .access = api_access::read,
+   .answer = &list_changes,
+   .outcomes = changes},
+  {.method = api_method::post,
+   .path = "/configs_reset/{section}",
+   .summary = "Take the changes of a section back",
+   .access = api_access::change,
+   .answer = &reset_changes,
+   .outcomes = changes},
+  {.method = api_method::get,
+   .path = "/authentication",
+   .summary = "List the ways to log in",
+   .access = api_access::read,
+   .answer = &list_authenticators,
+   .outcomes = authenticators},
+  {.method = api_method::get,
+   .path = "/authorization/sources",
+   .summary = "List where access rules stand",
+   .access = api_access::read,
+   .answer = &list_sources,
+   .outcomes = sources},
+  {.method = api_method::del,
+   .path = "/authorization/cache",
+   .summary = "Forget what rules decided",
+   .access = api_access::change,
+   .answer = &forget_decisions,
+   .outcomes = forgotten},
+  {.method = api_method::del,
+   .path = "/clients/{clientid}/authorization/cache",
+   .summary = "Forget what rules decided for a client",
+   .access = api_access::change,
+   .answer = &forget_decisions_of,
+   .outcomes = forgotten_of},
+};
+
+} // namespace settings_routes
+} // namespace
+
+std::span<const api_call> setting_calls() { return settings_routes::calls; }
+
+} // namespace troupe::admin

@@ -1,0 +1,90 @@
+// Answers without an end: the log, and messages.
+
+#include "admin/api/api_server.hpp"
+#include "admin/api/calls/calls.hpp"
+#include "admin/api/message_stream.hpp"
+#include "protocol/topic.hpp"
+#include "server/monitoring/log_followers.hpp"
+
+#include <boost/json.hpp>
+
+#include <memory>
+
+namespace troupe::admin {
+
+namespace {
+namespace streams_routes {
+
+constexpr api_field message_parameters[] = {
+  text("topic", "Topic filter").must(),
+  integer("qos", "0 unless said otherwise").in(0, 2)};
+constexpr api_field message_fields[] = {
+  text("topic", "Topic name").must(),
+  text("payload", "In base64").must(),
+  text("payload_encoding", "base64").must(),
+  integer("qos", "Of the delivery").must(),
+  boolean("retain", "Whether it was there before").must(),
+  text("at", "When it came").must(),
+};
+constexpr api_field line_fields[] = {
+  text("time", "When").must(),
+  text("level", "debug, info, warning or error").must(),
+  text("cause", "A fixed word").must(),
+  text("text", "What happened").must(),
+};
+
+void follow_log(api_server& api, api_request&&, const http_reply& to) {
+  to.begin({.content_type = "application/x-ndjson"});
+  auto& all = server::log_followers::of_process();
+  const auto number = std::make_shared<std::uint64_t>(0);
+  // Lines come on any thread, and one that is refused takes the follower away.
+  *number = all.add([&api, &all, to, number](const std::string& line) {
+    api.later([&all, to, number, line] {
+      if (!to.send(line + '\n'))
+        all.remove(*number);
+    });
+  });
+}
+
+void follow_messages(api_server& api, api_request&& request,
+                     const http_reply& to) {
+  const auto& filter = request.parameter("topic");
+  if (!protocol::parse_subscription_filter(filter))
+    return to(to_http(api_result::failure(400, "BAD_REQUEST",
+                                          "topic has to be a topic filter")));
+  stream_messages(api.io(), api.door(), filter,
+                  static_cast<protocol::qos>(request.number("qos", 0)), to);
+}
+
+constexpr api_outcome lines[] = {
+  {200,
+   "A JSON object on each line: the last 200 of them, then each as it "
+   "happens",
+   object(line_fields)}};
+constexpr api_outcome messages[] = {
+  {200,
+   "A JSON object on each line, as it comes; empty lines may stand between",
+   object(message_fields)}};
+
+constexpr api_call calls[] = {
+  {.method = api_method::get,
+   .path = "/log/stream",
+   .summary = "Follow the log of this node",
+   .access = api_access::read,
+   .answer = &follow_log,
+   .outcomes = lines},
+  {.method = api_method::get,
+   .path = "/messages/stream",
+   .summary = "Follow the messages of a topic filter",
+   .access = api_access::read,
+   .answer = &follow_messages,
+   .parameters = message_parameters,
+   .outcomes = messages},
+};
+
+} // namespace streams_routes
+} // namespace
+
+std::span<const api_call> stream_calls() { return streams_routes::calls; }
+
+} // namespace troupe::admin

@@ -1,0 +1,329 @@
+#include "admin/api/http_publisher.hpp"
+
+#include "admin/api/api_request.hpp"
+#include "base/secrets.hpp"
+#include "protocol/publish_rules.hpp"
+#include "protocol/topic.hpp"
+#include "protocol/wire_writer.hpp"
+
+#include <boost/asio/post.hpp>
+#include <boost/json.hpp>
+
+#include <array>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+using protocol::reason_code;
+using protocol::detail::property_id;
+
+namespace {
+
+/// So many messages go to a reactor at once: it has others to serve.
+constexpr std::size_t batch_max = 512;
+constexpr std::size_t text_max = 0xFFFF; ///< bytes of a text in a packet
+constexpr std::size_t result_size = 42;  ///< bytes of `{"id":"…"},`
+
+std::string_view view_of(const json::string& x) { return {x.data(), x.size()}; }
+
+protocol::bytes_view bytes_of(std::string_view x) {
+  return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
+}
+
+bool is_mqtt_text(std::string_view x) {
+  return x.size() <= text_max && protocol::is_valid_utf8(x);
+}
+
+/// The words of EMQX.
+std::string_view name_of(reason_code x) {
+  switch (x) {
+  case reason_code::no_matching_subscribers:
+    return "no_matching_subscribers";
+  case reason_code::not_authorized:
+    return "not_authorized";
+  case reason_code::topic_name_invalid:
+    return "topic_name_invalid";
+  case reason_code::packet_too_large:
+    return "packet_too_large";
+  case reason_code::quota_exceeded:
+    return "quota_exceeded";
+  case reason_code::retain_not_supported:
+    return "retain_not_supported";
+  case reason_code::qos_not_supported:
+    return "qos_not_supported";
+  default:
+    return "failed_to_dispatch";
+  }
+}
+
+publish_refusal wrong(std::string&& what) {
+  return {reason_code::implementation_specific_error, std::move(what)};
+}
+
+/// Properties as MQTT 5 has them on the wire.
+/// @returns what is wrong, or nothing.
+std::string write_properties(const json::object& from, std::string& to) {
+  protocol::byte_buffer out;
+  const auto put = [&](property_id id, const auto& value) {
+    protocol::detail::size_counter size;
+    protocol::detail::put(size, id, std::optional{value});
+    protocol::detail::wire_writer writer{out.extend(size.size())};
+    protocol::detail::put(writer, id, std::optional{value});
+  };
+  if (const auto* x = from.if_contains("payload_format_indicator"))
+    put(property_id::payload_format_indicator,
+        static_cast<std::uint8_t>(x->as_int64()));
+  constexpr std::array<std::pair<const char*, property_id>, 2> texts{
+    {{"content_type", property_id::content_type},
+     {"response_topic", property_id::response_topic}}};
+  for (const auto& [name, id] : texts)
+    if (const auto* x = from.if_contains(name)) {
+      const auto text = view_of(x->as_string());
+      if (!is_mqtt_text(text)
+          || (id == property_id::response_topic
+              && !protocol::is_valid_topic_name(text)))
+        return std::string{"properties."} + name
+               + (id == property_id::response_topic
+                    ? " has to be a topic name"
+                    : " has to have at most 65535 bytes, and no U+0000");
+      put(id, text);
+    }
+  if (const auto* x = from.if_contains("correlation_data")) {
+    const auto text = view_of(x->as_string());
+    if (text.size() > text_max)
+      return "properties.correlation_data has to have at most 65535 bytes";
+    put(property_id::correlation_data, bytes_of(text));
+  }
+  if (const auto* x = from.if_contains("user_properties"))
+    for (const auto& one : x->as_object()) {
+      const std::string_view name{one.key().data(), one.key().size()};
+      const auto value = view_of(one.value().as_string());
+      if (!is_mqtt_text(name) || !is_mqtt_text(value))
+        return "properties.user_properties has to have names and values of at "
+               "most 65535 bytes, and no U+0000";
+      protocol::append_user_property(out, name, value);
+    }
+  const auto all = out.view();
+  to.assign(reinterpret_cast<const char*>(all.data()), all.size());
+  return {};
+}
+
+} // namespace
+
+std::variant<http_publication, publish_refusal>
+read_publication(const json::object& from, const actors::mqtt_options& limits,
+                 std::chrono::steady_clock::time_point now,
+                 std::chrono::steady_clock::time_point received_at) {
+  protocol::publish_packet in;
+  std::string decoded;
+  bool is_encoded = false;
+  std::string properties;
+  protocol::message_options made;
+  for (const auto& one : from) {
+    const std::string_view name{one.key().data(), one.key().size()};
+    const auto& value = one.value();
+    if (name == "topic") {
+      in.topic = view_of(value.get_string());
+    } else if (name == "payload") {
+      in.payload = bytes_of(view_of(value.get_string()));
+    } else if (name == "qos") {
+      in.qos = static_cast<protocol::qos>(value.get_int64());
+    } else if (name == "retain") {
+      in.retain = value.get_bool();
+    } else if ((name == "payload_encoding" || name == "encoding")
+               && value.get_string() == "base64") {
+      auto bytes = base::from_base64(view_of(from.at("payload").get_string()),
+                                     base::base64::padded);
+      if (!bytes)
+        return wrong("the payload is no base64: payload_encoding says it is");
+      decoded = std::move(*bytes);
+      is_encoded = true;
+    } else if (name == "properties") {
+      const auto& all = value.get_object();
+      if (auto no = write_properties(all, properties); !no.empty())
+        return wrong(std::move(no));
+      if (const auto* x = all.if_contains("message_expiry_interval"))
+        in.message_expiry_interval = static_cast<std::uint32_t>(x->get_int64());
+    }
+  }
+  if (is_encoded)
+    in.payload = bytes_of(decoded);
+  if (!protocol::is_valid_topic_name(in.topic))
+    return publish_refusal{reason_code::topic_name_invalid,
+                           "topic_name_invalid"};
+  const auto answer =
+    protocol::check_publish(in,
+                            {limits.max_qos_allowed, limits.retain_available,
+                             limits.delayed_enable, limits.max_topic_levels},
+                            true);
+  if (answer.what != protocol::publish_answer::way::direct)
+    return publish_refusal{answer.reason, std::string{name_of(answer.reason)}};
+  if (in.topic.size() + in.payload.size() + properties.size()
+      > limits.max_packet_size)
+    return publish_refusal{reason_code::quota_exceeded, "packet_too_large"};
+  made.topic = answer.topic;
+  made.payload = in.payload;
+  made.properties = {bytes_of(properties)};
+  made.qos = in.qos;
+  made.retain = in.retain;
+  made.message_expiry_interval = protocol::expiry_of(
+    in.message_expiry_interval, limits.message_expiry_interval);
+  made.received_at = received_at;
+  if (answer.delay_seconds == 0)
+    made.received_part = protocol::message::part_of(now, received_at);
+  return http_publication{protocol::message::make(made), answer.delay_seconds};
+}
+
+http_publisher::http_publisher(boost::asio::io_context& io, actors::node& of,
+                               const actors::mqtt_options& limits)
+  : node_(of),
+    limits_(limits),
+    ids_begin_(base::to_hex(base::random_bytes(8))),
+    next_(of.shared().reactors.size()),
+    messages_(
+      of, [this, &io] { boost::asio::post(io, [this] { take_answers(); }); }) {}
+
+void http_publisher::publish(const json::value& body, bool bulk,
+                             const http_reply& to) {
+  const auto refuse = [&](unsigned status, const publish_refusal& why,
+                          std::size_t at) {
+    json::object no{
+      {"code", status == 400 ? "BAD_REQUEST" : "SERVICE_UNAVAILABLE"},
+      {"reason_code", static_cast<int>(why.reason)},
+      {"message", why.message}};
+    if (bulk && status == 400)
+      no["index"] = at;
+    to(to_http({status, std::move(no)}));
+  };
+  const auto now = clock::now();
+  const auto received_at = node_.shared().as_stored(now);
+  std::vector<http_publication> all;
+  const auto take = [&](const json::value& x) {
+    auto read = read_publication(x.get_object(), limits_, now, received_at);
+    if (const auto* why = std::get_if<publish_refusal>(&read)) {
+      refuse(400, *why, all.size());
+      return false;
+    }
+    all.push_back(std::move(std::get<http_publication>(read)));
+    return true;
+  };
+  if (!bulk) {
+    if (!take(body))
+      return;
+  } else {
+    const auto& rows = body.get_array();
+    if (rows.empty())
+      return refuse(400, wrong("the array is empty: there is nothing to do"),
+                    0);
+    all.reserve(rows.size());
+    for (const auto& x : rows)
+      if (!take(x))
+        return;
+  }
+  const auto made = std::make_shared<request>();
+  for (const auto& x : all)
+    made->bytes += x.message->memory();
+  if (open_bytes_ != 0 && open_bytes_ + made->bytes > open_max)
+    return refuse(503,
+                  {reason_code::quota_exceeded,
+                   "too many messages wait to be kept; try again later"},
+                  0);
+  open_bytes_ += made->bytes;
+  made->to = to;
+  made->bulk = bulk;
+  made->first_id = last_id_ + 1;
+  made->said.resize(all.size());
+  made->left = all.size();
+  made->until = now + patience;
+  last_id_ += all.size();
+  open_.push_back(made);
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const auto reactor = messages_.reactor_for(all[i].message->topic());
+    auto& batch = next_[reactor];
+    if (!batch)
+      batch = std::make_shared<sent_batch>();
+    batch->items.push_back({std::move(all[i].message), all[i].delay_seconds,
+                            made->first_id, reason_code::success});
+    batch->places.push_back({made, static_cast<std::uint32_t>(i)});
+    if (batch->items.size() >= batch_max)
+      messages_.send(reactor, std::exchange(batch, nullptr));
+  }
+}
+
+void http_publisher::flush() {
+  for (std::size_t i = 0; i < next_.size(); ++i)
+    if (next_[i])
+      messages_.send(i, std::exchange(next_[i], nullptr));
+  while (!open_.empty() && open_.front()->left == 0)
+    open_.pop_front();
+  if (!open_.empty() && open_.front()->until <= clock::now())
+    give_up();
+}
+
+void http_publisher::take_answers() {
+  for (const auto& [batch, index] : messages_.fetch()) {
+    auto& at = static_cast<sent_batch&>(*batch).places[index];
+    auto& x = *at.of;
+    if (x.left == 0)
+      continue; // given up
+    x.said[at.index] = batch->items[index].reason;
+    if (--x.left == 0)
+      answer(x);
+  }
+}
+
+void http_publisher::append_id(std::string& to, std::uint64_t number) const {
+  constexpr std::string_view digits = "0123456789ABCDEF";
+  std::array<char, 16> made{};
+  for (std::size_t i = 16; i-- != 0; number >>= 4)
+    made[i] = digits[number & 15];
+  to.append(ids_begin_).append(made.data(), made.size());
+}
+
+void http_publisher::answer(request& x) {
+  open_bytes_ -= x.bytes;
+  // 503 is worse than 202, and that is worse than 200.
+  unsigned status = 200;
+  std::string body = x.bulk ? "[" : "";
+  body.reserve(x.said.size() * result_size + 1);
+  for (std::size_t i = 0; i < x.said.size(); ++i) {
+    const auto said = x.said[i];
+    if (i != 0)
+      body += ',';
+    if (said == reason_code::success) {
+      body += "{\"id\":\"";
+      append_id(body, x.first_id + i);
+      body += "\"}";
+      continue;
+    }
+    status =
+      std::max(status, static_cast<unsigned>(said) >= 0x80 ? 503U : 202U);
+    body += "{\"reason_code\":";
+    body += std::to_string(static_cast<unsigned>(said));
+    body += ",\"message\":\"";
+    body += name_of(said);
+    body += "\"}";
+  }
+  if (x.bulk)
+    body += ']';
+  x.to({status, "application/json", std::move(body)});
+}
+
+void http_publisher::give_up() {
+  const auto now = clock::now();
+  while (!open_.empty()
+         && (open_.front()->left == 0 || open_.front()->until <= now)) {
+    auto& x = *open_.front();
+    if (x.left != 0) {
+      x.left = 0;
+      open_bytes_ -= x.bytes;
+      x.to(to_http(api_result::failure(
+        503, "SERVICE_UNAVAILABLE",
+        "the message is not kept yet after ten seconds, and may be later: "
+        "publishing it again may double it")));
+    }
+    open_.pop_front();
+  }
+}
+
+} // namespace troupe::admin

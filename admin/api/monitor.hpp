@@ -1,0 +1,68 @@
+#pragma once
+// What a node does, as programs poll it: read from counters, at no cost to
+// reactors.
+
+#include "actors/node.hpp"
+
+#include <boost/json/object.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <mutex>
+#include <ratio>
+
+namespace troupe::admin {
+
+/// Sums over all reactors.
+struct node_sums {
+  std::int64_t connections = 0;
+  std::int64_t sessions = 0; ///< live and away
+  std::int64_t offline_sessions = 0;
+  std::int64_t subscriptions = 0;
+  std::int64_t topics = 0;
+  std::int64_t retained = 0;
+  std::int64_t delayed = 0;
+  std::uint64_t received = 0; ///< messages
+  std::uint64_t sent = 0;     ///< likewise
+  std::uint64_t dropped = 0;  ///< likewise
+};
+node_sums sums_of(actors::node& of);
+
+/// Samples of the last day. Thread-safe.
+class monitor {
+public:
+  /// Between two samples: ten seconds.
+  using step = std::chrono::duration<std::int64_t, std::ratio<10>>;
+  static constexpr std::size_t samples_max = 8'640;
+
+  explicit monitor(actors::node& of) : node_(of) {}
+
+  /// @param wall_ms  since 1970
+  void sample(std::int64_t wall_ms);
+  /// Those since `from_ms`, as EMQX has them: `received`, `sent` and `dropped`
+  /// are messages since the sample before.
+  boost::json::array samples(std::int64_t from_ms) const;
+  /// Gauges, and messages a second since the last sample but one.
+  boost::json::object current(std::int64_t wall_ms) const;
+  /// Adds `….max` for each `….count` of the node's `stats`: the highest that a
+  /// sample or a question has seen.
+  void add_peaks(boost::json::object& stats);
+
+private:
+  struct one {
+    std::int64_t at_ms;
+    node_sums sums; ///< messages: since the start
+  };
+
+  actors::node& node_;
+  mutable std::mutex mutex_;
+  std::deque<one> all_;       ///< guarded by mutex_
+  boost::json::object peaks_; ///< likewise
+};
+
+/// `{"counters":{"packets.received":7,…},"stats":{"connections.count":1,…},…}`
+/// with all that `/nodes`, `/stats` and `/metrics` tell of a node.
+boost::json::object figures_of(actors::node& of);
+
+} // namespace troupe::admin

@@ -1,0 +1,185 @@
+#include "admin/api/people.hpp"
+
+#include "auth/password_hash.hpp"
+#include "base/secrets.hpp"
+#include "server/text/json_fields.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <cstdlib>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+
+constexpr std::string_view key_record = "api/token_key";
+/// Tokens that somebody logged out of, until they are over.
+constexpr std::string_view ended_records = "api/ended_token/";
+
+/// `a.b` of `a.b.signature`.
+std::pair<std::string_view, std::string_view> cut(std::string_view token) {
+  const auto dot = token.rfind('.');
+  return dot == std::string_view::npos
+           ? std::pair<std::string_view, std::string_view>{}
+           : std::pair{token.substr(0, dot), token.substr(dot + 1)};
+}
+
+std::string ended_key(std::string_view token) {
+  return std::string{ended_records}
+         + base::to_hex(base::view(base::sha256(token)));
+}
+
+} // namespace
+
+std::string to_record(const person& x) {
+  return json::serialize(json::object{{"username", x.name},
+                                      {"hash", x.hash},
+                                      {"role", to_string(x.role)},
+                                      {"description", x.description},
+                                      {"version", x.version}});
+}
+
+std::optional<person> person_from(std::string_view record) {
+  boost::system::error_code error;
+  const auto read = json::parse(record, error);
+  const auto* x = error ? nullptr : read.if_object();
+  const auto role =
+    x == nullptr ? std::nullopt : api_role_from(server::text_in(*x, "role"));
+  if (!role)
+    return std::nullopt;
+  return person{server::text_in(*x, "username"), server::text_in(*x, "hash"),
+                *role, server::text_in(*x, "description"),
+                server::text_in(*x, "version")};
+}
+
+json::object person_object(const person& x) {
+  return {{"username", x.name},
+          {"role", to_string(x.role)},
+          {"description", x.description}};
+}
+
+std::string set_password(person& of, std::string_view password) {
+  if (password.size() < person::password_min)
+    return "a password has at least " + std::to_string(person::password_min)
+           + " bytes";
+  auto made =
+    auth::password_hash::make(auth::hash_algorithm::argon2id, {}, password);
+  if (!made)
+    return made.error();
+  of.hash = made.value().text();
+  of.version = base::to_hex(base::random_bytes(8));
+  return {};
+}
+
+bool has_password(const person& of, std::string_view password) {
+  const auto its = auth::password_hash::parse(of.hash);
+  return its && its.value().verify(password);
+}
+
+// ---- tokens
+// ------------------------------------------------------------------
+
+std::string login_tokens::key(bool make_one) {
+  if (const auto there = records_.find(key_record))
+    return there->value;
+  if (!make_one)
+    return {};
+  records_.put_and_wait(std::string{key_record},
+                        base::to_hex(base::random_bytes(32)), 0);
+  const auto there = records_.find(key_record); // perhaps another node's
+  return there ? there->value : std::string{};
+}
+
+std::string login_tokens::sign(std::string_view text,
+                               std::string_view with) const {
+  return base::to_hex(base::view(base::hmac_sha256(with, text)));
+}
+
+std::string login_tokens::make(const person& of, std::int64_t now_ms) {
+  const auto with = key(true);
+  if (with.empty())
+    return {};
+  const auto ends =
+    now_ms
+    + std::chrono::duration_cast<std::chrono::milliseconds>(lifetime).count();
+  const auto text = base::to_hex(of.name) + '.' + of.version + '.'
+                    + std::to_string(ends) + '.'
+                    + base::to_hex(base::random_bytes(8));
+  return text + '.' + sign(text, with);
+}
+
+std::optional<person> login_tokens::check(std::string_view token,
+                                          std::int64_t now_ms) {
+  const auto [text, signature] = cut(token);
+  const auto with = key(false);
+  if (text.empty() || with.empty()
+      || !base::equal_in_constant_time(sign(text, with), signature))
+    return std::nullopt;
+  const auto first = text.find('.');
+  const auto second = text.find('.', first + 1);
+  const auto name = base::from_hex(text.substr(0, first));
+  const auto ends =
+    std::strtoll(std::string{text.substr(second + 1)}.c_str(), nullptr, 10);
+  if (!name || ends <= now_ms || records_.find(ended_key(token)))
+    return std::nullopt;
+  const auto record = records_.find(std::string{person_records} + *name);
+  auto whose = record ? person_from(record->value) : std::nullopt;
+  if (!whose || whose->version != text.substr(first + 1, second - first - 1))
+    return std::nullopt;
+  return whose;
+}
+
+void login_tokens::end(std::string_view token, std::int64_t now_ms) {
+  constexpr auto any = shard::put_record_command::any;
+  for (const auto& [ended, x] : records_.all(ended_records))
+    if (std::strtoll(x.value.c_str(), nullptr, 10) <= now_ms)
+      records_.put(ended, std::nullopt, x.revision, {});
+  const auto ends =
+    now_ms
+    + std::chrono::duration_cast<std::chrono::milliseconds>(lifetime).count();
+  records_.put_and_wait(ended_key(token), std::to_string(ends), any);
+}
+
+// ---- limits
+// ------------------------------------------------------------------
+
+std::optional<std::chrono::seconds> login_limits::waits(const std::string& who,
+                                                        clock::time_point now) {
+  const std::lock_guard lock(mutex_);
+  const auto at = all_.find(who);
+  if (at == all_.end() || at->second.failures < tries)
+    return std::nullopt;
+  if (now >= at->second.last + wait) {
+    all_.erase(at);
+    return std::nullopt;
+  }
+  return std::chrono::ceil<std::chrono::seconds>(at->second.last + wait - now);
+}
+
+void login_limits::failed(const std::string& who, clock::time_point now) {
+  const std::lock_guard lock(mutex_);
+  if (all_.size() >= known_max && !all_.contains(who)) {
+    std::erase_if(all_,
+                  [&](const auto& x) { return now >= x.second.last + wait; });
+    if (all_.size() >= known_max)
+      all_.erase(std::min_element(all_.begin(), all_.end(),
+                                  [](const auto& a, const auto& b) {
+                                    return a.second.last < b.second.last;
+                                  }));
+  }
+  auto& x = all_[who];
+  if (now >= x.last + wait)
+    x.failures = 0;
+  ++x.failures;
+  x.last = now;
+}
+
+void login_limits::succeeded(const std::string& who) {
+  const std::lock_guard lock(mutex_);
+  all_.erase(who);
+}
+
+} // namespace troupe::admin

@@ -1,0 +1,200 @@
+// Rules over the stream of messages.
+
+#include "admin/api/api_server.hpp"
+#include "admin/api/rules/calls.hpp"
+#include "admin/api/rules/definition_desk.hpp"
+#include "rules/sinks/definitions/checks.hpp"
+#include "rules/sinks/input/trial.hpp"
+#include "rules/sinks/rule_service.hpp"
+#include "server/broker.hpp"
+#include "server/text/json_fields.hpp"
+
+namespace troupe::admin {
+
+namespace {
+namespace rule_engine_routes {
+
+namespace json = boost::json;
+using desk = definition_desk;
+constexpr auto rule = rules::sinks::subject::rule;
+
+constexpr auto sql_field =
+  text("sql", "SELECT or FOREACH, see docs/sql.md").in(1, 65'535);
+/// An answer may be sent back as it came.
+constexpr api_field rule_fields[] = {
+  text("id", "Letters, digits, - and _; made up if it is missing"),
+  text("name", "For people"),
+  sql_field,
+  any("actions", "type:name of an action, or an object with the function "
+                 "republish and its args, or console")
+    .many(),
+  boolean("enable", "False: messages pass it by"),
+  boolean("store_qos0", "QoS 0 messages wait on the disk, too"),
+  text("description", "For people"),
+  any("metadata", "For programs"),
+  text("from", "In answers: the texts of FROM").many(),
+  text("warnings", "In answers: what is hardly meant").many(),
+  any("action_details",
+      "In answers: type, name, status and dead_letter_topic of each")
+    .many(),
+  text("stopped", "In answers: why it evaluates nothing").or_null(),
+  boolean("from_file", "In answers: a configuration file has it"),
+  text("created_at", "In answers"),
+  text("last_modified_at", "In answers"),
+  any("missing", "In answers: nodes that did not answer").many(),
+};
+constexpr api_field given = object(rule_fields);
+constexpr api_field filters[] = {
+  page_parameter,
+  limit_parameter,
+  boolean("enable", "Only those that are, or are not"),
+  text("like_id", "Only with this text in the id"),
+  text("like_description", "Only with this text in the description"),
+  text("from", "Only with this filter in FROM"),
+  text("like_from", "Only with this text in FROM"),
+  text("match_from", "Only those that read this topic"),
+  text("action", "Only with this action").many(),
+  text("source", "Only those that read this source").many(),
+};
+constexpr api_field trial_fields[] = {
+  sql_field.must(),
+  any("context", "event_type and columns, as /rule_events has them"),
+};
+constexpr api_field trial = object(trial_fields);
+constexpr api_field only_sql = object(std::span{trial_fields}.first(1));
+constexpr api_field event_fields[] = {
+  text("event", "Its name in FROM").must(),
+  text("event_type", "Its name in /rule_test").must(),
+  map("title", "By language").must(),
+  text("columns", "What SELECT * has").many().must(),
+  any("test_columns", "Values to begin a test with").must(),
+  text("sql_example", "A rule that reads it").must(),
+};
+
+api_result test(api_server& api, const api_request& request) try {
+  auto body = request.body.as_object();
+  const auto* context =
+    body.emplace("context", json::object{}).first->value().if_object();
+  if (context == nullptr)
+    throw std::invalid_argument{"context has to be an object"};
+  auto& rules = *api.on_control([](server::broker& x) { return &x.rules(); });
+  if (auto output = rules::sinks::test_rule(server::text_in(body, "sql"),
+                                            *context, rules.engine().schemas()))
+    return std::move(*output);
+  return api_result::failure(412, "NOT_MATCH", "FROM or WHERE does not match");
+} catch (const std::logic_error& e) { // or too large
+  return api_result::failure(400, "BAD_REQUEST", e.what());
+}
+
+api_result check(api_server&, const api_request& request) try {
+  const auto x = rules::sinks::checked(rule, request.body.as_object());
+  return {200, json::object{{"from", rules::sinks::to_array(x.from)},
+                            {"warnings", rules::sinks::to_array(x.warnings)}}};
+} catch (const std::invalid_argument& e) {
+  return api_result::failure(400, "BAD_REQUEST", e.what());
+}
+
+api_result events(api_server&, const api_request&) {
+  return {200, rules::sinks::describe_inputs()};
+}
+
+constexpr api_outcome none{404, "There is no such rule"};
+constexpr api_outcome page[] = {{200, "Rules", page_of(rule_fields)}};
+constexpr api_outcome created[] = {
+  {201, "From now on messages are kept for it", given},
+  {400, "It is wrong, or its id is in use"}};
+constexpr api_outcome shown[] = {{200, "The rule", given}, none};
+constexpr api_outcome changed[] = {
+  {200, "The rule; fields that were left out stay", given},
+  none,
+  {409, "MESSAGES_WAITING: they would be given up; CONFLICT: a configuration "
+        "file has it"}};
+constexpr api_outcome deleted[] = {
+  {204, "It is gone"}, none, {409, "A configuration file has it"}};
+constexpr api_outcome tested[] = {
+  {200, "The output; of FOREACH a list", any("", "")},
+  {400, "The SQL is wrong, or fails on this"},
+  {412, "NOT_MATCH"}};
+constexpr api_outcome checked[] = {{200, "from and warnings", given},
+                                   {400, "Line, column and remedy"}};
+constexpr api_outcome all_events[] = {
+  {200, "Messages and events", object(event_fields).many()}};
+
+constexpr api_call calls[] = {
+  {.method = api_method::get,
+   .path = "/rules",
+   .summary = "List rules",
+   .access = api_access::read,
+   .answer = &at_desk<rule, &desk::list>,
+   .parameters = filters,
+   .outcomes = page},
+  {.method = api_method::post,
+   .path = "/rules",
+   .summary = "Make a rule",
+   .access = api_access::change,
+   .answer = &at_desk<rule, &desk::create>,
+   .outcomes = created,
+   .body = &given},
+  {.method = api_method::get,
+   .path = "/rules/{id}",
+   .summary = "Show a rule",
+   .access = api_access::read,
+   .answer = &at_desk<rule, &desk::show>,
+   .outcomes = shown},
+  {.method = api_method::put,
+   .path = "/rules/{id}",
+   .summary = "Change a rule, or start one that was stopped",
+   .access = api_access::change,
+   .answer = &at_desk<rule, &desk::change>,
+   .parameters = discard_parameter,
+   .outcomes = changed,
+   .body = &given},
+  {.method = api_method::del,
+   .path = "/rules/{id}",
+   .summary = "Delete a rule, with the messages that wait for it",
+   .access = api_access::change,
+   .answer = &at_desk<rule, &desk::remove>,
+   .parameters = discard_parameter,
+   .outcomes = deleted},
+  {.method = api_method::get,
+   .path = "/rules/{id}/metrics",
+   .summary = "Counters of a rule",
+   .access = api_access::read,
+   .answer = &at_desk<rule, &desk::metrics>,
+   .outcomes = metrics_outcomes},
+  {.method = api_method::put,
+   .path = "/rules/{id}/metrics/reset",
+   .summary = "Set them to 0",
+   .access = api_access::change,
+   .answer = &at_desk<rule, &desk::reset_metrics>,
+   .outcomes = done_outcomes},
+  {.method = api_method::post,
+   .path = "/rule_test",
+   .summary = "Try SQL on a message or an event; nothing is sent",
+   .access = api_access::change,
+   .answer = &test,
+   .outcomes = tested,
+   .body = &trial},
+  {.method = api_method::post,
+   .path = "/rule_check",
+   .summary = "Find mistakes in SQL",
+   .access = api_access::change,
+   .answer = &check,
+   .outcomes = checked,
+   .body = &only_sql},
+  {.method = api_method::get,
+   .path = "/rule_events",
+   .summary = "What FROM can name, with its columns",
+   .access = api_access::read,
+   .answer = &events,
+   .outcomes = all_events},
+};
+
+} // namespace rule_engine_routes
+} // namespace
+
+std::span<const api_call> rule_engine_calls() {
+  return rule_engine_routes::calls;
+}
+
+} // namespace troupe::admin

@@ -1,0 +1,114 @@
+#include "admin/api/setting_changes.hpp"
+
+#include "admin/api/all_nodes.hpp"
+#include "server/broker.hpp"
+#include "server/settings/shared_settings.hpp"
+#include "server/text/json_fields.hpp"
+
+#include <boost/algorithm/string/join.hpp>
+
+#include <algorithm>
+#include <mutex>
+#include <thread>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+
+using namespace std::chrono_literals;
+using refusal = std::optional<api_result>;
+
+refusal try_here(server::broker& of, const settings_edit& edit,
+                 server::changed_settings& all) {
+  if (auto no = edit(of, all))
+    return no;
+  if (all.to_record().size() > shard::shared_records::value_max)
+    return api_result::failure(400, "BAD_REQUEST",
+                               "all changes of settings together may have "
+                               "256KB: put them into the configuration file");
+  const actors::node::closed_doors closed{of.node()};
+  const auto problems = of.api_settings().attempt(all);
+  if (problems.empty())
+    return std::nullopt;
+  return api_result::failure(400, "BAD_REQUEST",
+                             boost::algorithm::join(problems, "\n"));
+}
+
+/// A node that is away or slow takes the record when it has caught up.
+refusal wait_for_others(api_server& api, const api_request& by,
+                        std::uint64_t revision) {
+  const auto until = std::chrono::steady_clock::now() + 5s;
+  const auto has_it = [&](const json::value& x) {
+    return server::number_in(x.as_object(), "revision") >= revision;
+  };
+  json::array nodes;
+  for (;; std::this_thread::sleep_for(20ms)) {
+    nodes = ask_all(api, by, "metrics", {{"figures", "settings"}}).rows;
+    if (std::all_of(nodes.begin(), nodes.end(), has_it)
+        || std::chrono::steady_clock::now() > until)
+      break;
+  }
+  std::string problems;
+  for (const auto& node : nodes)
+    if (has_it(node))
+      for (const auto& x : node.at("problems").as_array())
+        problems += "\nnode " + server::text_in(node.as_object(), "node") + ": "
+                    + std::string{x.as_string()};
+  if (problems.empty())
+    return std::nullopt;
+  return api_result::failure(
+    500, "UPDATE_FAILED",
+    "the change is kept, but is not in force on all nodes: change it again, or "
+    "mend this and reload there"
+      + problems);
+}
+
+} // namespace
+
+refusal change_settings(api_server& api, const api_request& by,
+                        const settings_edit& edit) {
+  using outcome = actors::record_board::outcome;
+  static std::mutex one_at_a_time; // an attempt would take another one back
+  const std::lock_guard lock(one_at_a_time);
+  auto& records = api.node().shared().records;
+  const std::string key{server::shared_settings::record_key};
+  const auto before = records.find(key);
+  auto all = before ? server::changed_settings{before->value}
+                    : server::changed_settings{};
+  if (auto no = api.on_control(
+        [&](server::broker& of) { return try_here(of, edit, all); }))
+    return no;
+  const auto said =
+    records.put_and_wait(key, all.to_record(), before ? before->revision : 0);
+  if (said.what == outcome::done)
+    return wait_for_others(api, by, said.revision);
+  api.on_control([](server::broker& of) { of.follow_api_settings(); });
+  if (said.what == outcome::other_revision)
+    return api_result::failure(409, "CONFLICT",
+                               "settings were changed at another node at the "
+                               "same moment: try again");
+  return api_result::failure(503, "SERVICE_UNAVAILABLE",
+                             "no majority of the cluster's nodes answers; it "
+                             "may take effect when there is one");
+}
+
+json::object differing_values(const json::object& wanted,
+                              const json::object& now) {
+  json::object found;
+  for (const auto& x : wanted)
+    if (const auto* its = now.if_contains(x.key());
+        its == nullptr || *its != x.value())
+      found[x.key()] = x.value();
+  return found;
+}
+
+std::optional<json::object> values_in_force(api_server& api,
+                                            const std::string& section) {
+  return api.on_control([&](server::broker& of) {
+    return server::values_of(of.settings(), section);
+  });
+}
+
+} // namespace troupe::admin

@@ -1,0 +1,53 @@
+#pragma once
+// Clients in trouble: why, and what to do.
+
+#include "actors/node.hpp"
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <mutex>
+
+namespace troupe::server {
+class refused_logins;
+} // namespace troupe::server
+
+namespace troupe::admin {
+
+/// One reason, as the API has it.
+struct trouble_reason {
+  std::string_view kind; ///< backlog, drops, flapping, slow, refused or login
+  std::uint64_t value = 0;
+  std::string text;
+  std::string_view advice;
+  double weight = 0; ///< the greater the worse
+};
+
+/// What is wrong with a client that is connected; empty: nothing.
+/// @param queue_max  `mqtt.max_mqueue_len`
+std::vector<trouble_reason> reasons_of(const actors::client_info& x,
+                                       std::size_t queue_max);
+
+/// Of a row: the worst of its reasons.
+double weight_of(const boost::json::object& row);
+
+/// Looks at all clients of a node, not more often than every five seconds
+/// however many ask. Waits for reactors. Thread-safe.
+class troubles {
+public:
+  static constexpr std::chrono::seconds fresh{5};
+
+  /// The worst first.
+  boost::json::array find(actors::node& of,
+                          const server::refused_logins& refused,
+                          std::size_t most);
+
+private:
+  std::mutex mutex_;
+  std::chrono::steady_clock::time_point at_{}; ///< guarded by mutex_
+  boost::json::array found_;                   ///< likewise
+};
+
+} // namespace troupe::admin

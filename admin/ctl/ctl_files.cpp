@@ -1,0 +1,49 @@
+#include "admin/ctl/ctl_files.hpp"
+
+#include "base/text_file.hpp"
+#include "server/text/json_fields.hpp"
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <filesystem>
+#include <memory>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+std::optional<ctl_failure> read_file_into(json::object& with,
+                                          std::size_t limit) {
+  const auto name = server::text_in(with, "file");
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> in(
+    std::fopen(name.c_str(), "rb"), std::fclose);
+  std::error_code error;
+  if (!in || std::filesystem::is_directory(name, error))
+    return ctl_failure{server::exit_configuration,
+                       name + " cannot be read: "
+                         + (in ? "it is a directory" : std::strerror(errno))};
+  std::string text;
+  char part[16'384];
+  while (const auto size = std::fread(part, 1, sizeof part, in.get())) {
+    text.append(part, size);
+    if (text.size() > limit)
+      return ctl_failure{server::exit_configuration,
+                         name + " is larger than the "
+                           + std::to_string(limit >> 20)
+                           + " MB that are taken at once"};
+  }
+  try {
+    text = base::text_of_lines(std::move(text));
+  } catch (const base::wrong_encoding& why) {
+    return ctl_failure{server::exit_configuration, name + " " + why.what()};
+  }
+  if (const auto line = base::line_not_utf8(text)) // no JSON could carry it
+    return ctl_failure{server::exit_configuration,
+                       name + ":" + std::to_string(line) + ": "
+                         + std::string{base::not_utf8}};
+  with["text"] = text;
+  return std::nullopt;
+}
+
+} // namespace troupe::admin

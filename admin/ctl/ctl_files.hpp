@@ -1,0 +1,16 @@
+#pragma once
+// Text files that `troupe ctl` reads and the broker works on.
+
+#include "admin/ctl/ctl_commands.hpp"
+
+#include <cstddef>
+
+namespace troupe::admin {
+
+/// Reads the file that the argument `file` names, a pipe as well, and puts its
+/// text beside it as `text`. In `troupe ctl`: the broker may not see the file.
+/// @param limit  bytes
+std::optional<ctl_failure> read_file_into(boost::json::object& with,
+                                          std::size_t limit);
+
+} // namespace troupe::admin

@@ -1,0 +1,18 @@
+#pragma once
+// `troupe ctl rules`: how rules, actions, sources and connectors are doing.
+
+#include "admin/ctl/ctl_commands.hpp"
+
+namespace troupe::admin {
+
+inline constexpr ctl_argument rules_reset_places[] = {
+  {"KIND", "kind", "rule, action or source"},
+  {"ID", "id", "As rules list shows it"},
+};
+
+ctl_answer rules_list(server::broker& of, const boost::json::object& with);
+std::string print_rules(const boost::json::value& answer);
+ctl_answer rules_reset(server::broker& of, const boost::json::object& with);
+std::string print_rules_reset(const boost::json::value& answer);
+
+} // namespace troupe::admin

@@ -1,0 +1,421 @@
+#include "admin/http/http_connection.hpp"
+
+#include <boost/asio/buffer.hpp>
+#include <boost/beast/http/error.hpp>
+#include <boost/beast/http/rfc7230.hpp>
+#include <boost/beast/http/status.hpp>
+
+#include <array>
+#include <cstdio>
+
+namespace troupe::admin {
+
+namespace {
+
+namespace asio = boost::asio;
+namespace http = boost::beast::http;
+using asio::ip::tcp;
+
+/// So much is read at once.
+constexpr std::size_t part_size = 16'384;
+
+/// The answer to a request that cannot be read.
+http_answer refusal(const boost::system::error_code& error) {
+  http_answer made;
+  if (error == http::error::header_limit) {
+    made.status = 431;
+    made.body = "the header is too large\n";
+  } else if (error == http::error::body_limit) {
+    made.status = 413;
+    made.content_type = "application/json";
+    made.body = R"({"code":"PAYLOAD_TOO_LARGE","message":"the body is larger )"
+                R"(than http.max_body_size, or this call takes none"})";
+  } else {
+    made.status = 400;
+    made.body = "this is no HTTP request: " + error.message() + '\n';
+  }
+  return made;
+}
+
+} // namespace
+
+http_connection::http_connection(tcp::socket socket,
+                                 std::shared_ptr<const net::tls_context> tls,
+                                 std::shared_ptr<void> place,
+                                 http_connections& all, http_handler& by)
+  : place_(std::move(place)),
+    all_(all),
+    by_(by),
+    socket_(std::move(socket), std::move(tls)),
+    until_(clock::now() + patience) {}
+
+void http_connection::start() {
+  boost::system::error_code error;
+  auto& socket = socket_.plain();
+  const auto peer = socket.remote_endpoint(error).address();
+  if (!error) {
+    const bool is_mapped = peer.is_v6() && peer.to_v6().is_v4_mapped();
+    const auto its = is_mapped ? asio::ip::address{asio::ip::make_address_v4(
+                       asio::ip::v4_mapped, peer.to_v6())}
+                               : peer;
+    address_ = its.to_string();
+    from_here_ = its.is_loopback();
+    socket.non_blocking(true, error);
+  }
+  if (error)
+    return end();
+  boost::system::error_code ignored; // of Unix sockets
+  socket.set_option(tcp::no_delay{true}, ignored);
+  if (socket_.established())
+    receive();
+  else
+    greet();
+}
+
+void http_connection::greet() {
+  socket_.plain().async_wait(
+    tcp::socket::wait_read,
+    [self = shared_from_this()](const boost::system::error_code& error) {
+      using greeting = http_socket::greeting;
+      if (error || self->state_ == state::ended)
+        return self->end();
+      switch (self->socket_.look_at_greeting()) {
+      case greeting::none:
+        return self->end(); // somebody looks whether the port is open
+      case greeting::tls:
+        self->greeted_ = true;
+        return self->receive();
+      case greeting::plain:
+        self->answer({.status = 400,
+                      .body = "this port speaks TLS: the address begins with "
+                              "https://\n"});
+      }
+    });
+}
+
+void http_connection::look(clock::time_point now, bool crowded) {
+  if (state_ == state::answering || state_ == state::streaming)
+    return;
+  // One that has been idle for `patience` gives way to those that wait.
+  const bool may_go =
+    crowded && idle_ && now + idle_max - patience >= until_ && !parser_;
+  if (now >= until_ || may_go)
+    end();
+}
+
+// ---- reading ---------------------------------------------------------------
+
+void http_connection::receive() {
+  if (receiving_)
+    return;
+  if (from_ == to_)
+    from_ = to_ = 0;
+  if (input_.size() - to_ < part_size / 2) {
+    if (from_ != 0)
+      input_.erase(0, from_);
+    to_ -= from_;
+    from_ = 0;
+    input_.resize(to_ + part_size);
+  }
+  receiving_ = true;
+  socket_.async_read_some(
+    asio::buffer(input_.data() + to_, input_.size() - to_),
+    [self = shared_from_this()](const boost::system::error_code& error,
+                                std::size_t size) {
+      self->receiving_ = false;
+      // Whoever closes half of the connection wants no answer any more.
+      if (error || self->state_ == state::ended)
+        return self->end();
+      if (self->state_ == state::streaming || self->state_ == state::draining)
+        return self->receive(); // into the same place, to see the end
+      self->to_ += size;
+      self->go_on();
+    });
+}
+
+void http_connection::go_on() {
+  if (stepping_)
+    return;
+  stepping_ = true;
+  while (state_ == state::reading && step()) {
+  }
+  stepping_ = false;
+  if (state_ == state::reading)
+    receive();
+}
+
+bool http_connection::step() {
+  if (from_ == to_)
+    return false;
+  if (!parser_) {
+    parser_.emplace();
+    parser_->header_limit(header_max);
+    parser_->body_limit(boost::none);
+    header_taken_ = false;
+    until_ = clock::now() + patience;
+    idle_ = false;
+  }
+  boost::system::error_code error;
+  while (from_ != to_ && !parser_->is_done()) {
+    from_ +=
+      parser_->put(asio::buffer(input_.data() + from_, to_ - from_), error);
+    if (error == http::error::need_more)
+      return false;
+    if (error) {
+      refuse(error);
+      return true;
+    }
+    if (parser_->is_header_done() && !header_taken_ && !take_header())
+      return true;
+  }
+  if (!parser_->is_done())
+    return false;
+  hand_over();
+  return true;
+}
+
+/// @returns false: the request was refused.
+bool http_connection::take_header() {
+  header_taken_ = true;
+  const auto& head = parser_->get();
+  version_ = head.version();
+  keep_alive_ = head.keep_alive();
+  head_only_ = head.method() == http::verb::head;
+  parser_->eager(true);
+  if (parser_->is_done())
+    return true;
+  const auto length = parser_->content_length();
+  const bool waits =
+    http::token_list{head[http::field::expect]}.exists("100-continue");
+  if (length && *length <= http_handler::small_body && !waits)
+    return true;
+  auto said = by_.admit(request());
+  if (auto* no = std::get_if<http_answer>(&said)) {
+    keep_alive_ = false; // its body is not read
+    answer(std::move(*no));
+    return false;
+  }
+  const auto most = std::get<std::uint64_t>(said);
+  if (length && *length > most) {
+    refuse(http::error::body_limit);
+    return false;
+  }
+  parser_->body_limit(most);
+  if (most > http_handler::small_body)
+    until_ = clock::now() + patience_for_body;
+  if (waits && from_ == to_) {
+    constexpr std::string_view go = "HTTP/1.1 100 Continue\r\n\r\n";
+    socket_.write_aside(go); // it would go on without
+  }
+  return true;
+}
+
+http_request http_connection::request() const {
+  const auto& x = parser_->get();
+  const auto text = [](auto of) {
+    return std::string_view{of.data(), of.size()};
+  };
+  return {text(x.method_string()),
+          text(x.target()),
+          *this,
+          x.body(),
+          address_,
+          from_here_};
+}
+
+std::string_view http_connection::find(std::string_view name) const {
+  const auto& all = parser_->get();
+  const auto x = all.find(boost::beast::string_view{name.data(), name.size()});
+  return x == all.end()
+           ? std::string_view{}
+           : std::string_view{x->value().data(), x->value().size()};
+}
+
+void http_connection::hand_over() {
+  state_ = state::answering;
+  by_.answer(request(), http_reply{weak_from_this()});
+}
+
+void http_connection::refuse(const boost::system::error_code& error) {
+  keep_alive_ = false;
+  answer(refusal(error));
+}
+
+// ---- writing ---------------------------------------------------------------
+
+std::string http_connection::head_of(const http_answer& x, bool endless) const {
+  const auto reason =
+    http::obsolete_reason(static_cast<http::status>(x.status));
+  std::string made;
+  made.reserve(256);
+  made += version_ == 10 ? "HTTP/1.0 " : "HTTP/1.1 ";
+  made += std::to_string(x.status);
+  made += ' ';
+  made.append(reason.data(), reason.size());
+  made += "\r\nServer: troupe\r\n";
+  const bool has_body = x.status != 204 && x.status != 304;
+  if (has_body) {
+    made += "Content-Type: ";
+    made += x.content_type;
+    made += "\r\n";
+  }
+  bool cached = false;
+  for (const auto& [name, value] : x.headers) {
+    cached = cached || name == "Cache-Control";
+    made += name;
+    made += ": ";
+    made += value;
+    made += "\r\n";
+  }
+  if (!cached)
+    made += "Cache-Control: no-store\r\n";
+  if (endless) {
+    if (version_ != 10)
+      made += "Transfer-Encoding: chunked\r\n";
+  } else if (has_body) {
+    made += "Content-Length: " + std::to_string(x.content().size()) + "\r\n";
+  }
+  if (version_ == 10 && keep_alive_)
+    made += "Connection: keep-alive\r\n";
+  else if (version_ != 10 && !keep_alive_)
+    made += "Connection: close\r\n";
+  made += "\r\n";
+  return made;
+}
+
+void http_connection::answer(http_answer&& with) {
+  if (state_ != state::answering && state_ != state::reading)
+    return;
+  answer_ = std::move(with);
+  head_ = head_of(answer_, false);
+  if (head_only_ || answer_.status == 204) {
+    answer_.body.clear();
+    answer_.fixed_body = {};
+  }
+  state_ = state::writing;
+  sent_ = 0;
+  write();
+}
+
+/// Mostly the socket takes all of it at once.
+void http_connection::write() {
+  const auto body = answer_.content();
+  const std::array<asio::const_buffer, 2> all{
+    asio::buffer(head_), asio::buffer(body.data(), body.size())};
+  boost::system::error_code error;
+  sent_ = socket_.write_some(all, error);
+  if (error && error != asio::error::would_block)
+    return end();
+  if (sent_ == head_.size() + body.size())
+    return written();
+  until_ = clock::now() + patience;
+  write_rest();
+}
+
+void http_connection::write_rest() {
+  const auto body = answer_.content();
+  const auto in_head = std::min(sent_, head_.size());
+  const auto in_body = sent_ - in_head;
+  const std::array<asio::const_buffer, 2> rest{
+    asio::buffer(head_.data() + in_head, head_.size() - in_head),
+    asio::buffer(body.data() + in_body, body.size() - in_body)};
+  socket_.async_write_some(
+    rest, [self = shared_from_this()](const boost::system::error_code& error,
+                                      std::size_t size) {
+      if (error || self->state_ == state::ended)
+        return self->end();
+      self->sent_ += size;
+      self->until_ = clock::now() + patience;
+      if (self->sent_ < self->head_.size() + self->answer_.content().size())
+        return self->write_rest();
+      self->written();
+    });
+}
+
+void http_connection::written() {
+  answer_ = {};
+  if (state_ == state::streaming) {
+    if (stream_.empty())
+      return;
+    head_ = std::exchange(stream_, {});
+    sent_ = 0;
+    return write_rest();
+  }
+  parser_.reset();
+  if (!keep_alive_) {
+    socket_.shutdown_send();
+    return drain();
+  }
+  state_ = state::reading;
+  idle_ = true;
+  until_ = clock::now() + idle_max;
+  go_on();
+}
+
+/// Whoever still sends gets the answer all the same: what comes is read until
+/// the other side closes, for as long as the deadline lets it.
+void http_connection::drain() {
+  state_ = state::draining;
+  from_ = to_ = 0;
+  until_ = clock::now() + patience;
+  receive();
+}
+
+void http_connection::end() {
+  if (state_ == state::ended)
+    return;
+  state_ = state::ended;
+  if (greeted_ && !socket_.established())
+    by_.handshake_failed(address_,
+                         socket_.trouble().empty()
+                           ? "the client does not go on with its handshake"
+                           : socket_.trouble());
+  socket_.close();
+  all_.erase(shared_from_this());
+}
+
+// ---- answers without an end ------------------------------------------------
+
+void http_connection::begin(http_answer&& head) {
+  if (state_ != state::answering)
+    return;
+  keep_alive_ = false;
+  head_ = head_of(head, true);
+  answer_ = {};
+  parser_.reset();
+  sent_ = 0;
+  from_ = to_ = 0;
+  state_ = state::streaming;
+  write_rest();
+  receive(); // tells when the other side goes
+}
+
+bool http_connection::send(std::string&& part) {
+  if (state_ != state::streaming)
+    return false;
+  if (part.empty())
+    return true; // it would be the end
+  if (stream_.size() + part.size() > unsent_max) {
+    end();
+    return false;
+  }
+  const bool writes = sent_ < head_.size();
+  auto& to = writes ? stream_ : head_;
+  if (!writes) {
+    head_.clear();
+    sent_ = 0;
+  }
+  if (version_ != 10) {
+    std::array<char, 24> size{};
+    std::snprintf(size.data(), size.size(), "%zx\r\n", part.size());
+    to += size.data();
+  }
+  to += part;
+  if (version_ != 10)
+    to += "\r\n";
+  if (!writes)
+    write_rest();
+  return true;
+}
+
+} // namespace troupe::admin

@@ -1,0 +1,113 @@
+#pragma once
+// One connection of the HTTP listener.
+
+#include "admin/http/http_message.hpp"
+#include "admin/http/http_socket.hpp"
+
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_set>
+
+namespace troupe::admin {
+
+class http_connection;
+using http_connections = std::unordered_set<std::shared_ptr<http_connection>>;
+
+/// Reads requests with HTTP/1.0 and 1.1, one after the other, and writes their
+/// answers. On the thread of the socket. Lives while it is in `all`.
+class http_connection : public http_exchange,
+                        private http_headers,
+                        public std::enable_shared_from_this<http_connection> {
+public:
+  using clock = std::chrono::steady_clock;
+  /// For a request, for the next part of an answer to be taken, and for the
+  /// other side to close behind the last one.
+  static constexpr std::chrono::seconds patience{10};
+  /// For a body that the handler admitted.
+  static constexpr std::chrono::seconds patience_for_body{60};
+  /// Between two requests, unless others wait for a place.
+  static constexpr std::chrono::seconds idle_max{75};
+  static constexpr std::uint32_t header_max = 8'192;
+  /// Of an answer without an end that the other side has not taken.
+  static constexpr std::size_t unsent_max = std::size_t{1} << 20;
+
+  /// @param tls    null: it is spoken without
+  /// @param place  kept while it lives
+  /// @param all    which has it until it ends; outlives it, as `by` does
+  http_connection(boost::asio::ip::tcp::socket socket,
+                  std::shared_ptr<const net::tls_context> tls,
+                  std::shared_ptr<void> place, http_connections& all,
+                  http_handler& by);
+  void start();
+  /// Ends it if the other side has taken too long.
+  /// @param crowded  others wait for a place.
+  void look(clock::time_point now, bool crowded);
+
+  void answer(http_answer&& with) override;
+  void begin(http_answer&& head) override;
+  bool send(std::string&& part) override;
+
+private:
+  using parser =
+    boost::beast::http::request_parser<boost::beast::http::string_body>;
+  enum class state : std::uint8_t {
+    reading,
+    answering, ///< the handler has the request
+    writing,
+    streaming, ///< an answer without an end
+    draining,  ///< all is said; what still comes is passed over
+    ended,
+  };
+
+  /// Waits for the first bytes where TLS is spoken.
+  void greet();
+  void receive();
+  void go_on();
+  /// @returns false: more has to come first.
+  bool step();
+  bool take_header();
+  void hand_over();
+  void refuse(const boost::system::error_code& error);
+  std::string head_of(const http_answer& x, bool endless) const;
+  void write();
+  void write_rest();
+  void written();
+  void drain();
+  void end();
+  http_request request() const;
+  std::string_view find(std::string_view name) const override;
+
+  std::shared_ptr<void> place_;
+  http_connections& all_;
+  http_handler& by_;
+  http_socket socket_;
+  std::string address_;
+  bool from_here_ = false;
+  bool greeted_ = false; ///< the other side has begun a handshake
+  state state_ = state::reading;
+  bool stepping_ = false;  ///< `go_on` is under way
+  bool receiving_ = false; ///< so is a read
+  bool keep_alive_ = false;
+  bool head_only_ = false;
+  unsigned version_ = 11;
+  bool idle_ = false; ///< it was answered, and nothing has come since
+  clock::time_point until_;
+  std::string input_; ///< what came
+  std::size_t from_ = 0;
+  std::size_t to_ = 0; ///< of `input_`: not read yet
+  std::optional<parser> parser_;
+  bool header_taken_ = false;
+  std::string head_;
+  http_answer answer_;
+  std::size_t sent_ = 0;
+  std::string stream_; ///< parts that wait while another one is written
+};
+
+} // namespace troupe::admin

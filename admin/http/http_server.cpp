@@ -1,0 +1,113 @@
+#include "admin/http/http_server.hpp"
+
+#include <stdexcept>
+#include <vector>
+
+namespace troupe::admin {
+
+namespace {
+
+namespace asio = boost::asio;
+using asio::ip::tcp;
+
+std::string text_of(const tcp::endpoint& x) {
+  const auto host = x.address().to_string();
+  return (x.address().is_v6() ? '[' + host + ']' : host) + ':'
+         + std::to_string(x.port());
+}
+
+} // namespace
+
+http_server::http_server(asio::io_context& io, std::size_t connections_max,
+                         http_handler& by)
+  : connections_max_(connections_max),
+    by_(by),
+    timer_(io),
+    acceptor_(io, connections_max,
+              [this](tcp::socket socket, std::shared_ptr<void> place) {
+                serve(std::move(socket), std::move(place), nullptr);
+              }),
+    tls_acceptor_(io, connections_max,
+                  [this](tcp::socket socket, std::shared_ptr<void> place) {
+                    serve(std::move(socket), std::move(place), tls_);
+                  }) {}
+
+http_server::~http_server() {
+  acceptor_.close();
+  tls_acceptor_.close();
+  connections_.clear();
+}
+
+void http_server::serve(tcp::socket socket, std::shared_ptr<void> place,
+                        std::shared_ptr<const net::tls_context> tls) {
+  const auto made = std::make_shared<http_connection>(
+    std::move(socket), std::move(tls), std::move(place), connections_, by_);
+  connections_.insert(made);
+  made->start();
+}
+
+std::string http_server::address_of(const acceptor& x) {
+  return x.sockets().is_open() ? text_of(x.sockets().local_endpoint())
+                               : std::string{};
+}
+
+void http_server::open(const config::address& at) {
+  open(acceptor_, at, "http");
+}
+
+void http_server::open_tls(const config::address& at,
+                           std::shared_ptr<const net::tls_context> with) {
+  open(tls_acceptor_, at, "https");
+  tls_ = std::move(with);
+}
+
+void http_server::open(acceptor& which, const config::address& at,
+                       const std::string& section) {
+  const auto host =
+    asio::ip::make_address(at.host.empty() ? "0.0.0.0" : at.host);
+  const tcp::endpoint endpoint{host, at.port};
+  auto& sockets = which.sockets();
+  try {
+    sockets.open(endpoint.protocol());
+    sockets.set_option(asio::socket_base::reuse_address{true});
+    sockets.bind(endpoint);
+    sockets.listen();
+  } catch (const boost::system::system_error& e) {
+    throw std::runtime_error(
+      "the HTTP listener cannot listen on " + text_of(endpoint) + ": "
+      + e.code().message() + "; choose another address with " + section
+      + ".bind (port 0 is any free one), or do without it with " + section
+      + ".enable=false");
+  }
+}
+
+void http_server::share(http_server& of) {
+  tls_ = of.tls_;
+  if (of.acceptor_.sockets().is_open())
+    acceptor_.share(of.acceptor_);
+  if (of.tls_acceptor_.sockets().is_open())
+    tls_acceptor_.share(of.tls_acceptor_);
+}
+
+void http_server::start() {
+  acceptor_.start();
+  tls_acceptor_.start();
+  look();
+}
+
+void http_server::look() {
+  const auto now = http_connection::clock::now();
+  const bool crowded = connections_.size() >= connections_max_;
+  // One that ends leaves the set.
+  const std::vector<std::shared_ptr<http_connection>> all(connections_.begin(),
+                                                          connections_.end());
+  for (const auto& x : all)
+    x->look(now, crowded);
+  timer_.expires_after(std::chrono::seconds{1});
+  timer_.async_wait([this](const boost::system::error_code& error) {
+    if (!error)
+      look();
+  });
+}
+
+} // namespace troupe::admin

@@ -1,0 +1,87 @@
+#include "admin/start_desk.hpp"
+
+#include "admin/ctl/ctl_commands.hpp"
+#include "server/monitoring/log.hpp"
+
+#include <boost/json.hpp>
+
+#include <utility>
+
+namespace troupe::admin {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr auto look_again = 2s;
+constexpr auto tell_again = 10s;
+
+} // namespace
+
+start_desk::start_desk(const config::settings& settings, http_server* http,
+                       ctl_server& ctl, const server::start_wait& wait,
+                       server::log_writer& log)
+  : settings_(settings),
+    wait_(wait),
+    log_(log),
+    timer_(io_),
+    pages_(io_, io_,
+           {.node_name = settings.node.name,
+            .stopping = [] { return false; },
+            .observe = {},
+            .starting = [this] { return now(); }}),
+    http_(io_, settings.http.max_connections, pages_),
+    ctl_(io_, settings.ctl.group_access,
+         [this](std::string_view request, const std::string& by,
+                const ctl_server::reply& done) { done(answer(request, by)); }) {
+  if (http != nullptr) {
+    http_.share(*http);
+    http_.start();
+  }
+  ctl_.share(ctl);
+  ctl_.start();
+  tell();
+  thread_ = std::thread{[this] { io_.run(); }};
+}
+
+start_desk::~start_desk() {
+  io_.stop();
+  thread_.join();
+}
+
+std::string start_desk::now() const {
+  const auto text = wait_.text();
+  return text.empty() ? "reads its data" : text;
+}
+
+void start_desk::tell() {
+  timer_.expires_after(look_again);
+  timer_.async_wait([this](const boost::system::error_code&) {
+    const auto at = std::chrono::steady_clock::now();
+    if (auto text = wait_.text();
+        !text.empty() && (text != told_ || at - told_at_ >= tell_again)) {
+      log_.warning("cluster", "this node " + text);
+      told_ = std::move(text);
+      told_at_ = at;
+    }
+    tell();
+  });
+}
+
+std::string start_desk::answer(std::string_view request,
+                               const std::string& by) const {
+  auto read = read_ctl(request, by);
+  if (auto* why = std::get_if<ctl_failure>(&read))
+    return ctl_reply(std::move(*why));
+  const auto text = "node " + settings_.node.name + " is starting: it " + now();
+  if (std::get<ctl_request>(read).command->name != "cluster status")
+    return ctl_reply(ctl_failure{server::exit_unavailable, text});
+  return ctl_reply(boost::json::value{{"node", settings_.node.name},
+                                      {"cluster", settings_.cluster.name},
+                                      {"summary", text},
+                                      {"problems", boost::json::array{}},
+                                      {"nodes", boost::json::array{}},
+                                      {"shards", boost::json::array{}}});
+}
+
+} // namespace troupe::admin

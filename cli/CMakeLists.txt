@@ -1,0 +1,27 @@
+troupe_library(cli DEPENDS troupe::admin)
+troupe_batch(troupe_cli config_commands.cpp data_commands.cpp import/erlang_terms.cpp
+  completion.cpp import/import_draft.cpp import/emqx_import.cpp
+  import/emqx_listeners.cpp import/import_files.cpp import/mosquitto_rules.cpp
+  serve.cpp)
+troupe_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.cpp
+  shard_check.cpp import/emqx_rules.cpp)
+troupe_batch(troupe_cli import/mosquitto_import.cpp)
+
+set(version ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
+list(JOIN TROUPE_PARTS " " parts)
+list(JOIN TROUPE_PARTS_OFF " " parts_off)
+add_custom_target(troupe_version_text BYPRODUCTS ${version}
+  COMMAND ${CMAKE_COMMAND} -DOUTPUT=${version} -DSOURCE_DIR=${PROJECT_SOURCE_DIR}
+    -DVERSION=${PROJECT_VERSION} -DPARTS=${parts} -DPARTS_OFF=${parts_off}
+    -P ${CMAKE_CURRENT_SOURCE_DIR}/version.cmake
+  COMMENT "Reading the commit" VERBATIM)
+
+# The main function and the sources that use CLI11. A test links them too.
+add_library(troupe_main OBJECT ${version})
+target_link_libraries(troupe_main PUBLIC troupe::cli)
+troupe_batch(troupe_main command_tree.cpp ctl_client.cpp import/import_commands.cpp
+  certs_commands.cpp main.cpp self_description.cpp)
+troupe_batch(troupe_main passwd_commands.cpp)
+
+add_executable(troupe)
+target_link_libraries(troupe PRIVATE troupe_main)

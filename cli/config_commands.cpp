@@ -1,0 +1,117 @@
+#include "cli/config_commands.hpp"
+
+#include "admin/api/api_keys.hpp"
+#include "admin/ctl/ctl_settings.hpp"
+#include "net/tls_context.hpp"
+#include "server/process/exit_codes.hpp"
+#include "server/process/user_eyes.hpp"
+#include "server/settings/checked_settings.hpp"
+#include "server/text/text.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <cstdio>
+#include <cstring>
+#include <set>
+#include <stdexcept>
+#include <unistd.h>
+
+namespace troupe::cli {
+
+namespace {
+
+int count_problems(std::size_t count) {
+  std::fprintf(stderr, "troupe: %zu problem%s in the configuration\n", count,
+               count == 1 ? "" : "s");
+  return server::exit_configuration;
+}
+
+} // namespace
+
+int print_problems(const std::vector<config::problem>& problems) {
+  for (const auto& x : problems)
+    std::fprintf(stderr, "%s\n", config::to_string(x).c_str());
+  return count_problems(problems.size());
+}
+
+namespace {
+
+/// Certificates that clients refuse.
+void warn_of(const std::vector<actors::listener_options>& listeners) {
+  std::set<std::string> told;
+  const auto now = std::chrono::system_clock::now();
+  for (const auto& x : listeners)
+    if (x.tls)
+      for (const auto& one : x.tls->certificates())
+        if (one.not_after <= now && told.insert(one.file).second)
+          std::printf("%s: the certificate of %s has expired: renew it\n",
+                      one.file.c_str(), server::printable(one.subject).c_str());
+}
+
+} // namespace
+
+int check_config(const config::load_result& read, const std::string& file) {
+  if (file.empty())
+    std::printf("no file was named with --config: this looks at defaults, "
+                "environment and --set alone\n");
+  if (const auto* problems = std::get_if<std::vector<config::problem>>(&read))
+    return print_problems(*problems);
+  const auto& loaded = std::get<config::loaded>(read);
+  for (const auto& x : loaded.warnings)
+    std::printf("%s\n", config::to_string(x).c_str());
+  std::string wrong; // a line for each mistake
+  const server::user_eyes as(loaded.values.node.data_dir);
+  if (!as.name().empty() && !file.empty() && ::eaccess(file.c_str(), R_OK) != 0)
+    wrong += file + ": cannot be read: " + std::strerror(errno) + '\n';
+  auto checked = server::check_settings(loaded.values, file);
+  server::attempt(checked.problems,
+                  [&] { admin::keys_of_file(loaded.values); });
+  for (const auto& x : checked.problems)
+    wrong += x + '\n';
+  for (const auto& x : checked.accounts.warnings)
+    std::printf("%s\n", config::to_string(x).c_str());
+  warn_of(checked.listeners);
+  for (const auto& x : checked.definitions)
+    for (const auto& text : x.warnings)
+      std::printf("%s: %s: %s\n", file.c_str(), x.title().c_str(),
+                  server::printable(text).c_str());
+  if (!wrong.empty()) {
+    std::fputs(wrong.c_str(), stderr);
+    if (!as.name().empty())
+      std::fprintf(stderr,
+                   "the files were read as the user %s, whom %s belongs to; "
+                   "what that user may not read: chgrp, and chmod g+r\n",
+                   as.name().c_str(), loaded.values.node.data_dir.c_str());
+    return count_problems(
+      static_cast<std::size_t>(std::count(wrong.begin(), wrong.end(), '\n')));
+  }
+  std::printf("the configuration is sound\n");
+  return server::exit_success;
+}
+
+int diff_config(const config::sources& from, const std::string& a,
+                const std::string& b, bool as_json) {
+  std::vector<config::loaded> both;
+  std::vector<config::problem> problems;
+  for (const auto& file : {a, b}) {
+    auto one = from;
+    one.file = file;
+    auto read = config::load(one);
+    if (const auto* its = std::get_if<std::vector<config::problem>>(&read))
+      problems.insert(problems.end(), its->begin(), its->end());
+    else
+      both.push_back(std::move(std::get<config::loaded>(read)));
+  }
+  if (!problems.empty())
+    return print_problems(problems);
+  const auto answer =
+    admin::diff_answer(config::diff(both[0].values, both[1].values));
+  const auto text =
+    as_json ? server::printable_json(boost::json::serialize(answer)) + '\n'
+            : admin::print_diff(answer);
+  std::fputs(text.c_str(), stdout);
+  return server::exit_success;
+}
+
+} // namespace troupe::cli

@@ -1,0 +1,14 @@
+#pragma once
+// EMQX's configuration, users and rules.
+
+#include "cli/import/import_draft.hpp"
+#include "cli/import/import_files.hpp"
+
+namespace troupe::cli {
+
+/// What each of the files is it says itself: HOCON, users in CSV or JSON, or an
+/// acl.conf. Several of HOCON are put together as EMQX does.
+/// @throws std::runtime_error  a file has a mistake, with its place
+void import_emqx(import_draft& into, const import_files& from);
+
+} // namespace troupe::cli

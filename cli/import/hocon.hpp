@@ -1,0 +1,61 @@
+#pragma once
+// HOCON, the format of EMQX's files: JSON whose quotes, commas and braces may
+// be left out.
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+namespace troupe::cli {
+
+struct hocon_member;
+
+/// A value and where it stands. What a name such as `${a.b}` refers to is not
+/// looked up: it stays in the text.
+struct hocon_value {
+  enum class kind : std::uint8_t { text, list, object };
+
+  kind what = kind::text;
+  /// Without quotes; numbers, `true` and `null` are texts that have none.
+  std::string text;
+  bool quoted = false;
+  std::vector<hocon_value> items;
+  std::vector<hocon_member>
+    members; ///< each key once, in the order of the file
+  std::shared_ptr<const std::string> file;
+  std::size_t line = 0; ///< from 1
+
+  /// @returns null if this is no object, or has no such member.
+  const hocon_value* find(std::string_view key) const;
+  /// Likewise through several objects: `"password_hash_algorithm", "name"`.
+  template <class... More>
+  const hocon_value* find(std::string_view key, std::string_view next,
+                          More... more) const {
+    const auto* const inner = find(key);
+    return inner == nullptr ? nullptr : inner->find(next, more...);
+  }
+  /// Sets a member; objects are merged, other values replaced.
+  void merge(std::string key, hocon_value value);
+};
+
+struct hocon_member {
+  std::string key;
+  hocon_value value;
+};
+
+struct hocon_mistake {
+  std::size_t line = 1;
+  std::string text;
+};
+
+/// Reads one file. `include` statements become members of that name.
+/// @param text  UTF-8 of `text_of_lines`
+/// @param file  its name, for `hocon_value::file`
+std::variant<hocon_value, hocon_mistake> parse_hocon(std::string_view text,
+                                                     const std::string& file);
+
+} // namespace troupe::cli

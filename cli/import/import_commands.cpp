@@ -1,0 +1,141 @@
+#include "cli/import/import_commands.hpp"
+
+#include "base/whole_file.hpp"
+#include "cli/import/emqx_import.hpp"
+#include "cli/import/mosquitto_import.hpp"
+#include "config/load.hpp"
+#include "server/process/exit_codes.hpp"
+#include "server/text/text.hpp"
+
+#include <cstdio>
+#include <filesystem>
+#include <stdexcept>
+
+namespace troupe::cli {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+struct output {
+  fs::path file;
+  std::string text;
+};
+
+/// Where data, sockets and the other nodes are is none of the other broker's.
+void keep_places(import_draft& draft, const fs::path& before) {
+  config::sources from;
+  from.file = before.string();
+  const auto read = config::load(from);
+  const auto* const good = std::get_if<config::loaded>(&read);
+  if (good == nullptr)
+    return;
+  for (const auto& x : config::diff(config::settings{}, good->values))
+    for (const std::string_view section :
+         {"cluster.", "ctl.", "http.", "node."})
+      if (x.after && x.key.starts_with(section) && !draft.has(x.key))
+        draft.set(x.key, *x.after, {from.file, 0});
+}
+
+std::string count_of(std::size_t n, const char* what) {
+  return std::to_string(n) + ' ' + what + (n == 1 ? "" : "s");
+}
+
+} // namespace
+
+CLI::App* import_commands::add_broker(const char* name, const char* files) {
+  auto* const to = import_->add_subcommand(name, files);
+  to->add_option("FILE", files_, "The files, in any order")->required();
+  to->add_option("-o,--output", directory_,
+                 "Directory for troupe.toml, users and acl.toml; they have to "
+                 "stay there, or their paths be changed")
+    ->type_name("DIR")
+    ->required();
+  to->add_flag("--replace", replace_,
+               "Also replace files that are there; the sections cluster, ctl, "
+               "http and node of troupe.toml stay");
+  return to;
+}
+
+void import_commands::add_to(CLI::App& app) {
+  import_ = app.add_subcommand(
+    "import", "Make configuration, users and rules from another broker's");
+  import_->require_subcommand(1);
+  mosquitto_ = add_broker(
+    "mosquitto", "From mosquitto.conf, with the files that it names; password "
+                 "and ACL files that lie elsewhere can be named, too");
+  add_broker("emqx", "From emqx.conf, base.hocon, cluster.hocon, acl.conf, and "
+                     "users exported as CSV or JSON");
+}
+
+int import_commands::run() const try {
+  return make();
+} catch (const fs::filesystem_error& why) {
+  std::fprintf(stderr, "troupe: %s: %s\n",
+               server::printable(why.path1().string()).c_str(),
+               why.code().message().c_str());
+  return server::exit_storage;
+} catch (const std::runtime_error& why) {
+  std::fprintf(stderr, "troupe: %s; nothing is written\n",
+               server::printable(why.what()).c_str());
+  return server::exit_configuration;
+}
+
+int import_commands::make() const {
+  const auto directory = fs::absolute(directory_).lexically_normal();
+  const import_files from{files_};
+  import_draft draft;
+  if (mosquitto_->parsed())
+    import_mosquitto(draft, from);
+  else
+    import_emqx(draft, from);
+  std::vector<output> all;
+  std::string title = "# Made by troupe import from";
+  for (const auto& x : from.named())
+    title += (&x == &from.named()[0] ? " " : ", ") + server::printable(x.name);
+  title += '\n';
+  if (draft.has_users()) {
+    all.push_back({directory / "users", draft.users_text()});
+    draft.set_text("auth.users.file", all.back().file.string(), {});
+  }
+  if (draft.has_rules()) {
+    all.push_back({directory / "acl.toml", draft.rules_text(title)});
+    draft.set_text("auth.acl.file", all.back().file.string(), {});
+  }
+  if (replace_ && fs::exists(directory / "troupe.toml"))
+    keep_places(draft, directory / "troupe.toml");
+  draft.settle();
+  all.push_back({directory / "troupe.toml", draft.settings_text(title)});
+  for (const auto& x : all)
+    if (!replace_ && fs::exists(x.file)) {
+      std::fprintf(stderr,
+                   "troupe: %s is there already: --replace replaces it; "
+                   "nothing is written\n",
+                   server::printable(x.file.string()).c_str());
+      return server::exit_failure;
+    }
+  base::make_directories(directory);
+  for (const auto& x : all)
+    base::replace_file(x.file, x.text);
+  tell(draft);
+  for (const auto& x : all)
+    std::printf("%s\n", server::printable(x.file.string()).c_str());
+  return server::exit_success;
+}
+
+void import_commands::tell(const import_draft& made) const {
+  const auto left_out = made.all_left_out();
+  for (const auto& x : left_out)
+    std::printf("%s: %s\n", x.where.text().c_str(),
+                server::printable(x.text).c_str());
+  std::printf(
+    "%s%s, %s and %s were carried over%s\n", left_out.empty() ? "" : "\n",
+    count_of(made.settings(), "setting").c_str(),
+    count_of(made.users(), "user").c_str(),
+    count_of(made.rules(), "rule").c_str(),
+    left_out.empty()
+      ? ""
+      : ("; " + count_of(left_out.size(), "remark") + " above").c_str());
+}
+
+} // namespace troupe::cli

@@ -1,0 +1,222 @@
+#include "cli/import/mosquitto_conf.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <filesystem>
+
+namespace troupe::cli {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+using namespace std::string_view_literals;
+
+constexpr auto of_listener =
+  std::to_array<std::string_view>({"accept_protocol_versions",
+                                   "bind_interface",
+                                   "cafile",
+                                   "capath",
+                                   "certfile",
+                                   "ciphers",
+                                   "ciphers_tls1.3",
+                                   "crlfile",
+                                   "dhparamfile",
+                                   "disable_client_cert_date_checks",
+                                   "enable_proxy_protocol",
+                                   "http_dir",
+                                   "keyfile",
+                                   "listener_allow_anonymous",
+                                   "listener_auto_id_prefix",
+                                   "max_connections",
+                                   "max_qos",
+                                   "max_topic_alias",
+                                   "max_topic_alias_broker",
+                                   "mount_point",
+                                   "protocol",
+                                   "proxy_protocol_v2_require_tls",
+                                   "psk_hint",
+                                   "require_certificate",
+                                   "socket_domain",
+                                   "tls_engine",
+                                   "tls_engine_kpass_sha1",
+                                   "tls_keyform",
+                                   "tls_version",
+                                   "use_identity_as_username",
+                                   "use_subject_as_username",
+                                   "use_username_as_clientid",
+                                   "websockets_origin"});
+
+/// Of the listener with `per_listener_settings`, else of the broker.
+constexpr auto of_security = std::to_array<std::string_view>(
+  {"acl_file", "allow_anonymous", "allow_zero_length_clientid", "auth_plugin",
+   "auto_id_prefix", "password_file", "plugin", "psk_file"});
+
+constexpr auto of_bridge = std::to_array<std::string_view>(
+  {"address", "addresses", "cleansession", "clientid", "idle_timeout",
+   "keepalive_interval", "notification_topic", "notifications",
+   "notifications_local_only", "password", "restart_timeout", "round_robin",
+   "start_type", "threshold", "topic", "try_private", "username"});
+
+template <std::size_t N>
+bool is_in(const std::array<std::string_view, N>& all, std::string_view x) {
+  return std::find(all.begin(), all.end(), x) != all.end();
+}
+
+std::string lower_case(std::string_view text) {
+  std::string made{text};
+  for (auto& c : made)
+    if (c >= 'A' && c <= 'Z')
+      c = static_cast<char>(c - 'A' + 'a');
+  return made;
+}
+
+std::string_view trimmed(std::string_view text) {
+  const auto first = text.find_first_not_of(" \t\r");
+  if (first == text.npos)
+    return {};
+  return text.substr(first, text.find_last_not_of(" \t\r") - first + 1);
+}
+
+class reader {
+public:
+  reader(import_draft& into, const import_files& from, mosquitto_conf& conf)
+    : into_(into),
+      from_(from),
+      conf_(conf) {}
+
+  void read(const import_file& file, bool included) {
+    // Each file begins outside of listeners and bridges.
+    listener_ = none;
+    bridge_ = false;
+    std::string_view rest = file.text;
+    for (std::size_t line = 1; !rest.empty(); ++line) {
+      const auto end = std::min(rest.find('\n'), rest.size());
+      const auto text = trimmed(rest.substr(0, end));
+      rest.remove_prefix(std::min(end + 1, rest.size()));
+      if (text.empty() || text.front() == '#')
+        continue;
+      const auto behind = std::min(text.find_first_of(" \t"), text.size());
+      const import_place at{file.name, line};
+      const auto word = lower_case(text.substr(0, behind));
+      const std::string value{trimmed(text.substr(behind))};
+      if (word == "include_dir")
+        include(value, at, included);
+      else
+        take(word, {value, at});
+    }
+  }
+
+private:
+  static constexpr std::size_t none = ~std::size_t{0};
+
+  void include(const std::string& directory, const import_place& at,
+               bool included) {
+    if (included) {
+      into_.leave_out(at, "include_dir counts in the main file alone");
+      return;
+    }
+    const auto place = from_.place_of(directory, at.file);
+    std::vector<std::string> names;
+    std::error_code error;
+    for (fs::directory_iterator x{place, error}, end; !error && x != end;
+         x.increment(error))
+      if (x->path().extension() == ".conf")
+        names.push_back(x->path().string());
+    if (error) {
+      into_.leave_out(at, "the directory " + directory + " cannot be read ("
+                            + error.message()
+                            + "): put it beside this file, and import again");
+      return;
+    }
+    std::sort(names.begin(), names.end());
+    for (const auto& name : names)
+      read(import_files::read(name), true);
+  }
+
+  void take(const std::string& word, const mosquitto_option& x) {
+    if (word == "connection") {
+      bridge_ = true;
+      into_.leave_out(x.at, "bridge " + x.value
+                              + ": make a connector of the type mqtt, with an "
+                                "action for what goes out and a source for "
+                                "what comes in, see docs/connectors.md");
+    } else if (word == "listener") {
+      begin_listener(x);
+    } else if (word.starts_with("bridge_") || word.starts_with("local_")
+               || word.starts_with("remote_") || is_in(of_bridge, word)) {
+      if (!bridge_)
+        into_.leave_out(x.at, word + " is of a bridge, and there is none yet");
+    } else if (word == "per_listener_settings") {
+      conf_.per_listener = lower_case(x.value) == "true" || x.value == "1";
+    } else if (word == "port" || word == "bind_address") {
+      listener_ = default_listener(x.at);
+      auto& made = conf_.listeners[listener_];
+      if (word == "port")
+        made.port = port_of(x.value);
+      else
+        made.host = x.value;
+    } else if (is_in(of_listener, word)
+               || (conf_.per_listener && is_in(of_security, word))) {
+      if (listener_ == none)
+        listener_ = default_listener(x.at);
+      conf_.listeners[listener_].options.put(word, x);
+    } else {
+      conf_.options.put(word, x);
+    }
+  }
+
+  /// `listener 1883 [address] # why`
+  void begin_listener(const mosquitto_option& x) {
+    bridge_ = false;
+    const auto end = std::min(x.value.find_first_of(" \t"), x.value.size());
+    auto host = std::string{trimmed(std::string_view{x.value}.substr(end))};
+    host = host.substr(0, host.find_first_of(" \t#"));
+    mosquitto_listener made;
+    made.port = port_of(x.value.substr(0, end));
+    made.host = std::move(host);
+    made.at = x.at;
+    conf_.listeners.push_back(std::move(made));
+    listener_ = conf_.listeners.size() - 1;
+  }
+
+  std::size_t default_listener(const import_place& at) {
+    if (default_ == none) {
+      conf_.listeners.emplace_back().at = at;
+      default_ = conf_.listeners.size() - 1;
+    }
+    return default_;
+  }
+
+  /// What is no port is one that the settings refuse.
+  static unsigned port_of(const std::string& text) {
+    unsigned port = 0;
+    const auto* const end = text.data() + text.size();
+    const auto read = std::from_chars(text.data(), end, port);
+    return read.ec == std::errc{} && read.ptr == end ? port : 65'536;
+  }
+
+  import_draft& into_;
+  const import_files& from_;
+  mosquitto_conf& conf_;
+  std::size_t listener_ = none; ///< that options are for
+  std::size_t default_ = none;  ///< without a line `listener`
+  bool bridge_ = false;
+};
+
+} // namespace
+
+bool mosquitto_options::is_true(std::string_view name) const {
+  const auto text = lower_case(value(name));
+  return text == "true" || text == "1";
+}
+
+mosquitto_conf read_mosquitto_conf(import_draft& into, const import_files& from,
+                                   const import_file& file) {
+  mosquitto_conf made;
+  reader{into, from, made}.read(file, false);
+  return made;
+}
+
+} // namespace troupe::cli

@@ -1,0 +1,228 @@
+#include "cli/import/mosquitto_rules.hpp"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+
+namespace troupe::cli {
+
+namespace {
+
+std::string_view trimmed(std::string_view text) {
+  const auto first = text.find_first_not_of(" \t\r");
+  if (first == text.npos)
+    return {};
+  return text.substr(first, text.find_last_not_of(" \t\r") - first + 1);
+}
+
+/// Takes the first word of `rest`.
+std::string word_of(std::string_view& rest) {
+  rest = trimmed(rest);
+  const auto end = std::min(rest.find_first_of(" \t"), rest.size());
+  std::string word{rest.substr(0, end)};
+  rest = trimmed(rest.substr(end));
+  return word;
+}
+
+/// Calls `use` with the number, first word and rest of each line that says
+/// something.
+template <class F>
+void each_line(std::string_view text, F&& use) {
+  for (std::size_t number = 1; !text.empty(); ++number) {
+    const auto end = std::min(text.find('\n'), text.size());
+    auto line = trimmed(text.substr(0, end));
+    text.remove_prefix(std::min(end + 1, text.size()));
+    if (line.empty() || line.front() == '#')
+      continue;
+    const auto word = word_of(line);
+    use(number, word, line);
+  }
+}
+
+struct entry {
+  std::string topic;
+  std::string access; ///< read, write, readwrite, deny
+  std::size_t line = 0;
+};
+
+struct acl_lines {
+  std::vector<entry> anonymous;
+  std::map<std::string, std::vector<entry>> users;
+  std::vector<entry> patterns;
+};
+
+acl_lines read_lines(import_draft& into, const import_file& file) {
+  acl_lines made;
+  auto* current = &made.anonymous;
+  each_line(file.text, [&](std::size_t line, const std::string& word,
+                           std::string_view rest) {
+    if (word == "user" && !rest.empty()) {
+      current = &made.users[std::string{rest}];
+      return;
+    }
+    if ((word != "topic" && word != "pattern") || rest.empty()) {
+      into.leave_out({file.name, line},
+                     word
+                       + " is no rule: a line is user NAME, topic [ACCESS] "
+                         "FILTER or pattern [ACCESS] FILTER");
+      return;
+    }
+    entry one{std::string{rest}, "readwrite", line};
+    auto behind = rest;
+    const auto first = word_of(behind);
+    if (!behind.empty()) {
+      if (first != "read" && first != "write" && first != "readwrite"
+          && first != "deny") {
+        into.leave_out({file.name, line},
+                       first + " is none of read, write, readwrite and deny");
+        return;
+      }
+      one = {std::string{behind}, first, line};
+    }
+    (word == "topic" ? *current : made.patterns).push_back(std::move(one));
+  });
+  return made;
+}
+
+std::string replaced(std::string text, std::string_view what,
+                     std::string_view with) {
+  for (auto at = text.find(what); at != text.npos;
+       at = text.find(what, at + with.size()))
+    text.replace(at, what.size(), with);
+  return text;
+}
+
+/// What a filter for whole topics means for what is behind the mount point.
+/// @returns none if it matches nothing there.
+std::optional<std::string> behind(std::string mount, std::string_view filter) {
+  while (!mount.empty()) {
+    const auto end = std::min(mount.find('/'), mount.size());
+    const auto level = filter.substr(0, filter.find('/'));
+    if (level == "#")
+      return "#";
+    if (level.size() == filter.size()
+        || (level != "+" && level != mount.substr(0, end)))
+      return std::nullopt;
+    filter.remove_prefix(level.size() + 1);
+    mount.erase(0, std::min(end + 1, mount.size()));
+  }
+  return std::string{filter};
+}
+
+/// Writes the rules of one view.
+class writer {
+public:
+  writer(import_draft& into, const import_file& file,
+         const mosquitto_view& view)
+    : into_(into),
+      file_(file),
+      view_(view) {}
+
+  void run(const acl_lines& from) {
+    for (const auto& [name, all] : from.users)
+      write(all, [&, user = name](import_rule& x) { x.users = {user}; });
+    const bool nameless = view_.anonymous && !from.anonymous.empty();
+    write_patterns(from.patterns, nameless);
+    if (!nameless)
+      return;
+    // What follows is for clients without a user name alone.
+    import_rule others;
+    others.user_patterns = {"*"};
+    others.topics = {{"#"}};
+    for (const auto& x : from.anonymous)
+      if (x.topic.starts_with('$'))
+        others.topics.push_back({x.topic});
+    add(std::move(others), from.anonymous.front().line);
+    write(from.anonymous, [](import_rule&) {});
+    std::vector<entry> of_all;
+    for (const auto& x : from.patterns)
+      if (x.topic.find("%u") == x.topic.npos)
+        of_all.push_back(x);
+    write_patterns(of_all, false);
+  }
+
+private:
+  void add(import_rule rule, std::size_t line) {
+    rule.from = {file_.name, line};
+    rule.listeners = view_.listeners;
+    into_.add(std::move(rule));
+  }
+
+  /// Mosquitto looks at `deny` first, then at the others in their order.
+  template <class F>
+  void write(const std::vector<entry>& all, F&& narrow) {
+    for (const bool denies : {true, false})
+      for (const auto& x : all) {
+        if ((x.access == "deny") != denies)
+          continue;
+        auto topic = behind(view_.mount_point, x.topic);
+        if (!topic)
+          continue;
+        import_rule rule;
+        rule.allow = !denies;
+        if (x.access == "read")
+          rule.action = "subscribe";
+        else if (x.access == "write")
+          rule.action = "publish";
+        rule.topics = {{std::move(*topic)}};
+        narrow(rule);
+        add(std::move(rule), x.line);
+      }
+  }
+
+  void write_patterns(std::vector<entry> all, bool of_users) {
+    for (auto& x : all)
+      x.topic =
+        replaced(replaced(x.topic, "%c", "${clientid}"), "%u", "${username}");
+    write(all, [&](import_rule& x) {
+      // It says nothing about clients without a name.
+      const auto& topic = x.topics[0].filter;
+      if (of_users || topic.find("${username}") != topic.npos)
+        x.user_patterns = {"*"};
+    });
+  }
+
+  import_draft& into_;
+  const import_file& file_;
+  const mosquitto_view& view_;
+};
+
+} // namespace
+
+bool is_mosquitto_acl(std::string_view text) {
+  bool has_topic = false;
+  bool only = true;
+  each_line(text, [&](std::size_t, const std::string& word, std::string_view) {
+    has_topic = has_topic || word == "topic" || word == "pattern";
+    only = only && (word == "topic" || word == "pattern" || word == "user");
+  });
+  return has_topic && only;
+}
+
+void import_mosquitto_rules(import_draft& into, const import_file& file,
+                            const std::vector<mosquitto_view>& views) {
+  const auto lines = read_lines(into, file);
+  into.decide_otherwise(false);
+  const bool anonymous = std::any_of(views.begin(), views.end(),
+                                     [](const auto& x) { return x.anonymous; });
+  if (!lines.anonymous.empty() && !anonymous)
+    into.leave_out({file.name, lines.anonymous.front().line},
+                   "rules in front of the first `user` are for clients without "
+                   "a user name, and these may not connect");
+  for (const auto& view : views) {
+    if (!view.mount_point.empty() && !view.mount_point.ends_with('/')) {
+      into.leave_out({file.name, 0},
+                     "mount_point " + view.mount_point
+                       + " does not end with a slash: clients of that listener "
+                         "may use no topic until there are rules for them");
+      continue;
+    }
+    writer{into, file, view}.run(lines);
+  }
+  into.leave_out({file.name, 0},
+                 "Mosquitto lets everybody subscribe to everything and keeps "
+                 "back what a client may not read; here such a subscription is "
+                 "refused: a client that subscribes to # needs a rule for #");
+}
+
+} // namespace troupe::cli

@@ -1,0 +1,116 @@
+#include "cli/serve.hpp"
+
+#include "admin/admin_service.hpp"
+#include "server/broker.hpp"
+#include "server/monitoring/log.hpp"
+#include "server/process/data_directory.hpp"
+#include "server/process/exit_codes.hpp"
+#include "server/process/new_life.hpp"
+#include "server/process/service_manager.hpp"
+#include "server/process/shutdown_guard.hpp"
+#include "server/process/start_resources.hpp"
+#include "shard/record_error.hpp"
+#include "storage/error.hpp"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
+
+#include <atomic>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <optional>
+#include <stdexcept>
+#include <sys/resource.h>
+#include <thread>
+
+namespace troupe::cli {
+
+namespace {
+
+namespace asio = boost::asio;
+
+/// A connection takes a file: as many as this process may have.
+void raise_file_limit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
+    return;
+  limit.rlim_cur = limit.rlim_max;
+  ::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+int fail(const std::exception& why,
+         server::exit_code code = server::exit_unavailable) {
+  std::fprintf(stderr, "troupe: %s\n", server::text_of_failure(&why).c_str());
+  return code;
+}
+
+} // namespace
+
+int serve(const config::sources& sources, const config::loaded& from) {
+  const auto& settings = from.values;
+  std::signal(SIGPIPE, SIG_IGN);
+  raise_file_limit();
+  auto environment = server::take_service_environment();
+  const auto lives = server::new_lives::take();
+  std::optional<server::data_directory> files;
+  std::optional<server::log_writer> log;
+  std::optional<server::start_resources> while_it_starts{std::in_place};
+  try {
+    files.emplace(settings.node.data_dir);
+    log.emplace(settings.log);
+  } catch (const std::exception& e) {
+    return fail(e);
+  }
+  for (const auto& x : from.warnings)
+    log->warning("config", config::to_string(x));
+  server::service_manager manager(
+    std::move(environment),
+    [&](const std::string& what) { log->warning("service manager", what); });
+  asio::io_context control;
+  server::broker* running = nullptr; // whenever `control` runs
+  std::atomic<bool> waits_for_others{settings.cluster.enable};
+  server::shutdown_guard guard(
+    settings.node.shutdown_timeout,
+    {[&] { asio::post(control, [&] { running->reload(); }); },
+     [&](int signal) {
+       log->info("stopping", "signal " + std::to_string(signal));
+       if (waits_for_others) { // perhaps for ever, and it has served nobody
+         log->flush();
+         std::_Exit(server::exit_success);
+       }
+       asio::post(control, [&] { running->stop(); });
+     },
+     [&] {
+       log->warning("stopping", "the ordered shutdown took longer than "
+                                "node.shutdown_timeout: ending without it");
+       log->flush();
+     }});
+  // For the service manager it was ready before, and has to go on living.
+  std::optional<server::signs_of_life> alive;
+  if (lives.again() && manager.watchdog().count() != 0)
+    alive.emplace(manager);
+  try {
+    server::broker one(sources, settings, *log, manager, lives, control);
+    admin::admin_service operators(one, control);
+    running = &one;
+    one.start(operators);
+    waits_for_others = false;
+    while_it_starts.reset();
+    alive.reset();
+    one.run();
+  } catch (const server::start_error& e) {
+    return fail(e, e.code());
+  } catch (const storage::storage_error& e) {
+    return fail(e, server::exit_storage);
+  } catch (const shard::record_error& e) {
+    return fail(e, server::exit_storage);
+  } catch (const std::exception& e) {
+    return fail(e);
+  }
+  log->info("stopped", "all clients were told, all actors ended");
+  log->flush();
+  return server::exit_success;
+}
+
+} // namespace troupe::cli

@@ -1,0 +1,93 @@
+#pragma once
+// Who is at the ends of a link, and why a link ends.
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace troupe::cluster::links {
+
+/// The number of a node in its cluster.
+enum class node_id : std::uint64_t { none = 0 };
+using cluster_id = std::array<std::uint8_t, 16>;
+
+/// A pair of nodes has a connection for each, so that nothing holds up Raft's
+/// small messages.
+enum class lane : std::uint8_t {
+  consensus, ///< urgent and repeated by its sender: dropped if too much waits
+  bulk,      ///< everything else: held back while the receiver takes no more
+};
+inline constexpr std::size_t lanes = 2;
+std::string_view name_of(lane x) noexcept;
+
+/// Versions of the protocol that a build speaks.
+struct version_range {
+  std::uint16_t lowest = 3;
+  std::uint16_t highest = 3;
+};
+
+/// How a node introduces itself.
+struct hello {
+  version_range versions;
+  cluster_id cluster{};
+  std::string cluster_name; ///< up to `name_max` bytes, as `node_name`
+  node_id node = node_id::none;
+  std::string node_name;
+  std::uint64_t incarnation = 0; ///< counts the starts of the node
+  std::uint64_t instance = 0;    ///< random, of the running process
+  links::lane lane = lane::consensus;
+  /// Counts the connections with the peer in this lane, and the first one that
+  /// is still open: so the peer knows which of its own are dead.
+  std::uint64_t attempt = 0;
+  std::uint64_t oldest_attempt = 0;
+  std::uint64_t window = 0;      ///< bytes that it takes before it gives credit
+  std::uint64_t message_max = 0; ///< bytes of the longest message it takes
+};
+inline constexpr std::size_t name_max = 255;
+
+/// Why a link ends. The numbers are sent.
+enum class cause : std::uint16_t {
+  unknown = 0, ///< of a later version
+  // Refusals: they last until somebody mends something.
+  no_link = 1,            ///< the other end does not speak this protocol
+  other_cluster = 2,      ///< its cluster has another identifier
+  no_common_version = 3,  ///< one of the two builds is too old
+  not_a_member = 4,       ///< the cluster does not know the node
+  removed = 5,            ///< the node was taken out of the cluster
+  own_number = 6,         ///< two nodes have one number
+  clone = 7,              ///< two processes are one node
+  older_incarnation = 8,  ///< a later start of the node was seen
+  other_node = 9,         ///< another node than the one that was dialed
+  wrong_certificate = 10, ///< not of the cluster's CA, or another node's
+  // These pass.
+  duplicate = 20,          ///< the pair has another connection for this lane
+  stopped = 21,            ///< in order
+  silent = 22,             ///< nothing came within the time-out
+  closed = 23,             ///< the connection broke
+  malformed = 24,          ///< bytes that are no frame, or against the rules
+  connection_refused = 25, ///< nobody listens there: the process is dead
+  unreachable = 26,        ///< no connection: name, network or time-out
+};
+std::string_view name_of(cause x) noexcept;
+/// Whether trying again at once is of no use.
+bool is_refusal(cause x) noexcept;
+
+struct ending {
+  cause why = cause::unknown;
+  /// For people at both ends, so it names both: what is wrong, what to do.
+  std::string text;
+  bool by_peer = false; ///< the other end said so
+};
+
+/// `node 2 "b"`, for such texts.
+std::string who(const hello& x);
+std::string to_string(node_id x);
+std::string to_string(const cluster_id& x); ///< in hex
+
+/// The highest version that both speak, if they have one in common.
+std::optional<std::uint16_t> common_version(const hello& a,
+                                            const hello& b) noexcept;
+
+} // namespace troupe::cluster::links

@@ -1,0 +1,60 @@
+# What nodes of a cluster say to each other over one connection.
+#
+# Each frame is a Cap'n Proto message of one segment in its standard form for
+# streams: four zero bytes, the number of 8-byte words that follow (UInt32,
+# little-endian), and these words. So the segment table is the length prefix.
+#
+# Nodes of several versions talk to each other: fields are only added, at the
+# end, with a default that means what frames without them meant. `Hello` and
+# `Ending` have to stay readable for every version there will be, as they tell
+# that two versions have nothing in common.
+
+@0x845b3a697d84dc01;
+
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("troupe::cluster::links::wire");
+
+struct Frame {
+  union {
+    hello @0 :Hello;
+    # The first frame of each side. Who dialed speaks first; the answer of the
+    # other side says that it accepts.
+    welcome @1 :Void;
+    # Who dialed accepts as well.
+    part :group {
+      # Of a message of the owner, or a whole one.
+      channel @2 :UInt16;
+      left @3 :UInt64; # bytes of the message in the parts behind this one
+      bytes @4 :Data;
+    }
+    credit @5 :UInt64;
+    # How many bytes of frames with parts the other side may have sent, from the
+    # beginning of the connection on.
+    ping @6 :UInt64; # any number, which the other side sends back
+    pong @7 :UInt64;
+    ending @8 :Ending; # the last frame
+  }
+}
+
+struct Hello {
+  magic @0 :UInt64;          # 0x6b6e696c65707274, "trpelink"
+  lowestVersion @1 :UInt16;  # that the sender speaks
+  highestVersion @2 :UInt16;
+  lane @3 :UInt8;            # 0: consensus, 1: bulk
+  clusterId @4 :Data;        # 16 bytes
+  clusterName @5 :Text;      # up to 255 bytes, as nodeName
+  node @6 :UInt64;           # number, not 0
+  nodeName @7 :Text;
+  incarnation @8 :UInt64;    # counts the starts of the node
+  instance @9 :UInt64;       # random, of the running process
+  attempt @10 :UInt64;
+  # Counts the connections with this peer in this lane that the sender had.
+  oldestAttempt @11 :UInt64; # the first of them that is still open there
+  window @12 :UInt64;        # bytes; the first `credit`
+  messageMax @13 :UInt64;    # bytes of the longest message that is accepted
+}
+
+struct Ending {
+  cause @0 :UInt16; # see `links::cause`
+  text @1 :Text;    # for people: what is wrong and what to do; up to 1,000 bytes
+}

@@ -1,0 +1,103 @@
+#pragma once
+// Mutual TLS 1.3 between nodes, in memory: encrypted bytes in and out.
+
+#include "net/openssl.hpp"
+#include "protocol/types.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace troupe::cluster::links {
+
+using protocol::bytes_view;
+
+/// Files in PEM form.
+struct certificate_files {
+  std::string certificate; ///< the node's, then its issuers'
+  std::string key;
+  std::string key_password; ///< empty: the key is not encrypted
+  std::string ca;           ///< authorities of the cluster's nodes
+};
+
+/// What all connections of a node share. Immutable, thread-safe.
+///
+/// A node's certificate is issued by the cluster's CA, for servers and for
+/// clients (extendedKeyUsage), and has the node's name among the DNS names of
+/// its subjectAltName. So a certificate that the same CA made for an MQTT
+/// client or a listener does not open the cluster.
+class node_tls {
+public:
+  /// @throws net::tls_error  a file cannot be used, or the certificate is not
+  ///                         one for the node `name`; says what to do.
+  node_tls(const certificate_files& files, const std::string& name);
+  SSL_CTX* native() const noexcept { return context_.get(); }
+
+private:
+  void demand_own(const net::x509_ptr& certificate,
+                  const std::vector<net::x509_ptr>& issuers,
+                  const certificate_files& files, const std::string& name);
+  net::ssl_ctx_ptr context_;
+};
+
+/// One end of a connection. For one thread; borrows nothing.
+class tls_session {
+public:
+  /// Records after which this end encrypts with a new key: links last, and AES
+  /// in GCM is safe for some 24 million (RFC 8446, 5.5).
+  static constexpr std::uint64_t usual_key_records = 8'388'608;
+
+  /// @throws std::bad_alloc
+  tls_session(std::shared_ptr<const node_tls> context, bool dials,
+              std::uint64_t key_records = usual_key_records);
+  ~tls_session();
+  tls_session(const tls_session&) = delete;
+  tls_session& operator=(const tls_session&) = delete;
+
+  /// Takes what came from the socket; borrowed until `read` returns 0.
+  void feed(bytes_view encrypted) noexcept { in_ = encrypted; }
+  /// @returns how many bytes of `to` were filled; 0: nothing more is there.
+  std::size_t read(std::span<std::uint8_t> to);
+  /// Encrypts `plain`, once `established`.
+  void write(bytes_view plain);
+  /// Says that nothing follows.
+  void finish();
+
+  /// For the socket; the caller removes what was sent.
+  std::vector<std::uint8_t>& out() noexcept { return out_; }
+
+  /// The peer has shown a node's certificate that the cluster's CA issued.
+  bool established() const noexcept { return established_; }
+  /// The peer has said that nothing follows.
+  bool ended() const noexcept { return ended_; }
+  /// Why nothing more will come of it; empty while all is well.
+  const std::string& trouble() const noexcept { return trouble_; }
+  /// Whether certificates are that trouble.
+  bool is_refusal() const noexcept { return refusal_; }
+  /// How often this end has changed its key.
+  std::uint64_t key_changes() const noexcept { return key_changes_; }
+  /// The DNS names in the peer's certificate, once established.
+  const std::vector<std::string>& peer_names() const noexcept { return names_; }
+
+private:
+  friend struct memory_bio;
+  void handshake();
+  void fail(int result);
+
+  std::shared_ptr<const node_tls> context_;
+  std::unique_ptr<SSL, net::openssl_free<SSL_free>> tls_;
+  std::uint64_t key_records_;
+  std::uint64_t records_ = 0; ///< with this key, at most
+  std::uint64_t key_changes_ = 0;
+  bytes_view in_;
+  std::vector<std::uint8_t> out_;
+  std::vector<std::string> names_;
+  std::string trouble_;
+  bool refusal_ = false;
+  bool established_ = false;
+  bool ended_ = false;
+};
+
+} // namespace troupe::cluster::links

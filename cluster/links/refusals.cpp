@@ -1,0 +1,124 @@
+#include "cluster/links/refusals.hpp"
+
+#include "cluster/links/beginning.hpp"
+#include "protocol/safe_text.hpp"
+
+namespace troupe::cluster::links {
+
+namespace {
+
+std::string cluster_of(const hello& x) {
+  return "cluster \"" + protocol::printable(x.cluster_name) + "\" ("
+         + to_string(x.cluster) + ')';
+}
+
+std::string versions_of(const hello& x) {
+  const auto lowest = std::to_string(x.versions.lowest);
+  const auto highest = std::to_string(x.versions.highest);
+  return lowest == highest ? "version " + lowest
+                           : "versions " + lowest + " to " + highest;
+}
+
+ending own_number(const hello& own, const hello& theirs) {
+  if (own.instance == theirs.instance)
+    return {cause::own_number,
+            who(own) + " has dialed itself: correct the address of its peer"};
+  return {cause::own_number,
+          "two processes say that they are node " + to_string(own.node)
+            + ", by the names \"" + protocol::printable(own.node_name)
+            + "\" and \"" + protocol::printable(theirs.node_name)
+            + "\"; was a data directory copied? Stop one of them, and let it "
+              "join with an empty data directory"};
+}
+
+} // namespace
+
+std::optional<ending> compare(const hello& own, const hello& theirs,
+                              node_id expected) {
+  if (!are_one(own.cluster, theirs.cluster)) {
+    auto a = own.cluster;
+    auto b = theirs.cluster;
+    set_beginning(a, 0);
+    set_beginning(b, 0);
+    if (a == b)
+      return ending{cause::other_cluster,
+                    who(theirs) + " and " + who(own)
+                      + " have data of two clusters that began apart from each "
+                        "other: decide whose data is to stay, and start the "
+                        "other node with an empty data directory"};
+    return ending{cause::other_cluster,
+                  who(theirs) + " belongs to " + cluster_of(theirs) + ", "
+                    + who(own) + " to " + cluster_of(own)
+                    + ": correct the address by which one has dialed the "
+                      "other, or let one join with an empty data directory"};
+  }
+  if (!common_version(own, theirs))
+    return ending{cause::no_common_version,
+                  who(theirs) + " speaks " + versions_of(theirs)
+                    + " of the protocol between nodes, " + who(own) + ' '
+                    + versions_of(own)
+                    + ": upgrade the older one, by a release between the two "
+                      "if they are far apart"};
+  if (own.node == theirs.node)
+    return own_number(own, theirs);
+  if (expected != node_id::none && theirs.node != expected)
+    return ending{cause::other_node,
+                  who(own) + " has dialed node " + to_string(expected)
+                    + " and reached " + who(theirs)
+                    + ": correct the address of node " + to_string(expected)};
+  if (theirs.lane != own.lane)
+    return ending{cause::malformed, who(theirs) + " answers in the lane "
+                                      + std::string{name_of(theirs.lane)}
+                                      + " what " + who(own)
+                                      + " has said in the lane "
+                                      + std::string{name_of(own.lane)}};
+  return std::nullopt;
+}
+
+ending not_a_member(const hello& own, const hello& theirs) {
+  return {cause::not_a_member,
+          who(theirs) + " is not a member of " + cluster_of(own) + ", says "
+            + who(own)
+            + ": let it join first, with troupe ctl cluster "
+              "join"};
+}
+
+ending removed(const hello& own, const hello& theirs) {
+  return {cause::removed,
+          who(theirs) + " was removed from " + cluster_of(own) + ", says "
+            + who(own)
+            + ": stop it; it can join again with an empty data directory, "
+              "after troupe ctl cluster join"};
+}
+
+ending wrong_certificate(const hello& own, const hello& theirs,
+                         const std::vector<std::string>& names) {
+  std::string all;
+  for (const auto& name : names)
+    all += (all.empty() ? "\"" : "\", \"") + protocol::printable(name);
+  return {cause::wrong_certificate,
+          who(theirs) + " has shown " + who(own) + " a certificate for "
+            + (all.empty() ? "no name" : all + '"')
+            + ": give it one with its own name among the DNS names of its "
+              "subjectAltName"};
+}
+
+ending older_incarnation(const hello& own, const hello& theirs,
+                         std::uint64_t seen) {
+  return {cause::older_incarnation,
+          who(theirs) + " says that this is its start number "
+            + std::to_string(theirs.incarnation) + ", and " + who(own)
+            + " has seen number " + std::to_string(seen)
+            + "; does it run twice, or with an old copy of its data directory? "
+              "Stop it, and let it join with an empty data directory"};
+}
+
+ending clone(const hello& own, const hello& theirs) {
+  return {cause::clone,
+          who(own) + " knows two processes that say they are " + who(theirs)
+            + ", both at start number " + std::to_string(theirs.incarnation)
+            + "; was a data directory copied? Stop one of them, and let it "
+              "join with an empty data directory"};
+}
+
+} // namespace troupe::cluster::links

@@ -1,0 +1,32 @@
+#pragma once
+// Why a node refuses another one. The texts are for both of them, so they name
+// both, and say what to do.
+
+#include "cluster/links/hello.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace troupe::cluster::links {
+
+/// What is wrong between `own` and `theirs`, whoever the members are.
+/// @param expected  whom `own` has dialed; none: it was dialed.
+std::optional<ending> compare(const hello& own, const hello& theirs,
+                              node_id expected);
+
+/// The cluster does not know `theirs`.
+ending not_a_member(const hello& own, const hello& theirs);
+/// `theirs` was taken out of the cluster.
+ending removed(const hello& own, const hello& theirs);
+/// The certificate that `theirs` has shown is not its own.
+/// @param names  that it is for.
+ending wrong_certificate(const hello& own, const hello& theirs,
+                         const std::vector<std::string>& names);
+/// A later start of `theirs` was seen.
+ending older_incarnation(const hello& own, const hello& theirs,
+                         std::uint64_t seen);
+/// Another process says the same of itself.
+ending clone(const hello& own, const hello& theirs);
+
+} // namespace troupe::cluster::links

@@ -1,0 +1,88 @@
+#include "cluster/members/cluster_clock.hpp"
+
+#include "shard/record_error.hpp"
+#include "storage/keys.hpp"
+
+#include <algorithm>
+
+namespace troupe::cluster::members {
+
+void cluster_clock::begin(time_point now, const shard::clock_at_start& own) {
+  begun_ = true;
+  greatest_ = own.greatest;
+  if (known_)
+    return; // the others were quicker
+  since_ = now;
+  then_ = own.resumed();
+  decide();
+}
+
+void cluster_clock::heard(std::uint32_t from, const telling& x,
+                          time_point now) {
+  if (known_)
+    return;
+  if (x.known) {
+    known_ = true;
+    since_ = now;
+    then_ = x.now;
+    others_.clear();
+    return;
+  }
+  others_[from] = x;
+  decide();
+}
+
+void cluster_clock::lost(std::uint32_t peer) {
+  others_.erase(peer);
+  decide();
+}
+
+std::uint32_t cluster_clock::lowest_seen() const {
+  return others_.empty() ? self_ : std::min(self_, others_.begin()->first);
+}
+
+void cluster_clock::decide() {
+  // A lower one that only others see decides, too.
+  const bool lowest =
+    lowest_seen() == self_
+    && std::none_of(others_.begin(), others_.end(),
+                    [&](const auto& x) { return x.second.lowest < self_; });
+  if (known_ || !begun_ || !lowest || others_.size() + 1 <= nodes_ / 2)
+    return;
+  known_ = true;
+  // Nothing that is stored anywhere may lie in the future.
+  then_ = std::max(then_, greatest_);
+  for (const auto& [node, x] : others_)
+    then_ = std::max(then_, x.greatest);
+  others_.clear();
+}
+
+std::optional<cluster_clock::telling>
+cluster_clock::tells(time_point now) const {
+  if (!begun_ && !known_)
+    return std::nullopt;
+  return telling{known_, known_ ? 0 : lowest_seen(), at(now), greatest_};
+}
+
+std::int64_t cluster_clock::at(time_point now) const {
+  return then_
+         + std::chrono::duration_cast<std::chrono::milliseconds>(now - since_)
+             .count();
+}
+
+std::string encode(const cluster_clock::telling& x) {
+  return storage::key_of(static_cast<std::uint8_t>(x.known ? 1 : 0), x.lowest,
+                         static_cast<std::uint64_t>(x.now),
+                         static_cast<std::uint64_t>(x.greatest));
+}
+
+cluster_clock::telling decode_telling(std::string_view in) {
+  if (in.size() != 1 + sizeof(std::uint32_t) + 2 * sizeof(std::uint64_t))
+    throw shard::record_error{"what a node says of the time has "
+                              + std::to_string(in.size()) + " bytes"};
+  return {in[0] != 0, storage::get<std::uint32_t>(in, 1),
+          static_cast<std::int64_t>(storage::get<std::uint64_t>(in, 5)),
+          static_cast<std::int64_t>(storage::get<std::uint64_t>(in, 13))};
+}
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,176 @@
+#include "cluster/members/introduction.hpp"
+
+#include "cluster/links/beginning.hpp"
+#include "cluster/links/refusals.hpp"
+
+#include <algorithm>
+#include <condition_variable>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <stdexcept>
+#include <utility>
+
+namespace troupe::cluster::members {
+
+namespace {
+
+using namespace std::chrono_literals;
+using clock = std::chrono::steady_clock;
+
+/// After the first answer: others may know of later starts of this node.
+constexpr auto patience = 1s;
+
+/// One life of this node, in which it does nothing but ask.
+class question final : private links::hub_events {
+public:
+  explicit question(const introduction_options& options) : options_(options) {
+    links::hub_options made;
+    made.own = options.own;
+    made.bind = options.bind;
+    made.certificates = options.certificates;
+    made.retry_max = 200ms;
+    links::hub_events& events = *this; // a base that is nobody else's
+    hub_ = std::make_unique<links::hub>(made, events);
+  }
+  ~question() { hub_->stop(); }
+  question(const question&) = delete;
+  question& operator=(const question&) = delete;
+
+  /// @returns none: the others know later starts of this node.
+  std::optional<introduced> wait() {
+    hub_->start();
+    std::vector<links::peer_address> peers;
+    for (const auto& x : options_.nodes)
+      if (x.number != options_.own.node)
+        peers.push_back({x.number, x.address});
+    hub_->set_peers(peers);
+    std::unique_lock lock(mutex_);
+    std::optional<clock::time_point> answered;
+    for (std::string told;;) {
+      if (is_known_)
+        return std::nullopt;
+      const auto found = cluster_of_others();
+      const bool begun = found != links::cluster_id{};
+      const bool all = heard_.size() == peers.size();
+      const auto now = clock::now();
+      if (begun && !answered)
+        answered = now;
+      if (answered ? all || now - *answered >= patience
+                   : all && options_.may_begin)
+        return introduced{found, options_.own.incarnation};
+      if (auto text = whom_it_waits_for(); text != told) {
+        told = text;
+        options_.waits(std::move(text));
+      }
+      changed_.wait_for(lock, 100ms);
+    }
+  }
+
+private:
+  links::cluster_id cluster_of_others() const {
+    const links::hello* found = nullptr;
+    for (const auto& [node, x] : heard_) {
+      if (found != nullptr && links::beginning_of(x.cluster) != 0
+          && x.cluster != found->cluster)
+        throw std::runtime_error(
+          links::who(*found) + " and " + links::who(x)
+          + " have data of two clusters that began apart from each other, and "
+            "this node cannot tell which one to join: decide whose data is to "
+            "stay, and start the other one with an empty data directory");
+      if (links::beginning_of(x.cluster) != 0)
+        found = &x;
+    }
+    return found == nullptr ? links::cluster_id{} : found->cluster;
+  }
+
+  std::string whom_it_waits_for() const {
+    std::string has;
+    std::string missing;
+    for (const auto& x : options_.nodes) {
+      const bool there =
+        x.number == options_.own.node || heard_.contains(x.number);
+      auto& to = there ? has : missing;
+      to += (to.empty() ? "" : ", ") + x.name;
+      if (const auto why = unreached_.find(x.number);
+          !there && why != unreached_.end())
+        to += " (" + why->second + ')';
+    }
+    if (missing.empty())
+      return "has no data, and neither have the others: it waits for "
+             + options_.nodes.front().name + " to begin the cluster";
+    return "has no data and looks for its cluster, or for all nodes if that is "
+           "new: has "
+           + has + "; does not reach " + missing;
+  }
+
+  std::optional<links::ending> admit(const links::hello& own,
+                                     const links::hello& theirs) override {
+    const bool known = std::any_of(
+      options_.nodes.begin(), options_.nodes.end(), [&](const known_node& x) {
+        return x.number == theirs.node && x.name == theirs.node_name;
+      });
+    return known ? std::nullopt
+                 : std::optional{links::not_a_member(own, theirs)};
+  }
+  void on_up(links::lane /*x*/, const links::hello& theirs) override {
+    const std::lock_guard lock(mutex_);
+    heard_[theirs.node] = theirs;
+    changed_.notify_all();
+  }
+  void on_down(links::node_id peer, links::lane /*x*/,
+               const links::ending& why) override {
+    heed(peer, why);
+  }
+  void on_unreachable(links::node_id peer, links::lane /*x*/,
+                      const links::ending& why) override {
+    heed(peer, why);
+  }
+  /// What a node has said counts while it is there.
+  void heed(links::node_id peer, const links::ending& why) {
+    const std::lock_guard lock(mutex_);
+    // A start with the number of its last one is taken for a copy.
+    is_known_ |= why.by_peer
+                 && (why.why == links::cause::older_incarnation
+                     || why.why == links::cause::clone);
+    unreached_[peer] = why.text;
+    if (const auto at = heard_.find(peer);
+        at != heard_.end() && links::beginning_of(at->second.cluster) == 0)
+      heard_.erase(at);
+    changed_.notify_all();
+  }
+  bool on_message(links::node_id /*peer*/, links::lane /*x*/,
+                  std::uint16_t /*channel*/,
+                  links::bytes_view /*bytes*/) override {
+    return true; // for a member
+  }
+  void on_full(links::node_id /*peer*/, bool /*full*/) override {}
+  void log(links::severity how, std::string_view line) override {
+    if (how == links::severity::warning)
+      options_.log(how, line);
+  }
+
+  const introduction_options& options_;
+  std::unique_ptr<links::hub> hub_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::map<links::node_id, links::hello> heard_;    ///< guarded by mutex_
+  std::map<links::node_id, std::string> unreached_; ///< why; likewise
+  bool is_known_ = false;                           ///< likewise
+};
+
+} // namespace
+
+introduced introduce(introduction_options options) {
+  options.own.incarnation = std::max<std::uint64_t>(options.own.incarnation, 1);
+  while (true) {
+    question x{options};
+    if (const auto found = x.wait())
+      return *found;
+    // It had data once. Nobody says how often it has started, and a number that
+    // is too large does no harm.
+    options.own.incarnation *= 2;
+  }
+}
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,37 @@
+#pragma once
+// How a node without data finds the cluster that it belongs to.
+
+#include "cluster/links/hub.hpp"
+#include "cluster/members/member.hpp"
+
+#include <cstdint>
+
+namespace troupe::cluster::members {
+
+struct introduction_options {
+  links::hello own; ///< of no cluster that has begun
+  std::string bind;
+  links::certificate_files certificates;
+  std::vector<known_node> nodes; ///< this one included
+  /// Whether this node begins the cluster if none of `nodes` has data. Only one
+  /// of them may.
+  bool may_begin = false;
+  std::function<void(links::severity how, std::string_view line)> log;
+  /// Is told whom this node waits for, whenever that changes.
+  std::function<void(std::string)> waits;
+};
+
+struct introduced {
+  links::cluster_id cluster{}; ///< zeroes: this node is to begin it
+  /// The number of this start: a later one than all that the others know of, if
+  /// it had data once. The next one is to begin with the data.
+  std::uint64_t starts = 0;
+};
+
+/// Asks the others. Whoever has data answers for all; that there is none, only
+/// all of them can tell. So this may last until they are there.
+/// @throws links::listen_error, net::tls_error, std::runtime_error  saying
+///         what to do.
+introduced introduce(introduction_options options);
+
+} // namespace troupe::cluster::members

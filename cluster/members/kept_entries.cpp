@@ -1,0 +1,127 @@
+#include "cluster/members/kept_entries.hpp"
+
+#include "actors/shards/shard_actor.hpp"
+#include "shard/state/row_codec.hpp"
+#include "storage/keys.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::cluster::members {
+
+using shard::log_index;
+
+namespace {
+
+/// Fewer bytes of entries are sent as they are.
+constexpr std::uint64_t worth_a_state = std::uint64_t{1} << 20;
+
+/// Blocks on the disk, for so many bytes at most.
+bool rows_fit(const storage::state_store& state, std::uint16_t shard,
+              std::size_t bytes) {
+  std::size_t sum = 0;
+  for (std::size_t i = 0; i < shard::row_family_names.size(); ++i)
+    state.scan(static_cast<std::uint8_t>(i), storage::key_of(shard),
+               [&](std::string_view key, std::string_view value) {
+                 sum += key.size() + value.size();
+                 return sum <= bytes;
+               });
+  return sum <= bytes;
+}
+
+} // namespace
+
+kept_entries::kept_entries(shard_place& at, cluster::raft_log& log,
+                           std::size_t kept_bytes)
+  : at_(at),
+    log_(log),
+    kept_bytes_(kept_bytes),
+    marks_{{log.trimmed(), 0}} {}
+
+void kept_entries::committed(std::size_t bytes) {
+  bytes_ += bytes;
+  pace_.committed(bytes, at_.on.now());
+  tick();
+}
+
+void kept_entries::tick() { pace_.go_on(at_.on.now()); }
+
+void kept_entries::stored(log_index up_to) {
+  if (bytes_ - marks_.back().bytes >= kept_bytes_ / 64)
+    marks_.push_back({up_to, bytes_});
+  while (marks_.size() > 1 && bytes_ - marks_[1].bytes >= kept_bytes_)
+    marks_.pop_front();
+  log_.trim(marks_.front().index);
+  at_.schedule();
+}
+
+/// At least; 0 if the state on the disk may lack that entry.
+std::uint64_t kept_entries::bytes_behind(log_index index) const {
+  const auto at = std::find_if(marks_.begin(), marks_.end(),
+                               [&](const mark& x) { return x.index >= index; });
+  return at == marks_.end() ? 0 : bytes_ - at->bytes;
+}
+
+void kept_entries::fetch(log_index from, log_index to) {
+  // Where messages only pass through, a state is far less than the entries. It
+  // ends the clients of its receiver, and a node whose life has ended has none.
+  // Of three voters it is that node: the others have what was committed since.
+  if (ended_at_ != 0 && from <= ended_at_ + 1
+      && log_.members().voters.size() == 3)
+    if (const auto lacks = bytes_behind(ended_at_ + 1);
+        lacks >= worth_a_state) {
+      ended_at_ = 0;
+      return prefer_state(from, to, lacks / 4);
+    }
+  pace_.ask([this, from, to](std::size_t bytes) { read(from, to, bytes); });
+  tick();
+}
+
+void kept_entries::prefer_state(log_index from, log_index to,
+                                std::size_t most_bytes) {
+  at_.on.shared().shard_actors[at_.shard]->flush();
+  at_.disk.run_later([this, from, to, most_bytes, shard = at_.shard,
+                      on = &at_.on, disk = &at_.disk,
+                      alive = std::weak_ptr{alive_}] {
+    bool fits = false;
+    try {
+      fits = rows_fit(disk->state(), shard, most_bytes);
+    } catch (const std::exception& e) {
+      return disk->fail(std::string{"rows for another node cannot be read: "}
+                        + e.what());
+    }
+    on->post([this, from, to, fits, alive] {
+      if (alive.expired())
+        return;
+      if (fits) { // the core asks for a state when the entry is gone
+        log_.trim(from);
+        log_.fetched({from, {}});
+      } else {
+        fetch(from, to);
+      }
+      at_.schedule();
+    });
+  });
+}
+
+void kept_entries::read(log_index from, log_index to, std::size_t bytes) {
+  at_.disk.run_later([this, from, to, bytes, shard = at_.shard, on = &at_.on,
+                      store = &at_.disk.log(), alive = std::weak_ptr{alive_}] {
+    auto found = std::make_shared<cluster::older_entries>();
+    try {
+      *found = cluster::read_older(*store, shard, from, to, bytes);
+    } catch (const std::exception&) { // trimmed meanwhile: it asks again
+      found->from = from;
+    }
+    on->post([this, alive, found] {
+      if (alive.expired())
+        return;
+      log_.fetched(*found);
+      pace_.done(found->bytes.size());
+      tick();
+      at_.schedule();
+    });
+  });
+}
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,51 @@
+#pragma once
+// What stays of a shard's log for members that are behind.
+
+#include "cluster/members/catch_up_pace.hpp"
+#include "cluster/members/state_sender.hpp"
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+
+namespace troupe::cluster::members {
+
+/// Trims the log, and reads from the disk what a follower lacks. Belongs to the
+/// shard's reactor.
+class kept_entries {
+public:
+  /// @param kept_bytes  so much stays though the state on the disk has it.
+  kept_entries(shard_place& at, cluster::raft_log& log, std::size_t kept_bytes);
+
+  void committed(std::size_t bytes);
+  /// The state on the disk has the entries up to there.
+  void stored(shard::log_index up_to);
+  /// The life of a node has ended while the log was there.
+  void life_ended(shard::log_index at) noexcept { ended_at_ = at; }
+  /// For `raft_callbacks::fetch`.
+  void fetch(shard::log_index from, shard::log_index to);
+  void tick();
+
+private:
+  /// How far the state on the disk was when so much had been logged.
+  struct mark {
+    shard::log_index index;
+    std::uint64_t bytes;
+  };
+
+  std::uint64_t bytes_behind(shard::log_index index) const;
+  void prefer_state(shard::log_index from, shard::log_index to,
+                    std::size_t most_bytes);
+  void read(shard::log_index from, shard::log_index to, std::size_t bytes);
+
+  shard_place& at_;
+  cluster::raft_log& log_;
+  catch_up_pace pace_;
+  std::size_t kept_bytes_;
+  std::deque<mark> marks_;        ///< the first one is where the log may begin
+  std::uint64_t bytes_ = 0;       ///< logged since the start
+  shard::log_index ended_at_ = 0; ///< 0: none, or that node has asked since
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+} // namespace troupe::cluster::members

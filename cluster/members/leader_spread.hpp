@@ -1,0 +1,57 @@
+#pragma once
+// Which shard another node should lead, so that all nodes lead about as many.
+
+#include "cluster/members/cluster_view.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+namespace troupe::cluster::members {
+
+struct spread_options {
+  /// Nothing is wrong with any replica for so long before a lead is given away.
+  std::chrono::milliseconds calm{5'000};
+  std::chrono::milliseconds between{500}; ///< one lead and the next
+  /// Until all reports tell of a lead that was given away: it is no trouble.
+  std::chrono::milliseconds settles{4'000};
+  /// A replica that is so late is behind; reports are a second old.
+  std::chrono::milliseconds late{3'000};
+};
+
+/// Where two nodes do not hear each other and a third one hears both, clients
+/// of one wait for ever for shards that the other one leads. So the third one
+/// has to lead.
+/// @returns the node that hears most, if that is more than this one does and
+///          all that this one does.
+links::node_id better_placed(const cluster_view& now);
+
+/// Decides for this node alone: it gives away one lead at a time, and only if
+/// it has the most and another one at least two less. So two nodes never do it
+/// at once, and it ends. While a node is missing or behind nothing moves: the
+/// others have enough to do. Has no clock; not thread-safe.
+class leader_spread {
+public:
+  using time_point = std::chrono::steady_clock::time_point;
+
+  struct transfer {
+    std::uint16_t shard = 0;
+    links::node_id to = links::node_id::none;
+  };
+
+  explicit leader_spread(const spread_options& how = {}) : how_(how) {}
+
+  /// To be called about once a second.
+  std::optional<transfer> look(const cluster_view& now, time_point at);
+
+private:
+  bool is_calm(const cluster_view& now) const;
+
+  spread_options how_;
+  std::optional<time_point> calm_since_;
+  std::optional<time_point> gave_at_; ///< the last lead
+  /// Its shard: the others have their turn first, if it would not go.
+  std::uint16_t gave_ = 0;
+};
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,57 @@
+#pragma once
+// How long a node may serve clients without hearing from the others.
+
+#include <algorithm>
+#include <chrono>
+
+namespace troupe::cluster::members {
+
+/// A majority that answers a question vouches for the node for some time from
+/// the moment it asked. The others end the node's life later than that: so
+/// nobody serves its clients' sessions while it does. No clock of its own.
+class lease {
+public:
+  using time_point = std::chrono::steady_clock::time_point;
+
+  enum class standing : std::uint8_t {
+    good,
+    doubtful, ///< for half of the time there was no answer: nobody new is taken
+    lost,     ///< no client may be served
+  };
+
+  /// @param span  for so long an answer counts.
+  explicit lease(std::chrono::milliseconds span) : span_(span) {}
+
+  /// Whether to ask, now. If so, it is taken for done.
+  bool asks(time_point now) {
+    if (now < ask_at_)
+      return false;
+    ask_at_ =
+      now + std::min<std::chrono::milliseconds>(span_ / 8, most_between);
+    return true;
+  }
+  /// A majority has answered what was asked at `asked`.
+  void answered(time_point asked) {
+    since_ = std::max(since_, asked);
+    ever_ = true;
+  }
+  /// When it stops being good, without another answer.
+  time_point good_until() const noexcept {
+    return ever_ ? since_ + span_ / 2 : time_point::min();
+  }
+  standing at(time_point now) const noexcept {
+    if (!ever_ || now - since_ >= span_)
+      return standing::lost;
+    return now >= good_until() ? standing::doubtful : standing::good;
+  }
+
+private:
+  static constexpr std::chrono::milliseconds most_between{1'000};
+
+  std::chrono::milliseconds span_;
+  time_point ask_at_ = time_point::min();
+  time_point since_ = time_point::min();
+  bool ever_ = false;
+};
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,134 @@
+#include "cluster/members/life_watch.hpp"
+
+#include "actors/clients/fresh_claims.hpp"
+#include "actors/shards/full_disks.hpp"
+#include "actors/shards/shard_actor.hpp"
+#include "shard/rules.hpp"
+
+#include <string>
+#include <vector>
+
+namespace troupe::cluster::members {
+
+using standing = lease::standing;
+
+life_watch::life_watch(actors::reactor& on, cluster::raft_log& log,
+                       std::chrono::milliseconds span)
+  : on_(on),
+    log_(log),
+    lease_(span),
+    lives_(span) {
+  on_.shared().cut_off.store(true); // until a majority has answered
+  tell_deadline();
+}
+
+void life_watch::tick() {
+  const auto now = on_.now();
+  if (lease_.asks(now))
+    log_.read_index([this, now, alive = std::weak_ptr{alive_}](
+                      std::optional<shard::log_index> index) {
+      if (alive.expired() || !index)
+        return;
+      lease_.answered(now);
+      tell_deadline();
+      // The answers to several questions may come at once, the oldest first.
+      if (lease_.at(on_.now()) == standing::good)
+        take(standing::good);
+    });
+  take(shard::holds(shard::rule::leases_end) ? lease_.at(now) : standing::good);
+  if (refuse_at_ && now >= *refuse_at_)
+    refuse_waiting();
+  if (!is_given_up())
+    end_lives();
+  else if (!refuse_at_)
+    on_.shared().given_up();
+}
+
+void life_watch::tell_deadline() {
+  if (shard::holds(shard::rule::leases_end))
+    on_.shared().claims_until.store(lease_.good_until());
+}
+
+void life_watch::take(standing now) {
+  const auto before = std::exchange(told_, now);
+  if (now == before)
+    return;
+  auto& node = on_.shared();
+  node.cut_off.store(now != standing::good);
+  if (now == standing::good) {
+    refuse_at_.reset();
+    on_.log({.level = actors::log_level::info,
+             .cause = "cluster.lease",
+             .text = "a majority of the nodes answers: clients are served"});
+    return;
+  }
+  on_.log({.level = actors::log_level::warning,
+           .cause = "cluster.lease",
+           .text = now == standing::doubtful
+                     ? "no majority of the nodes answers: new clients are "
+                       "refused (server unavailable)"
+                     : "no majority has answered for cluster.node_timeout: "
+                       "clients are disconnected, as other nodes may serve "
+                       "them now"});
+  // A client that is refused goes to another node at once, and a fresh claim
+  // from here would take its session there. New CONNECTs make none now.
+  refuse_at_ = on_.now() + actors::claim_is_fresh;
+  if (now == standing::lost)
+    end_clients(false);
+}
+
+/// Who waits for its session has no answer in sight.
+void life_watch::refuse_waiting() {
+  refuse_at_.reset();
+  end_clients(true);
+  if (told_ == standing::lost) // those whose claims were granted meanwhile
+    end_clients(false);
+}
+
+void life_watch::end_clients(bool only_new) {
+  on_.shared().end_clients({.reason = protocol::reason_code::use_another_server,
+                            .cause = actors::no_majority,
+                            .only_new = only_new});
+}
+
+bool life_watch::is_given_up() const {
+  const auto self = on_.shared().options.life;
+  const auto found = on_.shared().records.find(ended_key(shard::node_of(self)));
+  const auto before = found ? read_ended(found->value) : std::nullopt;
+  return before && shard::is_before(self, *before);
+}
+
+void life_watch::end_lives() {
+  auto& node = on_.shared();
+  const auto& state = node.shard_actors[shard::shared_records::shard]->state();
+  std::vector<shard::node_life> begun;
+  for (const auto& x : state.proposers())
+    if (x.number != 0
+        && shard::node_of(x.life) != shard::node_of(node.options.life))
+      begun.push_back(x.life);
+  for (const auto life : lives_.tick(on_.now(), log_.leads(), begun)) {
+    const auto key = ended_key(shard::node_of(life));
+    const auto value = ended_value(shard::next_life(life));
+    const auto old = node.records.find(key);
+    if ((old && old->value == value) || writes_)
+      continue; // the shards are about to be told, or it is the next one's turn
+    writes_ = true;
+    // It needs no room now, and tells when it is back.
+    if (const auto full = actors::full_disks::key_of(shard::node_of(life));
+        node.records.find(full))
+      node.records.put(full, std::nullopt, shard::put_record_command::any, {});
+    const auto text = "node " + std::to_string(shard::node_of(life))
+                      + " is given up: its process has ended, or was silent "
+                        "for cluster.node_timeout; its clients are gone";
+    on_.log({.level = actors::log_level::warning,
+             .cause = "cluster.ended",
+             .text = text});
+    node.records.put(key, value, old ? old->revision : 0,
+                     [this, alive = std::weak_ptr{alive_}](const auto&) {
+                       if (!alive.expired())
+                         writes_ = false;
+                     });
+  }
+}
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,53 @@
+#pragma once
+// Whether this node may serve clients, and whether others still do.
+
+#include "actors/routing/reactor.hpp"
+#include "cluster/members/lease.hpp"
+#include "cluster/members/lives.hpp"
+#include "cluster/raft/raft_log.hpp"
+
+#include <chrono>
+#include <memory>
+#include <optional>
+
+namespace troupe::cluster::members {
+
+/// Asks shard 0 for a lease again and again, has clients end without one, and
+/// where that shard is led writes down which nodes have ended. On the reactor
+/// of shard 0, while the shard's log lives.
+class life_watch {
+public:
+  /// @param span  `cluster.node_timeout`
+  life_watch(actors::reactor& on, cluster::raft_log& log,
+             std::chrono::milliseconds span);
+
+  void heard(shard::node_id from) {
+    lives_.heard(static_cast<std::uint32_t>(from));
+  }
+  void process_ended(shard::node_id x) {
+    lives_.process_ended(static_cast<std::uint32_t>(x));
+  }
+  /// Several times a second. What it asks of the log is for the engine's next
+  /// turn.
+  void tick();
+
+private:
+  void tell_deadline();
+  void take(lease::standing now);
+  void refuse_waiting();
+  void end_clients(bool only_new);
+  void end_lives();
+  /// The others have ended this life while it was away.
+  bool is_given_up() const;
+
+  actors::reactor& on_;
+  cluster::raft_log& log_;
+  lease lease_;
+  lives lives_;
+  lease::standing told_ = lease::standing::lost;
+  std::optional<lease::time_point> refuse_at_; ///< `refuse_waiting`
+  bool writes_ = false;                        ///< a record is on its way
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+} // namespace troupe::cluster::members

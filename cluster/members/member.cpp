@@ -1,0 +1,422 @@
+#include "cluster/members/member.hpp"
+
+#include "cluster/links/refusals.hpp"
+#include "shard/record_error.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <thread>
+#include <utility>
+
+namespace troupe::cluster::members {
+
+namespace {
+
+constexpr std::chrono::milliseconds tick{100};
+/// Of two clocks, in seconds.
+constexpr std::int64_t usual_difference = 5;
+
+std::int64_t wall_ms() {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(
+           std::chrono::system_clock::now().time_since_epoch())
+    .count();
+}
+
+reports::time_point now() { return std::chrono::steady_clock::now(); }
+
+links::hub_options links_of(const member_options& from) {
+  links::hub_options made;
+  made.own = from.own;
+  made.bind = from.bind;
+  made.certificates = from.certificates;
+  made.limits.ping_interval = made.limits.silence_max / 4;
+  return made;
+}
+
+} // namespace
+
+member::member(member_options options)
+  : options_(std::move(options)),
+    clock_(static_cast<std::uint32_t>(options_.own.node), options_.voters),
+    questions_(*this, options_.answer),
+    started_ms_(wall_ms()),
+    reports_(options_.own.node) {
+  cluster::raft_engine::load();
+  links::hub_events& events = *this; // a base that is nobody else's
+  hub_ = std::make_unique<links::hub>(links_of(options_), events);
+}
+
+member::~member() { stop(); }
+
+void member::stop() { hub_->stop(); }
+
+// ---- the node's start ------------------------------------------------------
+
+void member::join(actors::node_options& options) {
+  options.life = shard::life_of(static_cast<std::uint32_t>(options_.own.node),
+                                options_.own.incarnation);
+  shards_ = options.actors.shards;
+  of_shard_.resize(shards_);
+  options.world.make_log = [this](actors::log_parts&& parts) {
+    return make_log(std::move(parts));
+  };
+  options.world.agree_on_time = [this](const shard::clock_at_start& own) {
+    return agree_on_time(own);
+  };
+  // Reactors with file tables of their own do not have the links' sockets.
+  hub_->start(!options.actors.own_file_tables);
+  hub_->set_peers(peers());
+}
+
+std::unique_ptr<shard::replicated_log>
+member::make_log(actors::log_parts&& parts) {
+  const auto at = parts.on.index();
+  if (replicas_.size() <= at)
+    replicas_.resize(at + 1);
+  auto& its = replicas_[at];
+  if (its == nullptr) {
+    replica_options how;
+    how.self = parts.on.shared().options.life;
+    how.joins = true;
+    how.tick = tick;
+    how.election_ticks =
+      static_cast<std::uint32_t>(options_.election_timeout / tick);
+    how.node_timeout = options_.node_timeout;
+    how.on_failure = [this](std::string_view what) {
+      options_.on_failure("the replicated log cannot go on: "
+                          + std::string{what});
+    };
+    post& out = *this;
+    its = std::make_unique<replicas>(parts.on, how, out);
+  }
+  of_shard_[parts.shard] = its.get();
+  auto& node = parts.on.shared();
+  auto made = its->make_log(std::move(parts));
+  if (++logs_ == shards_) {
+    node_ = &node;
+    node.records.watch(
+      std::string{node_list::key},
+      [this](const std::string& /*key*/, const shard::shared_record* now) {
+        take_nodes(now);
+      });
+    has_logs_.store(true);
+  }
+  return made;
+}
+
+void member::wait_for_place(bool all) {
+  const auto shards = [&] {
+    std::size_t sum = 0;
+    for (const auto& x : replicas_)
+      if (x)
+        sum += all ? x->complete() : x->joined();
+    return sum;
+  };
+  for (keep_nodes(); shards() < shards_; keep_nodes())
+    std::this_thread::sleep_for(std::chrono::milliseconds{20});
+}
+
+// ---- the time
+// ----------------------------------------------------------------
+
+std::int64_t member::agree_on_time(const shard::clock_at_start& own) {
+  change_clock(
+    [&](cluster_clock& x) { x.begin(std::chrono::steady_clock::now(), own); });
+  std::unique_lock lock(mutex_);
+  clock_known_.wait(lock, [&] { return clock_.known(); });
+  const auto found = clock_.at(std::chrono::steady_clock::now());
+  if (const auto ahead = (own.wall - found) / 1'000;
+      ahead > usual_difference || -ahead > usual_difference)
+    log(links::severity::warning,
+        "the clock of this machine is " + std::to_string(std::abs(ahead))
+          + (ahead > 0 ? " s ahead of" : " s behind")
+          + " the time of the cluster, which counts for what expires: set it");
+  return found;
+}
+
+void member::change_clock(const std::function<void(cluster_clock&)>& by) {
+  std::optional<cluster_clock::telling> now;
+  {
+    const std::lock_guard lock(mutex_);
+    const auto at = std::chrono::steady_clock::now();
+    const auto before = clock_.tells(at);
+    by(clock_);
+    now = clock_.tells(at);
+    if (!now
+        || (before && before->known == now->known
+            && before->lowest == now->lowest))
+      return;
+  }
+  clock_known_.notify_all();
+  for (const auto& x : nodes())
+    if (x.number != options_.own.node)
+      tell_time(x.number, *now);
+}
+
+void member::tell_time(links::node_id to, const cluster_clock::telling& what) {
+  hub_->send(
+    {to, links::lane::bulk, channel_of(letter_kind::time, 0), encode(what)});
+}
+
+// ---- on the links' thread --------------------------------------------------
+
+std::optional<links::ending> member::admit(const links::hello& own,
+                                           const links::hello& theirs) {
+  if (has_logs_.load()) {
+    // Links forget it when this node starts; the state does not.
+    const auto starts = figures().starts;
+    if (const auto seen = starts.find(static_cast<std::uint32_t>(theirs.node));
+        seen != starts.end() && theirs.incarnation < seen->second)
+      return links::older_incarnation(own, theirs, seen->second);
+  }
+  const std::lock_guard lock(list_mutex_);
+  const auto list = list_.all().empty() ? node_list{options_.nodes} : list_;
+  const auto* found = list.find(theirs.node);
+  if (found == nullptr || found->who.name != theirs.node_name)
+    return links::not_a_member(own, theirs);
+  if (found->is == node_list::standing::removed)
+    return links::removed(own, theirs);
+  return std::nullopt;
+}
+
+void member::on_up(links::lane x, const links::hello& theirs) {
+  up_[theirs.node][static_cast<std::size_t>(x)] = true;
+  if (x == links::lane::bulk) {
+    questions_.up(theirs.node);
+    std::optional<cluster_clock::telling> time;
+    {
+      const std::lock_guard lock(mutex_);
+      time = clock_.tells(std::chrono::steady_clock::now());
+    }
+    if (time)
+      tell_time(theirs.node, *time);
+  }
+  if (!has_logs_.load())
+    return;
+  for (const auto& its : replicas_) // proposals take both lanes
+    if (its)
+      its->link_came_up(static_cast<shard::node_id>(theirs.node), x);
+}
+
+void member::on_down(links::node_id peer, links::lane x,
+                     const links::ending& why) {
+  count_refusal(peer, why);
+  if (x == links::lane::bulk)
+    questions_.down(peer);
+  up_[peer][static_cast<std::size_t>(x)] = false;
+  if (x == links::lane::bulk)
+    change_clock(
+      [&](cluster_clock& its) { its.lost(static_cast<std::uint32_t>(peer)); });
+  heed(why);
+}
+
+void member::on_unreachable(links::node_id peer, links::lane /*x*/,
+                            const links::ending& why) {
+  count_refusal(peer, why);
+  heed(why);
+  if (why.why != links::cause::connection_refused || !has_logs_.load())
+    return;
+  {
+    const std::lock_guard lock(view_mutex_);
+    reports_.forget(peer);
+  }
+  const auto& up = up_[peer];
+  const bool any = std::find(up.begin(), up.end(), true) != up.end();
+  for (const auto& its : replicas_)
+    if (its)
+      its->process_ended(static_cast<shard::node_id>(peer), !any);
+}
+
+bool member::on_message(links::node_id peer, links::lane x,
+                        std::uint16_t channel, links::bytes_view bytes) {
+  const auto kind = kind_in(channel);
+  if (kind == letter_kind::question || kind == letter_kind::reply) {
+    questions_.take(peer, kind, bytes);
+    return true;
+  }
+  if (kind == letter_kind::report) {
+    take_report(peer, bytes);
+    return true;
+  }
+  if (kind_in(channel) == letter_kind::time) {
+    hear_time(peer, bytes);
+    return true;
+  }
+  if (!has_logs_.load())
+    return true; // whoever sent it sends it again
+  const auto shard = shard_in(channel);
+  if (shard >= of_shard_.size())
+    return true; // the peer has more shards
+  const bool owed = x == links::lane::bulk;
+  of_shard_[shard]->receive(static_cast<shard::node_id>(peer), channel, bytes,
+                            owed);
+  return !owed;
+}
+
+void member::hear_time(links::node_id from, links::bytes_view bytes) {
+  try {
+    const auto what = decode_telling(
+      {reinterpret_cast<const char*>(bytes.data()), bytes.size()});
+    change_clock([&](cluster_clock& its) {
+      its.heard(static_cast<std::uint32_t>(from), what,
+                std::chrono::steady_clock::now());
+    });
+  } catch (const shard::record_error& e) {
+    log(links::severity::warning, e.what());
+  }
+}
+
+void member::on_full(links::node_id /*peer*/, bool /*full*/) {
+  // Raft has a limit for what is on its way to a follower, and a shard has one
+  // entry outstanding: there is nobody to hold back.
+}
+
+void member::log(links::severity how, std::string_view line) {
+  options_.log(how, line);
+}
+
+void member::take_report(links::node_id from, links::bytes_view bytes) {
+  try {
+    auto read = decode_report(bytes);
+    const std::lock_guard lock(view_mutex_);
+    reports_.take(from, std::move(read), now(), wall_ms());
+  } catch (const shard::record_error& e) {
+    options_.log(links::severity::warning,
+                 "node " + links::to_string(from)
+                   + " sent what cannot be read, and it is dropped: "
+                   + e.what());
+  }
+}
+
+void member::count_refusal(links::node_id peer, const links::ending& why) {
+  if (!links::is_refusal(why.why))
+    return;
+  const std::lock_guard lock(view_mutex_);
+  ++refusals_[peer];
+}
+
+void member::heed(const links::ending& why) const {
+  // Another process is this node, and their answers would differ; or it is none
+  // any more.
+  if (why.by_peer
+      && (why.why == links::cause::clone
+          || why.why == links::cause::older_incarnation
+          || why.why == links::cause::removed))
+    options_.on_failure(why.text);
+}
+
+// ---- what this node sees ---------------------------------------------------
+
+replicas::figures member::figures() const {
+  replicas::figures all;
+  for (const auto& its : replicas_) {
+    if (its == nullptr)
+      continue;
+    auto one = its->look();
+    all.replicas.insert(all.replicas.end(), one.replicas.begin(),
+                        one.replicas.end());
+    all.members.merge(one.members);
+    all.starts.merge(one.starts);
+    all.counters.elections += one.counters.elections;
+    all.counters.terms += one.counters.terms;
+    all.counters.states_sent += one.counters.states_sent;
+    all.counters.states_received += one.counters.states_received;
+    all.counters.outstanding += one.counters.outstanding;
+    all.counters.transfers += one.counters.transfers;
+  }
+  return all;
+}
+
+void member::look_around() {
+  node_report own;
+  own.version = options_.version;
+  own.started_ms = started_ms_;
+  own.wall_ms = wall_ms();
+  own.replicas = figures().replicas;
+  {
+    const std::lock_guard lock(view_mutex_);
+    own.hears = reports_.heard_of(now());
+  }
+  const auto text = encode(own);
+  std::vector<links::letter> letters;
+  for (const auto& x : nodes())
+    if (x.number != options_.own.node)
+      // The next one makes up for one that is dropped; none may wait.
+      letters.push_back({x.number, links::lane::consensus,
+                         channel_of(letter_kind::report, 0), text});
+  hub_->send(letters);
+  {
+    const std::lock_guard lock(view_mutex_);
+    reports_.take(options_.own.node, std::move(own), now(), wall_ms());
+  }
+  keep_nodes();
+  const auto seen = view();
+  if (rest(seen) || give_way(seen))
+    return;
+  std::optional<leader_spread::transfer> next;
+  {
+    const std::lock_guard lock(view_mutex_);
+    next = spread_.look(seen, now());
+  }
+  if (!next)
+    return;
+  options_.log(links::severity::info,
+               "node " + links::to_string(next->to) + " is to lead shard "
+                 + std::to_string(next->shard)
+                 + ", since it leads fewer than this one");
+  of_shard_[next->shard]->transfer(next->shard,
+                                   static_cast<shard::node_id>(next->to));
+}
+
+bool member::give_way(const cluster_view& seen) {
+  const auto to = better_placed(seen);
+  std::size_t count = 0;
+  for (const auto& x : seen.shards)
+    if (x.leader == seen.here && to != links::node_id::none) {
+      ++count;
+      of_shard_[x.number]->transfer(x.number, static_cast<shard::node_id>(to));
+    }
+  if (count != 0)
+    options_.log(links::severity::warning,
+                 "node " + links::to_string(to) + " is to lead "
+                   + std::to_string(count)
+                   + " shards that this one leads: it hears nodes that this "
+                     "one does not");
+  return to != links::node_id::none;
+}
+
+cluster_view member::view() const {
+  const auto links_now = hub_->status();
+  cluster_view made;
+  made.here = options_.own.node;
+  made.counters = figures().counters;
+  for (const auto& x : nodes()) {
+    auto& its = made.nodes.emplace_back();
+    its.number = x.number;
+    its.name = x.name;
+    its.address = x.address;
+    for (const auto& one : links_now)
+      if (one.node == x.number)
+        its.link = one;
+    its.starts =
+      x.number == made.here ? options_.own.incarnation : its.link.incarnation;
+  }
+  std::sort(made.nodes.begin(), made.nodes.end(),
+            [](const auto& a, const auto& b) { return a.number < b.number; });
+  const std::lock_guard lock(view_mutex_);
+  for (auto& x : made.nodes)
+    if (const auto found = refusals_.find(x.number); found != refusals_.end())
+      x.refusals = found->second;
+  reports_.describe(made, now());
+  return made;
+}
+
+// ---- on reactors -----------------------------------------------------------
+
+void member::send(std::vector<links::letter>& all) { hub_->send(all); }
+
+void member::taken(links::node_id peer, std::size_t bytes) {
+  hub_->release(peer, bytes);
+}
+
+} // namespace troupe::cluster::members

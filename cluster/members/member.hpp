@@ -1,0 +1,175 @@
+#pragma once
+// A node's part in a cluster.
+
+#include "actors/options.hpp"
+#include "cluster/links/hub.hpp"
+#include "cluster/members/cluster_clock.hpp"
+#include "cluster/members/leader_spread.hpp"
+#include "cluster/members/node_list.hpp"
+#include "cluster/members/questions.hpp"
+#include "cluster/members/replicas.hpp"
+#include "cluster/members/reports.hpp"
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::cluster::members {
+
+struct member_options {
+  /// Cluster, node, names, and how often the node has started: on the disk
+  /// already, so that no two processes say the same.
+  links::hello own;
+  std::string bind; ///< `ADDRESS:PORT`
+  links::certificate_files certificates;
+  /// The cluster begins with them; later its own list counts, and these are
+  /// whom a start asks first. This one included.
+  std::vector<known_node> nodes;
+  /// So many counted when this node ran last: a majority of them has to agree
+  /// on the time if none of them runs.
+  std::size_t voters = 1;
+  std::chrono::milliseconds election_timeout{1'000};
+  std::string version; ///< of this program, for the others
+  /// Answers what other nodes ask, on any thread; must not wait.
+  questions::answerer answer;
+  std::chrono::milliseconds node_timeout{10'000}; ///< see `replica_options`
+  std::function<void(links::severity how, std::string_view line)> log;
+  /// Called on any thread when this process must not go on: says why, and what
+  /// to do. Does not return.
+  std::function<void(std::string_view what)> on_failure;
+};
+
+/// Has the links with the other nodes, and the replicas of the shards here.
+/// Outlives the node that it makes logs for.
+class member final : private links::hub_events, private post {
+public:
+  /// Listens; nobody is answered before `join`. Threads of the Raft core begin
+  /// here, with the signal mask of the caller.
+  /// @throws links::listen_error, net::tls_error, std::runtime_error  saying
+  ///         what to do.
+  explicit member(member_options options);
+  ~member() override; ///< after the node
+  member(const member&) = delete;
+  member& operator=(const member&) = delete;
+
+  /// Makes the node that starts with `options` a part of the cluster.
+  void join(actors::node_options& options);
+  /// When the node runs: waits until it is a voter in each shard, so that it
+  /// counts for majorities, and if `all` until all others are, too.
+  void wait_for_place(bool all);
+  /// When the node has stopped, which takes the other nodes.
+  void stop();
+
+  /// See `links::hub`.
+  void reload_certificates() { hub_->reload_certificates(); }
+
+  // On any thread, from the start of the node to `stop`.
+
+  /// To be called once a second: tells the others how it is here, and gives the
+  /// lead of a shard away if this node has too many.
+  void look_around();
+  cluster_view view() const;
+  /// Likewise, and from `join` on: the links alone.
+  std::vector<links::peer_status> link_status() const { return hub_->status(); }
+  /// Nodes that count for majorities in any shard, or are about to; 0: not
+  /// known yet.
+  std::uint32_t voters() const;
+  /// Who is in the cluster now.
+  std::vector<known_node> nodes() const;
+  /// With those that leave or were removed; empty: not known yet.
+  node_list list() const;
+  /// Changes the list of nodes, and waits until that is committed. Not for a
+  /// reactor.
+  /// @param f  gets the list, perhaps several times.
+  /// @throws what `f` does; std::runtime_error  no majority has agreed.
+  void change_nodes(const std::function<void(node_list&)>& f);
+  /// A node leads no shard from now on until it starts again, or `leads`.
+  /// Likewise.
+  void let_lead(const known_node& x, bool leads);
+  /// For questions to other nodes.
+  questions& asked() noexcept { return questions_; }
+
+private:
+  // On the hub's thread.
+  std::optional<links::ending> admit(const links::hello& own,
+                                     const links::hello& theirs) override;
+  void on_up(links::lane x, const links::hello& theirs) override;
+  void on_down(links::node_id peer, links::lane x,
+               const links::ending& why) override;
+  void on_unreachable(links::node_id peer, links::lane x,
+                      const links::ending& why) override;
+  bool on_message(links::node_id peer, links::lane x, std::uint16_t channel,
+                  links::bytes_view bytes) override;
+  void on_full(links::node_id peer, bool full) override;
+  void log(links::severity how, std::string_view line) override;
+
+  // On reactors.
+  void send(std::vector<links::letter>& all) override;
+  void taken(links::node_id peer, std::size_t bytes) override;
+
+  std::unique_ptr<shard::replicated_log> make_log(actors::log_parts&& parts);
+  std::vector<links::peer_address> peers() const;
+  /// On the reactor of shard 0: the list of nodes is new.
+  void take_nodes(const shard::shared_record* now);
+  /// Begins the list, and ends what it says of nodes that leave, where shard 0
+  /// is led.
+  void keep_nodes();
+  /// @throws std::runtime_error
+  void require_majority() const;
+  /// @returns whether any node is not to lead; this one hands over if it is
+  /// one.
+  bool rest(const cluster_view& seen);
+  /// @returns whether another node is to lead instead (`better_placed`).
+  bool give_way(const cluster_view& seen);
+  void take_report(links::node_id from, links::bytes_view bytes);
+  /// Of this node, from all its reactors.
+  replicas::figures figures() const;
+  void count_refusal(links::node_id peer, const links::ending& why);
+  /// @returns the time of all nodes, which a majority has to be there for if
+  ///          none of them runs.
+  std::int64_t agree_on_time(const shard::clock_at_start& own);
+  /// Has the clock hear of something, and tells the others what it says then.
+  void change_clock(const std::function<void(cluster_clock&)>& by);
+  void tell_time(links::node_id to, const cluster_clock::telling& what);
+  void hear_time(links::node_id from, links::bytes_view bytes);
+  /// Ends the process if the others have good reason to refuse it.
+  void heed(const links::ending& why) const;
+
+  member_options options_;
+  std::unique_ptr<links::hub> hub_;
+  std::mutex mutex_;
+  std::condition_variable clock_known_;
+  cluster_clock clock_; ///< guarded by mutex_
+  /// All logs are there: letters for shards find them.
+  std::atomic<bool> has_logs_{false};
+  std::map<links::node_id, std::array<bool, links::lanes>>
+    up_; ///< hub's thread
+  std::size_t shards_ = 0;
+  std::size_t logs_ = 0; ///< that were made
+  /// By reactor and by shard; complete when `has_logs_` is set.
+  std::vector<std::unique_ptr<replicas>> replicas_;
+  std::vector<replicas*> of_shard_;
+  actors::shared_state* node_ = nullptr;            ///< when it has all logs
+  std::chrono::steady_clock::time_point keep_at_{}; ///< of `keep_nodes`
+  questions questions_;
+  const std::int64_t started_ms_;
+
+  mutable std::mutex view_mutex_; ///< of what follows
+  reports reports_;
+  leader_spread spread_;
+  std::map<links::node_id, std::uint64_t> refusals_;
+
+  mutable std::mutex list_mutex_;
+  node_list list_; ///< guarded by list_mutex_; empty: not known yet
+};
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,143 @@
+#include "cluster/members/node_list.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <sstream>
+#include <utility>
+
+namespace troupe::cluster::members {
+
+namespace {
+
+constexpr std::array<std::string_view, 3> words{"member", "leaving", "removed"};
+
+std::string name_all(const std::vector<known_node>& nodes) {
+  std::string made;
+  for (const auto& x : nodes)
+    made += (made.empty() ? "" : ", ") + x.name;
+  return made;
+}
+
+} // namespace
+
+node_list::node_list(const std::vector<known_node>& nodes) {
+  for (const auto& x : nodes)
+    all_.push_back({x});
+  std::sort(all_.begin(), all_.end(), [](const auto& a, const auto& b) {
+    return a.who.number < b.who.number;
+  });
+}
+
+node_list::node_list(std::string_view text) {
+  std::istringstream lines{std::string{text}};
+  for (std::string line; std::getline(lines, line);) {
+    std::istringstream in{line};
+    std::string word;
+    std::uint64_t number = 0;
+    entry x;
+    in >> word >> number >> x.who.name >> x.who.address;
+    const auto found = std::find(words.begin(), words.end(), word);
+    if (!in || found == words.end() || number == 0)
+      throw std::invalid_argument{"no list of nodes: " + line};
+    x.is = static_cast<standing>(found - words.begin());
+    x.who.number = links::node_id{number};
+    all_.push_back(std::move(x));
+  }
+}
+
+std::string node_list::text() const {
+  std::string made;
+  for (const auto& x : all_)
+    made += std::string{words[static_cast<std::size_t>(x.is)]} + ' '
+            + links::to_string(x.who.number) + ' ' + x.who.name + ' '
+            + x.who.address + '\n';
+  return made;
+}
+
+std::vector<known_node> node_list::members() const {
+  std::vector<known_node> made;
+  for (const auto& x : all_)
+    if (x.is == standing::member)
+      made.push_back(x.who);
+  return made;
+}
+
+const node_list::entry* node_list::find(links::node_id x) const noexcept {
+  for (const auto& one : all_)
+    if (one.who.number == x)
+      return &one;
+  return nullptr;
+}
+
+const node_list::entry* node_list::find(std::string_view name) const noexcept {
+  // A later node may have the name of one that was removed.
+  const entry* found = nullptr;
+  for (const auto& one : all_)
+    if (one.who.name == name
+        && (found == nullptr || one.is != standing::removed))
+      found = &one;
+  return found;
+}
+
+void node_list::join(const known_node& x) {
+  for (const auto& [who, is] : all_) {
+    if (is == standing::leaving && who.number == x.number)
+      throw list_refusal{"node " + who.name
+                         + " is still leaving: try again when troupe ctl "
+                           "cluster status does not list it any more"};
+    if (is == standing::removed)
+      continue;
+    if (who == x)
+      throw list_refusal{"node " + who.name
+                         + " is a member already; if it does not come, see its "
+                           "log"};
+    if (who.number == x.number || who.name == x.name
+        || who.address == x.address)
+      throw list_refusal{"node " + who.name + " has the number "
+                         + links::to_string(who.number) + " and the address "
+                         + who.address
+                         + ": each node has its own number, name and address"};
+  }
+  std::erase_if(all_, [&](const entry& y) { return y.who.number == x.number; });
+  const auto at = std::find_if(all_.begin(), all_.end(), [&](const entry& y) {
+    return y.who.number > x.number;
+  });
+  all_.insert(at, {x});
+}
+
+void node_list::leave(std::string_view name,
+                      const std::set<links::node_id>& up) {
+  const auto* found = find(name);
+  if (found == nullptr || found->is != standing::member)
+    throw list_refusal{"there is no node " + std::string{name}
+                       + " in the cluster; its nodes are "
+                       + name_all(members())};
+  const auto number = found->who.number;
+  auto rest = members();
+  std::erase_if(rest, [&](const auto& x) { return x.number == number; });
+  std::vector<known_node> missing;
+  for (const auto& x : rest)
+    if (!up.contains(x.number))
+      missing.push_back(x);
+  if (rest.empty())
+    throw list_refusal{std::string{name}
+                       + " is the last node of the cluster: to end it, stop "
+                         "it; its data is in its directory"};
+  if (2 * (rest.size() - missing.size()) <= rest.size())
+    throw list_refusal{"without " + std::string{name}
+                       + " there would be no majority: of " + name_all(rest)
+                       + " these do not answer: " + name_all(missing)
+                       + ". Start them first, or remove them first"};
+  for (auto& x : all_)
+    if (x.who.number == number)
+      x.is = standing::leaving;
+}
+
+void node_list::left(links::node_id x) {
+  for (auto& one : all_)
+    if (one.who.number == x && one.is == standing::leaving)
+      one.is = standing::removed;
+}
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,72 @@
+#pragma once
+// Who is in a cluster, as all its nodes have it.
+
+#include "cluster/links/hello.hpp"
+
+#include <set>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::cluster::members {
+
+/// A node of the cluster.
+struct known_node {
+  links::node_id number = links::node_id::none;
+  std::string name;
+  std::string address; ///< `HOST:PORT`
+  friend bool operator==(const known_node&, const known_node&) = default;
+};
+
+/// Says why a change is refused, and what to do.
+class list_refusal : public std::runtime_error {
+public:
+  using std::runtime_error::runtime_error;
+};
+
+/// The nodes of a cluster and what is to become of them: a record that they
+/// share. Changes are refused with a reason. Data only.
+class node_list {
+public:
+  /// Its key among `actors::record_board`'s.
+  static constexpr std::string_view key = "nodes";
+
+  enum class standing : std::uint8_t {
+    member,
+    leaving, ///< shards are taking it out
+    removed, ///< its data is of no use any more
+  };
+  struct entry {
+    known_node who;
+    standing is = standing::member;
+    friend bool operator==(const entry&, const entry&) = default;
+  };
+
+  node_list() = default;
+  /// The first members.
+  explicit node_list(const std::vector<known_node>& nodes);
+  /// @throws std::invalid_argument  it is not what `text` makes.
+  explicit node_list(std::string_view text);
+  std::string text() const;
+
+  const std::vector<entry>& all() const noexcept { return all_; }
+  /// Those with replicas, or soon.
+  std::vector<known_node> members() const;
+  const entry* find(links::node_id x) const noexcept;
+  const entry* find(std::string_view name) const noexcept;
+
+  /// A node that was removed may come back, with nothing.
+  /// @throws list_refusal
+  void join(const known_node& x);
+  /// @param up  the nodes that answer, the one that asks included.
+  /// @throws list_refusal  it is unknown, or the others would have no majority.
+  void leave(std::string_view name, const std::set<links::node_id>& up);
+  /// No shard has a replica there any more.
+  void left(links::node_id x);
+
+private:
+  std::vector<entry> all_; ///< by number
+};
+
+} // namespace troupe::cluster::members

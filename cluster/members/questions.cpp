@@ -1,0 +1,184 @@
+#include "cluster/members/questions.hpp"
+
+#include "storage/keys.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::cluster::members {
+
+namespace {
+
+/// Before the text of a reply. A node that is newer may say others.
+enum class said : std::uint8_t { answer, too_long, busy };
+
+constexpr std::size_t number_size = sizeof(std::uint64_t);
+
+std::string why_not(std::uint8_t what) {
+  switch (static_cast<said>(what)) {
+  case said::too_long:
+    return "its answer is too long to be sent: ask for less, or ask that node "
+           "itself";
+  case said::busy:
+    return "it has too many questions to answer";
+  case said::answer:
+    break;
+  }
+  return "it refuses, for a reason that only a later version knows";
+}
+
+} // namespace
+
+questions::questions(post& out, answerer f, const question_limits& limits)
+  : out_(out),
+    answer_(std::move(f)),
+    limits_(limits) {}
+
+void questions::ask(const std::vector<links::node_id>& whom,
+                    const std::string& text, time_point until, listener told) {
+  const bool fits = text.size() <= limits_.question_max;
+  pending made;
+  made.until = until;
+  std::uint64_t number = 0;
+  std::vector<links::node_id> to;
+  {
+    std::unique_lock lock(mutex_);
+    number = ++last_;
+    for (const auto x : whom) {
+      auto& its = made.all.emplace_back();
+      its.from = x;
+      if (!fits)
+        its.text = "the question is too long to be sent";
+      else if (!up_.contains(x))
+        its.text = "it is not connected";
+      else if (made.missing.insert(x).second)
+        to.push_back(x);
+    }
+    if (to.empty()) {
+      lock.unlock();
+      return told(std::move(made.all));
+    }
+    made.told = std::move(told);
+    pending_.emplace(number, std::move(made));
+  }
+  for (const auto x : to)
+    send(x, letter_kind::question, storage::key_of(number) + text);
+}
+
+void questions::take(links::node_id from, letter_kind kind,
+                     links::bytes_view bytes) {
+  const std::string_view all{reinterpret_cast<const char*>(bytes.data()),
+                             bytes.size()};
+  if (all.size() < number_size)
+    return;
+  const auto number = storage::get<std::uint64_t>(all);
+  const auto rest = all.substr(number_size);
+  if (kind == letter_kind::question)
+    return answer(from, rest, number);
+  if (rest.empty())
+    return;
+  const auto what = static_cast<std::uint8_t>(rest.front());
+  const bool came = what == static_cast<std::uint8_t>(said::answer);
+  settle(from, number, came,
+         came ? std::string{rest.substr(1)} : why_not(what));
+}
+
+void questions::answer(links::node_id from, std::string_view text,
+                       std::uint64_t number) {
+  const auto head = [number](said what) {
+    return storage::key_of(number, static_cast<std::uint8_t>(what));
+  };
+  bool busy = text.size() > limits_.question_max;
+  if (!busy) {
+    const std::lock_guard lock(mutex_);
+    auto& now = answering_[from];
+    busy = now >= limits_.at_once;
+    now += busy ? 0 : 1;
+  }
+  if (busy)
+    return send(from, letter_kind::reply, head(said::busy));
+  answer_(from, std::string{text},
+          [this, from, head](const std::string& said_here) {
+            {
+              const std::lock_guard lock(mutex_);
+              --answering_[from];
+            }
+            send(from, letter_kind::reply,
+                 said_here.size() > limits_.answer_max
+                   ? head(said::too_long)
+                   : head(said::answer) + said_here);
+          });
+}
+
+void questions::settle(links::node_id from, std::uint64_t number, bool came,
+                       std::string text) {
+  pending done;
+  {
+    const std::lock_guard lock(mutex_);
+    const auto found = pending_.find(number);
+    if (found == pending_.end() || found->second.missing.erase(from) == 0)
+      return; // too late, or nobody asked it
+    auto& all = found->second.all;
+    const auto its = std::find_if(
+      all.begin(), all.end(), [&](const auto& x) { return x.from == from; });
+    its->came = came;
+    its->text = std::move(text);
+    if (!found->second.missing.empty())
+      return;
+    done = std::move(found->second);
+    pending_.erase(found);
+  }
+  done.told(std::move(done.all));
+}
+
+void questions::up(links::node_id peer) {
+  const std::lock_guard lock(mutex_);
+  up_.insert(peer);
+}
+
+void questions::down(links::node_id peer) {
+  std::vector<std::uint64_t> asked;
+  {
+    const std::lock_guard lock(mutex_);
+    up_.erase(peer);
+    for (const auto& [number, x] : pending_)
+      if (x.missing.contains(peer))
+        asked.push_back(number);
+  }
+  for (const auto number : asked)
+    settle(peer, number, false, "its connection broke before it answered");
+}
+
+void questions::expire(time_point now) {
+  std::vector<pending> over;
+  {
+    const std::lock_guard lock(mutex_);
+    for (auto x = pending_.begin(); x != pending_.end();) {
+      if (now < x->second.until) {
+        ++x;
+        continue;
+      }
+      over.push_back(std::move(x->second));
+      x = pending_.erase(x);
+    }
+  }
+  for (auto& x : over) {
+    for (auto& one : x.all)
+      if (x.missing.contains(one.from))
+        one.text = "it has not answered in time";
+    x.told(std::move(x.all));
+  }
+}
+
+bool questions::open() const {
+  const std::lock_guard lock(mutex_);
+  return !pending_.empty();
+}
+
+void questions::send(links::node_id to, letter_kind kind, std::string bytes) {
+  std::vector<links::letter> one;
+  one.push_back({to, links::lane::bulk, channel_of(kind, 0), std::move(bytes)});
+  out_.send(one);
+}
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,150 @@
+#pragma once
+// The replicas of shards that live on one reactor.
+
+#include "actors/routing/reactor.hpp"
+#include "cluster/members/cluster_view.hpp"
+#include "cluster/members/letters.hpp"
+#include "cluster/members/life_watch.hpp"
+#include "cluster/members/state_turns.hpp"
+#include "cluster/members/tick_pace.hpp"
+#include "cluster/raft/member_log.hpp"
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string_view>
+#include <vector>
+
+namespace troupe::cluster::members {
+
+struct replica_options {
+  shard::node_life self{};
+  /// Of all shards; this node is one. Empty: not known yet, see `set_voters`.
+  std::vector<shard::node_id> voters;
+  /// One of `voters` has begun the cluster, or its data has: a shard that has
+  /// no state here takes part in nothing before it has got one. Else all of
+  /// them begin together, with nothing.
+  bool joins = false;
+  std::chrono::milliseconds tick{100};
+  /// In ticks: how long followers wait for a leader, up to twice as long.
+  std::uint32_t election_ticks = 10;
+  /// Of the log of each shard, for members that come back: about so much stays
+  /// on the disk though the state has it. Who needs more gets the state.
+  std::size_t kept_bytes = std::size_t{16} << 20;
+  std::size_t state_part_bytes = std::size_t{256} << 10;
+  /// Of a state that comes, so much waits in memory; a larger one in files.
+  std::size_t state_memory_bytes = std::size_t{16} << 20;
+  /// After so long without a majority a node serves no clients, and the others
+  /// give it up when they have not heard of it for longer. 0: neither.
+  std::chrono::milliseconds node_timeout{0};
+  /// Called on a reactor when its replicas must not go on; does not return.
+  /// Empty: it throws there.
+  std::function<void(std::string_view what)> on_failure{};
+};
+
+/// Drives the Raft engine of a reactor: once in a turn in which something came
+/// for it. On the reactor's thread, unless said otherwise.
+class replicas final : private net::timing_wheel::timer {
+public:
+  replicas(actors::reactor& on, const replica_options& options, post& out);
+  /// After the logs, when the reactor has ended.
+  ~replicas() override = default;
+  replicas(const replicas&) = delete;
+  replicas& operator=(const replicas&) = delete;
+
+  /// For `environment::make_log`, before the reactor runs; any thread.
+  std::unique_ptr<shard::replicated_log> make_log(actors::log_parts&& parts);
+
+  /// Of a shard that lives here; else null. On the reactor's thread.
+  cluster::raft_log* raft(std::uint16_t shard) noexcept;
+
+  /// Shards in which this node is a voter, and in which all voters are. Any
+  /// thread.
+  std::size_t joined() const noexcept { return joined_.load(); }
+  std::size_t complete() const noexcept { return complete_.load(); }
+
+  /// From another node, which sent it to `channel`. Any thread.
+  /// @param owed  `post::taken` is to tell when the reactor is done with it.
+  void receive(shard::node_id from, std::uint16_t channel,
+               protocol::bytes_view bytes, bool owed = false);
+  /// What was on its way to `peer` may be lost. Any thread.
+  void link_came_up(shard::node_id peer, links::lane in = links::lane::bulk);
+  /// `peer`, which is down, has lost its disk: where a shard is led here it is
+  /// taken out, and joins as one that is new. It must not start before that:
+  /// what it once confirmed would be taken for granted. Any thread.
+  void disk_lost(shard::node_id peer);
+  /// Its process has ended. Any thread.
+  /// @param for_sure  no link to it is up.
+  void process_ended(shard::node_id peer, bool for_sure = true);
+
+  /// Who is to have replicas from now on: others join, or are taken out. Any
+  /// thread.
+  void set_voters(std::vector<shard::node_id> all);
+
+  struct figures {
+    std::vector<replica_figures> replicas; ///< by shard
+    std::set<shard::node_id> members;      ///< of any of them
+    /// Last starts of nodes, as shard 0 knows them.
+    std::map<std::uint32_t, std::uint64_t> starts;
+    member_counters counters;
+  };
+  /// As of the last half second. Any thread.
+  figures look() const;
+  /// Has `to` lead that shard, if this node does. Any thread.
+  void transfer(std::uint16_t shard, shard::node_id to);
+
+private:
+  class log;
+  struct received {
+    shard::node_id from;
+    std::uint16_t channel;
+    std::vector<std::uint8_t> bytes;
+    bool owed;
+  };
+
+  shard::node_id self() const noexcept { return engine_.self(); }
+  void take_received();
+  void hand_on(const received& x);
+  /// The engine has something to do: in the next turn.
+  void schedule();
+  /// Something is under way that needs each tick in its time.
+  void stir();
+  void turn();
+  void run_engine();
+  void log_ended();
+  void note_figures();
+  bool is_silent(shard::node_life owner) const;
+  void on_timer() override;
+  void tick();
+  void tick_before_letters();
+  void look_for_ended_lives();
+  bool hears(shard::node_id leader) const;
+
+  actors::reactor& on_;
+  replica_options options_;
+  post& out_;
+  cluster::raft_engine engine_;
+  std::vector<log*> logs_; ///< by shard; null: of another reactor
+  std::vector<links::letter> letters_;
+  state_turns states_; ///< to be sent
+  tick_pace pace_;
+  std::atomic<std::size_t> joined_{0};
+  std::atomic<std::size_t> complete_{0};
+  member_counters counted_;
+  std::chrono::steady_clock::time_point look_at_{}; ///< for `figures_`
+  std::unique_ptr<life_watch> watch_;   ///< where shard 0 is; may be null
+  std::vector<shard::node_life> ended_; ///< those before are over
+  /// When something came from a node last.
+  std::map<std::uint32_t, std::chrono::steady_clock::time_point> heard_;
+  bool scheduled_ = false;
+  bool ticks_ = false;
+
+  mutable std::mutex mutex_;
+  std::vector<received> received_; ///< guarded by mutex_
+  figures figures_;                ///< likewise
+};
+
+} // namespace troupe::cluster::members

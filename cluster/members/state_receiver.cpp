@@ -1,0 +1,182 @@
+#include "cluster/members/state_receiver.hpp"
+
+#include "shard/log/raft_records.hpp"
+#include "shard/record_error.hpp"
+#include "shard/state/row_codec.hpp"
+#include "storage/keys.hpp"
+
+#include <utility>
+
+namespace troupe::cluster::members {
+
+using shard::node_id;
+using what = state_answer::what;
+
+namespace {
+
+constexpr auto applied = static_cast<std::uint8_t>(shard::row_family::applied);
+
+struct nobody final : shard::row_target {};
+
+} // namespace
+
+void state_receiver::take(node_id from, const state_part& x) {
+  if (now_ && now_->installs) { // one that its sender did not hear of
+    at_.send(from, letter_kind::answer,
+             encode(state_answer{x.transfer, what::fails, 0}));
+    return;
+  }
+  if (x.number == 0
+        ? !begin(from, x)
+        : !now_ || now_->from != from || now_->transfer != x.transfer
+            || now_->parts != x.number || now_->writes)
+    return;
+  if (now_->start.index <= log_.raft().trimmed()) {
+    answer(what::has, now_->start.index);
+    return end();
+  }
+  now_->heard = at_.on.now();
+  ++now_->parts;
+  std::vector<storage::row> rows;
+  try {
+    rows = read(x);
+  } catch (const shard::record_error&) {
+    give_up();
+    throw;
+  }
+  now_->size += x.rows.size();
+  if (now_->size > memory_)
+    return write(std::move(rows), x.last);
+  auto& all = now_->rows->few;
+  all.insert(all.end(), std::make_move_iterator(rows.begin()),
+             std::make_move_iterator(rows.end()));
+  go_on(x.last);
+}
+
+bool state_receiver::begin(node_id from, const state_part& x) {
+  end();
+  now_ = arrival{};
+  now_->number = ++arrivals_;
+  now_->from = from;
+  now_->transfer = x.transfer;
+  now_->start = shard::decode_log_start(
+    {reinterpret_cast<const std::uint8_t*>(x.start.data()), x.start.size()});
+  now_->start_row = x.start;
+  now_->rows = std::make_shared<arrived_rows>();
+  if (log_.raft().may_begin_with(now_->start))
+    return true;
+  give_up();
+  return false;
+}
+
+/// Reads each row as a start would, so that a state that cannot be used is
+/// known before it takes the place of one that can. The place of our log is
+/// written together with the rows, in its place among them.
+std::vector<storage::row> state_receiver::read(const state_part& x) {
+  std::vector<storage::row> rows;
+  const auto prefix = storage::key_of(at_.shard);
+  const auto add_start = [&] {
+    if (!now_->start_row.empty())
+      rows.push_back({applied, shard::start_key(at_.shard),
+                      std::exchange(now_->start_row, {})});
+  };
+  nobody target;
+  for_each_row(x.rows, [&](std::uint8_t family, std::string_view key,
+                           std::string_view value) {
+    if (family >= shard::row_family_names.size() || !key.starts_with(prefix))
+      throw shard::record_error{"a state has rows of another shard"};
+    if (family != applied || key > shard::start_key(at_.shard))
+      add_start();
+    load_row(static_cast<shard::row_family>(family), key, value, at_.shard,
+             at_.disk.times(), target);
+    rows.push_back({family, std::string{key}, std::string{value}});
+  });
+  if (x.last)
+    add_start();
+  return rows;
+}
+
+/// On a thread that may wait; the sender does so for the answer.
+void state_receiver::write(std::vector<storage::row> rows, bool last) {
+  now_->writes = true;
+  at_.disk.run_later(
+    [this, to = now_->rows, rows = std::move(rows), last, on = &at_.on,
+     disk = &at_.disk, env = at_.on.shared().options.world.disk,
+     shard = at_.shard, number = now_->number, alive = std::weak_ptr{alive_}] {
+      bool written = true;
+      try {
+        if (!to->many)
+          to->many = std::make_unique<storage::row_files>(
+            disk->options().directory / "state.new" / std::to_string(shard),
+            storage::key_of(shard), shard::row_family_names.size(), env);
+        for (const auto* some : {&std::as_const(to->few), &rows})
+          for (const auto& x : *some)
+            to->many->add(x.family, x.key, *x.value);
+        to->few = {};
+        if (last)
+          to->few = to->many->finish();
+      } catch (const storage::storage_error&) {
+        written = false; // the sender's order is wrong, or there is no room
+      }
+      on->post([this, alive, number, written, last] {
+        if (alive.expired() || !now_ || now_->number != number)
+          return;
+        now_->writes = false;
+        now_->heard = at_.on.now();
+        if (written)
+          go_on(last);
+        else
+          give_up();
+      });
+    });
+}
+
+void state_receiver::go_on(bool last) {
+  if (last)
+    install();
+  else
+    answer(what::next, now_->parts);
+}
+
+void state_receiver::install() {
+  if (!log_.raft().expect(now_->start.index)) { // entries were faster
+    answer(what::has, now_->start.index);
+    return end();
+  }
+  now_->installs = true;
+  at_.schedule();
+  shard_.replace(
+    now_->start.index,
+    std::make_shared<std::vector<storage::row>>(std::move(now_->rows->few)),
+    [this](std::uint64_t number) {
+      ++at_.counted.states_received;
+      log_.raft().install(now_->start);
+      log_.installed(number);
+      answer(what::has, now_->start.index);
+      end();
+    });
+}
+
+void state_receiver::tick() {
+  if (now_ && !now_->installs && !now_->writes
+      && at_.on.now() - now_->heard > at_.patience)
+    end();
+}
+
+void state_receiver::answer(what is, std::uint64_t number) {
+  at_.send(now_->from, letter_kind::answer,
+           encode(state_answer{now_->transfer, is, number}));
+}
+
+void state_receiver::give_up() {
+  answer(what::fails, 0);
+  end();
+}
+
+void state_receiver::end() {
+  if (now_ && now_->rows)
+    at_.disk.run_later([rows = std::move(now_->rows)] {});
+  now_.reset();
+}
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,75 @@
+#pragma once
+// Takes the rows of a shard that another node sends.
+
+#include "actors/shards/shard_actor.hpp"
+#include "cluster/members/state_sender.hpp"
+#include "cluster/raft/member_log.hpp"
+#include "storage/row_files.hpp"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace troupe::cluster::members {
+
+/// When all rows are there, they take the place of the shard's, and its log
+/// goes on behind them. Until then they wait in memory, and in files beside the
+/// state database if there are many.
+class state_receiver {
+public:
+  /// @param memory  bytes of rows that may wait there.
+  state_receiver(shard_place& at, cluster::member_log& log,
+                 actors::shard_actor& shard, std::size_t memory)
+    : at_(at),
+      log_(log),
+      shard_(shard),
+      memory_(memory) {}
+  ~state_receiver() { end(); }
+  state_receiver(const state_receiver&) = delete;
+  state_receiver& operator=(const state_receiver&) = delete;
+
+  /// @throws cluster::record_error
+  void take(shard::node_id from, const state_part& x);
+  /// About ten times a second.
+  void tick();
+
+private:
+  struct arrived_rows {
+    std::vector<storage::row> few;
+    std::unique_ptr<storage::row_files> many; ///< null: `few` has all
+  };
+  struct arrival {
+    shard::node_id from = shard::node_id::none;
+    std::uint64_t transfer = 0;
+    std::uint32_t parts = 0;  ///< taken
+    std::uint64_t number = 0; ///< counts arrivals
+    shard::log_start start;
+    std::string start_row; ///< to be written among the others; empty: it was
+    std::shared_ptr<arrived_rows> rows;
+    std::size_t size = 0; ///< of the parts, in bytes
+    std::chrono::steady_clock::time_point heard;
+    bool writes = false;   ///< a part is on its way to a file
+    bool installs = false; ///< all parts are there
+  };
+
+  bool begin(shard::node_id from, const state_part& x);
+  std::vector<storage::row> read(const state_part& x);
+  void write(std::vector<storage::row> rows, bool last);
+  void go_on(bool last);
+  void install();
+  void answer(state_answer::what is, std::uint64_t number);
+  void give_up();
+  /// Files are closed where they were opened: a reactor has others.
+  void end();
+
+  shard_place& at_;
+  cluster::member_log& log_;
+  actors::shard_actor& shard_;
+  std::size_t memory_;
+  std::optional<arrival> now_;
+  std::uint64_t arrivals_ = 0;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+} // namespace troupe::cluster::members

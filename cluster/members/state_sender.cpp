@@ -1,0 +1,229 @@
+#include "cluster/members/state_sender.hpp"
+
+#include "actors/routing/reactor.hpp"
+#include "shard/log/raft_records.hpp"
+#include "shard/state/row_codec.hpp"
+#include "storage/keys.hpp"
+
+#include <utility>
+
+namespace troupe::cluster::members {
+
+using shard::log_index;
+using shard::node_id;
+using shard::row_family;
+
+namespace {
+
+/// Times in which the rows of a shard are looked at, until no write of the
+/// shard comes between.
+constexpr int most_looks = 100;
+struct index_of final : shard::row_target {
+  log_index index = 0;
+  void load(const shard::applied_row& x) override { index = x.index; }
+};
+
+} // namespace
+
+/// The rows as they were between two writes of the shard.
+class state_sender::reading {
+public:
+  reading(const storage::state_store& from, const shard::time_base& times,
+          std::uint16_t shard)
+    : from_(from),
+      times_(times),
+      shard_(shard) {}
+
+  /// @returns the index that they are of; 0: there are none.
+  log_index open() {
+    constexpr auto family = static_cast<std::uint8_t>(row_family::applied);
+    const auto key = shard::applied_key(shard_);
+    const auto prefix = storage::key_of(shard_);
+    for (int i = 0; i < most_looks; ++i) {
+      const auto before = from_.get(family, key);
+      if (!before)
+        return 0;
+      rows_.clear();
+      for (std::size_t x = 0; x < shard::row_family_names.size(); ++x) {
+        rows_.push_back(from_.open(static_cast<std::uint8_t>(x), prefix));
+        rows_.back()->seek(prefix);
+      }
+      if (from_.get(family, key) != before)
+        continue;
+      index_of found;
+      load_row(row_family::applied, key, *before, shard_, times_, found);
+      return found.index;
+    }
+    return 0;
+  }
+
+  /// @returns some rows; `last`: there are no others.
+  std::string next(std::size_t size, bool& last) {
+    std::string part;
+    for (; family_ < rows_.size(); ++family_)
+      for (auto& at = *rows_[family_]; at.valid(); at.next()) {
+        if (part.size() >= size)
+          return part;
+        if (at.key() != shard::start_key(shard_)) // our own log's
+          add_row(part, static_cast<std::uint8_t>(family_), at.key(),
+                  at.value());
+      }
+    last = true;
+    return part;
+  }
+
+private:
+  const storage::state_store& from_;
+  const shard::time_base& times_;
+  std::uint16_t shard_;
+  std::vector<std::unique_ptr<storage::row_cursor>> rows_; ///< by family
+  std::size_t family_ = 0;
+};
+
+state_sender::state_sender(shard_place& at, cluster::raft_log& log,
+                           state_turns& turns)
+  : at_(at),
+    log_(log),
+    turns_(turns),
+    // Not one that an earlier life of the node has used.
+    last_number_(
+      static_cast<std::uint64_t>(at.on.now().time_since_epoch().count())) {}
+
+state_sender::~state_sender() {
+  alive_.reset(); // those that wait for their turn do not begin
+  for (auto& [to, x] : all_)
+    if (x.rows != nullptr) {
+      at_.disk.run_later([rows = std::move(x.rows)] {});
+      turns_.give_back();
+    }
+}
+
+/// `what` runs on a thread that may wait, and what it answers here, if the
+/// transfer has not ended meanwhile.
+void state_sender::run(node_id to, const transfer& x,
+                       std::function<std::function<void()>(reading&)> what) {
+  at_.disk.run_later([this, to, number = x.number, rows = x.rows, on = &at_.on,
+                      disk = &at_.disk, does = std::move(what),
+                      alive = std::weak_ptr{alive_}] {
+    std::function<void()> then;
+    try {
+      then = does(*rows);
+    } catch (const std::exception& e) {
+      disk->fail(std::string{"rows for another node cannot be read: "}
+                 + e.what());
+      return;
+    }
+    on->post([this, to, number, alive, go_on = std::move(then)] {
+      if (!alive.expired() && find(to, number) != nullptr)
+        go_on();
+    });
+  });
+}
+
+state_sender::transfer* state_sender::find(node_id to, std::uint64_t number) {
+  const auto at = all_.find(to);
+  return at == all_.end() || at->second.number != number ? nullptr
+                                                         : &at->second;
+}
+
+void state_sender::begin(node_id to, log_index index) {
+  forget(to); // nobody waits for that one any more
+  auto& x = all_[to];
+  x.number = ++last_number_;
+  x.wanted = index;
+  turns_.ask([this, to, number = x.number, alive = std::weak_ptr{alive_}] {
+    return !alive.expired() && start(to, number);
+  });
+}
+
+bool state_sender::start(node_id to, std::uint64_t number) {
+  auto* const its = find(to, number);
+  if (its == nullptr)
+    return false;
+  if (log_.role() != cluster::raft_role::leader) { // another one sends it
+    all_.erase(to);
+    return false;
+  }
+  auto& x = *its;
+  x.rows =
+    std::make_shared<reading>(at_.disk.state(), at_.disk.times(), at_.shard);
+  x.heard = at_.on.now();
+  run(to, x, [this, to, number](reading& rows) {
+    const auto found = rows.open();
+    return [this, to, number, found] { opened(to, number, found); };
+  });
+  return true;
+}
+
+void state_sender::opened(node_id to, std::uint64_t number, log_index index) {
+  auto& x = *find(to, number);
+  // Not if it has ceased to lead, and so to keep what the receiver needs next.
+  if (index < x.wanted || index < log_.trimmed()) {
+    end(to, std::nullopt);
+    return;
+  }
+  x.start = log_.at(index);
+  read(to, x);
+}
+
+void state_sender::read(node_id to, transfer& x) {
+  x.heard = at_.on.now();
+  run(to, x, [this, to, number = x.number](reading& rows) {
+    state_part made;
+    made.rows = rows.next(at_.part_bytes, made.last);
+    return [this, to, number, part = std::move(made)]() mutable {
+      auto& its = *find(to, number);
+      part.transfer = number;
+      part.number = its.parts++;
+      part.start = shard::encode_log_start(its.start);
+      at_.send(to, letter_kind::state, encode(part));
+    };
+  });
+}
+
+void state_sender::take(node_id from, const state_answer& x) {
+  auto* its = find(from, x.transfer);
+  if (its == nullptr)
+    return;
+  if (x.is == state_answer::what::has)
+    end(from, x.number);
+  else if (x.is == state_answer::what::next && x.number == its->parts)
+    read(from, *its);
+  else if (x.is != state_answer::what::next)
+    end(from, std::nullopt);
+}
+
+void state_sender::lose(node_id peer) {
+  if (all_.contains(peer))
+    end(peer, std::nullopt);
+}
+
+void state_sender::tick() {
+  for (auto at = all_.begin(); at != all_.end();) {
+    const auto& [to, x] = *at++;
+    if (x.rows != nullptr && at_.on.now() - x.heard > at_.patience)
+      end(to, std::nullopt);
+  }
+}
+
+void state_sender::forget(node_id to) {
+  const auto at = all_.find(to);
+  if (at == all_.end())
+    return;
+  // Files that were deleted meanwhile go with it.
+  const bool began = at->second.rows != nullptr;
+  if (began)
+    at_.disk.run_later([rows = std::move(at->second.rows)] {});
+  all_.erase(at);
+  if (began)
+    turns_.give_back();
+}
+
+void state_sender::end(node_id to, std::optional<log_index> has) {
+  forget(to);
+  at_.counted.states_sent += has ? 1 : 0;
+  log_.state_sent(to, has);
+  at_.schedule();
+}
+
+} // namespace troupe::cluster::members

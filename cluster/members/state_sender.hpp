@@ -1,0 +1,83 @@
+#pragma once
+// Sends the rows of a shard to nodes that need entries that are gone.
+
+#include "actors/shards/node_storage.hpp"
+#include "cluster/members/cluster_view.hpp"
+#include "cluster/members/letters.hpp"
+#include "cluster/members/state_letters.hpp"
+#include "cluster/members/state_turns.hpp"
+#include "cluster/raft/raft_log.hpp"
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+namespace troupe::cluster::members {
+
+/// What the log of a shard gives those that send and receive its state. They
+/// belong to the shard's reactor, and end with the log.
+struct shard_place {
+  std::uint16_t shard;
+  actors::reactor& on;
+  actors::node_storage& disk;
+  std::function<void(shard::node_id to, letter_kind kind,
+                     const std::string& bytes)>
+    send;
+  std::function<void()> schedule; ///< the engine has something to do
+  member_counters& counted;
+  /// A transfer ends if nothing is heard of it for so long.
+  std::chrono::milliseconds patience{10'000};
+  std::size_t part_bytes = std::size_t{256} << 10;
+};
+
+/// The rows go as of one index, in parts. Each is read when the receiver has
+/// the one before, so they hold up nothing else on their way.
+class state_sender {
+public:
+  /// @param turns  of all shards of the reactor.
+  state_sender(shard_place& at, cluster::raft_log& log, state_turns& turns);
+  ~state_sender();
+  state_sender(const state_sender&) = delete;
+  state_sender& operator=(const state_sender&) = delete;
+
+  /// For `raft_callbacks::send_state`.
+  void begin(shard::node_id to, shard::log_index index);
+  void take(shard::node_id from, const state_answer& x);
+  /// What was on its way to `peer`, or from there, may be lost.
+  void lose(shard::node_id peer);
+  /// About ten times a second.
+  void tick();
+
+private:
+  class reading;
+  struct transfer {
+    std::uint64_t number = 0;
+    shard::log_index wanted = 0;
+    /// For the thread that reads; null until it is the transfer's turn.
+    std::shared_ptr<reading> rows;
+    shard::log_start start;
+    std::uint32_t parts = 0; ///< sent
+    std::chrono::steady_clock::time_point heard;
+  };
+
+  bool start(shard::node_id to, std::uint64_t number);
+  void opened(shard::node_id to, std::uint64_t number, shard::log_index index);
+  void read(shard::node_id to, transfer& x);
+  /// Without a word to the log.
+  void forget(shard::node_id to);
+  void end(shard::node_id to, std::optional<shard::log_index> has);
+  void run(shard::node_id to, const transfer& x,
+           std::function<std::function<void()>(reading&)> what);
+  transfer* find(shard::node_id to, std::uint64_t number);
+
+  shard_place& at_;
+  cluster::raft_log& log_;
+  state_turns& turns_;
+  std::map<shard::node_id, transfer> all_;
+  std::uint64_t last_number_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,37 @@
+# The parts of the program that can be switched off. Every part is built unless
+# its option is OFF, and a missing dependency is an error.
+
+set(TROUPE_PARTS)     # for `troupe --version`
+set(TROUPE_PARTS_OFF)
+
+# troupe_part(<NAME> <name in troupe --version> <description>)
+#   Declares the option TROUPE_<NAME>.
+macro(troupe_part name label description)
+  option(TROUPE_${name} "Build ${description}" ON)
+  if(TROUPE_${name})
+    list(APPEND TROUPE_PARTS ${label})
+  else()
+    list(APPEND TROUPE_PARTS_OFF ${label})
+  endif()
+endmacro()
+
+troupe_part(RAFT cluster "cluster support, on etcd's Raft core")
+troupe_part(DASHBOARD dashboard "the dashboard")
+troupe_part(JQ jq "the rule function jq")
+troupe_part(PROTOBUF protobuf "schemas of the type protobuf")
+troupe_part(CURL http "the connectors that use HTTP")
+troupe_part(KAFKA kafka "the Kafka connector")
+troupe_part(POSTGRESQL postgresql "the PostgreSQL connector")
+troupe_part(MYSQL mysql "the MySQL connector")
+troupe_part(REDIS redis "the Redis connector")
+troupe_part(RABBITMQ rabbitmq "the RabbitMQ connector")
+
+# troupe_require(<NAME> <variable> <Debian package>)
+#   Stops with an error if the search that set <variable> found nothing.
+function(troupe_require name variable package)
+  if(NOT ${variable})
+    message(FATAL_ERROR "The part TROUPE_${name} needs the Debian package "
+      "${package}, which was not found. Install it, or switch the part off: give "
+      "-DTROUPE_${name}=OFF to CMake, or to ./dev in TROUPE_CMAKE_OPTIONS.")
+  endif()
+endfunction()

@@ -1,0 +1,155 @@
+# Functions that register tests. All take the same properties:
+#   TIER quick|standard|long|chaos   the first tier of `./dev test` that runs the test
+#   LABELS label ...                 for `./dev test -L label`
+#   TIMEOUT seconds                  300 unless given
+#   ENVIRONMENT NAME=value ...       in addition to the common variables
+#
+# troupe_test(<name> <properties> COMMAND word ...)
+#   Registers one test.
+# troupe_scripts(<prefix> <properties> SCRIPTS a ...)
+#   Registers a_test.py as the test <prefix>_a.
+# troupe_test_program(<name> <properties> DEPENDS target ...)
+#   Makes the Boost.Test program <name>_test, whose sources troupe_suites adds.
+# troupe_suites(<name> a_test.cpp helper.cpp ...)
+#   Adds a batch to that program. The suite a_test of a_test.cpp becomes the test
+#   <name>_a. The case `chaos` of a suite is left to the tier chaos.
+# troupe_test_library(<name> DEPENDS target ...)
+#   Makes a library of helpers that several programs share.
+# troupe_fuzzer(<name> DEPENDS target ... LABELS label ...)
+#   Makes a libFuzzer program of <name>.cpp when TROUPE_FUZZ is on, and otherwise a
+#   test that runs the same entry point over the seeds in corpus/<name>.
+
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+
+# Test code is compiled for a short build. The libraries under test keep the flags
+# of the preset.
+add_library(troupe_test_options INTERFACE)
+target_link_libraries(troupe_test_options INTERFACE troupe_options)
+target_compile_definitions(troupe_test_options INTERFACE BOOST_TEST_DYN_LINK)
+target_compile_options(troupe_test_options INTERFACE $<$<CONFIG:Release>:-Og -g0>)
+
+set(TROUPE_TEST_ENVIRONMENT
+  PYTHONDONTWRITEBYTECODE=1
+  PYTHONPATH=${PROJECT_SOURCE_DIR}
+  TROUPE_SOURCE_DIR=${PROJECT_SOURCE_DIR}
+  TROUPE_BUILD_DIR=${PROJECT_BINARY_DIR}
+  TROUPE_TEST_RAFT=$<BOOL:${TROUPE_RAFT}>)
+if(NOT TROUPE_WITHOUT_CAF)
+  list(APPEND TROUPE_TEST_ENVIRONMENT
+    TROUPE_PROGRAM=$<TARGET_FILE:troupe>
+    TROUPE_TEST_FAULTS_LIBRARY=$<TARGET_FILE:server_faults>)
+  if(TROUPE_KAFKA)
+    list(APPEND TROUPE_TEST_ENVIRONMENT TROUPE_KAFKA_MOCK=$<TARGET_FILE:kafka_mock>)
+  endif()
+endif()
+
+function(troupe_test name)
+  cmake_parse_arguments(ARG "" "TIER;TIMEOUT" "LABELS;ENVIRONMENT;COMMAND" ${ARGN})
+  if(ARG_TIER STREQUAL "chaos")
+    # Plain ctest leaves these out, and `./dev chaos` sets their time limit.
+    add_test(NAME ${name} CONFIGURATIONS chaos COMMAND ${ARG_COMMAND})
+  else()
+    add_test(NAME ${name} COMMAND ${ARG_COMMAND})
+    if(NOT ARG_TIMEOUT)
+      set(ARG_TIMEOUT 300)
+    endif()
+    set_property(TEST ${name} PROPERTY TIMEOUT ${ARG_TIMEOUT})
+  endif()
+  set_property(TEST ${name} PROPERTY LABELS ${ARG_TIER} ${ARG_LABELS})
+  set_property(TEST ${name} PROPERTY
+    ENVIRONMENT ${TROUPE_TEST_ENVIRONMENT} ${ARG_ENVIRONMENT})
+  set_property(GLOBAL PROPERTY TROUPE_COMMAND_OF_${name} ${ARG_COMMAND})
+endfunction()
+
+function(troupe_scripts prefix)
+  cmake_parse_arguments(ARG "" "" "SCRIPTS" ${ARGN})
+  foreach(script ${ARG_SCRIPTS})
+    troupe_test(${prefix}_${script} ${ARG_UNPARSED_ARGUMENTS}
+      COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py)
+  endforeach()
+endfunction()
+
+function(troupe_test_library name)
+  cmake_parse_arguments(ARG "" "" "DEPENDS" ${ARGN})
+  troupe_library(${name} DEPENDS troupe_test_options ${ARG_DEPENDS})
+endfunction()
+
+function(troupe_test_program name)
+  cmake_parse_arguments(ARG "" "" "DEPENDS" ${ARGN})
+  add_executable(${name}_test $<TARGET_OBJECTS:troupe_test_main>)
+  target_link_libraries(${name}_test PRIVATE
+    ${ARG_DEPENDS} troupe::test_paths boost_unit_test_framework)
+  set_property(TARGET ${name}_test PROPERTY TROUPE_PROPERTIES ${ARG_UNPARSED_ARGUMENTS})
+endfunction()
+
+function(troupe_suites name)
+  troupe_batch(${name}_test ${ARGN})
+  get_property(properties TARGET ${name}_test PROPERTY TROUPE_PROPERTIES)
+  foreach(source ${ARGN})
+    if(source MATCHES "^(.+)_test\\.cpp$")
+      set(suite ${CMAKE_MATCH_1})
+      set(test ${name}_${suite})
+      if(name MATCHES "(^|_)${suite}$")
+        set(test ${name})
+      endif()
+      # Boost.Test runs even the disabled cases of a suite that is selected by name.
+      troupe_test(${test} ${properties} COMMAND ${name}_test --color_output=no
+        --run_test=${suite}_test --run_test=!${suite}_test/chaos)
+    endif()
+  endforeach()
+endfunction()
+
+function(troupe_fuzzer name)
+  cmake_parse_arguments(ARG "" "" "DEPENDS;LABELS" ${ARGN})
+  add_executable(${name} ${name}.cpp)
+  target_link_libraries(${name} PRIVATE ${ARG_DEPENDS} troupe_test_options)
+  if(TROUPE_FUZZ)
+    target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
+    target_link_options(${name} PRIVATE -fsanitize=fuzzer)
+  else()
+    target_link_libraries(${name} PRIVATE troupe_fuzz_replay)
+    troupe_test(${name} TIER quick LABELS fuzz ${ARG_LABELS}
+      COMMAND ${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
+  endif()
+endfunction()
+
+# Registers the test <name> again as <name>_<suffix>, in the tier long, with more
+# environment variables.
+function(troupe_repeat name suffix)
+  get_property(command GLOBAL PROPERTY TROUPE_COMMAND_OF_${name})
+  add_test(NAME ${name}_${suffix} COMMAND ${command})
+  foreach(property LABELS TIMEOUT ENVIRONMENT SKIP_RETURN_CODE)
+    get_property(value TEST ${name} PROPERTY ${property})
+    if(property STREQUAL "LABELS")
+      list(TRANSFORM value REPLACE "^(quick|standard)$" long)
+    elseif(property STREQUAL "ENVIRONMENT")
+      list(APPEND value ${ARGN})
+    endif()
+    if(value)
+      set_property(TEST ${name}_${suffix} PROPERTY ${property} ${value})
+    endif()
+  endforeach()
+endfunction()
+
+# also_with_four_reactors(<name> ...): a machine that builds has few cores and so one
+# reactor, one that serves has many. The test runs with one, and again as
+# <name>_4_reactors with four. For tests of what reactors share or send each other.
+function(also_with_four_reactors)
+  foreach(name ${ARGN})
+    troupe_repeat(${name} 4_reactors TROUPE_NODE__REACTORS=4)
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TROUPE_NODE__REACTORS=1)
+  endforeach()
+endfunction()
+
+# also_with_three_nodes(<name> ...): again as <name>_3_nodes, against a cluster of which
+# each connection reaches the next node. For tests that see a broker only from outside.
+function(also_with_three_nodes)
+  if(NOT TROUPE_RAFT)
+    return()
+  endif()
+  foreach(name ${ARGN})
+    troupe_repeat(${name} 3_nodes TROUPE_TEST_NODES=3 TROUPE_NODE__REACTORS=1)
+    set_property(TEST ${name}_3_nodes PROPERTY TIMEOUT 300)
+    set_property(TEST ${name}_3_nodes APPEND PROPERTY LABELS members)
+  endforeach()
+endfunction()

@@ -1,0 +1,5 @@
+add_subdirectory(sql)
+add_subdirectory(connectors)
+if(NOT TROUPE_WITHOUT_CAF)
+  add_subdirectory(sinks)
+endif()

@@ -1,0 +1,121 @@
+#pragma once
+// Another system that the broker talks to, and what it does there.
+
+#include "rules/connectors/record.hpp"
+
+#include <boost/json/fwd.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::rules::sql {
+class arena;
+class value;
+} // namespace troupe::rules::sql
+
+namespace troupe::rules::connectors {
+
+/// What became of something that was asked of the other system.
+struct outcome {
+  enum class kind : std::uint8_t {
+    done,          ///< all of it is acknowledged
+    unavailable,   ///< no connection, time-out, full, deadlock: again later
+    misconfigured, ///< password, table, topic: no record would do better
+    rejected,      ///< one of the records at least is not taken, ever
+  };
+  kind what = kind::done;
+  std::string reason{}; ///< for operators: valid UTF-8, without secrets
+  /// Unless `done`: so many of the first records are acknowledged all the same.
+  std::size_t taken = 0;
+  /// From a target that goes on after a record that it does not take: the
+  /// indices of those, ascending. Unless empty, all others are acknowledged.
+  std::vector<std::size_t> culprits{};
+};
+
+/// What is done with each output of a rule: a statement, a topic, a path.
+/// Immutable and thread-safe.
+class action {
+public:
+  virtual ~action() = default;
+  /// Fills `to.parts` from the templates; the rest of `to` is there. No I/O.
+  /// @throws std::exception  this output cannot be sent, ever.
+  virtual void render(const sql::value& output, sql::arena& memory,
+                      record& to) const = 0;
+};
+
+/// One line to the other system. It connects when it is needed, and again after
+/// a failure. Calls block: for a limited time, and no longer than some tenths
+/// of a second after a stop was requested. One thread at a time; never throws.
+class connection {
+public:
+  virtual ~connection() = default;
+  /// Whether the other system answers, and takes the credentials.
+  virtual outcome check(std::stop_token stop) = 0;
+  /// Likewise, and whether what `of` names is there, as far as that can be
+  /// known without sending anything.
+  virtual outcome check(const action& of, std::stop_token stop) = 0;
+  /// Sends records in their order, and waits until they are acknowledged.
+  /// @param of    made by the connector of this connection.
+  /// @param sink  names the pair of rule and action for as long as it exists:
+  ///              16 hexadecimal digits.
+  /// @param what  not empty; of several shards, ascending within each. After a
+  ///              crash they come again, in other batches.
+  virtual outcome send(const action& of, std::string_view sink,
+                       std::span<const record> what, std::stop_token stop) = 0;
+};
+
+/// A message of another broker.
+struct arrival {
+  std::string topic;       ///< there
+  std::string local_topic; ///< to be published to; empty: only for rules
+  std::string payload;
+  std::string properties; ///< as `protocol::message::properties` has them
+  std::uint8_t qos = 0;
+  bool retain = false;
+  bool dup = false;
+  std::optional<std::uint32_t> message_expiry_interval{}; ///< seconds
+};
+
+/// What another system has for this one. One thread.
+class source {
+public:
+  /// Blocks until the messages are committed here; false: they are not.
+  using taker = std::function<bool(std::span<const arrival>)>;
+
+  virtual ~source() = default;
+  /// Connects, calls `ready`, and hands over what comes, acknowledging it only
+  /// when it was taken. Returns after a failure or a request to stop.
+  virtual outcome run(const std::function<void()>& ready, const taker& take,
+                      std::stop_token stop) = 0;
+};
+
+/// Address, credentials and TLS of another system. Thread-safe; making one does
+/// no I/O but reading files. It outlives what it has made.
+class connector {
+public:
+  virtual ~connector() = default;
+  virtual std::unique_ptr<connection> open() const = 0;
+  /// @param parameters  checked by `connector_type::action_parameters`.
+  /// @param batch_size  the most records of one `connection::send`.
+  /// @throws bad_setting
+  virtual std::unique_ptr<action>
+  make_action(const boost::json::object& parameters,
+              std::size_t batch_size) const = 0;
+  /// @param name  of the source, the same on all nodes: one of them runs it.
+  /// @returns null: this type has no sources.
+  /// @throws bad_setting
+  virtual std::unique_ptr<source>
+  make_source(const boost::json::object& /*parameters*/,
+              std::string_view /*name*/) const {
+    return nullptr;
+  }
+};
+
+} // namespace troupe::rules::connectors

@@ -1,0 +1,86 @@
+#include "rules/connectors/database/cursors.hpp"
+
+#include "rules/connectors/failure.hpp"
+
+#include <charconv>
+
+namespace troupe::rules::connectors {
+namespace {
+
+template <class Number>
+bool read_number(const std::string& text, Number& into) {
+  const auto* last = text.data() + text.size();
+  const auto [end, error] = std::from_chars(text.data(), last, into);
+  return error == std::errc{} && end == last;
+}
+
+} // namespace
+
+cursors::cursors(std::string_view sink, std::span<const record> batch)
+  : sink_{sink} {
+  for (const auto& one : batch)
+    if (one.at.sequence != 0)
+      by_shard_.try_emplace(one.at.shard);
+}
+
+void cursors::load(std::span<const std::string> row) {
+  position at;
+  if (row.size() != 5 || !read_number(row[1], at.shard)
+      || !read_number(row[2], at.sequence) || !read_number(row[3], at.item)
+      || !read_number(row[4], at.received_ms))
+    throw misconfigured("the cursor table has a row of the sink " + sink_
+                        + " that is no cursor");
+  by_shard_[at.shard] = at;
+}
+
+std::vector<const record*> cursors::advance(std::span<const record> batch) {
+  std::vector<const record*> fresh;
+  fresh.reserve(batch.size());
+  for (const auto& one : batch)
+    if (one.at.sequence == 0 || admit(one))
+      fresh.push_back(&one);
+  return fresh;
+}
+
+// An old sequence with a later time is a new message of a broker that was
+// restored from a backup: the cursor follows it backwards. Times do not ascend
+// with sequences, so the cursor's time has to cover the messages that gave no
+// row as well: one of them may give a row when it comes again.
+bool cursors::admit(const record& one) {
+  const auto& at = one.at;
+  auto& cursor = by_shard_[at.shard];
+  if (std::tie(at.sequence, at.item) <= std::tie(cursor.sequence, cursor.item)
+      && at.later_ms() <= cursor.received_ms)
+    return false;
+  cursor.sequence = at.sequence;
+  cursor.item = at.item;
+  cursor.received_ms =
+    std::max({cursor.received_ms, at.later_ms(), one.latest_ms});
+  return true;
+}
+
+std::string cursors::values() const {
+  std::string text;
+  for (const auto& [shard, at] : by_shard_)
+    text += (text.empty() ? "('" : ",('") + sink_ + "'," + std::to_string(shard)
+            + "," + std::to_string(at.sequence) + "," + std::to_string(at.item)
+            + "," + std::to_string(at.received_ms) + ")";
+  return text;
+}
+
+std::vector<std::string> cursors::conditions() const {
+  std::vector<std::string> all;
+  all.reserve(by_shard_.size());
+  for (const auto& [shard, at] : by_shard_)
+    all.push_back("sink='" + sink_ + "' AND shard=" + std::to_string(shard));
+  return all;
+}
+
+std::string create_cursor_table(const std::string& name) {
+  return "CREATE TABLE IF NOT EXISTS " + name
+         + " (sink CHAR(16), shard INTEGER, sequence BIGINT NOT NULL, item "
+           "BIGINT NOT NULL, received_ms BIGINT NOT NULL, PRIMARY KEY (sink, "
+           "shard))";
+}
+
+} // namespace troupe::rules::connectors

@@ -1,0 +1,49 @@
+#pragma once
+// Which records a database has already: the rule of "exactly once".
+
+#include "rules/connectors/record.hpp"
+
+#include <map>
+#include <span>
+
+namespace troupe::rules::connectors {
+
+/// The rows of the cursor table that one batch concerns, one for each shard.
+/// They are locked, read, advanced and written in the batch's transaction.
+class cursors {
+public:
+  /// Columns of the table, in the order of `values`.
+  static constexpr auto columns = "sink, shard, sequence, item, received_ms";
+
+  /// Those of the shards in `batch`, each before any record.
+  cursors(std::string_view sink, std::span<const record> batch);
+
+  /// Takes what the table has.
+  /// @param row  `columns`, as text.
+  /// @throws failure  `misconfigured`: these are not the numbers of a cursor.
+  void load(std::span<const std::string> row);
+
+  /// Moves past `batch`. @returns its records that are not in the database yet.
+  std::vector<const record*> advance(std::span<const record> batch);
+
+  /// Whether no record of the batch has a position.
+  bool empty() const { return by_shard_.empty(); }
+  /// `('sink',3,17,0,1700000000123),…`, by ascending shard: whoever locks them
+  /// in this order does not deadlock.
+  std::string values() const;
+  /// `sink='…' AND shard=3` for each row.
+  std::vector<std::string> conditions() const;
+
+private:
+  bool admit(const record& one);
+
+  std::string sink_; ///< hexadecimal digits, which need no escaping
+  /// The last record written, but with the greatest `record::latest_ms` so far
+  /// as its `received_ms`.
+  std::map<std::uint16_t, position> by_shard_;
+};
+
+/// `CREATE TABLE IF NOT EXISTS …`, as PostgreSQL and MySQL take it.
+std::string create_cursor_table(const std::string& name);
+
+} // namespace troupe::rules::connectors

@@ -1,0 +1,82 @@
+#pragma once
+// What the connectors of SQL databases have in common.
+
+#include "rules/connectors/database/cursors.hpp"
+#include "rules/connectors/database/sql_action.hpp"
+#include "rules/connectors/endpoint.hpp"
+#include "rules/connectors/tls.hpp"
+
+namespace troupe::rules::connectors {
+
+inline constexpr auto database_settings = joined(
+  std::to_array<setting>({
+    {"server", setting::kind::text, "HOST or HOST:PORT.", "", true},
+    {"database", setting::kind::text, "The name of the database.", "", true},
+    {"username", setting::kind::text, "Who logs in.", "", true},
+    {"password", setting::kind::secret, "The password of that user."},
+    {"cursor_table", setting::kind::text,
+     "The table that says what was written; made if it is missing.",
+     R"("troupe_cursors")"},
+    {"connect_timeout", setting::kind::duration,
+     "How long logging in, or a health check, may take.", R"("15s")", false, "",
+     100, 3'600'000},
+    {"request_timeout", setting::kind::duration,
+     "How long a batch may take before it is tried again.", R"("30s")", false,
+     "", 100, 3'600'000},
+  }),
+  tls_settings, ignored("auto_reconnect", "disable_prepared_statements"));
+
+inline constexpr auto database_parameters = joined(
+  std::to_array<setting>({
+    {"sql", setting::kind::text_template,
+     "One statement. Each ${field} is bound as a parameter, NULL if missing.",
+     "", true},
+  }),
+  ignored("undefined_vars_as_null"));
+
+struct database_options {
+  /// @param checked  by `database_settings`.
+  /// @throws bad_setting
+  database_options(const boost::json::object& checked,
+                   std::uint16_t default_port);
+
+  endpoint server;
+  std::string database;
+  std::string username;
+  std::string password;
+  std::string cursor_table; ///< needs no quotes
+  std::chrono::milliseconds connect_timeout;
+  std::chrono::milliseconds request_timeout;
+  tls_options tls;
+};
+
+/// One log-in to a database. All calls throw `failure`; it is of further use
+/// only after `rejected` from `commit`, and `roll_back`.
+class database_session {
+public:
+  using records = std::span<const record* const>;
+
+  virtual ~database_session() = default;
+  virtual void ping(const patience& limit) = 0;
+  /// Has the server read the statement, without carrying it out.
+  virtual void examine(const sql_action& statement, const patience& limit) = 0;
+  /// Needs no right to create tables if it is there.
+  virtual void provide_cursor_table(const patience& limit) = 0;
+  /// Examines the statement, begins a transaction, locks and loads `at`.
+  virtual void begin(const sql_action& statement, cursors& at,
+                     const patience& limit) = 0;
+  /// Writes the records and `at`, and commits.
+  virtual void commit(const sql_action& statement, records fresh,
+                      const cursors& at, const patience& limit) = 0;
+  virtual void roll_back(const patience& limit) = 0;
+};
+
+/// The options outlive the session. @throws failure
+using database_log_in = std::unique_ptr<database_session> (*)(
+  const database_options&, const patience&);
+
+std::unique_ptr<connector> make_database_connector(database_options options,
+                                                   sql_dialect dialect,
+                                                   database_log_in log_in);
+
+} // namespace troupe::rules::connectors

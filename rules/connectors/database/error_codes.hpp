@@ -1,0 +1,14 @@
+#pragma once
+// Whose fault an error of a database is. One that is not known here makes the
+// sink wait, since that loses nothing.
+
+#include "rules/connectors/connector.hpp"
+
+namespace troupe::rules::connectors {
+
+/// @param sqlstate  empty if the error is not the server's.
+outcome::kind kind_of_pgsql_error(std::string_view sqlstate);
+/// Of MySQL or MariaDB.
+outcome::kind kind_of_mysql_error(unsigned number, std::string_view sqlstate);
+
+} // namespace troupe::rules::connectors

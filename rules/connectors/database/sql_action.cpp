@@ -1,0 +1,181 @@
+#include "rules/connectors/database/sql_action.hpp"
+
+#include "rules/connectors/settings.hpp"
+#include "rules/sql/json.hpp"
+
+namespace troupe::rules::connectors {
+namespace {
+
+/// Both protocols count them in 16 bits.
+constexpr std::size_t parameters_max = 65'535;
+
+bool is_parameter(const sql_token& token) {
+  return token.type == sql_token::kind::parameter;
+}
+
+bool has_any(std::span<const sql_token> in,
+             std::initializer_list<const char*> words) {
+  return std::find_first_of(in.begin(), in.end(), words.begin(), words.end(),
+                            std::mem_fn(&sql_token::is))
+         != in.end();
+}
+
+std::optional<std::string> value_of(const sql_token& parameter,
+                                    sql_dialect dialect, sql::value output,
+                                    sql::arena& memory) {
+  std::string text;
+  for (const auto& piece : parameter.pieces) {
+    const auto found = piece.look_up(output, memory);
+    if (found.is_undefined() || found.is_null())
+      return std::nullopt;
+    if (found.is_boolean() && dialect == sql_dialect::mysql
+        && parameter.pieces.size() == 1)
+      return found.as_boolean() ? "1" : "0"; // its BOOLEAN is a number
+    sql::append_text(text, found);
+  }
+  return text;
+}
+
+} // namespace
+
+sql_action::sql_action(std::string_view source, sql_dialect dialect)
+  : dialect_{dialect} {
+  try {
+    tokens_ = sql_tokens_of(source, dialect);
+  } catch (const std::invalid_argument& mistake) {
+    throw bad_setting{std::string{"parameters.sql: "} + mistake.what()};
+  }
+  demand_one_statement();
+  for (std::size_t i = 0; i < tokens_.size(); ++i)
+    if (is_parameter(tokens_[i]))
+      parameters_.push_back(i);
+  if (parameters_.size() > parameters_max)
+    throw bad_setting{"parameters.sql: has more than 65535 placeholders"};
+  find_insert();
+}
+
+// Others could end the transaction that the cursor is written in.
+void sql_action::demand_one_statement() {
+  while (!tokens_.empty() && tokens_.back().is(";"))
+    tokens_.pop_back();
+  if (tokens_.empty() || has_any(tokens_, {";"})
+      || !has_any(within({0, 1}), {"INSERT", "REPLACE", "UPDATE", "DELETE",
+                                   "MERGE", "WITH", "SELECT", "CALL"}))
+    throw bad_setting{
+      "parameters.sql: must be one INSERT, REPLACE, UPDATE, DELETE, MERGE, "
+      "WITH, SELECT or CALL; put several statements into a procedure"};
+}
+
+void sql_action::find_insert() {
+  const std::size_t into = is_at(1, "IGNORE") ? 2 : 1;
+  if (!(is_at(0, "INSERT") || is_at(0, "REPLACE")) || !is_at(into, "INTO"))
+    return;
+  auto end = into;
+  do {
+    end += 2;
+    if (end > tokens_.size() || !tokens_[end - 1].is_name())
+      return;
+  } while (is_at(end, "."));
+  table_ = {into + 1, end};
+  columns_ = group_at(end);
+  if (!is_at(columns_.end, "VALUES"))
+    return;
+  if (const auto row = group_at(columns_.end + 1); allows_more_rows(row))
+    row_ = row;
+}
+
+bool sql_action::allows_more_rows(range row) const {
+  // A subquery would not see the earlier rows of its statement.
+  if (row.empty() || parameters_.empty() || parameters_.front() < row.begin
+      || parameters_.back() >= row.end || has_any(tokens_, {"SELECT", "TABLE"}))
+    return false;
+  if (row.end == tokens_.size())
+    return true;
+  if (dialect_ == sql_dialect::mysql)
+    return is_at(row.end, "ON") || is_at(row.end, "AS");
+  // DO UPDATE fails if two rows of one statement have the same key.
+  return is_at(row.end, "ON") && is_at(tokens_.size() - 2, "DO")
+         && tokens_.back().is("NOTHING");
+}
+
+bool sql_action::is_at(std::size_t index, const char* wanted) const {
+  return index < tokens_.size() && tokens_[index].is(wanted);
+}
+
+sql_action::range sql_action::group_at(std::size_t begin) const {
+  int depth = 0;
+  for (auto i = begin; is_at(begin, "(") && i < tokens_.size(); ++i) {
+    if (is_at(i, "("))
+      ++depth;
+    else if (is_at(i, ")") && --depth == 0)
+      return {begin, i + 1};
+  }
+  return {begin, begin};
+}
+
+sql_action::tokens sql_action::within(range part) const {
+  return tokens{tokens_}.subspan(part.begin, part.end - part.begin);
+}
+
+void sql_action::render(const sql::value& output, sql::arena& memory,
+                        record& to) const {
+  to.parts.resize(parameters_.size());
+  for (std::size_t i = 0; i < parameters_.size(); ++i)
+    to.parts[i] = value_of(tokens_[parameters_[i]], dialect_, output, memory);
+}
+
+std::size_t sql_action::rows_max() const {
+  return row_.empty() ? 1 : parameters_max / parameters_.size();
+}
+
+std::string sql_action::text_of(range part,
+                                std::size_t parameters_before) const {
+  std::string out;
+  for (const auto& token : within(part)) {
+    if (token.after_space && !out.empty())
+      out += ' ';
+    if (!is_parameter(token))
+      out += token.text;
+    else if (dialect_ == sql_dialect::mysql)
+      out += '?';
+    else
+      out += '$' + std::to_string(++parameters_before);
+  }
+  return out;
+}
+
+std::string sql_action::text(std::size_t rows) const {
+  if (rows == 1)
+    return text_of({0, tokens_.size()});
+  auto out = text_of({0, row_.end});
+  for (std::size_t i = 1; i < rows; ++i)
+    out += ',' + text_of(row_, i * parameters_.size());
+  if (row_.end < tokens_.size())
+    out += ' ' + text_of({row_.end, tokens_.size()});
+  return out;
+}
+
+std::vector<std::string> sql_action::table_path() const {
+  std::vector<std::string> path;
+  for (const auto& token : within(table_)) {
+    if (token.type == sql_token::kind::word)
+      path.push_back(token.text);
+    else if (token.type == sql_token::kind::quoted_name)
+      path.push_back(token.text.substr(1, token.text.size() - 2));
+  }
+  return path;
+}
+
+std::string sql_action::copy_target() const {
+  // Of a list with one token for each parameter, commas and parentheses.
+  const auto size = 2 * parameters_.size() + 1;
+  if (row_.end != tokens_.size() || within(row_).size() != size
+      || within(columns_).size() != size)
+    return {};
+  for (std::size_t i = 2; i + 1 < size; i += 2)
+    if (!is_at(row_.begin + i, ",") || !is_at(columns_.begin + i, ","))
+      return {};
+  return text_of({table_.begin, columns_.end});
+}
+
+} // namespace troupe::rules::connectors

@@ -1,0 +1,128 @@
+#include "rules/connectors/kafka/kafka_action.hpp"
+
+#include "rules/connectors/failure.hpp"
+
+#include <boost/json/object.hpp>
+
+namespace troupe::rules::connectors {
+namespace {
+
+using kind = setting::kind;
+
+constexpr auto declared = joined(
+  std::to_array<setting>({
+    {"topic", kind::text_template, "The topic in Kafka.", {}, true},
+    {"message.key", kind::text_template, "None if it is missing.",
+     R"("${.clientid}")"},
+    {"message.value", kind::text_template, "${.} is the rule's output as JSON.",
+     R"("${.}")"},
+    {"message.timestamp", kind::text_template,
+     "Milliseconds; if it is missing, when the message came.",
+     R"("${.timestamp}")"},
+    {"partition_strategy", kind::text,
+     "What chooses the partition: the MQTT topic (also with random), or the "
+     "key.",
+     R"("topic")", false, "topic|key_dispatch|random"},
+    {"compression", kind::text, "Of batches.", R"("no_compression")", false,
+     "no_compression|gzip|snappy|lz4|zstd"},
+    {"kafka_headers", kind::text_template,
+     "A map of headers: ${pub_props.'User-Property'}"},
+    {"kafka_ext_headers", kind::any,
+     R"([{"kafka_ext_header_key":"from","kafka_ext_header_value":"${topic}"}])"},
+    {"kafka_header_value_encode_mode", kind::text,
+     "With json, texts in headers are quoted.", R"("none")", false,
+     "none|json"},
+  }),
+  ignored("required_acks", "max_batch_bytes", "max_inflight", "max_linger_time",
+          "max_linger_bytes", "partition_count_refresh_interval",
+          "partitions_limit", "buffer", "query_mode", "sync_query_timeout"));
+
+constexpr auto header_settings = std::to_array<setting>({
+  {"kafka_ext_header_key", kind::text_template, "Its name.", {}, true},
+  {"kafka_ext_header_value", kind::text_template, "Its value.", {}, true},
+});
+
+constexpr auto topic_rule =
+  "up to 249 letters, digits, dots, hyphens and underscores";
+
+bool is_topic(std::string_view name) {
+  return is_word(name, "._-") && name.size() <= 249 && name != "."
+         && name != "..";
+}
+
+} // namespace
+
+settings kafka_action::parameters() { return declared; }
+
+kafka_action::kafka_action(const boost::json::object& given,
+                           std::size_t size_max)
+  : topic_{parameter_template(given, "topic")},
+    key_{parameter_template(given, "message.key")},
+    value_{parameter_template(given, "message.value")},
+    timestamp_{parameter_template(given, "message.timestamp")},
+    header_map_{parameter_template(given, "kafka_headers")},
+    constant_topic_{topic_.is_constant() ? topic_.source() : ""},
+    compression_{text_of(given, "compression")},
+    by_key_{text_of(given, "partition_strategy") == "key_dispatch"},
+    headers_as_json_{text_of(given, "kafka_header_value_encode_mode")
+                     == "json"},
+    size_max_{size_max} {
+  if (topic_.is_constant() && !is_topic(constant_topic_))
+    throw bad_setting{std::string{"parameters.topic: must be "} + topic_rule};
+  if (by_key_ && key_.pieces().empty())
+    throw bad_setting{"parameters.message.key: is needed with key_dispatch"};
+  if (!header_map_.pieces().empty() && !is_one_placeholder(header_map_))
+    throw bad_setting{"parameters.kafka_headers: must be one placeholder, such "
+                      "as ${pub_props}"};
+  if (compression_ == "no_compression")
+    compression_ = "none";
+  for (const auto& item :
+       objects_of(given, "kafka_ext_headers", header_settings))
+    headers_.emplace_back(parameter_template(item, "kafka_ext_header_key"),
+                          parameter_template(item, "kafka_ext_header_value"));
+}
+
+void kafka_action::render(const sql::value& output, sql::arena& memory,
+                          record& to) const {
+  auto& parts = to.parts;
+  parts.assign(headers, std::nullopt);
+  parts[topic] = topic_.render(output, memory);
+  if (constant_topic_.empty() && !is_topic(*parts[topic]))
+    throw unfit_output{"the topic " + cited(*parts[topic]) + " is not "
+                       + topic_rule};
+  if (const auto x = value_of(key_, output, memory);
+      !is_missing(x) && !key_.pieces().empty())
+    parts[key] = sql::to_text(x);
+  else if (by_key_)
+    throw unfit_output{
+      "the key, which key_dispatch needs, is missing in the rule's output"};
+  parts[value] = value_.render(output, memory);
+  const auto time = integer_in(value_of(timestamp_, output, memory), memory);
+  parts[timestamp] = std::to_string(time > 0 ? *time : to.at.timestamp_ms());
+  add_headers(output, memory, to);
+  std::size_t size = 0;
+  for (const auto& one : parts)
+    size += one ? one->size() : 0;
+  if (size > size_max_)
+    throw unfit_output{std::to_string(size)
+                       + " bytes are more than max_message_bytes"};
+}
+
+void kafka_action::add_headers(sql::value output, sql::arena& memory,
+                               record& to) const {
+  const auto add = [&](std::string_view name, sql::value x) {
+    // A publisher must not pass its message off as a repeat of another.
+    if (x.is_undefined() || name == record_id_name)
+      return;
+    to.parts.emplace_back(name);
+    to.parts.emplace_back(headers_as_json_ ? sql::to_json(x) : sql::to_text(x));
+  };
+  if (!header_map_.pieces().empty())
+    if (const auto map = value_of(header_map_, output, memory); map.is_map())
+      for (const auto& member : map.as_map())
+        add(member.key, member.value);
+  for (const auto& [name, text] : headers_)
+    add(name.render(output, memory), value_of(text, output, memory));
+}
+
+} // namespace troupe::rules::connectors

@@ -1,0 +1,48 @@
+#pragma once
+// What an output of a rule is in Kafka: topic, key, value, time and headers.
+
+#include "rules/connectors/connector.hpp"
+#include "rules/connectors/rendering.hpp"
+
+namespace troupe::rules::connectors {
+
+class kafka_action final : public action {
+public:
+  /// Of its records. From `headers` on, names and values take turns.
+  enum part : std::uint8_t { topic, key, value, timestamp, headers };
+
+  static settings parameters();
+
+  /// @param size_max  bytes of a message.
+  /// @throws bad_setting
+  kafka_action(const boost::json::object& given, std::size_t size_max);
+
+  void render(const sql::value& output, sql::arena& memory,
+              record& to) const override;
+
+  /// Empty if it depends on the message.
+  const std::string& constant_topic() const { return constant_topic_; }
+  /// As librdkafka calls it.
+  const std::string& compression() const { return compression_; }
+  /// Records in which this is equal go to the same partition.
+  std::string_view partition_key(const record& of) const {
+    return by_key_ ? std::string_view{*of.parts[key]} : of.topic;
+  }
+
+private:
+  void add_headers(sql::value output, sql::arena& memory, record& to) const;
+
+  sql::text_template topic_;
+  sql::text_template key_;
+  sql::text_template value_;
+  sql::text_template timestamp_;
+  sql::text_template header_map_;
+  std::vector<std::pair<sql::text_template, sql::text_template>> headers_;
+  std::string constant_topic_;
+  std::string compression_;
+  bool by_key_;
+  bool headers_as_json_;
+  std::size_t size_max_;
+};
+
+} // namespace troupe::rules::connectors

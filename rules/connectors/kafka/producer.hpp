@@ -1,0 +1,62 @@
+#pragma once
+// An idempotent producer of librdkafka, with calls that block.
+
+#include "rules/connectors/failure.hpp"
+#include "rules/connectors/kafka/kafka_action.hpp"
+#include "rules/connectors/waiting.hpp"
+
+#include <librdkafka/rdkafka.h>
+#include <map>
+
+namespace troupe::rules::connectors {
+
+/// Calls throw `failure`, after which it has to be destroyed. That drops what
+/// it has queued, so a batch that is sent again neither meets copies of itself
+/// nor is overtaken by its own rest.
+///
+/// It is not shared among connections: Kafka refuses whole batches, and the
+/// records of one sink would be rejected for the fault of another's.
+class producer {
+public:
+  using properties = std::map<std::string, std::string>;
+
+  /// @param given  address, credentials and TLS, by librdkafka's names.
+  explicit producer(properties given);
+  producer(const producer&) = delete;
+  producer& operator=(const producer&) = delete;
+  ~producer();
+
+  /// Whether the cluster answers.
+  void check(const patience& limit);
+  /// Whether it has the topic of an action that names one.
+  void check(const kafka_action& of, const patience& limit);
+  void send(const kafka_action& of, std::string_view sink,
+            std::span<const record> what, const patience& limit);
+
+  /// How many of the first records of the last `send` are acknowledged.
+  std::size_t taken() const;
+  std::size_t topic_count() const { return topics_.size(); }
+
+private:
+  static void on_report(rd_kafka_t*, const rd_kafka_message_t* report,
+                        void* self);
+  static void on_error(rd_kafka_t*, int error, const char* reason, void* self);
+
+  /// Asks for it when it is first used.
+  rd_kafka_topic_t* topic(const std::string& name, const kafka_action& of,
+                          const patience& limit);
+  /// @param of  null: of the cluster.
+  void ask_for_metadata(rd_kafka_topic_t* of, const patience& limit);
+  /// @throws failure  there is no use in waiting longer.
+  void demand_hope(const patience& limit) const;
+
+  rd_kafka_t* handle_ = nullptr;
+  std::map<std::string, rd_kafka_topic_t*> topics_;
+  std::vector<bool> acknowledged_; ///< of the records of the last `send`
+  /// Why the first of them failed.
+  rd_kafka_resp_err_t error_ = RD_KAFKA_RESP_ERR_NO_ERROR;
+  std::string trouble_;  ///< with a broker, the last since all went well
+  bool refused_ = false; ///< that trouble is with credentials or certificates
+};
+
+} // namespace troupe::rules::connectors

@@ -1,0 +1,280 @@
+#include "rules/connectors/mqtt/mqtt_publisher.hpp"
+
+#include "protocol/topic.hpp"
+#include "rules/connectors/rendering.hpp"
+
+#include <map>
+
+namespace troupe::rules::connectors {
+namespace {
+
+using namespace std::chrono_literals;
+using kind = setting::kind;
+using protocol::packet_type;
+
+constexpr auto declared = std::to_array<setting>({
+  {"topic",
+   kind::text_template,
+   "At the other broker: branch/${topic}",
+   {},
+   true},
+  {"payload", kind::text_template, "${.} is the rule's output as JSON.",
+   R"("${.}")"},
+  {"qos", kind::text_template, "0, 1, 2 or ${qos}", "1"},
+  {"retain", kind::text_template, "true, false or ${flags.retain}", "false"},
+});
+
+enum part : std::uint8_t { topic, payload, qos, retain, part_count };
+
+/// MQTT 3 has no Receive Maximum. Mosquitto acknowledges and drops messages of
+/// QoS 2 when more than 20 are open.
+constexpr std::size_t mqtt_3_qos_2_maximum = 10;
+
+/// Whether valid UTF-8 has a code point for which a receiver may close the
+/// connection (MQTT 5.0, 1.5.4): a control character or a non-character.
+bool has_disallowed_code_point(std::string_view text) {
+  for (std::size_t at = 0; at < text.size();) {
+    const auto lead = static_cast<unsigned char>(text[at++]);
+    const int size = std::countl_one(lead);
+    std::uint32_t code = lead & (0x7fU >> size);
+    for (int i = 1; i < size; ++i)
+      code = code << 6 | (text[at++] & 0x3fU);
+    if (code < 0x20 || (code >= 0x7f && code <= 0x9f)
+        || (code >= 0xfdd0 && code <= 0xfdef) || (code & 0xfffe) == 0xfffe)
+      return true;
+  }
+  return false;
+}
+
+class mqtt_action final : public action {
+public:
+  explicit mqtt_action(const boost::json::object& parameters)
+    : topic_{parameter_template(parameters, "topic")},
+      payload_{parameter_template(parameters, "payload")},
+      qos_{parameter_template(parameters, "qos")},
+      retain_{parameter_template(parameters, "retain")} {
+    try { // what fails without any value is the fault of the templates
+      sql::arena memory;
+      record trial;
+      mqtt_action::render({}, memory, trial);
+    } catch (const unfit_output& mistake) {
+      throw bad_setting{std::string{"parameters."} + mistake.what()};
+    }
+  }
+
+  void render(const sql::value& output, sql::arena& memory,
+              record& to) const override {
+    to.parts.assign(part_count, std::nullopt);
+    to.parts[topic] = topic_name(output, memory);
+    to.parts[payload] = payload_.render(output, memory);
+    const auto level = value_of(qos_, output, memory);
+    const auto digit = is_missing(level) ? "1" : sql::to_text(level);
+    if (digit != "0" && digit != "1" && digit != "2")
+      throw unfit_output{"qos: must be 0, 1 or 2, not " + cited(digit)};
+    to.parts[qos] = digit;
+    const auto flag = value_of(retain_, output, memory);
+    const auto retained = is_missing(flag) ? false : boolean_in(flag);
+    if (!retained)
+      throw unfit_output{"retain: must be true or false, not "
+                         + cited(sql::to_text(flag))};
+    if (*retained)
+      to.parts[retain].emplace();
+  }
+
+private:
+  std::string topic_name(sql::value output, sql::arena& memory) const {
+    auto name = topic_.render(output, memory);
+    if (!protocol::is_valid_topic_name(name) || has_disallowed_code_point(name))
+      throw unfit_output{
+        "topic: " + cited(name)
+        + " must be UTF-8 without wildcards and control characters"};
+    // Such topics are commands to many brokers.
+    if (name.starts_with('$') && topic_.pieces().front().is_placeholder)
+      throw unfit_output{"topic: a placeholder must not let it begin with $"};
+    return name;
+  }
+
+  sql::text_template topic_;
+  sql::text_template payload_;
+  sql::text_template qos_;
+  sql::text_template retain_;
+};
+
+/// One batch on its way, as many records at a time as the Server allows.
+class transfer {
+public:
+  transfer(mqtt_client& client, const mqtt_options& options,
+           std::string_view sink, std::span<const record> what)
+    : client_{client},
+      options_{options},
+      sink_{sink},
+      what_{what},
+      window_{client.allowed().receive_maximum} {}
+
+  /// @param taken  follows the acknowledgements, so it is right after a throw.
+  void run(std::size_t& taken, const std::stop_token& stop) {
+    for (fill_window(); !open_.empty(); fill_window()) {
+      client_.flush(stop);
+      std::optional packet = client_.await({options_.request_timeout, stop});
+      for (; packet; packet = client_.next()) {
+        take_acknowledgement(*packet);
+        taken = std::min(open_.empty() ? sent_ : open_.begin()->first,
+                         first_at_qos_0_);
+      }
+    }
+    if (first_at_qos_0_ < sent_)
+      client_.ping(stop); // its answer shows that they were read
+    taken = sent_;
+    demand_success(obstacle_, "a message");
+  }
+
+private:
+  void fill_window() {
+    // From the oldest open record on, so that no identifier is in use twice.
+    while (sent_ < what_.size() && obstacle_ == protocol::reason_code::success
+           && (open_.empty() || sent_ - open_.begin()->first < window_))
+      publish_next();
+  }
+
+  void publish_next() {
+    const auto packet = packet_of(what_[sent_]);
+    obstacle_ = encode(packet);
+    if (obstacle_ != protocol::reason_code::success)
+      return;
+    if (packet.qos == protocol::qos::at_most_once) {
+      first_at_qos_0_ = std::min(first_at_qos_0_, sent_);
+    } else if (packet.qos == protocol::qos::at_least_once) {
+      open_[sent_] = packet_type::puback;
+    } else {
+      open_[sent_] = packet_type::pubrec;
+      if (!options_.is_5())
+        window_ = std::min(window_, mqtt_3_qos_2_maximum);
+    }
+    ++sent_;
+  }
+
+  protocol::publish_packet packet_of(const record& one) {
+    properties_.clear();
+    if (const auto id = record_id(sink_, one.at); !id.empty())
+      append_user_property(properties_, record_id_name, id);
+    append_user_property(properties_, origin_name, options_.origin);
+    return {
+      .topic = *one.parts[topic],
+      .payload = bytes_in(*one.parts[payload]),
+      .packet_identifier = static_cast<std::uint16_t>(sent_ % UINT16_MAX + 1),
+      .qos = std::min(static_cast<protocol::qos>(one.parts[qos]->front() - '0'),
+                      client_.allowed().maximum_qos),
+      .retain = one.parts[retain].has_value(),
+      .properties = {properties_.view()}};
+  }
+
+  /// @returns why the Server would not take it.
+  protocol::reason_code encode(const protocol::publish_packet& packet) {
+    if (packet.retain && !client_.allowed().retain_available)
+      return protocol::reason_code::retain_not_supported;
+    auto& out = client_.out();
+    const auto before = out.size();
+    encode_publish(out, packet, options_.version);
+    if (out.size() - before <= client_.allowed().maximum_packet_size)
+      return protocol::reason_code::success;
+    out.truncate(before);
+    return protocol::reason_code::packet_too_large;
+  }
+
+  void take_acknowledgement(const protocol::frame& packet) {
+    if (open_.empty() || packet.type() < packet_type::puback
+        || packet.type() > packet_type::pubcomp)
+      throw out_of_turn(packet);
+    const auto ack = well_formed(decode_ack(packet, options_.version));
+    const auto due =
+      std::find_if(open_.begin(), open_.end(), [&](const auto& x) {
+        return x.first % UINT16_MAX + 1 == ack.packet_identifier;
+      });
+    if (due == open_.end() || due->second != ack.type)
+      throw out_of_turn(packet);
+    if (ack.reason >= protocol::reason_code::unspecified_error)
+      demand_success(ack.reason,
+                     "a message to " + cited(*what_[due->first].parts[topic]));
+    if (ack.type == packet_type::pubrec) {
+      client_.acknowledge(packet_type::pubrel, ack.packet_identifier);
+      due->second = packet_type::pubcomp;
+    } else {
+      open_.erase(due);
+    }
+  }
+
+  mqtt_client& client_;
+  const mqtt_options& options_;
+  std::string_view sink_;
+  std::span<const record> what_;
+  std::size_t window_;
+  std::size_t sent_ = 0;
+  std::size_t first_at_qos_0_ = SIZE_MAX;
+  std::map<std::size_t, packet_type> open_; ///< what is due, by record
+  /// Why the next record cannot be sent.
+  protocol::reason_code obstacle_ = protocol::reason_code::success;
+  protocol::byte_buffer properties_;
+};
+
+class mqtt_publisher final : public connection {
+public:
+  explicit mqtt_publisher(const mqtt_options& options) : options_{options} {}
+
+  outcome check(std::stop_token stop) override {
+    return connected(stop, [&] { client_->ping(stop); });
+  }
+
+  outcome check(const action&, std::stop_token stop) override {
+    return check(stop);
+  }
+
+  outcome send(const action&, std::string_view sink,
+               std::span<const record> what, std::stop_token stop) override {
+    std::size_t taken = 0;
+    auto result = connected(stop, [&] {
+      transfer{*client_, options_, sink, what}.run(taken, stop);
+    });
+    result.taken = taken;
+    return result;
+  }
+
+private:
+  /// Nobody pings between calls, so the Server may have given up meanwhile.
+  bool is_alive() {
+    bool quiet = false;
+    if (client_ && client_->idle() < client_->allowed().keep_alive)
+      attempt([&] { quiet = !client_->read({0ms, {}}); });
+    return quiet;
+  }
+
+  outcome connected(const std::stop_token& stop,
+                    const std::function<void()>& work) {
+    auto result = attempt([&] {
+      if (!is_alive())
+        client_.emplace(
+          options_, options_.clientid_prefix + "-" + unique_name(), 0s, stop);
+      work();
+    });
+    if (result.what != outcome::kind::done)
+      client_.reset();
+    return result;
+  }
+
+  const mqtt_options& options_;
+  std::optional<mqtt_client> client_;
+};
+
+} // namespace
+
+settings mqtt_action_parameters() { return declared; }
+
+std::unique_ptr<action>
+make_mqtt_action(const boost::json::object& parameters) {
+  return std::make_unique<mqtt_action>(parameters);
+}
+
+std::unique_ptr<connection> open_mqtt_publisher(const mqtt_options& options) {
+  return std::make_unique<mqtt_publisher>(options);
+}
+
+} // namespace troupe::rules::connectors

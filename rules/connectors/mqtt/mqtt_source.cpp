@@ -1,0 +1,248 @@
+#include "rules/connectors/mqtt/mqtt_source.hpp"
+
+#include "protocol/topic.hpp"
+#include "rules/connectors/rendering.hpp"
+
+#include <set>
+
+namespace troupe::rules::connectors {
+namespace {
+
+using namespace std::chrono_literals;
+using kind = setting::kind;
+using protocol::packet_type;
+
+constexpr auto declared = std::to_array<setting>({
+  {"topic",
+   kind::text,
+   "The filter to subscribe to at the other broker.",
+   {},
+   true},
+  {.name = "qos",
+   .type = kind::integer,
+   .help = "Of the subscription.",
+   .otherwise = "1",
+   .most = 2},
+  {"local.topic", kind::text_template,
+   "Where messages are published here; empty: only rules get them.",
+   R"("${topic}")"},
+  {"no_local", kind::boolean,
+   "Leave out what actions of the same origin have sent there.", "true"},
+  {.name = "session_expiry_interval",
+   .type = kind::duration,
+   .help =
+     "How long the other broker is to keep messages while this one is away.",
+   .otherwise = R"("7d")",
+   .least = 1'000,
+   .most = std::int64_t{UINT32_MAX} * 1'000},
+});
+
+/// What a source asks for, and where it puts it.
+struct subscription {
+  explicit subscription(const boost::json::object& parameters)
+    : filter{text_of(parameters, "topic")},
+      local_topic{parameter_template(parameters, "local.topic")},
+      no_local{boolean_of(parameters, "no_local")} {
+    const auto parsed = protocol::parse_subscription_filter(filter);
+    if (!parsed)
+      throw bad_setting{"parameters.topic: must be a topic filter, such as "
+                        "plant/+/state or plant/#"};
+    for (const auto& piece : local_topic.pieces())
+      if (piece.is_placeholder && piece.text != "topic"
+          && piece.text != ".topic")
+        throw bad_setting{
+          "parameters.local.topic: knows only ${topic}; a rule can do more"};
+    if (!local_topic.pieces().empty() && local_topic_of("any").empty())
+      throw bad_setting{
+        "parameters.local.topic: must have no wildcard and not begin with $"};
+    options = {
+      .maximum_qos = static_cast<protocol::qos>(integer_of(parameters, "qos")),
+      .no_local =
+        no_local && parsed.value().share_name.empty(), // [MQTT-3.8.3-4]
+      .retain_as_published = true,
+      .handling = protocol::retain_handling::send_on_new_subscription};
+  }
+
+  /// Empty if there is none: topics with `$` are this broker's own.
+  std::string local_topic_of(std::string_view topic) const {
+    std::string name;
+    for (const auto& piece : local_topic.pieces())
+      name += piece.is_placeholder ? topic : piece.text;
+    return protocol::is_valid_topic_name(name) && !name.starts_with('$') ? name
+                                                                         : "";
+  }
+
+  std::string filter;
+  sql::text_template local_topic;
+  bool no_local;
+  protocol::subscription_options options;
+};
+
+/// A source for as long as one connection lasts.
+class receiver {
+public:
+  receiver(mqtt_client& client, const mqtt_options& options,
+           const subscription& wanted)
+    : client_{client},
+      options_{options},
+      wanted_{wanted} {}
+
+  void run(const std::function<void()>& ready, const source::taker& take,
+           const std::stop_token& stop) {
+    subscribe(stop);
+    while (!stop.stop_requested()) {
+      while (const auto packet = client_.next()) {
+        handle(*packet);
+        if (packet->type() == packet_type::suback)
+          ready();
+      }
+      if (!arrivals_.empty() && !take(arrivals_))
+        throw unavailable("this broker cannot store the messages now");
+      arrivals_.clear();
+      client_.flush(stop); // only now do their acknowledgements leave
+      wait_for_more(stop);
+    }
+  }
+
+private:
+  /// Also with Session Present: the last run may have ended just before this.
+  void subscribe(const std::stop_token& stop) {
+    protocol::subscription_request request{wanted_.filter, wanted_.options};
+    if (!options_.is_5())
+      request.options = {.maximum_qos = wanted_.options.maximum_qos};
+    encode_subscribe(client_.out(),
+                     {.packet_identifier = 1, .filters = {&request, 1}},
+                     options_.version);
+    client_.flush(stop);
+    answer_is_due_ = true;
+  }
+
+  void wait_for_more(const std::stop_token& stop) {
+    if (client_.idle()
+        >= std::chrono::milliseconds{client_.allowed().keep_alive} / 2) {
+      encode_pingreq(client_.out());
+      client_.flush(stop);
+      answer_is_due_ = true;
+    }
+    const bool came =
+      client_.read({answer_is_due_ ? options_.request_timeout : 250ms, stop});
+    if (!came && answer_is_due_ && !stop.stop_requested())
+      throw unavailable(options_.server.text() + " does not answer in time");
+    // TLS gives a record at a time, and each `take` waits for the disk.
+    for (int more = 0; came && options_.tls.enable && more < 100; ++more)
+      if (!client_.read({0ms, stop}))
+        break;
+  }
+
+  void handle(const protocol::frame& packet) {
+    switch (packet.type()) {
+    case packet_type::publish:
+      return on_publish(packet);
+    case packet_type::pubrel:
+      return on_pubrel(packet);
+    case packet_type::suback:
+      on_suback(packet);
+      [[fallthrough]];
+    case packet_type::pingresp:
+      answer_is_due_ = false;
+      return;
+    default:
+      throw out_of_turn(packet);
+    }
+  }
+
+  void on_suback(const protocol::frame& packet) const {
+    protocol::reason_code granted = protocol::reason_code::unspecified_error;
+    well_formed(decode_suback(packet, options_.version, {&granted, 1}));
+    demand_success(granted, "the subscription to " + cited(wanted_.filter));
+  }
+
+  void on_pubrel(const protocol::frame& packet) {
+    const auto id =
+      well_formed(decode_ack(packet, options_.version)).packet_identifier;
+    unreleased_.erase(id);
+    client_.acknowledge(packet_type::pubcomp, id);
+  }
+
+  void on_publish(const protocol::frame& packet) {
+    std::uint32_t identifiers[8];
+    const auto message = well_formed(
+      decode_publish_from_server(packet, options_.version, identifiers));
+    if (message.topic_alias != 0)
+      throw unavailable(
+        "the other broker sends a Topic Alias, which it was not allowed");
+    if (message.qos == protocol::qos::at_least_once)
+      client_.acknowledge(packet_type::puback, message.packet_identifier);
+    if (message.qos == protocol::qos::exactly_once) {
+      client_.acknowledge(packet_type::pubrec, message.packet_identifier);
+      if (!unreleased_.insert(message.packet_identifier).second)
+        return;
+    }
+    std::string properties;
+    for (const auto run : message.properties)
+      properties += text_in(run);
+    if (!wanted_.no_local || !is_ours(properties))
+      arrivals_.push_back(
+        {std::string{message.topic}, wanted_.local_topic_of(message.topic),
+         std::string{text_in(message.payload)}, std::move(properties),
+         static_cast<std::uint8_t>(message.qos), message.retain, message.dup,
+         message.message_expiry_interval});
+  }
+
+  /// No Local alone would not do: actions are other Clients than the source.
+  bool is_ours(std::string_view properties) const {
+    bool found = false;
+    protocol::for_each_user_property(
+      bytes_in(properties), [&](auto name, auto value) {
+        found = found || (name == origin_name && value == options_.origin);
+      });
+    return found;
+  }
+
+  mqtt_client& client_;
+  const mqtt_options& options_;
+  const subscription& wanted_;
+  std::vector<arrival> arrivals_;
+  /// Of QoS 2. Not kept for the next connection: another node may have the
+  /// session between, and a new message would be taken for a repeat.
+  std::set<std::uint16_t> unreleased_;
+  bool answer_is_due_ = false; ///< SUBACK or PINGRESP
+};
+
+class mqtt_source final : public source {
+public:
+  mqtt_source(const mqtt_options& options,
+              const boost::json::object& parameters, std::string_view name)
+    : options_{options},
+      wanted_{parameters},
+      client_id_{options.clientid_prefix + "-"
+                 + fingerprint(std::string{name} + " " + wanted_.filter)},
+      session_expiry_{duration_of(parameters, "session_expiry_interval") / 1s} {
+  }
+
+  outcome run(const std::function<void()>& ready, const taker& take,
+              std::stop_token stop) override {
+    return attempt([&] {
+      mqtt_client client{options_, client_id_, session_expiry_, stop};
+      receiver{client, options_, wanted_}.run(ready, take, stop);
+    });
+  }
+
+private:
+  const mqtt_options& options_;
+  subscription wanted_;
+  std::string client_id_;
+  std::chrono::seconds session_expiry_;
+};
+
+} // namespace
+
+settings mqtt_source_parameters() { return declared; }
+
+std::unique_ptr<source> make_mqtt_source(const mqtt_options& options,
+                                         const boost::json::object& parameters,
+                                         std::string_view name) {
+  return std::make_unique<mqtt_source>(options, parameters, name);
+}
+
+} // namespace troupe::rules::connectors

@@ -1,0 +1,157 @@
+// MySQL and MariaDB, by what both of them know: a batch is one transaction of
+// prepared statements with many rows.
+
+#include "rules/connectors/connector_types.hpp"
+#include "rules/connectors/failure.hpp"
+#include "rules/connectors/mysql/mysql_client.hpp"
+
+namespace troupe::rules::connectors {
+namespace {
+
+constexpr std::size_t rows_per_insert = 250;
+/// Bytes that the protocol adds to a parameter, and to a request, at most.
+constexpr std::size_t overhead = 16;
+
+std::size_t size_on_wire(const record& one) {
+  std::size_t size = overhead;
+  for (const auto& part : one.parts)
+    size += overhead + (part ? part->size() : 0);
+  return size;
+}
+
+class mysql_session final : public database_session {
+public:
+  mysql_session(const database_options& options, const patience& limit)
+    : table_{options.cursor_table},
+      timeout_s_{std::to_string(
+        std::chrono::ceil<std::chrono::seconds>(options.request_timeout)
+          .count())},
+      client_{options, limit} {
+    const auto answer =
+      client_.query("SET autocommit = 1, lock_wait_timeout = " + timeout_s_
+                      + ", innodb_lock_wait_timeout = " + timeout_s_
+                      + "; SELECT @@max_allowed_packet",
+                    limit);
+    packet_max_ = std::stoull(answer.at(0).at(0));
+  }
+
+  void ping(const patience& limit) override { client_.query("DO 1", limit); }
+
+  void examine(const sql_action& statement, const patience& limit) override {
+    client_.prepare(statement.text(), limit);
+    if (const auto path = statement.table_path(); !path.empty())
+      has_table({path.begin(), path.end()}, limit);
+  }
+
+  void provide_cursor_table(const patience& limit) override {
+    if (!has_table(split(table_, '.'), limit))
+      client_.query(create_cursor_table(table_) + " ENGINE = InnoDB", limit);
+  }
+
+  void begin(const sql_action& statement, cursors& at,
+             const patience& limit) override {
+    if (!client_.is_prepared(statement.text()))
+      examine(statement, limit);
+    // The server has to let go of the cursors of a node that has vanished.
+    auto sql = "SET wait_timeout = " + timeout_s_ + "; START TRANSACTION";
+    if (!at.empty())
+      sql += ";" + upsert(at) + "item = item";
+    // Each by its key: a scan would lock the rows of other connections.
+    for (const auto& condition : at.conditions())
+      sql += std::string{"; SELECT "} + cursors::columns + " FROM " + table_
+             + " WHERE " + condition + " FOR UPDATE";
+    for (const auto& row : client_.query(sql, limit))
+      at.load(row);
+  }
+
+  void commit(const sql_action& statement, records fresh, const cursors& at,
+              const patience& limit) override {
+    while (!fresh.empty()) {
+      const auto rows = rows_that_fit(statement, fresh);
+      client_.execute(statement.text(rows), fresh.first(rows), limit);
+      fresh = fresh.subspan(rows);
+    }
+    std::string store;
+    if (!at.empty())
+      store = upsert(at)
+              + "sequence = VALUES(sequence), item = VALUES(item), "
+                "received_ms = VALUES(received_ms);";
+    client_.query(store + "COMMIT; SET wait_timeout = DEFAULT", limit);
+  }
+
+  void roll_back(const patience& limit) override {
+    client_.query("ROLLBACK; SET wait_timeout = DEFAULT", limit);
+  }
+
+private:
+  /// @throws failure  also if its engine would keep half of a batch.
+  bool has_table(const std::vector<std::string_view>& path,
+                 const patience& limit) {
+    const auto found = client_.query(
+      "SELECT engine, transactions FROM information_schema.tables LEFT JOIN "
+      "information_schema.engines USING (engine) WHERE table_schema = "
+        + (path.size() > 1 ? client_.quoted(path.front()) : "DATABASE()")
+        + " AND table_name = " + client_.quoted(path.back()),
+      limit);
+    if (!found.empty() && found[0].at(1) == "NO")
+      throw misconfigured("the engine " + found[0][0]
+                          + " has no transactions; ALTER TABLE "
+                          + std::string{path.back()} + " ENGINE = InnoDB");
+    return !found.empty();
+  }
+
+  std::string upsert(const cursors& at) const {
+    return "INSERT INTO " + table_ + " (" + cursors::columns + ") VALUES "
+           + at.values() + " ON DUPLICATE KEY UPDATE ";
+  }
+
+  // A server that gets too large a request hangs up, as if it were away.
+  std::size_t rows_that_fit(const sql_action& statement, records rest) const {
+    const auto most =
+      std::min({rows_per_insert, statement.rows_max(), rest.size()});
+    std::size_t rows = 0;
+    for (std::size_t size = 0; rows < most; ++rows) {
+      size += size_on_wire(*rest[rows]);
+      if (size > packet_max_)
+        break;
+    }
+    if (rows == 0)
+      throw rejected("the row is larger than the server's max_allowed_packet, "
+                     + std::to_string(packet_max_) + " bytes");
+    return rows;
+  }
+
+  std::string table_; ///< of the cursors
+  std::string timeout_s_;
+  mysql_client client_;
+  std::size_t packet_max_ = 0;
+};
+
+std::unique_ptr<database_session> log_in(const database_options& options,
+                                         const patience& limit) {
+  return std::make_unique<mysql_session>(options, limit);
+}
+
+std::unique_ptr<connector> make(const boost::json::object& checked) {
+  database_options options{checked, 3306};
+  const auto& name = options.tls.server_name;
+  if (options.tls.verify && !name.empty() && name != options.server.host)
+    throw bad_setting{
+      "ssl.server_name_indication: MySQL's certificate is "
+      "compared with the host of `server`; write the name there"};
+  return make_database_connector(std::move(options), sql_dialect::mysql,
+                                 log_in);
+}
+
+} // namespace
+
+connector_type mysql_type() {
+  return {.name = "mysql",
+          .title = "MySQL, MariaDB",
+          .connector_settings = database_settings,
+          .action_parameters = database_parameters,
+          .batch_size = 2'000,
+          .make = make};
+}
+
+} // namespace troupe::rules::connectors

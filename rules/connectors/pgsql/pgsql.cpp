@@ -1,0 +1,246 @@
+// PostgreSQL: a batch is one transaction of two round trips, three with COPY.
+
+#include "rules/connectors/connector_types.hpp"
+#include "rules/connectors/failure.hpp"
+#include "rules/connectors/pgsql/pgsql_client.hpp"
+
+#include <cstring>
+
+namespace troupe::rules::connectors {
+namespace {
+
+constexpr Oid bytea_oid = 17;
+constexpr std::size_t rows_per_insert = 50;
+/// Bytes; the server reads one piece while the next is made.
+constexpr std::size_t copy_piece_size = 32 << 10;
+
+// The server has to let go of the cursors of a node that has vanished, and a
+// commit that it acknowledges has to be on its disk.
+constexpr auto set_up_transaction = R"(
+  SELECT set_config('statement_timeout', $1, true),
+    set_config('idle_in_transaction_session_timeout', $1, true),
+    set_config('tcp_user_timeout', $1, true),
+    set_config('tcp_keepalives_idle', '10', true),
+    set_config('tcp_keepalives_interval', '5', true),
+    CASE current_setting('synchronous_commit')
+      WHEN 'off' THEN set_config('synchronous_commit', 'local', true) END)";
+
+// Rules (views have one) and triggers on INSERT (bit 4) other than BEFORE (2)
+// EACH ROW (1) could tell many rows in a statement from one. COPY needs a real
+// table without row security.
+constexpr auto ways_into_table = R"(
+  SELECT NOT relhasrules AND NOT EXISTS (SELECT FROM pg_trigger
+      WHERE tgrelid = c.oid AND NOT tgisinternal AND tgtype & 7 IN (4, 5, 6)),
+    relkind IN ('r', 'p') AND NOT relrowsecurity
+  FROM pg_class c WHERE oid = to_regclass($1))";
+
+std::vector<std::string> row_of(const pgsql_result& result, int row) {
+  std::vector<std::string> fields(PQnfields(result.get()));
+  for (int i = 0; i < std::ssize(fields); ++i)
+    fields[i] = PQgetvalue(result.get(), row, i);
+  return fields;
+}
+
+bool is_true(const pgsql_result& result, int column) {
+  const auto* value = PQgetvalue(result.get(), 0, column);
+  return value != nullptr && *value == 't';
+}
+
+void append_copy_bytes(std::string& out, const std::string& bytes) {
+  out += "\\\\x";
+  for (const unsigned char byte : bytes) {
+    out += "0123456789abcdef"[byte >> 4];
+    out += "0123456789abcdef"[byte & 15];
+  }
+}
+
+void append_copy_text(std::string& out, const std::string& text) {
+  constexpr std::string_view special{"\\\t\n\r\0", 5};
+  constexpr const char* escaped[] = {"\\\\", "\\t", "\\n", "\\r", "\\000"};
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const auto plain = std::strcspn(text.c_str() + at, special.data());
+    out.append(text, at, plain);
+    at += plain;
+    if (at < text.size())
+      out += escaped[special.find(text[at])];
+  }
+}
+
+class pgsql_session final : public database_session {
+public:
+  pgsql_session(const database_options& options, const patience& limit)
+    : options_{options},
+      client_{options, limit} {}
+
+  void ping(const patience& limit) override {
+    client_.query("SELECT 1");
+    client_.results(limit);
+  }
+
+  void examine(const sql_action& statement, const patience& limit) override {
+    set_up(options_.connect_timeout);
+    client_.prepare(statement.text());
+    client_.results(limit);
+  }
+
+  void provide_cursor_table(const patience& limit) override {
+    query("SELECT to_regclass($1) IS NOT NULL", options_.cursor_table);
+    if (is_true(client_.results(limit).front(), 0))
+      return;
+    // IF NOT EXISTS fails when two say it at once.
+    client_.query("BEGIN");
+    query("SELECT pg_advisory_xact_lock(hashtext($1))", options_.cursor_table);
+    client_.query(create_cursor_table(options_.cursor_table));
+    client_.query("COMMIT");
+    client_.results(limit);
+  }
+
+  void begin(const sql_action& statement, cursors& at,
+             const patience& limit) override {
+    client_.query("BEGIN ISOLATION LEVEL READ COMMITTED");
+    set_up(options_.request_timeout);
+    // This locks the table: what is learnt of it holds until the commit.
+    client_.prepare(statement.text());
+    const auto types = client_.describe_prepared();
+    const bool is_insert = statement.rows_max() > 1;
+    const auto ways = is_insert ? query(ways_into_table, statement.table()) : 0;
+    if (!at.empty())
+      client_.query(lock_cursors(at));
+    const auto results = client_.results(limit);
+
+    takes_many_rows_ = is_insert && is_true(results[ways], 0);
+    takes_copy_ = takes_many_rows_ && is_true(results[ways], 1);
+    is_bytea_.resize(statement.parameter_count());
+    for (int i = 0; i < std::ssize(is_bytea_); ++i)
+      is_bytea_[i] = PQparamtype(results[types].get(), i) == bytea_oid;
+    for (int i = 0; !at.empty() && i < PQntuples(results.back().get()); ++i)
+      at.load(row_of(results.back(), i));
+  }
+
+  void commit(const sql_action& statement, records fresh, const cursors& at,
+              const patience& limit) override {
+    const auto store = at.empty() ? "" : store_cursors(at);
+    const auto target = takes_copy_ ? statement.copy_target() : "";
+    if (target.empty()) {
+      execute(statement, fresh);
+      client_.query(store);
+      client_.query("COMMIT");
+      client_.results(limit);
+    } else {
+      client_.begin_copy("COPY " + target + " FROM STDIN;" + store + ";COMMIT",
+                         limit);
+      copy(fresh);
+      client_.end_copy(limit);
+    }
+  }
+
+  void roll_back(const patience& limit) override {
+    client_.query("ROLLBACK");
+    client_.results(limit);
+  }
+
+private:
+  std::size_t query(const char* sql, const std::optional<std::string>& value) {
+    pgsql_arguments with;
+    with.add(value, false);
+    return client_.query(sql, with);
+  }
+
+  void set_up(std::chrono::milliseconds timeout) {
+    query(set_up_transaction, std::to_string(timeout.count()));
+  }
+
+  std::string upsert(const cursors& at) const {
+    return "INSERT INTO " + options_.cursor_table + " AS c (" + cursors::columns
+           + ") VALUES " + at.values()
+           + " ON CONFLICT (sink, shard) DO UPDATE SET ";
+  }
+
+  // SELECT FOR UPDATE would not lock a row that is not there yet.
+  std::string lock_cursors(const cursors& at) const {
+    return upsert(at) + "item = c.item RETURNING " + cursors::columns;
+  }
+
+  std::string store_cursors(const cursors& at) const {
+    return upsert(at)
+           + "sequence = excluded.sequence, item = excluded.item, "
+             "received_ms = excluded.received_ms";
+  }
+
+  void execute(const sql_action& statement, records rest) {
+    const auto most =
+      takes_many_rows_ ? std::min(rows_per_insert, statement.rows_max()) : 1;
+    for (std::size_t prepared_rows = 0; !rest.empty();) {
+      const auto rows = std::min(most, rest.size());
+      if (std::exchange(prepared_rows, rows) != rows)
+        client_.prepare(statement.text(rows));
+      pgsql_arguments with;
+      for (const auto* one : rest.first(rows))
+        for (std::size_t i = 0; i < one->parts.size(); ++i)
+          with.add(one->parts[i], is_bytea_[i]);
+      client_.execute_prepared(with);
+      rest = rest.subspan(rows);
+    }
+  }
+
+  void copy(records fresh) {
+    std::string lines;
+    for (const auto* one : fresh) {
+      append_line(lines, *one);
+      if (lines.size() >= copy_piece_size) {
+        client_.copy(lines);
+        lines.clear();
+      }
+    }
+    client_.copy(lines);
+  }
+
+  void append_line(std::string& out, const record& one) const {
+    for (std::size_t i = 0; i < one.parts.size(); ++i) {
+      if (!one.parts[i])
+        out += "\\N";
+      else if (is_bytea_[i])
+        append_copy_bytes(out, *one.parts[i]);
+      else
+        append_copy_text(out, *one.parts[i]);
+      out += i + 1 < one.parts.size() ? '\t' : '\n';
+    }
+  }
+
+  const database_options& options_;
+  pgsql_client client_;
+  // What `begin` has learnt of the statement and its table.
+  std::vector<bool> is_bytea_; ///< by parameter
+  bool takes_many_rows_ = false;
+  bool takes_copy_ = false;
+};
+
+std::unique_ptr<database_session> log_in(const database_options& options,
+                                         const patience& limit) {
+  return std::make_unique<pgsql_session>(options, limit);
+}
+
+std::unique_ptr<connector> make(const boost::json::object& checked) {
+  return make_database_connector({checked, 5432}, sql_dialect::postgresql,
+                                 log_in);
+}
+
+} // namespace
+
+connector_type pgsql_type() {
+  return {.name = "pgsql",
+          .title = "PostgreSQL",
+          .connector_settings = database_settings,
+          .action_parameters = database_parameters,
+          .batch_size = 5'000,
+          .make = make};
+}
+
+connector_type timescale_type() {
+  auto type = pgsql_type();
+  type.name = "timescale";
+  type.title = "TimescaleDB";
+  return type;
+}
+
+} // namespace troupe::rules::connectors

@@ -1,0 +1,208 @@
+#include "rules/connectors/pgsql/pgsql_client.hpp"
+
+#include "rules/connectors/database/error_codes.hpp"
+#include "rules/connectors/failure.hpp"
+
+#include <openssl/x509.h>
+
+#include <poll.h>
+
+namespace troupe::rules::connectors {
+namespace {
+
+/// Where no file is named, libpq takes one from the home of the broker's user.
+constexpr auto no_file = "/dev/null/none";
+
+std::string first_line(std::string_view text) {
+  return std::string{text.substr(0, text.find('\n'))};
+}
+
+const char* or_else(const std::string& text, const char* otherwise) {
+  return text.empty() ? otherwise : text.c_str();
+}
+
+PGconn* start_connecting(const database_options& options,
+                         const std::string& address) {
+  const auto& tls = options.tls;
+  const auto port = std::to_string(options.server.port);
+  const auto* tls_mode = tls.verify ? "verify-full" : "require";
+  const auto* trusted = or_else(tls.cacertfile, X509_get_default_cert_file());
+  const std::pair<const char*, const char*> given[] = {
+    {"host", or_else(tls.server_name, options.server.host.c_str())},
+    {"hostaddr", address.c_str()},
+    {"port", port.c_str()},
+    {"dbname", options.database.c_str()},
+    {"user", options.username.c_str()},
+    {"password", options.password.c_str()},
+    {"passfile", no_file},
+    {"application_name", "troupe"},
+    {"client_encoding", "UTF8"},
+    {"gssencmode", "disable"},
+    {"sslmode", tls.enable ? tls_mode : "disable"},
+    {"sslrootcert", tls.verify ? trusted : no_file},
+    {"sslcert", or_else(tls.certfile, no_file)},
+    {"sslkey", or_else(tls.keyfile, no_file)},
+    {nullptr, nullptr},
+  };
+  std::vector<const char*> keywords, values;
+  for (const auto& [keyword, value] : given) {
+    keywords.push_back(keyword);
+    values.push_back(value);
+  }
+  return PQconnectStartParams(keywords.data(), values.data(), 0);
+}
+
+// A log-in has no result with fields; the verbose message has the SQLSTATE.
+failure failure_of_log_in(const PGconn* link) {
+  const auto reason = first_line(PQerrorMessage(link));
+  for (const auto* sign : {":  28", ":  3D", ":  42", "certificate", "key file",
+                           "does not support SSL", "no password supplied"})
+    if (reason.find(sign) != std::string::npos)
+      return misconfigured(reason);
+  return unavailable(reason);
+}
+
+void throw_if_error(const pgsql_result& result) {
+  if (PQresultStatus(result.get()) != PGRES_FATAL_ERROR)
+    return;
+  const auto* sqlstate = PQresultErrorField(result.get(), PG_DIAG_SQLSTATE);
+  throw failure{kind_of_pgsql_error(sqlstate != nullptr ? sqlstate : ""),
+                first_line(PQresultErrorMessage(result.get()))};
+}
+
+} // namespace
+
+void pgsql_arguments::add(const std::optional<std::string>& value,
+                          bool binary) {
+  // libpq would cut the text there.
+  if (value && !binary && value->find('\0') != std::string::npos)
+    throw rejected("a value has a zero byte, which only a bytea can hold");
+  values.push_back(value ? value->c_str() : nullptr);
+  lengths.push_back(value ? static_cast<int>(value->size()) : 0);
+  formats.push_back(binary ? 1 : 0);
+}
+
+pgsql_client::pgsql_client(const database_options& options,
+                           const patience& limit) {
+  const auto addresses = resolve(options.server.host, limit);
+  auto left = std::ssize(addresses);
+  for (const auto& address : addresses) {
+    try {
+      // An address that is silent must leave time for the others.
+      connect(options, address,
+              {options.connect_timeout / std::ssize(addresses), limit.stop});
+      return;
+    } catch (const failure& failed) {
+      if (--left == 0 || failed.kind != outcome::kind::unavailable)
+        throw;
+    }
+  }
+}
+
+void pgsql_client::connect(const database_options& options,
+                           const std::string& address, const patience& limit) {
+  link_.reset(start_connecting(options, address));
+  auto* link = link_.get();
+  PQsetErrorVerbosity(link, PQERRORS_VERBOSE);
+  PQsetNoticeReceiver(
+    link, [](void*, const PGresult*) {}, nullptr);
+  for (auto state = PGRES_POLLING_WRITING; state != PGRES_POLLING_OK;
+       state = PQconnectPoll(link)) {
+    if (PQstatus(link) == CONNECTION_BAD)
+      throw failure_of_log_in(link);
+    const short event = state == PGRES_POLLING_READING ? POLLIN : POLLOUT;
+    if (wait_for(PQsocket(link), event, limit) == 0)
+      throw unavailable(options.server.text() + " does not answer in time");
+  }
+  demand(PQsetnonblocking(link, 1) == 0);
+}
+
+std::size_t pgsql_client::query(const std::string& sql,
+                                const pgsql_arguments& with) {
+  return queued(PQsendQueryParams(
+    pipeline(), sql.c_str(), static_cast<int>(with.values.size()), nullptr,
+    with.values.data(), with.lengths.data(), with.formats.data(), 0));
+}
+
+std::size_t pgsql_client::prepare(const std::string& sql) {
+  return queued(PQsendPrepare(pipeline(), "", sql.c_str(), 0, nullptr));
+}
+
+std::size_t pgsql_client::describe_prepared() {
+  return queued(PQsendDescribePrepared(pipeline(), ""));
+}
+
+std::size_t pgsql_client::execute_prepared(const pgsql_arguments& with) {
+  return queued(PQsendQueryPrepared(
+    pipeline(), "", static_cast<int>(with.values.size()), with.values.data(),
+    with.lengths.data(), with.formats.data(), 0));
+}
+
+std::vector<pgsql_result> pgsql_client::results(const patience& limit) {
+  demand(PQpipelineSync(link_.get()) == 1);
+  std::vector<pgsql_result> all;
+  for (; queued_ > 0; --queued_) {
+    all.push_back(next_result(limit));
+    demand(all.back() && !next_result(limit));
+  }
+  demand(PQresultStatus(next_result(limit).get()) == PGRES_PIPELINE_SYNC
+         && PQexitPipelineMode(link_.get()) == 1);
+  std::for_each(all.begin(), all.end(), throw_if_error);
+  return all;
+}
+
+void pgsql_client::begin_copy(const std::string& sql, const patience& limit) {
+  demand(PQsendQuery(link_.get(), sql.c_str()) == 1);
+  while (const auto result = next_result(limit)) {
+    throw_if_error(result);
+    if (PQresultStatus(result.get()) == PGRES_COPY_IN)
+      return;
+  }
+}
+
+void pgsql_client::copy(std::string_view data) {
+  demand(PQputCopyData(link_.get(), data.data(), static_cast<int>(data.size()))
+         == 1);
+}
+
+void pgsql_client::end_copy(const patience& limit) {
+  demand(PQputCopyEnd(link_.get(), nullptr) == 1);
+  std::vector<pgsql_result> all;
+  while (auto result = next_result(limit)) {
+    demand(PQresultStatus(result.get()) != PGRES_COPY_IN); // it would repeat
+    all.push_back(std::move(result));
+  }
+  std::for_each(all.begin(), all.end(), throw_if_error);
+}
+
+PGconn* pgsql_client::pipeline() {
+  demand(PQenterPipelineMode(link_.get()) == 1);
+  return link_.get();
+}
+
+std::size_t pgsql_client::queued(int sent) {
+  demand(sent == 1);
+  return queued_++;
+}
+
+pgsql_result pgsql_client::next_result(const patience& limit) {
+  auto* link = link_.get();
+  for (;;) {
+    const int unsent = PQflush(link); // it reads as well
+    demand(unsent >= 0);
+    if (PQisBusy(link) == 0 && unsent == 0)
+      return {PQgetResult(link), PQclear};
+    const short events = unsent == 0 ? POLLIN : POLLIN | POLLOUT;
+    if (wait_for(PQsocket(link), events, limit) == 0)
+      limit.demand();
+    demand(PQconsumeInput(link) == 1);
+  }
+}
+
+void pgsql_client::demand(bool success) const {
+  if (!success)
+    throw unavailable("the connection has ended: "
+                      + first_line(PQerrorMessage(link_.get())));
+}
+
+} // namespace troupe::rules::connectors

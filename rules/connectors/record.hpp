@@ -1,0 +1,51 @@
+#pragma once
+// One output of a rule on its way to a target.
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::rules::connectors {
+
+/// Where a record comes from: the same each time that it is sent.
+struct position {
+  std::uint16_t shard = 0;
+  std::uint32_t item = 0; ///< among the outputs of one message (FOREACH)
+  /// Of the message in its shard; 0: it was not stored, and has no position.
+  std::uint64_t sequence = 0;
+  /// When the message was received, in milliseconds of the shard's time. After
+  /// a backup was restored sequences are given again, but later.
+  std::int64_t received_ms = 0;
+  std::int64_t clock_lead_ms = 0; ///< as `protocol::origin` has it
+
+  /// The same moment by the wall clock.
+  std::int64_t timestamp_ms() const { return received_ms + clock_lead_ms; }
+  /// By the clock that is ahead. The shard's time is behind after an old backup
+  /// was restored, the wall clock after it was put back.
+  std::int64_t later_ms() const {
+    return std::max(received_ms, timestamp_ms());
+  }
+};
+
+struct record {
+  position at;
+  /// Of the message; records of one topic keep their order. Borrowed for as
+  /// long as the record lives.
+  std::string_view topic;
+  /// What the action has made of the output; nullopt: missing, NULL.
+  std::vector<std::optional<std::string>> parts;
+  /// The greatest `later_ms` of this message and of those that were read before
+  /// it in its shard, also of those that have led to no record.
+  std::int64_t latest_ms = 0;
+};
+
+/// What a target knows a repeated record by:
+/// `SINK-SHARD-SEQUENCE-ITEM-RECEIVED_MS`. Empty for one without a position.
+std::string record_id(std::string_view sink, const position& at);
+/// Of the header or property that carries it.
+inline constexpr std::string_view record_id_name = "troupe-id";
+
+} // namespace troupe::rules::connectors

@@ -1,0 +1,33 @@
+#pragma once
+// The command that Redis gets for each record.
+
+#include "rules/connectors/connector.hpp"
+#include "rules/sql/text_template.hpp"
+
+namespace troupe::rules::connectors {
+
+/// The parts of a record are the command's name and its arguments.
+class redis_action final : public action {
+public:
+  /// @throws bad_setting
+  explicit redis_action(const std::vector<std::string>& command_template);
+
+  void render(const sql::value& output, sql::arena& memory,
+              record& to) const override;
+
+  /// In capitals.
+  const std::string& name() const { return name_; }
+  /// Whose fault it is if Redis answers this command with `error`.
+  outcome::kind kind_of(std::string_view error) const;
+
+private:
+  std::string name_;
+  std::vector<sql::text_template> arguments_;
+  /// The argument with which pairs of field and value begin, if any does.
+  std::size_t first_field_;
+};
+
+/// Of an answer to a command that carries no record.
+outcome::kind kind_of_redis_error(std::string_view error);
+
+} // namespace troupe::rules::connectors

@@ -1,0 +1,38 @@
+#pragma once
+// Requests to Redis and their replies. hiredis writes and reads the bytes, and
+// our stream carries them: its own sockets have no TLS.
+
+#include "rules/connectors/record.hpp"
+#include "rules/connectors/stream.hpp"
+
+#include <hiredis/hiredis.h>
+
+namespace troupe::rules::connectors {
+
+using redis_reply = std::unique_ptr<redisReply, void (*)(void*)>;
+
+/// A connection. All calls throw `failure`, after which it is of no use.
+class redis_client {
+public:
+  using command = decltype(record::parts);
+
+  redis_client(const endpoint& to, const tls_options& tls,
+               const patience& limit);
+
+  /// It is sent when a reply is awaited.
+  void add(const command& words);
+  /// To the earliest command that has none yet; it may be an error.
+  redis_reply next_reply(const patience& limit);
+  /// Likewise, but an error is thrown.
+  redis_reply next_success(const patience& limit);
+
+private:
+  stream stream_;
+  std::unique_ptr<redisReader, void (*)(redisReader*)> reader_;
+  std::string unsent_;
+};
+
+/// nullopt: it is no error.
+std::optional<std::string> error_of(const redisReply& reply);
+
+} // namespace troupe::rules::connectors

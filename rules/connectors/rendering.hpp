@@ -1,0 +1,47 @@
+#pragma once
+// What actions share that make text of the output of a rule.
+
+#include "rules/connectors/settings.hpp"
+#include "rules/sql/json.hpp"
+#include "rules/sql/text_template.hpp"
+
+namespace troupe::rules::connectors {
+
+/// An output that no target would take; says why.
+struct unfit_output : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+/// @param name  of the setting, for the message.
+/// @throws bad_setting
+sql::text_template parse_template(std::string_view source,
+                                  std::string_view name);
+/// The parameter `name` of an action. @throws bad_setting
+sql::text_template parameter_template(const boost::json::object& parameters,
+                                      std::string_view name);
+
+bool is_one_placeholder(const sql::text_template& text);
+/// The value of a placeholder that stands alone, with its type; else a text.
+sql::value value_of(const sql::text_template& text, sql::value output,
+                    sql::arena& memory);
+
+inline bool is_missing(sql::value x) { return x.is_undefined() || x.is_null(); }
+/// A number, also one that is written as text; else undefined.
+sql::value number_in(sql::value x, sql::arena& memory);
+/// Likewise, if it is whole.
+std::optional<std::int64_t> integer_in(sql::value x, sql::arena& memory);
+
+/// `true`, `false`, 1 or 0, also as text.
+std::optional<bool> boolean_in(sql::value x);
+
+/// Whether `text` has one of ASCII's control characters.
+bool has_control(std::string_view text);
+/// Whether it is not empty, and all ASCII's letters and digits or of `others`.
+bool is_word(std::string_view text, std::string_view others = "_");
+/// Appends `text` with a backslash before each of `special`.
+void append_backslashed(std::string& out, std::string_view text,
+                        std::string_view special);
+/// 16 hexadecimal digits, the same on each node and in each release.
+std::string fingerprint(std::string_view text);
+
+} // namespace troupe::rules::connectors

@@ -1,0 +1,31 @@
+#include "rules/connectors/time_series/rest_dialect.hpp"
+
+namespace troupe::rules::connectors {
+
+void rest_dialect::post(http_client& client, const std::string& target,
+                        std::string body, const std::stop_token& stop,
+                        std::string_view rows_name) const {
+  const auto headers = "Content-Type: " + std::string{content_type} + '\n';
+  const auto response =
+    client.ask({"POST", target, headers, std::move(body)}, stop);
+  sql::arena memory;
+  const auto answer =
+    sql::parse_json(response.body, memory).value_or(sql::value{});
+  const auto code = answer.find("code");
+  // Most errors come with the status 200.
+  if (code.is_integer() && code.as_integer() != success) {
+    const auto message = sql::to_text(answer.find(message_name));
+    throw failure{kind_of(code.as_integer(), message),
+                  std::string{title} + ", error " + sql::to_text(code) + ": "
+                    + message};
+  }
+  const bool is_genuine = rows_name.empty()
+                            ? code.is_integer()
+                            : !answer.find(rows_name).is_undefined();
+  if (!is_genuine && response.status <= 400)
+    throw misconfigured("this is no answer of " + std::string{title} + ": "
+                        + response.body);
+  response.demand_success();
+}
+
+} // namespace troupe::rules::connectors

@@ -1,0 +1,330 @@
+#include "rules/sinks/definitions/checks.hpp"
+
+#include "actors/observation/trace_event.hpp"
+#include "rules/connectors/confluent.hpp"
+#include "rules/connectors/connector_types.hpp"
+#include "rules/sinks/delivery/built_in.hpp"
+#include "rules/sinks/input/input_kinds.hpp"
+#include "rules/sinks/schemas/schema_checks.hpp"
+#include "rules/sql/statement.hpp"
+
+#include <random>
+
+namespace troupe::rules::sinks {
+
+namespace {
+
+namespace json = boost::json;
+using connectors::bad_setting;
+using connectors::ignored;
+using connectors::joined;
+using connectors::setting;
+using connectors::text_of;
+using kind = setting::kind;
+
+constexpr auto of_all = joined(
+  std::array{setting{"enable", kind::boolean, "Whether it works", "true"},
+             setting{"description", kind::text, "For people", "\"\""}},
+  ignored("created_at", "last_modified_at", "from_file", "missing"));
+
+constexpr auto of_types = joined(
+  of_all,
+  std::array{setting{"type", kind::text, "Such as http or pgsql", {}, true},
+             setting{"name", kind::text, "Among those of its type", {}, true},
+             setting{"tags", kind::texts, "For people"}},
+  ignored("status", "status_reason", "node_status", "actions", "sources",
+          "rules", "resource_opts.health_check_timeout",
+          "resource_opts.start_timeout", "resource_opts.start_after_created"));
+
+constexpr auto of_connectors = joined(
+  of_types,
+  std::array{
+    setting{"pool_size", kind::integer, "Connections", "8", false, {}, 1, 256},
+    setting{"resource_opts.health_check_interval",
+            kind::duration,
+            "Between checks",
+            "\"15s\"",
+            false,
+            {},
+            100,
+            3'600'000}});
+
+constexpr auto of_sources = joined(
+  of_types,
+  std::array{
+    setting{
+      "connector", kind::text, "The name of a connector of its type", {}, true},
+    setting{"parameters", kind::any, "As its type has them", "{}"}},
+  ignored("resource_opts.health_check_interval",
+          "resource_opts.health_check_interval_jitter"));
+
+constexpr auto of_actions = joined(
+  of_sources,
+  std::array{
+    setting{"dead_letter_topic", kind::text, "For what the target rejects"},
+    setting{"resource_opts.batch_size",
+            kind::integer,
+            "Records of one send",
+            {},
+            false,
+            {},
+            1,
+            10'000},
+    setting{"resource_opts.batch_time",
+            kind::duration,
+            "Wait for more",
+            "\"10ms\"",
+            false,
+            {},
+            0,
+            2'000},
+    setting{"resource_opts.worker_pool_size",
+            kind::integer,
+            "Sends at once",
+            "4",
+            false,
+            {},
+            1,
+            1'024}},
+  // EMQX's buffer, and when it drops: there is neither.
+  ignored("resource_opts.query_mode", "resource_opts.request_ttl",
+          "resource_opts.inflight_window", "resource_opts.max_buffer_bytes",
+          "resource_opts.buffer_mode", "resource_opts.buffer_seg_bytes",
+          "resource_opts.dispatch_strategy", "resource_opts.resume_interval",
+          "resource_opts.metrics_flush_interval", "fallback_actions"));
+
+constexpr auto of_rules =
+  joined(of_all,
+         std::array{
+           setting{"id", kind::text, "Made up if it is missing"},
+           setting{"name", kind::text, "For people", "\"\""},
+           setting{"sql", kind::text, "SELECT … FROM \"topic\"", {}, true},
+           setting{"actions", kind::any, "What is done with each output", "[]"},
+           setting{"store_qos0", kind::boolean, "QoS 0 waits on the disk, too",
+                   "false"},
+           setting{"metadata", kind::any, "For programs"}},
+         ignored("from", "warnings", "action_details", "stopped"));
+
+constexpr std::array of_functions{
+  setting{"function",
+          kind::text,
+          "republish or console",
+          {},
+          true,
+          "republish|console"},
+  setting{"args", kind::any, "Of republish", "{}"}};
+
+constexpr std::size_t most_actions = 16;
+
+void check_name(const std::string& where, std::string_view name) {
+  const auto fits = [](unsigned char c) {
+    return c < 0x80 && (std::isalnum(c) != 0 || c == '_' || c == '-');
+  };
+  if (name.empty() || name.size() > 128
+      || !std::all_of(name.begin(), name.end(), fits))
+    throw bad_setting{where + ": must have 1 to 128 letters, digits, - and _"};
+}
+
+void check_dead_letter_topic(const json::object& in) {
+  if (text_of(in, "dead_letter_topic").starts_with("$delayed/"))
+    throw bad_setting{"dead_letter_topic: must not begin with $delayed/"};
+  if (const auto why = wrong_with_topic(text_of(in, "dead_letter_topic"));
+      !why.empty())
+    throw bad_setting{"dead_letter_topic: " + std::string{why}};
+}
+
+json::object& object_at(json::object& in, const std::string& name) {
+  if (!in[name].is_object())
+    throw bad_setting{name + ": must be an object"};
+  return in[name].get_object();
+}
+
+const connectors::connector_type& type_of(const json::object& in) {
+  const auto* type = in.if_contains("type");
+  return connectors::connector_type_of(
+    type != nullptr && type->is_string() ? type->get_string().subview() : "");
+}
+
+connectors::settings parameters_of(subject of, const json::object& in) {
+  const auto& type = type_of(in);
+  if (of == subject::action)
+    return type.action_parameters;
+  if (type.source_parameters.empty())
+    throw bad_setting{"type: " + std::string{type.name}
+                      + " has no sources; mqtt has"};
+  return type.source_parameters;
+}
+
+json::object checked_connector(json::object& given, const definition* before) {
+  const auto its = type_of(given).connector_settings;
+  if (before != nullptr)
+    keep_secrets(given, before->settings, its);
+  std::vector<setting> all{of_connectors.begin(), of_connectors.end()};
+  all.insert(all.end(), its.begin(), its.end());
+  return connectors::checked(given, all);
+}
+
+/// Of an action or a source.
+json::object checked_use(subject of, const json::object& given,
+                         const definition* before) {
+  const auto its = parameters_of(of, given);
+  auto made = of == subject::action ? connectors::checked(given, of_actions)
+                                    : connectors::checked(given, of_sources);
+  check_name("connector", text_of(made, "connector"));
+  auto& parameters = object_at(made, "parameters");
+  if (before != nullptr)
+    keep_secrets(parameters, before->settings.at("parameters").as_object(),
+                 its);
+  parameters = connectors::checked(parameters, its, "parameters.");
+  if (const auto* x = given.if_contains("fallback_actions");
+      x != nullptr && *x != json::array{})
+    throw bad_setting{
+      "fallback_actions: messages wait for a target that is away; for those "
+      "that it rejects, make a rule FROM the dead_letter_topic"};
+  return made;
+}
+
+void complete_action(definition& x) {
+  if (text_of(x.settings, "dead_letter_topic").empty())
+    x.settings["dead_letter_topic"] = "$dead/" + x.id;
+  check_dead_letter_topic(x.settings);
+  object_at(x.settings, "resource_opts")
+    .emplace("batch_size",
+             static_cast<std::int64_t>(type_of(x.settings).batch_size));
+}
+
+void check_action_of_rule(json::value& x) {
+  if (x.is_object()) {
+    auto made = connectors::checked(x.get_object(), of_functions);
+    if (made["function"] == "republish") {
+      auto& arguments = object_at(made, "args");
+      arguments =
+        connectors::checked(arguments, republish_arguments(), "args.");
+      check_dead_letter_topic(arguments);
+      make_republish(arguments);
+    } else {
+      made.erase("args");
+    }
+    x = std::move(made);
+    return;
+  }
+  const std::string_view id = x.is_string() ? x.get_string().subview() : "";
+  const auto colon = id.find(':');
+  if (colon == std::string_view::npos)
+    throw bad_setting{
+      R"(must be "type:name" of an action, {"function":"republish","args":{…}} or {"function":"console"})"};
+  check_name("its type", id.substr(0, colon));
+  check_name("its name", id.substr(colon + 1));
+}
+
+definition checked_rule(const json::object& given) {
+  definition made{subject::rule, {}, connectors::checked(given, of_rules)};
+  made.settings.emplace("id", random_id().substr(8));
+  made.id = text_of(made.settings, "id");
+  check_name("id", made.id);
+  const auto statement = sql::statement::parse(text_of(made.settings, "sql"));
+  made.from = statement.from();
+  made.warnings = statement.warnings();
+  for (const auto& use : statement.schema_uses()) {
+    const definition named{use.needs == sql::schema_use::kind::registry
+                             ? subject::registry
+                             : subject::schema,
+                           use.name};
+    check_name("sql: the name of a " + std::string{name_of(named.of)},
+               named.id);
+    if (!made.uses(named))
+      made.needs.push_back(named.title());
+  }
+  static_cast<void>(inputs{made.from});
+
+  auto* actions = made.settings["actions"].if_array();
+  if (actions == nullptr || actions->size() > most_actions)
+    throw bad_setting{"actions: must be a list of at most "
+                      + std::to_string(most_actions)};
+  for (std::size_t i = 0; i < actions->size(); ++i)
+    try {
+      check_action_of_rule((*actions)[i]);
+    } catch (const std::invalid_argument& e) {
+      throw bad_setting{"actions[" + std::to_string(i) + "]: " + e.what()};
+    }
+  return made;
+}
+
+} // namespace
+
+definition checked(subject of, json::object given, const definition* before) {
+  if (of == subject::rule)
+    return checked_rule(given);
+  if (is_of_schema_registry(of)) {
+    auto made = checked_of_registry(of, std::move(given), before);
+    check_name("name", made.id);
+    return made;
+  }
+  definition made{of};
+  made.settings = of == subject::connector ? checked_connector(given, before)
+                                           : checked_use(of, given, before);
+  const auto name = text_of(made.settings, "name");
+  check_name("name", name);
+  made.id = text_of(made.settings, "type") + ':' + name;
+  if (of == subject::action)
+    complete_action(made);
+  return made;
+}
+
+json::object shown(const definition& x) try {
+  auto made = x.settings;
+  if (x.of == subject::connector)
+    hide_secrets(made, type_of(made).connector_settings);
+  else if (x.of == subject::registry)
+    hide_secrets(made, connectors::confluent_settings());
+  else if (x.of == subject::action || x.of == subject::source)
+    hide_secrets(object_at(made, "parameters"), parameters_of(x.of, made));
+  return made;
+} catch (const bad_setting&) { // built without the type: secrets are not known
+  return {{"type", x.settings.at("type")},
+          {"name", x.settings.at("name")},
+          {"enable", x.enabled()}};
+}
+
+std::unique_ptr<connectors::connector> make_connector(const definition& x) {
+  return type_of(x.settings).make(x.settings);
+}
+
+std::unique_ptr<connectors::action>
+make_action(const definition& x, const connectors::connector& of) {
+  return of.make_action(x.settings.at("parameters").as_object(),
+                        static_cast<std::size_t>(connectors::integer_of(
+                          x.settings, "resource_opts.batch_size")));
+}
+
+std::unique_ptr<connectors::source>
+make_source(const definition& x, const connectors::connector& of) {
+  return of.make_source(x.settings.at("parameters").as_object(),
+                        text_of(x.settings, "name"));
+}
+
+void try_to_make(const definition& x, const definition& connector) {
+  const auto made = make_connector(connector);
+  if (x.of == subject::action)
+    make_action(x, *made);
+  else if (x.of == subject::source)
+    make_source(x, *made);
+}
+
+connectors::outcome probe(const definition& x, const definition& connector,
+                          const std::stop_token& stop) {
+  const auto made = make_connector(connector);
+  if (x.of == subject::source)
+    make_source(x, *made);
+  if (x.of != subject::action)
+    return made->open()->check(stop);
+  const auto action = make_action(x, *made);
+  return made->open()->check(*action, stop);
+}
+
+std::string random_id() {
+  std::random_device from;
+  return actors::hex_of(std::uint64_t{from()} << 32U | from());
+}
+
+} // namespace troupe::rules::sinks

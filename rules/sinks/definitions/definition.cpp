@@ -1,0 +1,126 @@
+#include "rules/sinks/definitions/definition.hpp"
+
+#include "actors/shards/record_board.hpp"
+#include "rules/connectors/settings.hpp"
+#include "rules/sinks/input/input_kinds.hpp"
+
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+
+namespace troupe::rules::sinks {
+
+namespace json = boost::json;
+
+namespace {
+
+std::string prefix_of(subject x) {
+  return std::string{record_prefix} + std::string{name_of(x)} + '/';
+}
+
+definition read(subject of, std::string id,
+                const actors::record_board::record& from) {
+  json::parse_options deep; // than what anybody can send
+  deep.max_depth = 512;
+  auto x = json::parse(from.value, {}, deep);
+  definition made{of, std::move(id), std::move(x.at("settings").as_object())};
+  made.files = texts_in(x.at("files"));
+  made.created_ms = x.at("created").as_int64();
+  made.modified_ms = x.at("modified").as_int64();
+  made.revision = from.revision;
+  if (of != subject::rule)
+    return made;
+  made.from = texts_in(x.at("from"));
+  made.warnings = texts_in(x.at("warnings"));
+  if (const auto* needs = x.as_object().if_contains("needs"))
+    made.needs = texts_in(*needs);
+  made.sinks = texts_in(x.at("sinks"));
+  made.held = texts_in(x.at("held"));
+  made.changed_by = connectors::text_of(x.as_object(), "changed_by");
+  return made;
+}
+
+} // namespace
+
+std::string definition::key() const { return prefix_of(of) + id; }
+
+std::string definition::value() const {
+  json::object x{{"settings", settings},
+                 {"files", to_array(files)},
+                 {"created", created_ms},
+                 {"modified", modified_ms}};
+  if (of == subject::rule)
+    x.insert({{"from", to_array(from)},
+              {"warnings", to_array(warnings)},
+              {"sinks", to_array(sinks)},
+              {"held", to_array(held)}});
+  if (!needs.empty())
+    x["needs"] = to_array(needs);
+  if (!changed_by.empty())
+    x["changed_by"] = changed_by;
+  return json::serialize(x);
+}
+
+std::string definition::title() const {
+  return std::string{name_of(of)} + ' ' + id;
+}
+
+bool definition::enabled() const {
+  return is_of_schema_registry(of) || settings.at("enable").as_bool();
+}
+
+std::string definition::connector() const {
+  return connectors::text_of(settings, "type") + ':'
+         + connectors::text_of(settings, "connector");
+}
+
+const json::array& definition::actions() const {
+  return settings.at("actions").as_array();
+}
+
+std::size_t definition::working_sinks() const {
+  return sinks.empty() ? 0 : std::max<std::size_t>(1, actions().size());
+}
+
+bool definition::uses(const definition& other) const {
+  if (of == subject::action || of == subject::source)
+    return other.of == subject::connector && other.id == connector();
+  if (of != subject::rule)
+    return false;
+  if (is_of_schema_registry(other.of))
+    return std::ranges::count(needs, other.title()) != 0;
+  if (other.of == subject::source)
+    return inputs{from}.reads(source_kind(),
+                              std::string{source_prefix} + other.id);
+  return other.of == subject::action
+         && std::count(actions().begin(), actions().end(),
+                       json::value(other.id))
+              != 0;
+}
+
+std::optional<definition> find(const actors::record_board& in, subject of,
+                               const std::string& id) {
+  const auto found = in.find(prefix_of(of) + id);
+  return found ? std::optional{read(of, id, *found)} : std::nullopt;
+}
+
+std::vector<definition> find_all(const actors::record_board& in, subject of) {
+  const auto prefix = prefix_of(of);
+  std::vector<definition> all;
+  for (const auto& [key, x] : in.all(prefix))
+    all.push_back(read(of, key.substr(prefix.size()), x));
+  return all;
+}
+
+json::array to_array(const std::vector<std::string>& texts) {
+  json::array all(texts.begin(), texts.end());
+  return all;
+}
+
+std::vector<std::string> texts_in(const json::value& list) {
+  std::vector<std::string> all;
+  for (const auto& x : list.as_array())
+    all.emplace_back(x.as_string());
+  return all;
+}
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,65 @@
+#pragma once
+// What an operator has defined, as all nodes have it: a shared record with
+// JSON, which docs/formats/state.md describes.
+
+#include "rules/sinks/definitions/subject.hpp"
+
+#include <boost/json/value.hpp>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace troupe::actors {
+class record_board;
+} // namespace troupe::actors
+
+namespace troupe::rules::sinks {
+
+/// Before the keys of all records of this folder.
+inline constexpr std::string_view record_prefix = "sinks/";
+/// Before a node's name: it is making a rule with these filters, a list.
+inline constexpr std::string_view coming_prefix = "sinks/coming/";
+
+struct definition {
+  subject of = subject::rule;
+  std::string id{};               ///< `type:name`, or only a name
+  boost::json::object settings{}; ///< checked, with defaults and secrets
+  /// Nodes whose configuration file has it; empty: it was made over HTTP.
+  std::vector<std::string> files{};
+  std::int64_t created_ms = 0;
+  std::int64_t modified_ms = 0;
+  // Of a rule:
+  std::vector<std::string> from{};
+  std::vector<std::string> warnings{};
+  std::vector<std::string> needs{}; ///< titles of schemas and registries
+  std::vector<std::string> sinks{}; ///< of each action; one if there is none
+  std::vector<std::string> held{};  ///< filters that each sink holds
+  /// The node that is in the middle of a change; mostly empty. Till its end
+  /// `sinks` and `held` have those of the new version too, behind the others.
+  std::string changed_by{};
+  std::uint64_t revision = 0; ///< of its record; 0: it has none
+
+  std::string key() const;
+  std::string value() const;
+  /// `action pgsql:alarms`
+  std::string title() const;
+  bool enabled() const;
+  /// The id of the connector of an action or a source.
+  std::string connector() const;
+  /// Of a rule: ids, and objects for those that are built in.
+  const boost::json::array& actions() const;
+  /// The first of `sinks`: those that have an action, or count.
+  std::size_t working_sinks() const;
+  bool uses(const definition& other) const;
+};
+
+std::optional<definition> find(const actors::record_board& in, subject of,
+                               const std::string& id);
+/// By id.
+std::vector<definition> find_all(const actors::record_board& in, subject of);
+
+boost::json::array to_array(const std::vector<std::string>& texts);
+std::vector<std::string> texts_in(const boost::json::value& list);
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,269 @@
+#include "rules/sinks/delivery/batch.hpp"
+
+#include "base/secrets.hpp"
+#include "protocol/safe_text.hpp"
+#include "rules/sinks/input/message_columns.hpp"
+#include "rules/sql/json.hpp"
+
+namespace troupe::rules::sinks {
+
+namespace {
+
+using sql::value;
+
+/// Of all records of one message: FOREACH may repeat a large payload.
+constexpr std::size_t message_bytes_max = std::size_t{64} << 20;
+
+/// One large message does not stop a rule; so many in a row do.
+constexpr unsigned most_at_bound = 20;
+
+/// Rules that read each other's outputs multiply a message with each step.
+constexpr std::ptrdiff_t longest_chain = 4;
+
+/// Of one message.
+constexpr std::size_t traced_outputs_max = 100;
+
+/// In `origin::rules`, before one that has made a dead letter of the message.
+constexpr std::string_view letter_mark = "!";
+
+bool came_out_of(const protocol::origin& from, const std::string& rule) {
+  return !from.rules.empty()
+         && (' ' + std::string{from.rules}).find(' ' + rule + ' ')
+              != std::string::npos;
+}
+
+/// Of a message that a rule makes of another one. As with EMQX, the rule is its
+/// publisher.
+std::string origin_behind(const protocol::origin& before,
+                          const std::string& rule, const shard_port& node,
+                          std::string_view mark = {}) {
+  const auto rules = std::string{before.rules}.append(mark) + rule + ' ';
+  auto made = node.new_origin();
+  made.client_id = rule;
+  made.rules = rules;
+  return protocol::encode_origin(made);
+}
+
+std::string_view payload_of(const protocol::message& x) {
+  return {reinterpret_cast<const char*>(x.payload().data()),
+          x.payload().size()};
+}
+
+} // namespace
+
+bool batch::add(const item& what) {
+  // Of the thread, so that sinks without work hold no memory.
+  thread_local sql::arena memory;
+  thread_local std::vector<value> outputs;
+  auto& rule = *plan_.rule;
+  const auto received = port_.received_ms(*what.message);
+  const message_columns input{*what.message, rule.id, received};
+  const connectors::position at{what.shard, 0, what.stored ? what.number : 0,
+                                received, input.from().clock_lead_ms};
+  if (what.stored)
+    latest_ms_[at.shard] = std::max(latest_ms_[at.shard], at.later_ms());
+  if (!rule.from.reads(input.kind(), input.subject()))
+    return false;
+  const auto done = rule.statement->evaluate(input, world_, memory, outputs);
+  if (done.verdict == sql::verdict::postponed) {
+    memory.reset();
+    throw sql::not_at_hand{done.reason, done.postponed_as};
+  }
+  if (rule.counters->is_first(what.shard, what.stored, what.number))
+    count(done, input);
+  if (trace_)
+    trace(what, input, done, outputs);
+  if (!done.at_bound && rule.at_bound != 0)
+    rule.at_bound = 0;
+  if (done.verdict == sql::verdict::exceeded
+      || (done.at_bound && ++rule.at_bound >= most_at_bound)) {
+    rule.stop(done.reason);
+    // Else this message would stop the rule each time that it is started.
+    plan_.count(&delivery_counters::matched, 1);
+    write_letter(*what.message, at, done.reason);
+  } else if (done.verdict == sql::verdict::passed && plan_.action->templates) {
+    render(what, input, outputs, at, memory);
+  }
+  memory.reset();
+  return true;
+}
+
+void batch::count(const sql::evaluation& done, const message_columns& of) {
+  auto& numbers = *plan_.rule->counters;
+  if (done.verdict == sql::verdict::passed) {
+    ++numbers.passed;
+  } else if (done.verdict == sql::verdict::no_result) {
+    ++numbers.no_result;
+  } else {
+    auto text = protocol::shortened(of.subject(), 200) + ": " + done.reason;
+    port_.log(true, "rule.failed",
+              "rule " + plan_.rule->id + " failed on " + text);
+    numbers.last_failure.set(std::move(text));
+    ++numbers.exception;
+  }
+}
+
+void batch::trace(const item& what, const message_columns& input,
+                  const sql::evaluation& done,
+                  std::span<const value> outputs) const {
+  const auto tell = [&](std::string_view event, std::string_view payload) {
+    trace_({event, plan_.action->id, input.subject(), input.from().client_id,
+            payload, done.reason});
+  };
+  if (done.verdict != sql::verdict::passed)
+    return tell(done.verdict == sql::verdict::no_result ? "no result"
+                                                        : "failed",
+                payload_of(*what.message));
+  tell("passed", payload_of(*what.message));
+  try {
+    for (const auto& x :
+         outputs.first(std::min(outputs.size(), traced_outputs_max)))
+      tell("output", to_json(x));
+  } catch (const std::exception& e) { // a trace must not stop its rule
+    trace_({.event = "output", .action = plan_.action->id, .cause = e.what()});
+  }
+}
+
+void batch::trace_answer(std::size_t sent, const connectors::outcome& answer) {
+  look_for_traces(); // a batch may wait for hours
+  if (trace_)
+    trace_({.event = answer.what == connectors::outcome::kind::done
+                       ? "sent"
+                       : "not sent",
+            .action = plan_.action->id,
+            .cause = answer.reason,
+            .records = sent});
+}
+
+void batch::render(const item& what, const message_columns& input,
+                   std::span<const value> outputs, connectors::position at,
+                   sql::arena& memory) {
+  const auto& action = *plan_.action;
+  const auto& rule = plan_.rule->id;
+  plan_.count(&delivery_counters::matched, outputs.size());
+  for (; at.item != outputs.size(); ++at.item)
+    try {
+      if (bytes_ > message_bytes_max) {
+        plan_.count(&delivery_counters::failed, outputs.size() - at.item - 1);
+        write_letter(*what.message, at,
+                     "its outputs are more than 64 MB: this one and those "
+                     "behind it are not sent");
+        return;
+      }
+      if (action.publishes && came_out_of(input.from(), rule))
+        throw std::invalid_argument{
+          "it has come out of this rule already, and would go round for ever: "
+          "publish to a topic that FROM does not match"};
+      if (action.publishes
+          && std::ranges::count(input.from().rules, ' ') >= longest_chain)
+        throw std::invalid_argument{
+          "it has come through 4 rules already, which is the most"};
+      connectors::record made{at, input.subject(), {}, latest_ms_[at.shard]};
+      action.templates->render(outputs[at.item], memory, made);
+      if (action.publishes)
+        made.parts.emplace_back(origin_behind(input.from(), rule, port_));
+      for (const auto& part : made.parts)
+        bytes_ += part ? part->size() : 0;
+      records_.push_back(std::move(made));
+      messages_.push_back(what.message);
+    } catch (const std::exception& e) {
+      write_letter(*what.message, at, e.what());
+    }
+}
+
+void batch::write_letter(const protocol::message& about,
+                         const connectors::position& at,
+                         std::string_view reason) {
+  const auto& rule = plan_.rule->id;
+  const auto& action = *plan_.action;
+  const message_columns input{about, rule, at.received_ms};
+  const auto& from = input.from();
+  auto text = action.id + " gave up a message of "
+              + protocol::shortened(input.subject(), 200) + ": "
+              + protocol::printable(reason);
+  port_.log(true, "action.failed", "rule " + rule + ": " + text);
+  plan_.rule->counters->last_failure.set(std::move(text));
+  plan_.count(&delivery_counters::failed, 1);
+  if (trace_)
+    trace_(
+      {"given up", action.id, input.subject(), from.client_id, {}, reason});
+  // No letter about a letter, and none for a loop: it might come back, too.
+  if (from.rules.find(letter_mark) != std::string_view::npos
+      || (action.publishes && came_out_of(from, rule)))
+    return;
+
+  const auto payload = payload_of(about);
+  const bool plain = sql::is_utf8(payload);
+  const auto encoded =
+    plain ? std::string{} : base::to_base64(payload, base::base64::padded);
+  sql::arena memory;
+  const auto letter = to_json(make_map(
+    memory,
+    {{"rule", value::text(rule)},
+     {"action", value::text(action.id)},
+     {"reason", value::text(reason)},
+     {"topic", value::text(input.subject())},
+     {"clientid", value::text(from.client_id)},
+     {"timestamp", value::integer(at.timestamp_ms())},
+     {"item", value::integer(at.item + 1)},
+     {"columns", parse_json(from.facts, memory).value_or(value::null())},
+     {"payload_encoding", value::text(plain ? "plain" : "base64")},
+     {"payload", value::text(plain ? payload : encoded)}}));
+  bytes_ += letter.size();
+  letters_.push_back({protocol::message::make(
+    {.topic = action.dead_letter_topic,
+     .payload = {reinterpret_cast<const std::uint8_t*>(letter.data()),
+                 letter.size()},
+     .qos = protocol::qos::at_least_once,
+     .received_at = port_.now(),
+     .origin = origin_behind(from, rule, port_, letter_mark)})});
+}
+
+void batch::acknowledge(std::size_t count) {
+  first_ += count;
+  if (first_ != records_.size())
+    return;
+  records_.clear();
+  messages_.clear();
+  first_ = bytes_ = 0;
+}
+
+void batch::give_up(std::string_view reason) {
+  write_letter(*messages_[first_], records_[first_].at, reason);
+  acknowledge(1);
+}
+
+void batch::acknowledge(std::size_t count, std::span<const std::size_t> but) {
+  // Those that stay move behind the others, in their order.
+  auto to = first_ + count;
+  for (auto i = but.size(); i-- != 0;) {
+    --to;
+    std::swap(records_[first_ + but[i]], records_[to]);
+    std::swap(messages_[first_ + but[i]], messages_[to]);
+  }
+  acknowledge(count - but.size());
+}
+
+void batch::forget(std::uint16_t shard) {
+  const auto all = records();
+  std::vector<std::size_t> others;
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (all[i].at.shard != shard || all[i].at.sequence == 0)
+      others.push_back(i);
+  acknowledge(all.size(), others);
+}
+
+void batch::give_back(sink_inbox& to) const {
+  for (auto i = records_.size(); i-- > first_;)
+    if (records_[i].at.sequence == 0
+        && (i == first_ || messages_[i].get() != messages_[i - 1].get()))
+      to.put_back({messages_[i], records_[i].at.shard, false});
+}
+
+void batch::publish_dead_letters(const std::stop_token& stop) {
+  port_.publish_from(letters_, stop);
+  if (empty())
+    bytes_ = 0;
+}
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,301 @@
+#include "rules/sinks/delivery/built_in.hpp"
+
+#include "protocol/codec.hpp"
+#include "protocol/properties.hpp"
+#include "protocol/safe_text.hpp"
+#include "protocol/topic.hpp"
+#include "rules/sql/json.hpp"
+#include "rules/sql/text_template.hpp"
+
+#include <boost/json/object.hpp>
+
+#include <charconv>
+
+namespace troupe::rules::sinks {
+
+namespace {
+
+namespace json = boost::json;
+using connectors::outcome;
+using connectors::record;
+using connectors::setting;
+using protocol::detail::property_id;
+using sql::text_template;
+
+constexpr auto pattern = setting::kind::text_template;
+constexpr setting declared[] = {
+  {"topic", pattern, "Topic of the new message", {}, true},
+  {"qos", pattern, "0, 1 or 2; 0 if the output lacks it", "\"${qos}\""},
+  {"retain", pattern, "true or false", "\"${retain}\""},
+  {"payload", pattern, "Empty: the output as JSON", "\"${payload}\""},
+  {"user_properties", pattern, "A map of the output", "\"${user_properties}\""},
+  {"mqtt_properties.Payload-Format-Indicator", pattern, "0 or 1"},
+  {"mqtt_properties.Message-Expiry-Interval", pattern, "Seconds"},
+  {"mqtt_properties.Content-Type", pattern, "A text"},
+  {"mqtt_properties.Response-Topic", pattern, "A topic name"},
+  {"mqtt_properties.Correlation-Data", pattern, "Any bytes"},
+  {"dead_letter_topic", setting::kind::text, "For what cannot be published",
+   "\"$dead/republish\""},
+  {"direct_dispatch", setting::kind::ignored},
+};
+
+/// Places in `record::parts`.
+struct part {
+  enum : std::uint8_t {
+    topic,
+    payload,
+    qos,
+    retain,
+    expiry,
+    properties,
+    origin
+  };
+};
+
+constexpr std::size_t string_max = 65'535; // 1.5.4
+
+protocol::bytes_view bytes_of(std::string_view x) {
+  return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
+}
+
+bool is_string(std::string_view x) {
+  return x.size() <= string_max && protocol::is_valid_utf8(x);
+}
+
+std::optional<std::uint32_t> number_in(std::string_view text) {
+  std::uint32_t x = 0;
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), x);
+  return error == std::errc{} && end == text.end() ? std::optional{x}
+                                                   : std::nullopt;
+}
+
+/// A template of which not each result will do.
+class argument {
+public:
+  using test = bool (*)(std::string_view);
+
+  argument(const json::object& all, std::string_view name,
+           std::string_view must = {}, test fits = nullptr)
+    : name_(name),
+      must_(must),
+      fits_(fits) {
+    try {
+      text_ = text_template::parse(connectors::text_of(all, name));
+    } catch (const sql::syntax_error& e) {
+      throw connectors::bad_setting{"args." + std::string{name} + ": "
+                                    + e.what()};
+    }
+    if (sql::arena memory; text_.is_constant())
+      render({}, memory);
+  }
+
+  const text_template& text() const { return text_; }
+  /// Nullopt: it is empty, or what it names is missing.
+  std::optional<std::string> render(sql::value output,
+                                    sql::arena& memory) const {
+    auto made = text_.render(output, memory);
+    if (made.empty() || made == "undefined")
+      return std::nullopt;
+    if (fits_ != nullptr && !fits_(made))
+      throw connectors::bad_setting{
+        "args." + std::string{name_} + ": must be " + std::string{must_}
+        + ", and is " + protocol::json_string(protocol::shortened(made, 100))};
+    return made;
+  }
+
+private:
+  std::string_view name_;
+  std::string_view must_;
+  test fits_;
+  text_template text_;
+};
+
+class republish final : public connectors::action {
+public:
+  explicit republish(const json::object& x)
+    : topic_(x, "topic", "a topic name without wildcards, outside $SYS/",
+             [](auto y) { return wrong_with_topic(y).empty(); }),
+      payload_(x, "payload"),
+      qos_(x, "qos", "0, 1 or 2",
+           [](auto y) { return number_in(y).value_or(3) <= 2; }),
+      retain_(x, "retain", "true or false",
+              [](auto y) { return y == "true" || y == "false"; }),
+      users_(x, "user_properties"),
+      format_(x, "mqtt_properties.Payload-Format-Indicator", "0 or 1",
+              [](auto y) { return y == "0" || y == "1"; }),
+      expiry_(x, "mqtt_properties.Message-Expiry-Interval", "seconds",
+              [](auto y) { return number_in(y).has_value(); }),
+      type_(x, "mqtt_properties.Content-Type", "a short text", &is_string),
+      response_(x, "mqtt_properties.Response-Topic", "a topic name",
+                &protocol::is_valid_topic_name),
+      correlation_(x, "mqtt_properties.Correlation-Data", "below 64 KiB",
+                   [](auto y) { return y.size() <= string_max; }) {
+    for (const auto& piece : topic_.text().pieces())
+      if (!piece.is_placeholder && protocol::has_wildcard(piece.text))
+        throw connectors::bad_setting{"args.topic: must have no + and no #"};
+  }
+
+  void render(const sql::value& output, sql::arena& memory,
+              record& to) const override {
+    to.parts.reserve(part::origin + 1);
+    to.parts.resize(part::origin);
+    to.parts[part::topic] = topic_.render(output, memory);
+    if (!to.parts[part::topic])
+      throw std::invalid_argument{
+        "args.topic: is not in the output of the rule"};
+    to.parts[part::payload] = payload_.text().source().empty()
+                                ? to_json(output)
+                                : payload_.text().render(output, memory);
+    to.parts[part::qos] = qos_.render(output, memory);
+    to.parts[part::retain] = retain_.render(output, memory);
+    to.parts[part::expiry] = expiry_.render(output, memory);
+    to.parts[part::properties] = properties_of(output, memory);
+  }
+
+private:
+  std::string properties_of(sql::value output, sql::arena& memory) const {
+    protocol::byte_buffer all;
+    if (const auto x = format_.render(output, memory)) {
+      all.append_u8(
+        static_cast<std::uint8_t>(property_id::payload_format_indicator));
+      all.append_u8(x == "1" ? 1 : 0);
+    }
+    const auto put = [&](property_id id, const argument& what) {
+      if (const auto x = what.render(output, memory)) {
+        all.append_u8(static_cast<std::uint8_t>(id));
+        all.append_u16(static_cast<std::uint16_t>(x->size()));
+        all.append(std::string_view{*x});
+      }
+    };
+    put(property_id::content_type, type_);
+    put(property_id::response_topic, response_);
+    put(property_id::correlation_data, correlation_);
+    if (const auto x = users_.render(output, memory))
+      put_user_properties(parse_json(*x, memory).value_or(sql::value{}), all);
+    return {all.view().begin(), all.view().end()};
+  }
+
+  static void put_user_properties(sql::value all, protocol::byte_buffer& to) {
+    constexpr auto wrong = "args.user_properties: must be a map of short texts";
+    if (!all.is_map())
+      throw std::invalid_argument{wrong};
+    for (const auto& x : all.as_map()) {
+      const auto text = to_text(x.value);
+      if (!is_string(x.key) || !is_string(text))
+        throw std::invalid_argument{wrong};
+      protocol::append_user_property(to, x.key, text);
+    }
+  }
+
+  argument topic_, payload_, qos_, retain_, users_;
+  argument format_, expiry_, type_, response_, correlation_;
+};
+
+outcome publish(shard_port& to, std::span<const record> what,
+                const std::stop_token& stop) {
+  std::vector<shard_port::publication> all;
+  const auto now = to.now();
+  for (const auto& one : what) {
+    const auto& x = one.parts;
+    const auto when = protocol::parse_delayed_topic(*x[part::topic])
+                        .value()
+                        .value_or(protocol::delayed_topic{0, *x[part::topic]});
+    all.push_back(
+      {protocol::message::make(
+         {.topic = when.topic,
+          .payload = bytes_of(*x[part::payload]),
+          .properties = {bytes_of(*x[part::properties])},
+          .qos =
+            static_cast<protocol::qos>(*number_in(x[part::qos].value_or("0"))),
+          .retain = x[part::retain] == "true",
+          .message_expiry_interval = number_in(x[part::expiry].value_or("")),
+          .received_at = now,
+          .origin = *x[part::origin]}),
+       when.delay_seconds});
+  }
+  auto left = to.publish(all, stop);
+  if (left.empty())
+    return {};
+  return {outcome::kind::unavailable,
+          "there is no room for the message, or the cluster has no majority", 0,
+          std::move(left)};
+}
+
+class console final : public connectors::action {
+public:
+  explicit console(const json::object& x)
+    : prefix_("rule " + connectors::text_of(x, "rule") + ": ") {}
+  void render(const sql::value& output, sql::arena&,
+              record& to) const override {
+    to.parts.emplace_back(prefix_ + to_json(output));
+  }
+
+private:
+  std::string prefix_;
+};
+
+outcome print(shard_port& to, std::span<const record> what,
+              const std::stop_token&) {
+  for (const auto& x : what)
+    to.log(false, "rule.console", *x.parts.front());
+  return {};
+}
+
+/// This node as a target: it is always there, and its own connection.
+template <class Action, auto Send>
+class own_node final : public connectors::connector,
+                       public connectors::connection {
+public:
+  explicit own_node(shard_port& port) : port_(port) {}
+  std::unique_ptr<connection> open() const override {
+    return std::make_unique<own_node>(port_);
+  }
+  std::unique_ptr<connectors::action>
+  make_action(const json::object& parameters, std::size_t) const override {
+    return std::make_unique<Action>(parameters);
+  }
+  outcome check(std::stop_token) override { return {}; }
+  outcome check(const connectors::action&, std::stop_token) override {
+    return {};
+  }
+  outcome send(const connectors::action&, std::string_view,
+               std::span<const record> what, std::stop_token stop) override {
+    return Send(port_, what, stop);
+  }
+
+private:
+  shard_port& port_;
+};
+
+} // namespace
+
+connectors::settings republish_arguments() { return declared; }
+
+std::unique_ptr<connectors::action>
+make_republish(const json::object& arguments) {
+  return std::make_unique<republish>(arguments);
+}
+
+std::unique_ptr<connectors::connector> republish_connector(shard_port& to) {
+  return std::make_unique<own_node<republish, &publish>>(to);
+}
+
+std::unique_ptr<connectors::connector> console_connector(shard_port& to) {
+  return std::make_unique<own_node<console, &print>>(to);
+}
+
+std::string_view wrong_with_topic(std::string_view topic) {
+  constexpr std::size_t most_levels = 128;
+  if (!protocol::is_valid_topic_name(topic))
+    return "must be a topic name, without + and #";
+  if (protocol::level_count(topic) > most_levels)
+    return "must have at most 128 levels";
+  const auto delayed = protocol::parse_delayed_topic(topic);
+  if (!delayed)
+    return "must have seconds and a topic behind $delayed/";
+  return (delayed.value() ? delayed.value()->topic : topic).starts_with("$SYS/")
+           ? "must not be below $SYS/"
+           : "";
+}
+
+} // namespace troupe::rules::sinks

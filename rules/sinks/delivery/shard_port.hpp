@@ -1,0 +1,77 @@
+#pragma once
+// What sinks ask of the shards of their node.
+
+#include "protocol/client_session.hpp"
+#include "protocol/origin.hpp"
+#include "rules/sinks/delivery/rule_trace.hpp"
+
+#include <span>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+namespace troupe::rules::sinks {
+
+/// Thread-safe. Calls wait for reactors, so they are for other threads.
+class shard_port {
+public:
+  struct place {
+    std::uint16_t shard = 0;
+    std::uint64_t after = 0; ///< or behind the holder's cursor, if that is on
+  };
+  struct page {
+    std::uint16_t shard = 0;
+    std::vector<protocol::outbound> messages{};
+    std::uint64_t up_to = 0; ///< all up to here has been looked at
+    std::uint64_t last = 0;  ///< the newest sequence of the shard
+    bool complete = false;   ///< nothing waits behind it
+  };
+  struct publication {
+    protocol::message_ptr message;
+    std::uint32_t delay_seconds = 0;
+  };
+
+  virtual ~shard_port() = default;
+
+  virtual std::size_t shards() const = 0;
+  /// Whether this node leads the shard, as of a moment ago.
+  virtual bool leads(std::uint16_t shard) const = 0;
+  /// A page of each shard that answers in time.
+  virtual std::vector<page> read(const std::string& holder,
+                                 std::span<const place> from, std::size_t limit,
+                                 std::stop_token stop) = 0;
+  /// The shard may forget what it keeps for the holder up to `sequence`. Does
+  /// not wait: if it is lost, messages come again.
+  virtual void advance(const std::string& holder, std::uint16_t shard,
+                       std::uint64_t sequence) = 0;
+  /// Waits until the promise of a PUBACK holds.
+  /// @returns the places of those for which it does not, ascending.
+  virtual std::vector<std::size_t> publish(std::span<const publication> what,
+                                           std::stop_token stop) = 0;
+  /// Likewise; only these stay in `what`.
+  void publish_from(std::vector<publication>& what, std::stop_token stop) {
+    std::vector<publication> left;
+    for (const auto i : publish(what, std::move(stop)))
+      left.push_back(what[i]);
+    what.swap(left);
+  }
+
+  /// Whether no node had a newer revision of the rule when this was called.
+  /// Waits for a commit; false also if none comes in time.
+  virtual bool is_newest(const std::string& rule, std::uint64_t revision,
+                         std::stop_token stop) = 0;
+
+  /// For `message_options::received_at`.
+  virtual protocol::time_point now() const = 0;
+  /// As `connectors::position::received_ms`.
+  virtual std::int64_t received_ms(const protocol::message& of) const = 0;
+  /// For a message that is made now; the publisher is missing.
+  virtual protocol::origin new_origin() const = 0;
+  /// @param cause  a fixed text: the rate of lines is limited for each.
+  virtual void log(bool warning, std::string_view cause,
+                   std::string_view text) = 0;
+  /// Writes to the traces that follow the rule now.
+  virtual rule_trace trace_of(const std::string& /*rule*/) { return {}; }
+};
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,52 @@
+#include "rules/sinks/delivery/sink.hpp"
+
+namespace troupe::rules::sinks {
+
+sink::sink(sink_plan plan, std::shared_ptr<sink_inbox> inbox, shard_port& port,
+           sql::context& world)
+  : plan_(std::move(plan)),
+    inbox_(std::move(inbox)) {
+  const auto count = std::min(plan_.action->lanes, port.shards());
+  for (std::size_t i = 0; i < count; ++i) {
+    std::vector<std::uint16_t> shards;
+    for (auto shard = i; shard < port.shards(); shard += count)
+      shards.push_back(static_cast<std::uint16_t>(shard));
+    lanes_.push_back(std::make_unique<lane>(plan_, *inbox_, port, world, shards,
+                                            stop_.get_token()));
+  }
+  inbox_->listen(
+    [this](std::uint16_t shard, bool enough) {
+      const auto now = clock::now();
+      workers().schedule(*lanes_[shard % lanes_.size()],
+                         enough ? now : now + plan_.action->batch_time);
+    },
+    plan_.action->batch_size);
+  for (const auto& x : lanes_)
+    workers().schedule(*x, clock::now());
+}
+
+void sink::wind_down() {
+  inbox_->listen({});
+  const auto now = clock::now();
+  ends_at_ = std::min(ends_at_, now + grace);
+  for (const auto& x : lanes_)
+    workers().retire(*x, now);
+}
+
+sink::~sink() {
+  wind_down();
+  for (const auto& x : lanes_)
+    workers().retire(*x, ends_at_);
+  stop_.request_stop();
+  for (const auto& x : lanes_)
+    workers().retire(*x);
+}
+
+progress sink::look() const {
+  progress all;
+  for (const auto& x : lanes_)
+    all.add(x->look());
+  return all;
+}
+
+} // namespace troupe::rules::sinks

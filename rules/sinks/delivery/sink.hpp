@@ -1,0 +1,40 @@
+#pragma once
+// One action of one rule at work: its lanes, from their start to their end.
+
+#include "rules/sinks/delivery/lane.hpp"
+
+namespace troupe::rules::sinks {
+
+/// Shard *s* is carried by lane *s* mod *n*, on the threads of the action's
+/// pool.
+class sink {
+public:
+  /// A send that is under way at the end gets so long, since one that is cut
+  /// off may double its records.
+  static constexpr std::chrono::seconds grace{1};
+
+  /// @param port, world  outlive this.
+  sink(sink_plan plan, std::shared_ptr<sink_inbox> inbox, shard_port& port,
+       sql::context& world);
+  /// Waits until no lane runs.
+  ~sink();
+  sink(const sink&) = delete;
+  sink& operator=(const sink&) = delete;
+
+  const sink_plan& plan() const noexcept { return plan_; }
+  /// Begins the end, so that several sinks have their `grace` together.
+  void wind_down();
+  /// Any thread.
+  progress look() const;
+
+private:
+  worker_pool& workers() const { return plan_.action->pool->workers(); }
+
+  const sink_plan plan_;
+  const std::shared_ptr<sink_inbox> inbox_;
+  std::stop_source stop_;
+  clock::time_point ends_at_ = worker_pool::never;
+  std::vector<std::unique_ptr<lane>> lanes_;
+};
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,64 @@
+#pragma once
+// A rule and an action as they run on this node, and a sink: one of each.
+
+#include "rules/sinks/delivery/action_health.hpp"
+#include "rules/sinks/input/input_kinds.hpp"
+#include "rules/sql/statement.hpp"
+
+namespace troupe::rules::sinks {
+
+/// A change of the rule makes another one.
+struct running_rule {
+  running_rule(std::string name, inputs reads,
+               std::shared_ptr<rule_counters> counts)
+    : id(std::move(name)),
+      from(std::move(reads)),
+      counters(std::move(counts)) {}
+
+  const std::string id;
+  const inputs from;
+  const std::shared_ptr<rule_counters> counters;
+  std::uint64_t revision = 0;                ///< of its definition
+  std::optional<sql::statement> statement{}; ///< nullopt only if `stopped`
+  /// Nothing more is evaluated, and messages wait.
+  std::atomic<bool> stopped{false};
+  shared_text why_stopped{};
+  std::atomic<unsigned> at_bound{0}; ///< evaluations in a row that ended so
+
+  void stop(std::string why) {
+    why_stopped.set(std::move(why));
+    stopped = true;
+  }
+};
+
+/// Likewise; immutable.
+struct running_action {
+  std::string id; ///< `pgsql:alarms`, `republish`
+  std::shared_ptr<connection_pool> pool{};
+  /// Null: outputs are only counted, as the rule has no actions.
+  std::unique_ptr<const connectors::action> templates{};
+  std::shared_ptr<delivery_counters> counters =
+    std::make_shared<delivery_counters>();
+  std::string dead_letter_topic{};
+  std::size_t batch_size = 500;
+  std::chrono::milliseconds batch_time{10};
+  std::size_t lanes = 4;
+  /// It makes messages here: the last part of each record is their origin.
+  bool publishes = false;
+  /// Null if it is built in. The last member, since it uses others.
+  std::unique_ptr<action_health> health{};
+};
+
+struct sink_plan {
+  std::string id; ///< 16 hexadecimal digits
+  std::shared_ptr<running_rule> rule;
+  std::shared_ptr<const running_action> action;
+
+  friend bool operator==(const sink_plan&, const sink_plan&) = default;
+  void count(counter delivery_counters::*which, std::uint64_t by) const {
+    rule->counters->actions.*which += by;
+    (*action->counters).*which += by;
+  }
+};
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,262 @@
+#include "rules/sinks/engine.hpp"
+
+#include "actors/observation/alarm_board.hpp"
+#include "actors/rules/rule_taps.hpp"
+#include "actors/shards/record_board.hpp"
+#include "rules/sinks/node_port.hpp"
+#include "rules/sinks/schemas/schema_set.hpp"
+#include "rules/sinks/source_set.hpp"
+
+#include <boost/json/parse.hpp>
+
+#include <cmath>
+
+namespace troupe::rules::sinks {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+/// So soon a node sends what it has become the leader for.
+constexpr milliseconds leader_interval{200};
+constexpr milliseconds figure_interval{1'000};
+/// For a shard that had another leader between two looks, and for files of
+/// connectors that were missing.
+constexpr milliseconds sweep_interval{10'000};
+
+/// Between the reactor that hears of records, the engine, and who waits for it.
+class changes {
+public:
+  std::uint64_t add() {
+    const std::lock_guard lock(mutex_);
+    moved_.notify_all();
+    return ++asked_;
+  }
+  /// @returns the number of the last one; nullopt: there is none that is new.
+  std::optional<std::uint64_t> wait_for_one(const std::stop_token& stop,
+                                            milliseconds at_most) {
+    std::unique_lock lock(mutex_);
+    const bool any =
+      moved_.wait_for(lock, stop, at_most, [&] { return asked_ > done_; });
+    return any ? std::optional{asked_} : std::nullopt;
+  }
+  void done(std::uint64_t number) {
+    const std::lock_guard lock(mutex_);
+    done_ = number;
+    moved_.notify_all();
+  }
+  void wait_until_done(const std::stop_token& stop, std::uint64_t number) {
+    std::unique_lock lock(mutex_);
+    moved_.wait(lock, stop, [&] { return done_ >= number; });
+  }
+
+private:
+  std::mutex mutex_;
+  std::condition_variable_any moved_;
+  std::uint64_t asked_ = 0;
+  std::uint64_t done_ = 0;
+};
+
+/// Sources end first, connectors last.
+struct parts {
+  parts(shard_port& port, const schema_set& schemas)
+    : actions(port),
+      rules(port, schemas),
+      sources(port) {}
+  targets actions;
+  rule_set rules;
+  source_set sources;
+};
+
+} // namespace
+
+struct engine::state {
+  explicit state(node_port& of)
+    : port(of),
+      at_work(std::in_place, of, schemas) {}
+
+  void run(const std::stop_token& stop);
+  void turn(bool changed);
+  void follow();
+  std::shared_ptr<const figures> look();
+  void take_rates(const figures& now, clock::duration since);
+  void set_alarms(const figures& now);
+
+  node_port& port;
+  schema_set schemas;
+  const std::shared_ptr<changes> news = std::make_shared<changes>();
+  std::timed_mutex mutex;       ///< guards the next two
+  std::optional<parts> at_work; ///< nullopt: stopped
+  std::map<std::pair<subject, std::string>, rate> rates;
+  std::mutex last_mutex;
+  std::shared_ptr<const figures> last = std::make_shared<figures>();
+  // Of the thread:
+  std::set<std::string> alarms;
+  clock::time_point measured_at = clock::now();
+  clock::time_point swept_at = clock::now();
+  std::stop_source ending;
+  std::thread thread;
+};
+
+void engine::state::run(const std::stop_token& stop) {
+  ::pthread_setname_np(::pthread_self(), "rules");
+  for (auto pause = leader_interval;;) {
+    const auto change = news->wait_for_one(stop, pause);
+    const std::lock_guard lock(mutex);
+    if (stop.stop_requested()) {
+      at_work.reset();
+      return;
+    }
+    try {
+      turn(change.has_value());
+      pause = rates.empty() && !change ? std::chrono::hours{24}
+              : port.clustered()       ? leader_interval
+                                       : figure_interval;
+    } catch (const std::exception& e) { // no memory, or no thread
+      port.log(true, "rules", std::string{"rules begin again: "} + e.what());
+      at_work.emplace(port, schemas);
+      std::this_thread::sleep_for(figure_interval);
+      news->add();
+    }
+    if (change)
+      news->done(*change);
+  }
+}
+
+void engine::state::turn(bool changed) {
+  const auto now = clock::now();
+  const bool sweeps = now - swept_at >= sweep_interval;
+  const auto moved = port.look_for_leaders();
+  if (changed || !moved.empty()
+      || (sweeps && (at_work->actions.has_broken() || schemas.has_broken())))
+    follow();
+  for (const auto shard : moved)
+    at_work->rules.wake(shard);
+  if (sweeps) {
+    swept_at = now;
+    for (std::size_t i = 0; i < port.shards(); ++i)
+      at_work->rules.wake(static_cast<std::uint16_t>(i));
+  }
+  if (!changed && now - measured_at < figure_interval)
+    return;
+  const auto seen = look();
+  take_rates(*seen, std::max<clock::duration>(
+                      figure_interval, now - std::exchange(measured_at, now)));
+  set_alarms(*seen);
+}
+
+void engine::state::follow() {
+  const auto all = [&](subject of) { return find_all(port.records(), of); };
+  // An announcement goes after its rule has come, so it is read before.
+  const auto taps = std::make_shared<actors::rule_taps>();
+  const auto coming = port.records().all(coming_prefix);
+  for (const auto& x : coming)
+    taps->add({}, texts_in(boost::json::parse(x.second.value)));
+  auto& [actions, rules, sources] = *at_work;
+  auto defined = all(subject::rule); // before all that they name
+  schemas.follow(all(subject::schema), all(subject::registry));
+  actions.follow(all(subject::connector), all(subject::action));
+  rules.follow(std::move(defined), actions);
+  port.set_taps(rules.add_taps(*taps) || !coming.empty() ? taps : nullptr);
+  rules.restart_sinks();
+  sources.follow(all(subject::source), actions, rules);
+}
+
+std::shared_ptr<const figures> engine::state::look() {
+  const auto made = std::make_shared<figures>();
+  at_work->actions.describe(at_work->rules.progress_by_action(),
+                            port.shard_ms(), *made);
+  at_work->sources.describe(*made);
+  at_work->rules.describe(*made);
+  schemas.describe(*made);
+  const auto rounded = [](double x) { return std::round(100 * x) / 100; };
+  for (auto& x : made->rows) {
+    if (!x.numbers.contains("matched"))
+      continue;
+    const auto& its = rates[{x.of, x.id}];
+    const bool of_rule = x.of == subject::rule;
+    x.numbers[of_rule ? "matched.rate" : "rate"] = rounded(its.now);
+    x.numbers[of_rule ? "matched.rate.max" : "rate_max"] =
+      rounded(its.greatest);
+    x.numbers[of_rule ? "matched.rate.last5m" : "rate_last5m"] =
+      rounded(its.of_five_minutes);
+  }
+  const std::lock_guard lock(last_mutex);
+  return last = made;
+}
+
+void engine::state::take_rates(const figures& now, clock::duration since) {
+  auto before = std::exchange(rates, {});
+  for (const auto& x : now.rows) {
+    auto& its = rates[{x.of, x.id}] = before[{x.of, x.id}];
+    if (const auto at = x.numbers.find("matched"); at != x.numbers.end())
+      its.look(at->second, since);
+  }
+}
+
+void engine::state::set_alarms(const figures& now) {
+  auto over = std::exchange(alarms, {});
+  for (const auto& x : now.rows) {
+    if (!x.alarming)
+      continue;
+    const bool of_rule = x.of == subject::rule;
+    const auto name = (of_rule ? "rule_stopped:" : "sink_stalled:") + x.id;
+    port.alarms().raise(
+      name,
+      (of_rule ? "messages wait on the disk until the rule is mended and saved "
+                 "again: "
+               : "messages wait on the disk until the action works: ")
+        + x.reason,
+      {{std::string{name_of(x.of)}, x.id}}, port.wall_ms());
+    alarms.insert(name);
+    over.erase(name);
+  }
+  for (const auto& name : over)
+    port.alarms().clear(name, port.wall_ms());
+}
+
+engine::engine(node_port& port) : state_(std::make_unique<state>(port)) {
+  port.records().watch(
+    std::string{record_prefix},
+    [news = state_->news](const auto&, const auto*) { news->add(); });
+  state_->thread =
+    std::thread([this] { state_->run(state_->ending.get_token()); });
+  catch_up();
+}
+
+engine::~engine() { stop(); }
+
+void engine::stop() {
+  if (state_->ending.request_stop())
+    state_->thread.join();
+}
+
+void engine::catch_up() {
+  state_->news->wait_until_done(state_->ending.get_token(),
+                                state_->news->add());
+}
+
+std::shared_ptr<const figures> engine::look() {
+  if (const std::unique_lock lock(state_->mutex, milliseconds{100});
+      lock && state_->at_work)
+    return state_->look();
+  const std::lock_guard lock(state_->last_mutex);
+  return state_->last;
+}
+
+const sql::schema_store& engine::schemas() const { return state_->schemas; }
+
+void engine::reset(subject of, const std::string& id) {
+  const std::lock_guard lock(state_->mutex);
+  if (!state_->at_work)
+    return;
+  state_->rates[{of, id}] = {};
+  if (of == subject::rule)
+    state_->at_work->rules.reset(id);
+  else if (of == subject::action)
+    state_->at_work->actions.reset(id);
+  else if (of == subject::source)
+    state_->at_work->sources.reset(id);
+}
+
+} // namespace troupe::rules::sinks

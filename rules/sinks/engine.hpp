@@ -1,0 +1,42 @@
+#pragma once
+// Has this node do what the definitions say.
+
+#include "rules/sinks/figures.hpp"
+
+#include <memory>
+
+namespace troupe::rules::sql {
+class schema_store;
+} // namespace troupe::rules::sql
+
+namespace troupe::rules::sinks {
+
+class node_port;
+
+/// A thread of its own follows the shared records and the leaders of shards,
+/// and raises alarms. Thread-safe; not for reactors.
+class engine {
+public:
+  /// Returns when reactors know the rules that there are.
+  explicit engine(node_port& port);
+  ~engine();
+  engine(const engine&) = delete;
+  engine& operator=(const engine&) = delete;
+
+  /// Ends sources and sinks, while the node still runs. Events go on being
+  /// stored for the next start.
+  void stop();
+  /// Waits until it works by the records that this node has now.
+  void catch_up();
+  /// While a change is carried out: as of before it.
+  std::shared_ptr<const figures> look();
+  const sql::schema_store& schemas() const;
+  /// Sets counters and rates to 0.
+  void reset(subject of, const std::string& id);
+
+private:
+  struct state;
+  std::unique_ptr<state> state_;
+};
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,51 @@
+#pragma once
+// How connectors, actions, sources and rules are doing on one node.
+
+#include "rules/sinks/definitions/subject.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace troupe::rules::sinks {
+
+/// EMQX's words for `figures::row::status`.
+inline constexpr std::string_view connected = "connected";
+inline constexpr std::string_view connecting = "connecting";
+inline constexpr std::string_view disconnected = "disconnected";
+
+struct figures {
+  struct row {
+    subject of = subject::rule;
+    std::string id{};
+    /// Of a rule: `running`, `stopped` or `disabled`.
+    std::string_view status = connected;
+    std::string reason{};       ///< why it does not work
+    std::string last_failure{}; ///< of a rule
+    bool alarming = false;
+    std::uint64_t revision = 0; ///< of the definition that the node works by
+    std::map<std::string, double, std::less<>> numbers{}; ///< by EMQX's names
+  };
+  std::vector<row> rows;
+};
+
+/// Of a counter that is looked at now and then; all per second.
+struct rate {
+  double now = 0;
+  double greatest = 0;
+  double of_five_minutes = 0; ///< a moving average
+  double count = 0;           ///< as it was seen last
+
+  void look(double next_count, std::chrono::duration<double> since) {
+    now = std::max(0.0, next_count - count) / since.count();
+    greatest = std::max(greatest, now);
+    of_five_minutes +=
+      (now - of_five_minutes) * std::min(1.0, since.count() / 300);
+    count = next_count;
+  }
+};
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,268 @@
+#include "rules/sinks/node_port.hpp"
+
+#include "actors/operations/outside_messages.hpp"
+#include "actors/rules/origins.hpp"
+#include "actors/shards/shard_actor.hpp"
+#include "protocol/hash.hpp"
+#include "rules/sinks/definitions/definition.hpp"
+#include "shard/sink_names.hpp"
+
+#include <condition_variable>
+
+namespace troupe::rules::sinks {
+
+namespace {
+
+using actors::reactor;
+using std::chrono::seconds;
+
+/// For what needs a turn of a reactor, or a read of the disk.
+constexpr seconds answer_within{5};
+/// For a commit. What is published again after that may be doubled.
+constexpr seconds commit_within{30};
+
+/// Where reactors leave answers for a thread that may have stopped waiting.
+template <class T>
+class answers {
+public:
+  explicit answers(std::size_t expected) : expected_(expected) {}
+
+  void add(T x) {
+    std::unique_lock lock(mutex_);
+    all_.push_back(std::move(x));
+    const bool whole = all_.size() == expected_;
+    lock.unlock();
+    if (whole)
+      whole_.notify_one();
+  }
+  /// All, or as many as come in time.
+  std::vector<T> wait(seconds patience, const std::stop_token& stop = {}) {
+    std::unique_lock lock(mutex_);
+    whole_.wait_for(lock, stop, patience,
+                    [&] { return all_.size() >= expected_; });
+    return std::exchange(all_, {});
+  }
+
+private:
+  const std::size_t expected_;
+  std::mutex mutex_;
+  std::condition_variable_any whole_;
+  std::vector<T> all_;
+};
+
+/// Runs `f(reactor&, shard_actor&)` where the shard is.
+template <class F>
+void at_shard(actors::node& of, std::uint16_t shard, F f) {
+  auto& all = of.shared().reactors;
+  auto& on = *all[shard % all.size()];
+  on.post([&on, shard, f = std::move(f)] {
+    f(on, *on.shared().shard_actors[shard]);
+  });
+}
+
+std::string line_of(const rule_step& x, std::string_view rule,
+                    std::int64_t wall_ms, actors::trace_payload form,
+                    std::size_t payload_max) {
+  actors::trace_event line{wall_ms, x.event};
+  line.text("rule", rule)
+    .some("action", x.action)
+    .some("topic", x.topic)
+    .some("client", x.client)
+    .some("cause", x.cause);
+  if (x.records != 0)
+    line.number("records", static_cast<std::int64_t>(x.records));
+  if (!x.payload.empty() && form != actors::trace_payload::none)
+    line.payload({reinterpret_cast<const std::uint8_t*>(x.payload.data()),
+                  x.payload.size()},
+                 form == actors::trace_payload::hex, payload_max);
+  return line.take();
+}
+
+} // namespace
+
+node_port::node_port(actors::node& of)
+  : node_(of),
+    leads_(of.options().actors.shards) {
+  for (auto& x : leads_)
+    x = !clustered();
+}
+
+std::vector<shard_port::page> node_port::read(const std::string& holder,
+                                              std::span<const place> from,
+                                              std::size_t limit,
+                                              std::stop_token stop) {
+  const auto pages = std::make_shared<answers<page>>(from.size());
+  for (const auto at : from)
+    at_shard(node_, at.shard, [=](reactor& on, const actors::shard_actor& its) {
+      const auto last = its.state().last_sequence();
+      const auto who = on.questions().add(on.whose(), [pages, last](
+                                                        actors::client_event&
+                                                          event) {
+        auto& x = *std::get<actors::fetched_page_ptr>(event);
+        pages->add({x.shard, std::move(x.messages), x.up_to, last, x.complete});
+        return false;
+      });
+      on.to_shard(at.shard, shard::fetch_read{holder, who, at.after, limit});
+    });
+  return pages->wait(answer_within, stop);
+}
+
+void node_port::advance(const std::string& holder, std::uint16_t shard,
+                        std::uint64_t sequence) {
+  at_shard(node_, shard, [=](reactor& on, const actors::shard_actor&) {
+    on.to_shard(shard, shard::advance_command{holder, sequence});
+  });
+}
+
+std::vector<std::size_t> node_port::publish(std::span<const publication> what,
+                                            std::stop_token stop) {
+  const auto bell = std::make_shared<answers<bool>>(1);
+  actors::outside_messages door{node_, [bell] { bell->add(true); }};
+  std::vector<std::shared_ptr<actors::outside_batch>> batches(
+    node_.shared().reactors.size());
+  std::map<const actors::outside_batch*, std::vector<std::size_t>>
+    places; // in `what`
+  for (std::size_t i = 0; i < what.size(); ++i) {
+    auto& to = batches[door.reactor_for(what[i].message->topic())];
+    if (!to)
+      to = std::make_shared<actors::outside_batch>();
+    to->items.push_back({what[i].message, what[i].delay_seconds});
+    places[to.get()].push_back(i);
+  }
+  for (std::size_t i = 0; i < batches.size(); ++i)
+    if (batches[i])
+      door.send(i, batches[i]);
+
+  std::vector<bool> kept(what.size());
+  for (auto open = what.size();
+       open != 0 && !bell->wait(commit_within, stop).empty();)
+    for (const auto& [of, i] : door.fetch()) {
+      kept[places[of.get()][i]] =
+        static_cast<unsigned>(of->items[i].reason) < 0x80;
+      --open;
+    }
+  std::vector<std::size_t> left;
+  for (std::size_t i = 0; i < kept.size(); ++i)
+    if (!kept[i])
+      left.push_back(i);
+  return left;
+}
+
+bool node_port::is_newest(const std::string& rule, std::uint64_t revision,
+                          std::stop_token stop) {
+  using board = actors::record_board;
+  if (clustered()) {
+    // Erases nothing; when it is applied here, so is all that came before it.
+    const auto said = std::make_shared<answers<board::outcome>>(1);
+    records().put(std::string{record_prefix}, std::nullopt,
+                  shard::put_record_command::any,
+                  [said](board::answer x) { said->add(x.what); });
+    if (said->wait(board::patience, stop) != std::vector{board::outcome::done})
+      return false;
+  }
+  const auto record = records().find(definition{subject::rule, rule}.key());
+  return record && record->revision == revision;
+}
+
+protocol::time_point node_port::now() const {
+  return node_.shared().as_stored(std::chrono::steady_clock::now());
+}
+
+std::int64_t node_port::received_ms(const protocol::message& of) const {
+  return actors::shard_ms(node_.shared(), of.received_at());
+}
+
+protocol::origin node_port::new_origin() const {
+  return actors::new_origin(node_.shared(), now());
+}
+
+std::string_view node_port::node_name() const { return node_.options().name; }
+
+void node_port::log(bool warning, std::string_view cause,
+                    std::string_view text) {
+  using actors::log_level;
+  node_.shared().log(
+    {warning ? log_level::warning : log_level::info, cause, text});
+}
+
+rule_trace node_port::trace_of(const std::string& rule) {
+  const auto which =
+    node_.tracer().watched(protocol::hash64(shard::sink_holder(rule, {})));
+  if (which == 0)
+    return {};
+  const auto asked = std::make_shared<answers<actors::trace_set>>(1);
+  at_shard(node_, 0, [asked](reactor& on, const actors::shard_actor&) {
+    asked->add(on.traces());
+  });
+  auto found = asked->wait(answer_within);
+  if (found.empty())
+    return {};
+  return
+    [this, rule, which, all = std::move(found.front())](const rule_step& x) {
+      all.for_each_form(which, [&](auto some, auto form, auto limit) {
+        node_.tracer().write(some, line_of(x, rule, wall_ms(), form, limit));
+      });
+    };
+}
+
+bool node_port::clustered() const { return node_.shared().clustered(); }
+
+std::int64_t node_port::wall_ms() const {
+  return node_.options().world.wall_ms();
+}
+
+std::int64_t node_port::shard_ms() const {
+  return actors::shard_ms(node_.shared(), now());
+}
+
+actors::record_board& node_port::records() { return node_.shared().records; }
+
+actors::alarm_board& node_port::alarms() { return node_.alarms(); }
+
+std::vector<std::uint16_t> node_port::look_for_leaders() {
+  std::vector<std::uint16_t> changed;
+  if (!clustered())
+    return changed;
+  const auto all =
+    std::make_shared<answers<std::pair<std::uint16_t, bool>>>(shards());
+  for (std::size_t i = 0; i < shards(); ++i)
+    at_shard(node_, static_cast<std::uint16_t>(i),
+             [all](reactor&, const actors::shard_actor& its) {
+               all->add({its.number(), its.is_led_here()});
+             });
+  for (const auto& [shard, here] : all->wait(answer_within))
+    if (leads_[shard].exchange(here) != here)
+      changed.push_back(shard);
+  return changed;
+}
+
+void node_port::set_taps(const std::shared_ptr<const actors::rule_taps>& to) {
+  const auto& all = node_.shared().reactors;
+  const auto done = std::make_shared<answers<bool>>(all.size());
+  for (const auto& x : all)
+    x->post([&on = *x, to, done] {
+      on.set_rules(to);
+      on.send_batches(); // what has no origin comes before any new hold
+      done->add(true);
+    });
+  done->wait(answer_within);
+}
+
+bool node_port::holds_are_in_force() {
+  const auto said = std::make_shared<answers<bool>>(1);
+  at_shard(node_, shard::shared_records::shard,
+           [said](reactor&, const actors::shard_actor& its) {
+             bool open = false;
+             its.state().for_each_forward(
+               [&](std::uint16_t, const shard::forward_command& x) {
+                 const auto* hold =
+                   std::get_if<shard::hold_command>(&x.what->what);
+                 open |=
+                   hold != nullptr && shard::is_sink_holder(hold->client_id);
+               });
+             said->add(!open);
+           });
+  return said->wait(answer_within) == std::vector{true};
+}
+
+} // namespace troupe::rules::sinks

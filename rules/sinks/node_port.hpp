@@ -1,0 +1,61 @@
+#pragma once
+// The one place where the threads of sinks meet the reactors of their node.
+
+#include "rules/sinks/delivery/shard_port.hpp"
+
+#include <atomic>
+#include <memory>
+
+namespace troupe::actors {
+class alarm_board;
+class node;
+class record_board;
+class rule_taps;
+} // namespace troupe::actors
+
+namespace troupe::rules::sinks {
+
+class node_port final : public shard_port {
+public:
+  /// @param of  runs for as long as this is used.
+  explicit node_port(actors::node& of);
+
+  std::size_t shards() const override { return leads_.size(); }
+  bool leads(std::uint16_t shard) const override { return leads_[shard]; }
+  std::vector<page> read(const std::string& holder, std::span<const place> from,
+                         std::size_t limit, std::stop_token stop) override;
+  void advance(const std::string& holder, std::uint16_t shard,
+               std::uint64_t sequence) override;
+  std::vector<std::size_t> publish(std::span<const publication> what,
+                                   std::stop_token stop) override;
+  bool is_newest(const std::string& rule, std::uint64_t revision,
+                 std::stop_token stop) override;
+  protocol::time_point now() const override;
+  std::int64_t received_ms(const protocol::message& of) const override;
+  protocol::origin new_origin() const override;
+  void log(bool warning, std::string_view cause,
+           std::string_view text) override;
+  rule_trace trace_of(const std::string& rule) override;
+
+  std::string_view node_name() const;
+  bool clustered() const;
+  std::int64_t wall_ms() const;
+  /// Now, as `received_ms` counts.
+  std::int64_t shard_ms() const;
+  actors::record_board& records();
+  actors::alarm_board& alarms();
+
+  /// Finds out what `leads` answers. One thread.
+  /// @returns the shards for which that has changed.
+  std::vector<std::uint16_t> look_for_leaders();
+  /// Waits until all reactors have them.
+  void set_taps(const std::shared_ptr<const actors::rule_taps>& to);
+  /// Whether each shard has committed the holds that records have led to.
+  bool holds_are_in_force();
+
+private:
+  actors::node& node_;
+  std::vector<std::atomic<bool>> leads_;
+};
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,61 @@
+#pragma once
+// The rules of this node with their sinks, made of their definitions.
+
+#include "rules/sinks/delivery/sink.hpp"
+#include "rules/sinks/targets.hpp"
+
+namespace troupe::actors {
+class rule_taps;
+} // namespace troupe::actors
+
+namespace troupe::rules::sinks {
+
+/// One thread.
+class rule_set {
+public:
+  rule_set(shard_port& port, const sql::schema_store& schemas)
+    : port_(port),
+      world_(&schemas) {}
+  ~rule_set() { end_sinks(true); }
+  rule_set(const rule_set&) = delete;
+  rule_set& operator=(const rule_set&) = delete;
+
+  /// Plans the sinks; `restart_sinks` carries that out.
+  void follow(std::vector<definition> rules, targets& actions);
+  /// Ends those that are not as planned, which takes up to `sink::grace`, and
+  /// starts those that are missing.
+  void restart_sinks();
+  /// @returns whether there were any to add.
+  bool add_taps(actors::rule_taps& to) const;
+  /// Has all sinks look into the shard.
+  void wake(std::uint16_t shard);
+
+  /// Those whose FROM names a source.
+  std::vector<std::string> readers_of(const std::string& source) const;
+  std::map<std::string, progress> progress_by_action() const;
+  void describe(figures& to) const;
+  void reset(const std::string& id);
+
+private:
+  struct planned_sink {
+    std::string action_id;
+    sink_plan plan; ///< without an action: messages wait for one
+    std::shared_ptr<sink_inbox> inbox;
+  };
+  struct rule {
+    definition defined;
+    std::shared_ptr<running_rule> running; ///< not null
+  };
+
+  void make(rule& x) const;
+  planned_sink plan(const rule& of, std::size_t place, targets& actions);
+  void end_sinks(bool all);
+
+  shard_port& port_;
+  sql::system_context world_;
+  std::map<std::string, rule> rules_;
+  std::map<std::string, planned_sink> planned_; ///< of enabled rules, by sink
+  std::map<std::string, sink> sinks_;           ///< likewise
+};
+
+} // namespace troupe::rules::sinks

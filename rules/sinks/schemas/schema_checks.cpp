@@ -1,0 +1,117 @@
+#include "rules/sinks/schemas/schema_checks.hpp"
+
+#include "rules/connectors/confluent.hpp"
+#include "rules/sql/json.hpp"
+#include "rules/sql/statement.hpp"
+
+#include <boost/json/parser.hpp>
+#include <boost/json/serialize.hpp>
+
+namespace troupe::rules::sinks {
+
+namespace {
+
+namespace json = boost::json;
+using connectors::bad_setting;
+using connectors::setting;
+using connectors::text_of;
+using kind = setting::kind;
+using need = sql::schema_use::kind;
+
+constexpr auto of_both = joined(
+  std::array{setting{"name", kind::text, "As rules call it", {}, true},
+             setting{"description", kind::text, "For people", "\"\""}},
+  connectors::ignored("created_at", "last_modified_at", "from_file", "missing",
+                      "status", "status_reason", "node_status", "rules"));
+
+constexpr auto of_schemas = joined(
+  of_both,
+  std::array{setting{"type",
+                     kind::text,
+                     "avro, json or protobuf",
+                     {},
+                     true,
+                     "avro|json|protobuf"},
+             setting{"source", kind::text, "The schema, as text", {}, true}});
+
+constexpr setting registry_type{"type",          kind::text, "Whose API it has",
+                                "\"confluent\"", false,      "confluent"};
+
+/// The reader of rules does not tell where JSON is wrong.
+void check_json(std::string_view source) {
+  json::parse_options deep;
+  deep.max_depth = sql::depth_max;
+  json::parser reader{{}, deep};
+  json::error_code error;
+  const auto offset = reader.write(source, error);
+  if (error)
+    throw sql::syntax_error{source, offset,
+                            error.message() + "; it must be JSON"};
+}
+
+std::vector<sql::schema_use> uses_of(const definition& rule) {
+  if (!rule.enabled() || rule.needs.empty())
+    return {};
+  return sql::statement::parse(text_of(rule.settings, "sql")).schema_uses();
+}
+
+} // namespace
+
+definition checked_of_registry(subject of, json::object given,
+                               const definition* before) {
+  definition made{of};
+  if (of == subject::schema) {
+    if (auto* source = given.if_contains("source");
+        source != nullptr && source->is_structured())
+      *source = json::serialize(*source);
+    made.settings = connectors::checked(given, of_schemas);
+    make_schema(made);
+  } else {
+    const auto its = connectors::confluent_settings();
+    if (before != nullptr)
+      keep_secrets(given, before->settings, its);
+    std::vector<setting> all{of_both.begin(), of_both.end()};
+    all.push_back(registry_type);
+    all.insert(all.end(), its.begin(), its.end());
+    made.settings = connectors::checked(given, all);
+    connectors::make_confluent_client(made.settings);
+  }
+  made.id = text_of(made.settings, "name");
+  return made;
+}
+
+sql::schema_ptr make_schema(const definition& x) try {
+  const auto type = text_of(x.settings, "type");
+  const auto source = text_of(x.settings, "source");
+  if (type != "protobuf")
+    check_json(source);
+  return sql::compile_schema(type, source);
+} catch (const std::invalid_argument& e) {
+  throw bad_setting{std::string{"source: "} + e.what()};
+}
+
+void check_use(const definition& rule, const definition& schema) {
+  if (schema.of != subject::schema || !rule.uses(schema))
+    return;
+  const auto made = make_schema(schema);
+  for (const auto& use : uses_of(rule))
+    if (use.needs != need::registry && use.name == schema.id)
+      if (const auto why = use.wrong_with(*made); !why.empty())
+        throw bad_setting{rule.title() + " would not work: " + why};
+}
+
+void check_uses(const definition& x, const actors::record_board& among) {
+  if (x.of == subject::schema)
+    for (const auto& rule : find_all(among, subject::rule))
+      check_use(rule, x);
+  for (const auto& use : uses_of(x))
+    if (!find(among,
+              use.needs == need::registry ? subject::registry : subject::schema,
+              use.name))
+      throw bad_setting{"sql: " + use.why_missing()};
+  if (!x.needs.empty())
+    for (const auto& schema : find_all(among, subject::schema))
+      check_use(x, schema);
+}
+
+} // namespace troupe::rules::sinks

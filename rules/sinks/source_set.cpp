@@ -1,0 +1,61 @@
+#include "rules/sinks/source_set.hpp"
+
+#include "rules/connectors/settings.hpp"
+#include "rules/sinks/definitions/checks.hpp"
+#include "shard/command.hpp"
+
+namespace troupe::rules::sinks {
+
+void source_set::follow(std::vector<definition> sources,
+                        const targets& connectors, const rule_set& rules) {
+  follow_definitions(
+    sources_, std::move(sources), [&](source& x, bool changed) {
+      auto its = connectors.connector_for(x.defined);
+      const bool here =
+        port_.leads(shard::shard_of(x.defined.id, port_.shards()));
+      if (changed || !here || its.running != x.connector.running)
+        x.running.reset();
+      x.why_not = its.running ? "" : its.why_not;
+      x.connector = std::move(its);
+      if (x.running)
+        x.running->set_readers(rules.readers_of(x.defined.id));
+      else if (here && x.connector.running)
+        start(x, rules.readers_of(x.defined.id));
+    });
+}
+
+void source_set::start(source& x, std::vector<std::string> readers) try {
+  const auto& pool = x.connector.running;
+  x.running = std::make_unique<intake>(
+    intake::plan{x.defined.id,
+                 connectors::text_of(x.connector.defined.settings, "server"),
+                 pool, make_source(x.defined, pool->connector()), x.counters},
+    std::move(readers), port_);
+} catch (const std::exception& e) {
+  x.why_not = e.what();
+}
+
+void source_set::describe(figures& to) const {
+  for (const auto& [id, x] : sources_) {
+    figures::row made{subject::source, id, {}};
+    if (const auto trouble = x.running ? x.running->trouble() : x.why_not;
+        !trouble)
+      made.status = connecting;
+    else if (!trouble->empty())
+      made = {subject::source, id, disconnected, *trouble};
+    else if (x.running)
+      made.status = connected;
+    made.revision = x.defined.revision;
+    made.numbers = {{"received", x.counters->matched},
+                    {"matched", x.counters->matched},
+                    {"failed", x.counters->failed}};
+    to.rows.push_back(std::move(made));
+  }
+}
+
+void source_set::reset(const std::string& id) {
+  if (const auto at = sources_.find(id); at != sources_.end())
+    at->second.counters->reset();
+}
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,36 @@
+#pragma once
+// The sources of this node, made of their definitions.
+
+#include "rules/sinks/input/intake.hpp"
+#include "rules/sinks/rule_set.hpp"
+
+namespace troupe::rules::sinks {
+
+/// A source runs on the node that leads the shard of its id. One thread.
+class source_set {
+public:
+  explicit source_set(shard_port& port) : port_(port) {}
+
+  /// Also after shards have changed their leaders.
+  void follow(std::vector<definition> sources, const targets& connectors,
+              const rule_set& rules);
+  /// One that another node runs has no status here.
+  void describe(figures& to) const;
+  void reset(const std::string& id);
+
+private:
+  struct source {
+    definition defined;
+    targets::connector connector;
+    std::shared_ptr<delivery_counters> counters =
+      std::make_shared<delivery_counters>();
+    std::unique_ptr<intake> running;
+    std::string why_not; ///< empty: another node runs it
+  };
+  void start(source& x, std::vector<std::string> readers);
+
+  shard_port& port_;
+  std::map<std::string, source> sources_;
+};
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,206 @@
+#include "rules/sinks/targets.hpp"
+
+#include "rules/sinks/definitions/checks.hpp"
+#include "rules/sinks/delivery/built_in.hpp"
+
+namespace troupe::rules::sinks {
+
+namespace {
+
+namespace json = boost::json;
+using connectors::duration_of;
+using connectors::text_of;
+
+constexpr std::size_t built_in_threads = 8;
+
+std::size_t size_of(const json::object& in, std::string_view name) {
+  return static_cast<std::size_t>(connectors::integer_of(in, name));
+}
+
+void make_pool(targets::connector& x) {
+  const auto& settings = x.defined.settings;
+  x.running = nullptr;
+  x.paused = !x.defined.enabled();
+  x.why_not = "it is disabled";
+  try {
+    if (!x.paused)
+      x.running = std::make_shared<connection_pool>(
+        make_connector(x.defined), size_of(settings, "pool_size"),
+        duration_of(settings, "resource_opts.health_check_interval"));
+  } catch (const std::exception& e) {
+    x.why_not = e.what();
+  }
+}
+
+figures::row health_of(subject of, const std::string& id,
+                       const connection_pool& pool) {
+  const auto health = pool.health();
+  if (!health)
+    return {of, id, connecting};
+  const bool well = health->what == connectors::outcome::kind::done;
+  return {of, id, well ? connected : disconnected, health->reason};
+}
+
+figures::row health_of(const running_action& x) {
+  auto row = health_of(subject::action, x.id, *x.pool);
+  if (auto trouble = x.health->trouble();
+      row.status == connected && !trouble.empty())
+    return {subject::action, x.id, disconnected, std::move(trouble)};
+  return row;
+}
+
+} // namespace
+
+void targets::follow(std::vector<definition> connectors,
+                     std::vector<definition> actions) {
+  follow_definitions(connectors_, std::move(connectors),
+                     [](connector& x, bool changed) {
+                       if (changed || !x.running)
+                         make_pool(x);
+                     });
+  follow_definitions(
+    actions_, std::move(actions), [&](action& x, bool changed) {
+      if (changed || !x.running
+          || x.running->pool != connector_for(x.defined).running)
+        make(x);
+    });
+  std::erase_if(counters_,
+                [&](const auto& x) { return !actions_.contains(x.first); });
+}
+
+bool targets::has_broken() const {
+  const auto is_broken = [](const auto& x) {
+    return !x.second.running && !x.second.paused;
+  };
+  return std::any_of(connectors_.begin(), connectors_.end(), is_broken)
+         || std::any_of(actions_.begin(), actions_.end(), is_broken);
+}
+
+targets::connector targets::connector_for(const definition& user) const {
+  if (!user.enabled())
+    return {{}, nullptr, "it is disabled", true};
+  const auto at = connectors_.find(user.connector());
+  if (at == connectors_.end())
+    return {{}, nullptr, "there is no connector " + user.connector()};
+  auto found = at->second;
+  found.why_not = found.defined.title() + ": " + found.why_not;
+  return found;
+}
+
+void targets::make(action& x) {
+  auto& counters = counters_[x.defined.id];
+  if (!counters)
+    counters = std::make_shared<delivery_counters>();
+  const auto& settings = x.defined.settings;
+  const auto its = connector_for(x.defined);
+  x.running = nullptr;
+  x.why_not = its.why_not;
+  x.paused = its.paused;
+  if (!its.running)
+    return;
+  try {
+    const auto made = std::make_shared<running_action>(running_action{
+      .id = x.defined.id,
+      .pool = its.running,
+      .templates = make_action(x.defined, its.running->connector()),
+      .counters = counters,
+      .dead_letter_topic = text_of(settings, "dead_letter_topic"),
+      .batch_size = size_of(settings, "resource_opts.batch_size"),
+      .batch_time = duration_of(settings, "resource_opts.batch_time"),
+      .lanes = size_of(settings, "resource_opts.worker_pool_size")});
+    made->health = std::make_unique<action_health>(
+      *made->pool, *made->templates, counters->success);
+    x.running = made;
+  } catch (const std::exception& e) {
+    x.why_not = e.what();
+  }
+}
+
+std::shared_ptr<const running_action>
+targets::action_of(const std::string& id) const {
+  const auto at = actions_.find(id);
+  return at == actions_.end() ? nullptr : at->second.running;
+}
+
+std::shared_ptr<const running_action>
+targets::built_in(const json::value& what, const std::string& rule) {
+  auto made = std::make_shared<running_action>();
+  made->publishes = !what.is_null() && what.at("function") == "republish";
+  made->id = made->publishes ? "republish" : "console";
+  made->lanes = 2; // a rule that takes long leaves threads to the others
+  auto& shared = made->publishes ? republish_ : console_;
+  made->pool = shared.lock();
+  if (!made->pool)
+    shared = made->pool = std::make_shared<connection_pool>(
+      made->publishes ? republish_connector(port_) : console_connector(port_),
+      built_in_threads, std::chrono::hours{24});
+  const auto arguments =
+    made->publishes
+      ? what.at("args").as_object()
+      : json::object{{"rule", rule}, {"dead_letter_topic", "$dead/console"}};
+  made->dead_letter_topic = text_of(arguments, "dead_letter_topic");
+  if (!what.is_null())
+    made->templates =
+      made->pool->connector().make_action(arguments, made->batch_size);
+  if (made->publishes) // devices may wait for it
+    made->batch_time = std::chrono::milliseconds{1};
+  return made;
+}
+
+figures::row targets::state_of(const std::string& id,
+                               const progress& sinks) const {
+  const auto at = actions_.find(id);
+  if (at != actions_.end() && !at->second.running)
+    return {subject::action,    id, disconnected,
+            at->second.why_not, {}, !at->second.paused};
+  if (!sinks.trouble.empty())
+    return {subject::action, id, disconnected,
+            sinks.trouble,   {}, sinks.alarm_at <= clock::now()};
+  if (at != actions_.end())
+    return health_of(*at->second.running);
+  if (id.find(':') == std::string::npos) // built in
+    return {subject::action, id};
+  return {subject::action,
+          id,
+          "not_found",
+          "a rule names it, and there is no such action: make it",
+          {},
+          true};
+}
+
+void targets::describe(std::map<std::string, progress> sinks,
+                       std::int64_t now_ms, figures& to) const {
+  for (const auto& [id, x] : connectors_) {
+    to.rows.push_back(x.running ? health_of(subject::connector, id, *x.running)
+                                : figures::row{subject::connector, id,
+                                               disconnected, x.why_not});
+    to.rows.back().revision = x.defined.revision;
+  }
+  for (const auto& x : actions_)
+    sinks.try_emplace(x.first);
+  for (const auto& [id, x] : sinks) {
+    auto& numbers = to.rows.emplace_back(state_of(id, x)).numbers;
+    const auto lag =
+      x.oldest_ms == 0 ? 0 : std::max<std::int64_t>(0, now_ms - x.oldest_ms);
+    numbers = {{"inflight", x.inflight},
+               {"queuing", x.queuing},
+               {"lag_seconds", static_cast<double>(lag) / 1'000}};
+    if (const auto at = counters_.find(id); at != counters_.end()) {
+      to.rows.back().revision = actions_.at(id).defined.revision;
+      const auto& counted = *at->second;
+      numbers.insert({{"matched", counted.matched},
+                      {"success", counted.success},
+                      {"failed", counted.failed},
+                      {"dropped", counted.dropped},
+                      {"dropped.queue_full", counted.dropped},
+                      {"retried", counted.retried}});
+    }
+  }
+}
+
+void targets::reset(const std::string& id) {
+  if (const auto at = counters_.find(id); at != counters_.end())
+    at->second->reset();
+}
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,80 @@
+#include "rules/sql/statement.hpp"
+
+#include "rules/sql/evaluator.hpp"
+#include "rules/sql/parser.hpp"
+
+namespace troupe::rules::sql {
+
+namespace {
+
+std::string reason_at(const syntax_tree& tree, const expression* place,
+                      const std::exception& error) {
+  if (place == nullptr)
+    return error.what();
+  const auto prefix =
+    place->callee == nullptr ? "" : std::string{place->name} + ": ";
+  return with_place(tree.source, place->offset, prefix + error.what());
+}
+
+verdict verdict_on(culprit blamed) {
+  return blamed == culprit::rule ? verdict::exceeded : verdict::failed;
+}
+
+} // namespace
+
+statement statement::parse(std::string_view sql) {
+  if (sql.size() > source_max)
+    throw syntax_error{sql, source_max,
+                       "a statement has at most " + std::to_string(source_max)
+                         + " bytes; split the rule"};
+  auto tree = std::make_shared<syntax_tree>();
+  tree->source = sql;
+  parser{*tree}.read_statement();
+  return statement{std::move(tree)};
+}
+
+const std::vector<std::string>& statement::from() const noexcept {
+  return tree_->from;
+}
+
+const std::vector<std::string>& statement::warnings() const noexcept {
+  return tree_->warnings;
+}
+
+const std::vector<schema_use>& statement::schema_uses() const noexcept {
+  return tree_->schema_uses;
+}
+
+bool statement::is_foreach() const noexcept {
+  return tree_->collection.has_value();
+}
+
+evaluation statement::evaluate(const columns& input, context& world,
+                               arena& memory,
+                               std::vector<value>& outputs) const noexcept {
+  outputs.clear();
+  evaluator work{input, world, memory};
+  // The rule is not to blame for memory that others have taken.
+  if (memory.used() > memory.limit() / 2)
+    work.limits().blame_message();
+  const auto end_with = [&](verdict end, const std::exception& error,
+                            bool at_bound) {
+    outputs.clear();
+    return evaluation{end, reason_at(*tree_, work.place(), error), at_bound};
+  };
+  try {
+    work.run(*tree_, outputs);
+    return {outputs.empty() ? verdict::no_result : verdict::passed, {}};
+  } catch (const not_at_hand& error) {
+    outputs.clear();
+    return {verdict::postponed, error.what(), false, error.why};
+  } catch (const bound_reached& error) {
+    return end_with(verdict_on(error.blamed), error, true);
+  } catch (const arena_full& error) {
+    return end_with(verdict_on(work.limits().suspect()), error, true);
+  } catch (const std::exception& error) {
+    return end_with(verdict::failed, error, false);
+  }
+}
+
+} // namespace troupe::rules::sql

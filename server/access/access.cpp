@@ -1,0 +1,296 @@
+#include "server/access/access.hpp"
+
+#include "auth/acl.hpp"
+#include "auth/acl_authorizer.hpp"
+#include "auth/certificate_authenticator.hpp"
+#include "auth/file_authenticator.hpp"
+#include "auth/scram.hpp"
+#include "auth/user_file.hpp"
+#include "base/text_file.hpp"
+#include "server/access/access_warnings.hpp"
+#include "server/text/text.hpp"
+
+#include <chrono>
+#include <stdexcept>
+
+namespace troupe::server {
+
+namespace {
+
+constexpr std::uint64_t acl_bytes_max = 64U << 20U;
+
+std::string text_of(const std::string& file, std::uint64_t limit) {
+  try {
+    return base::read_text_file(file, limit);
+  } catch (const std::filesystem::filesystem_error& e) {
+    throw std::runtime_error(file + ": cannot be read: " + e.code().message());
+  }
+}
+
+std::shared_ptr<const auth::user_table> users_of(const std::string& file) {
+  auto read =
+    auth::user_table::parse(text_of(file, auth::user_limits{}.file_bytes));
+  if (read) {
+    if (read.value()->size() == 0 && !auth::says_no_users(read.value()->text()))
+      throw std::runtime_error(file + ":" + std::string{auth::no_user_at_all});
+    return read.value();
+  }
+  std::string all;
+  for (const auto& one : read.error().listed)
+    all += (all.empty() ? "" : "\n") + one.in(file);
+  throw std::runtime_error(all);
+}
+
+std::shared_ptr<const auth::acl> rules_of(const std::string& file) {
+  auto read = auth::acl::parse(text_of(file, acl_bytes_max), file);
+  if (auto* rules = std::get_if<auth::acl>(&read)) {
+    if (rules->rules().empty() && rules->no_match() == auth::decision::ignore)
+      throw std::runtime_error(
+        file
+        + ": has no rule in it, as after a copy that failed, and nobody could "
+          "publish or subscribe: copy it again; if this is meant, write "
+          "no_match = \"deny\" into it");
+    return std::make_shared<const auth::acl>(std::move(*rules));
+  }
+  std::string all;
+  for (const auto& one : std::get<std::vector<auth::problem>>(read))
+    all += (all.empty() ? "" : "\n") + one.where + ": " + one.text;
+  throw std::runtime_error(all);
+}
+
+/// "3 users WHAT: a, b, c", or nothing.
+std::string list_of(const std::vector<std::string>& names, std::size_t count,
+                    const std::string& what) {
+  if (count == 0)
+    return {};
+  auto text =
+    std::to_string(count) + (count == 1 ? " user " : " users ") + what + ": ";
+  for (std::size_t i = 0; i != names.size(); ++i)
+    text += (i == 0 ? "" : ", ") + names[i];
+  return count == names.size()
+           ? text
+           : text + " and " + std::to_string(count - names.size()) + " more";
+}
+
+/// Whose clients a change of the file ends, and why.
+std::vector<std::string> compare(const auth::user_table& before,
+                                 const auth::user_table& now) {
+  constexpr std::size_t named = 20;
+  struct group {
+    std::vector<std::string> names;
+    std::size_t count = 0;
+  } gone, changed;
+  before.each([&](const std::string& name, const auto& x) {
+    const auto found = now.find(name);
+    if (found && found->version == x.version)
+      return;
+    auto& to = found ? changed : gone;
+    if (to.count++ < named)
+      to.names.push_back(shortened(printable(name), 100));
+  });
+  std::vector<std::string> made;
+  for (auto text :
+       {list_of(gone.names, gone.count,
+                "of before may not log in any more, and their clients are "
+                "disconnected"),
+        list_of(changed.names, changed.count,
+                "changed (password, keys or superuser), and their clients have "
+                "to log in again")})
+    if (!text.empty())
+      made.push_back(std::move(text));
+  return made;
+}
+
+std::shared_ptr<const auth::user_table> no_users() {
+  return auth::user_table::parse({}).value();
+}
+
+std::chrono::seconds seconds_of(config::milliseconds x) {
+  return std::chrono::duration_cast<std::chrono::seconds>(x);
+}
+
+} // namespace
+
+access::access(const config::settings& at_start)
+  : users_(std::make_shared<auth::user_source>(no_users())),
+    by_rules_(std::make_shared<auth::acl_authorizer>(
+      std::make_shared<const auth::acl>(),
+      auth::acl_authorizer::options{true})),
+    by_rules_first_(std::make_shared<auth::acl_authorizer>(
+      std::make_shared<const auth::acl>(),
+      auth::acl_authorizer::options{false})),
+    by_shared_rules_(std::make_shared<auth::acl_authorizer>(
+      std::make_shared<const auth::acl>(),
+      auth::acl_authorizer::options{false, "database"})) {
+  const auto& x = at_start.auth_users;
+  auth::hash_pool_options pool;
+  pool.threads = x.hash_threads;
+  pool.queue_max = x.hash_queue;
+  pool.wait_max = at_start.auth.timeout;
+  pool_ = std::make_shared<auth::hash_pool>(pool);
+  auth::file_authenticator_options options;
+  options.unknown = static_cast<auth::unknown_user>(x.unknown);
+  options.cache.entries = x.cache_entries;
+  by_password_ =
+    std::make_shared<auth::file_authenticator>(options, users_, pool_);
+  scram_ = auth::make_scram_sha256(users_);
+}
+
+access::~access() { stop(); }
+
+void access::stop() { pool_->stop(); }
+
+std::vector<std::shared_ptr<auth::method>>& access::further_methods() {
+  static std::vector<std::shared_ptr<auth::method>> all;
+  return all;
+}
+
+access::prepared access::read(const config::settings& from) {
+  prepared made;
+  made.settings = from;
+  std::string problems;
+  const auto try_to = [&](const auto& f) {
+    try {
+      f();
+    } catch (const std::runtime_error& e) {
+      problems += (problems.empty() ? "" : "\n") + std::string{e.what()};
+    }
+  };
+  if (!from.auth_users.file.empty())
+    try_to([&] { made.users = users_of(from.auth_users.file); });
+  if (!from.auth_acl.file.empty())
+    try_to([&] { made.rules = rules_of(from.auth_acl.file); });
+  if (!problems.empty())
+    throw std::runtime_error(problems);
+  made.warnings = access_warnings(made.rules.get(), from);
+  return made;
+}
+
+std::vector<std::string> access::losses(const prepared& what) const {
+  const auto before = files_.users ? files_.users : no_users();
+  auto made = compare(*before, what.users ? *what.users : *no_users());
+  const auto& certificate = what.settings.auth_certificate;
+  if (by_certificate_ && !is_as_before(certificate))
+    made.emplace_back("auth.certificate has changed: clients that logged in by "
+                      "certificate are disconnected");
+  if (asks_everybody(what) && !asks_everybody_)
+    made.emplace_back("clients that did not log in have to do so now, and are "
+                      "disconnected");
+  return made;
+}
+
+bool access::is_as_before(const config::auth_certificate& x) const {
+  return x.enable && x.user_name == certificate_.user_name
+         && x.user_must_exist == certificate_.user_must_exist;
+}
+
+bool access::asks_everybody(const prepared& what) const {
+  return !what.settings.root_keys.allow_anonymous
+         && (what.users || shared_.users
+             || what.settings.auth_certificate.enable);
+}
+
+std::shared_ptr<const auth::user_table> access::all_users() const {
+  if (!files_.users)
+    return shared_.users ? shared_.users : no_users();
+  return shared_.users ? auth::user_table::both(files_.users, shared_.users)
+                       : files_.users;
+}
+
+std::shared_ptr<const actors::access_control>
+access::put_in_force(prepared what) {
+  files_ = std::move(what);
+  return make();
+}
+
+std::shared_ptr<const actors::access_control>
+access::put_in_force(shared_part what) {
+  shared_ = std::move(what);
+  return make();
+}
+
+void access::add_users(std::shared_ptr<const auth::user_table> all) {
+  shared_.users = std::move(all);
+  users_->replace(all_users());
+}
+
+std::shared_ptr<const actors::access_control> access::make() {
+  const auto& from = files_.settings;
+  auto made = std::make_shared<actors::access_control>();
+  made->allow_anonymous = from.root_keys.allow_anonymous;
+  made->authentication_timeout = from.auth.timeout;
+  pool_->set_wait_max(from.auth.timeout);
+  asks_everybody_ = asks_everybody(files_);
+  const bool has_users = files_.users || shared_.users;
+  users_->replace(all_users());
+  const auto& certificate = from.auth_certificate;
+  if (!certificate.enable) {
+    by_certificate_.reset();
+  } else if (!by_certificate_ || !is_as_before(certificate)) {
+    auth::certificate_authenticator_options options;
+    options.from = static_cast<auth::certificate_name>(certificate.user_name);
+    options.user_must_exist = certificate.user_must_exist;
+    by_certificate_ =
+      std::make_shared<auth::certificate_authenticator>(options, users_);
+  }
+  certificate_ = certificate;
+  if (by_certificate_)
+    made->authenticators.push_back(by_certificate_);
+  if (has_users)
+    made->authenticators.push_back(by_password_);
+  made->authentication =
+    std::make_shared<const auth::authentication_chain>(made->authenticators);
+  if (has_users && from.auth_users.scram)
+    made->methods.push_back(scram_);
+  made->methods.insert(made->methods.end(), further_methods().begin(),
+                       further_methods().end());
+  if (has_users)
+    made->method_accounts = by_password_;
+  set_rules(*made);
+  made->cache.entries = from.auth_acl.cache_entries;
+  made->cache.ttl = from.auth_acl.cache_ttl;
+  made->disconnects_denied =
+    from.auth_acl.deny == config::deny_action::disconnect;
+  made->generation = ++generation_;
+  return made;
+}
+
+/// The file's rules come first. What no rule is about is as the file says;
+/// without one it stays allowed.
+void access::set_rules(actors::access_control& of) {
+  std::vector<std::shared_ptr<auth::authorizer>> links;
+  auth::authorization_chain::options options;
+  if (shared_.rules) {
+    if (files_.rules) {
+      by_rules_first_->replace(files_.rules);
+      links.push_back(by_rules_first_);
+    }
+    by_shared_rules_->replace(shared_.rules);
+    links.push_back(by_shared_rules_);
+    options.no_match =
+      files_.rules ? files_.rules->no_match() : auth::decision::allow;
+  } else if (files_.rules) {
+    by_rules_->replace(files_.rules);
+    links.push_back(by_rules_);
+  }
+  if (!links.empty())
+    of.authorization = std::make_shared<const auth::authorization_chain>(
+      std::move(links), options);
+}
+
+actors::admission_options admission_of(const config::settings& from) {
+  actors::admission_options to;
+  const auto& guard = from.auth_guard;
+  to.guard.failures_max = guard.max_failures.value_or(0);
+  to.guard.address_failures_max = guard.max_address_failures.value_or(0);
+  to.guard.window = seconds_of(guard.window);
+  to.guard.lock = seconds_of(guard.lock);
+  const auto& flapping = from.flapping_detect;
+  to.flapping.enable = flapping.enable;
+  to.flapping.max_count = flapping.max_count;
+  to.flapping.window = flapping.window_time;
+  to.flapping.ban_time = flapping.ban_time;
+  return to;
+}
+
+} // namespace troupe::server

@@ -1,0 +1,178 @@
+#include "server/access/bans.hpp"
+
+#include "auth/address.hpp"
+#include "auth/ban_file.hpp"
+#include "base/text_file.hpp"
+#include "base/wall_time.hpp"
+#include "base/whole_file.hpp"
+
+#include <boost/asio/post.hpp>
+
+#include <chrono>
+#include <stdexcept>
+#include <unordered_set>
+
+namespace troupe::server {
+
+namespace {
+
+constexpr std::uint64_t largest_file = std::uint64_t{1} << 30;
+constexpr std::chrono::minutes look_after{1};
+constexpr std::size_t spare_lines = 1'000;
+
+} // namespace
+
+bans::bans(std::filesystem::path file, log_writer& log,
+           boost::asio::io_context& control)
+  : file_(std::move(file)),
+    log_(log),
+    control_(control),
+    timer_(control) {}
+
+void bans::load(actors::admission& into) {
+  table_ = &into;
+  written_ = into.bans();
+  if (!std::filesystem::exists(file_))
+    return;
+  auth::ban_reading read;
+  try {
+    const auto text = base::read_text_file(file_, largest_file);
+    into.load([&](auth::ban_table& to) {
+      read = auth::read_bans(text, file_.string(), base::wall_ms(), to);
+    });
+  } catch (const std::filesystem::filesystem_error& e) {
+    throw std::runtime_error(e.what());
+  }
+  std::string all;
+  for (const auto& x : read.problems)
+    all += (all.empty() ? "" : "\n") + x.where + ": " + x.text;
+  if (!all.empty())
+    throw std::runtime_error(all);
+  if (read.cut_off)
+    log_.warning("bans", file_.string()
+                           + ": the last line was cut off by a crash and is "
+                             "left out; nobody was told that it is kept");
+  written_ = into.bans();
+  lines_ = read.lines;
+  write_whole_ = !read.can_grow;
+}
+
+void bans::share(actors::record_board& records) {
+  shared_.emplace(records, *table_, log_, control_);
+  shared_->watch();
+}
+
+void bans::hand_over() {
+  if (shared_)
+    shared_->take_over(file_);
+}
+
+std::string bans::add(const auth::ban& what) {
+  return shared_ ? shared_->add(what) : table_->ban(what);
+}
+
+bool bans::remove(auth::ban_kind as, const std::string& who) {
+  return shared_ ? shared_->remove(as, who) : table_->unban(as, who);
+}
+
+void bans::remove(const auth::ban& like) {
+  if (shared_)
+    shared_->remove(like);
+  else
+    table_->load([&](auth::ban_table& from) { from.remove(like); });
+}
+
+bool bans::unlock(const std::optional<net::endpoint>& address,
+                  std::optional<std::string_view> user_name) {
+  const bool here =
+    table_->unlock(address, user_name, std::chrono::steady_clock::now());
+  const bool there =
+    shared_ && address && shared_->unlock(auth::host_of(*address), user_name);
+  return here || there;
+}
+
+void bans::changed() {
+  if (shared_)
+    return; // the change came from there
+  boost::asio::post(control_, [this] {
+    if (std::exchange(due_, true))
+      return;
+    // What changes meanwhile is written with it.
+    boost::asio::post(control_, [this] { save(); });
+  });
+}
+
+void bans::save() {
+  if (!due_)
+    return;
+  if (const auto why = write(); !why.empty())
+    log_.error("bans", "the bans are in force, but would not outlive a "
+                       "restart: "
+                         + why);
+}
+
+std::string bans::write() {
+  if (shared_)
+    return shared_->commit();
+  due_ = false;
+  const auto now = table_->bans();
+  const auto changes = auth::changes_between(*written_, *now);
+  const auto added = changes.removed.size() + changes.added.size();
+  if (!write_whole_ && added == 0)
+    return {};
+  const auto before = std::exchange(written_, now); // `changes` borrows of it
+  // Lines that say nothing any more are at most as many as the others.
+  if (!write_whole_ && lines_ + added <= 2 * now->size() + spare_lines
+      && append(changes)) {
+    lines_ += added;
+    return {};
+  }
+  write_whole_ = true; // until that has been done
+  try {
+    base::replace_file(file_, auth::to_text(*now));
+  } catch (const std::filesystem::filesystem_error& e) {
+    return e.what();
+  }
+  lines_ = now->size();
+  write_whole_ = false;
+  return {};
+}
+
+bool bans::append(const auth::ban_changes& changes) {
+  // A ban that replaces another one needs no deletion: if its own line does not
+  // reach the disk, the old one has to stay in force.
+  std::unordered_set<std::string> replaced;
+  for (const auto& x : changes.added)
+    replaced.insert(auth::to_deletion(*x));
+  std::string text;
+  for (const auto& x : changes.removed)
+    if (const auto line = auth::to_deletion(*x); !replaced.contains(line))
+      text += line;
+  for (const auto& x : changes.added)
+    text += auth::to_text(*x);
+  try {
+    base::append_to_file(file_, text);
+  } catch (const std::filesystem::filesystem_error&) {
+    return false; // somebody took the file away, or a part of it is there
+  }
+  return true;
+}
+
+void bans::watch() {
+  timer_.expires_after(look_after);
+  timer_.async_wait([this](const boost::system::error_code& error) {
+    if (error)
+      return;
+    table_->expire(base::wall_ms());
+    if (shared_)
+      shared_->expire(base::wall_ms());
+    watch();
+  });
+}
+
+void bans::stop() {
+  timer_.cancel();
+  save();
+}
+
+} // namespace troupe::server

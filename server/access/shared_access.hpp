@@ -1,0 +1,107 @@
+#pragma once
+// Users and rules that were made over the API: all nodes have them alike,
+// beside those of each node's files.
+
+#include "actors/shards/record_board.hpp"
+#include "auth/user_table.hpp"
+#include "server/access/access.hpp"
+#include "server/access/shared_rules.hpp"
+#include "server/monitoring/log.hpp"
+
+#include <boost/asio/io_context.hpp>
+
+#include <array>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::server {
+
+/// A change is a record that all nodes share, and takes effect on each node as
+/// its replica applies it. On the thread that runs `control`, unless said
+/// otherwise.
+class shared_access {
+public:
+  using answer = actors::record_board::answer;
+  /// Puts it in force for connected clients, too.
+  using in_force = std::function<void(access::shared_part)>;
+
+  /// Each parameter outlives this.
+  shared_access(actors::record_board& records, access& of, log_writer& log,
+                boost::asio::io_context& control, in_force change);
+  shared_access(const shared_access&) = delete;
+  shared_access& operator=(const shared_access&) = delete;
+  ~shared_access() = default;
+
+  /// The node is about to start.
+  void watch();
+  /// The node has started: what there is, is in force when this returns.
+  void begin();
+  /// Puts what has changed in force, at once.
+  void apply();
+
+  // ---- any thread, but no reactor
+  // --------------------------------------------
+
+  std::optional<auth::user> find_user(std::string_view name) const;
+  /// @param is_new  it is refused (`other_revision`) if there is one.
+  answer put(const auth::user& x, bool is_new);
+  /// In one go; those who are there are replaced.
+  answer put(const std::vector<auth::user>& all);
+  answer remove_user(const std::string& name);
+
+  struct subject_rules {
+    std::string who;
+    boost::json::array rules;
+  };
+  std::vector<subject_rules> all_rules(rule_subject of) const;
+  std::optional<subject_rules> find_rules(rule_subject of,
+                                          const std::string& who) const;
+  /// In one go. Rules are as `read_rules::as_written` has them.
+  /// @param are_new  those for whom there are some are refused.
+  /// @returns the answer that is worst for the caller.
+  answer put(rule_subject of, const std::vector<subject_rules>& all,
+             bool are_new);
+  answer remove_rules(rule_subject of, const std::string& who);
+
+  /// Bytes that a name may have.
+  static constexpr std::size_t name_max = 400;
+
+private:
+  /// Keys and values. @returns the answer that is worst for the caller.
+  answer put_all(const std::vector<std::pair<std::string, std::string>>& all,
+                 bool are_new);
+  void changed(const std::string& key, const actors::record_board::record* now);
+  /// @param what  keys of records, and what they are now; nullopt: gone.
+  /// @returns whether all of them are new users.
+  bool
+  change_users(const std::map<std::string, std::optional<std::string>>& what);
+  std::shared_ptr<const auth::user_table> part_of(std::string&& text) const;
+  std::shared_ptr<const auth::acl> rules() const;
+
+  actors::record_board& records_;
+  access& access_;
+  log_writer& log_;
+  boost::asio::io_context& control_;
+  in_force change_;
+
+  /// In force. A change reads the users of its part again, and no others.
+  std::array<std::shared_ptr<const auth::user_table>, 1'024> parts_;
+  std::shared_ptr<const auth::user_table> users_; ///< all; null: there are none
+  std::shared_ptr<const auth::acl> rules_;        ///< likewise
+
+  struct changes {
+    std::map<std::string, std::optional<std::string>> users; ///< by key
+    bool rules = false;
+    bool awaited = false; ///< `apply` will be called
+  };
+  std::mutex mutex_;
+  changes due_; ///< guarded by mutex_; not in force yet
+};
+
+} // namespace troupe::server

@@ -1,0 +1,132 @@
+#include "server/membership/cluster_entry.hpp"
+
+#include "cluster/links/beginning.hpp"
+#include "cluster/members/growth.hpp"
+#include "cluster/members/introduction.hpp"
+#include "config/cluster_nodes.hpp"
+#include "net/pem_files.hpp"
+#include "storage/error.hpp"
+#include "storage/member_data.hpp"
+
+#include <openssl/evp.h>
+#include <openssl/pem.h>
+
+#include <algorithm>
+#include <optional>
+#include <random>
+#include <stdexcept>
+
+namespace troupe::server {
+
+namespace {
+
+/// The first nodes of a cluster have to agree on this without having met: it is
+/// made of what they have in common. Later it is what the data directory says,
+/// so the authority may be replaced.
+cluster::links::cluster_id derive_id(const config::cluster& from) {
+  const auto text = net::text_of(from.cacertfile);
+  const auto in = net::bio_of(text);
+  const net::x509_ptr first{
+    PEM_read_bio_X509(in.get(), nullptr, nullptr, nullptr)};
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
+  unsigned size = 0;
+  if (!first
+      || X509_digest(first.get(), EVP_sha256(), digest.data(), &size) != 1)
+    net::refuse(from.cacertfile, "has no certificate that can be read");
+  const auto all =
+    from.name + '\n'
+    + std::string{reinterpret_cast<const char*>(digest.data()), size};
+  if (EVP_Digest(all.data(), all.size(), digest.data(), &size, EVP_sha256(),
+                 nullptr)
+      != 1)
+    throw std::runtime_error("no SHA-256: " + net::openssl_error());
+  cluster::links::cluster_id made{};
+  std::copy_n(digest.begin(), made.size(), made.begin());
+  cluster::links::set_beginning(made, 0);
+  return made;
+}
+
+/// @returns none if it is not what `links::to_string` writes.
+std::optional<cluster::links::cluster_id> read_id(const std::string& hex) {
+  cluster::links::cluster_id made{};
+  if (hex.size() != 2 * made.size()
+      || hex.find_first_not_of("0123456789abcdef") != std::string::npos)
+    return std::nullopt;
+  for (std::size_t i = 0; i < made.size(); ++i)
+    made[i] =
+      static_cast<std::uint8_t>(std::stoul(hex.substr(2 * i, 2), nullptr, 16));
+  return made;
+}
+
+std::uint64_t random_number() {
+  std::random_device random;
+  return std::uint64_t{random()} << 32U | random();
+}
+
+} // namespace
+
+cluster::links::hello introduce(const config::settings& from) {
+  cluster::links::hello made;
+  made.cluster = derive_id(from.cluster);
+  made.cluster_name = from.cluster.name;
+  made.node =
+    cluster::links::node_id{config::own_cluster_node(from).value().number};
+  made.node_name = from.node.name;
+  made.instance = random_number();
+  return made;
+}
+
+bool enter_cluster(const config::settings& from,
+                   const actors::node_options& alone,
+                   cluster::members::member_options& as, start_wait& wait) {
+  const auto& directory = from.node.data_dir;
+  const auto shards = from.shards.count;
+  const auto number = static_cast<std::uint32_t>(as.own.node);
+  const auto& first = as.nodes.front();
+  const bool may_begin = first.number == as.own.node;
+  storage::member_identity identity{{}, from.cluster.name, number, 0, 0};
+  const auto owner = storage::owner_of(directory, shards, identity);
+  if (owner == storage::data_owner::alone && !may_begin)
+    throw storage::storage_error(
+      directory
+      + " has the data of a node that was alone. Only the first one "
+        "of cluster.nodes can bring its data into a cluster, and that is "
+      + first.name + ": put " + from.node.name
+      + " first on all nodes if its data is to stay; else choose an empty "
+        "directory with --data-dir, or set cluster.enable = false");
+  bool begins = owner == storage::data_owner::alone;
+  if (owner == storage::data_owner::nobody) {
+    const auto found = cluster::members::introduce(
+      {as.own, as.bind, as.certificates, as.nodes, may_begin, as.log,
+       [&](std::string text) { wait.set(std::move(text)); }});
+    wait.set(std::string{});
+    identity.starts = found.starts;
+    begins = found.cluster == cluster::links::cluster_id{};
+    if (!begins)
+      as.own.cluster = found.cluster;
+  }
+  if (begins) {
+    cluster::members::begin_with_own_data(alone, shard::node_id{number});
+    cluster::links::set_beginning(as.own.cluster, random_number());
+    identity.voters = 1;
+    as.log(cluster::links::severity::info,
+           "the cluster begins here, with "
+             + std::string{owner == storage::data_owner::alone
+                             ? "the data that this node had"
+                             : "nothing"}
+             + "; the other nodes join it");
+  }
+  identity.cluster = cluster::links::to_string(as.own.cluster);
+  const auto data = storage::begin_life(directory, shards, identity);
+  const auto id = read_id(data.cluster);
+  if (!id)
+    throw std::runtime_error(directory
+                             + "/format has no identifier of a cluster: "
+                               "restore that file");
+  as.own.cluster = *id;
+  as.own.incarnation = data.starts;
+  as.voters = data.voters != 0 ? data.voters : as.nodes.size();
+  return begins && owner == storage::data_owner::nobody;
+}
+
+} // namespace troupe::server

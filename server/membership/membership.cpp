@@ -1,0 +1,254 @@
+#include "server/membership/membership.hpp"
+
+#include "config/cluster_nodes.hpp"
+#include "config/text.hpp"
+#include "server/membership/cluster_entry.hpp"
+#include "server/membership/node_discovery.hpp"
+#include "storage/error.hpp"
+#include "storage/member_data.hpp"
+
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <algorithm>
+#include <set>
+#include <stdexcept>
+#include <utility>
+
+namespace troupe::server {
+
+namespace {
+
+cluster::links::certificate_files files_of(const config::cluster& from) {
+  return {from.certfile, from.keyfile, from.password, from.cacertfile};
+}
+
+std::vector<cluster::members::known_node>
+nodes_of(const config::settings& from) {
+  std::vector<cluster::members::known_node> all;
+  for (const auto& text : from.cluster.nodes.texts)
+    if (auto x = config::read_cluster_node(text))
+      all.push_back({cluster::links::node_id{x->number}, x->name, x->address});
+  return all;
+}
+
+} // namespace
+
+struct membership::state {
+  state(cluster::members::member_options&& options, boost::asio::io_context& on)
+    : control(on),
+      timer(on),
+      here(options.own.node),
+      counted(options.voters),
+      its(std::move(options)) {}
+
+  /// Ends questions in time, as long as there are any.
+  void watch() {
+    timer.expires_after(std::chrono::milliseconds{100});
+    timer.async_wait([this](const boost::system::error_code& cancelled) {
+      if (cancelled)
+        return;
+      its.asked().expire(std::chrono::steady_clock::now());
+      if (its.asked().open())
+        watch();
+    });
+  }
+
+  /// What the node's start waits for: the other nodes. On any thread.
+  std::string waits() const {
+    const auto links = its.link_status();
+    std::vector<node_in_reach> all;
+    for (const auto& x : its.nodes()) {
+      auto& one = all.emplace_back(node_in_reach{x.name, x.number == here, {}});
+      for (const auto& link : links)
+        if (const auto& lane = link.of.front(); link.node == x.number) {
+          one.reached = lane.up;
+          one.why = lane.last_end.text;
+        }
+    }
+    // What the directory has may be older than the last nodes that joined.
+    return waits_for(all, std::max<std::size_t>(counted, its.voters()));
+  }
+
+  boost::asio::io_context& control;
+  boost::asio::steady_timer timer;
+  cluster::links::node_id here;
+  const std::size_t counted; ///< for majorities, when this node ran last
+  cluster::members::member its;
+  std::string directory;
+  std::uint32_t voters = 0; ///< as the data directory has it
+  bool begins = false;      ///< the cluster, with nothing: all others are there
+};
+
+void membership::check(const config::settings& from) {
+  if (from.cluster.enable)
+    cluster::links::node_tls{files_of(from.cluster), from.node.name};
+}
+
+membership::membership(const config::settings& given,
+                       const actors::node_options& alone, log_writer& log,
+                       start_wait& wait, boost::asio::io_context& control,
+                       std::function<void(std::string_view)> on_failure,
+                       answerer answers) {
+  if (!given.cluster.enable) {
+    if (given.storage.enable)
+      storage::require_alone(given.node.data_dir);
+    return;
+  }
+  check(given); // before the start is counted
+  const auto from = with_found_nodes(
+    given, [&](const std::string& x) { log.warning("cluster", x); },
+    [&](std::string x) { wait.set(std::move(x)); });
+  cluster::members::member_options made;
+  made.own = introduce(from);
+  made.bind = config::print(from.cluster.bind);
+  made.certificates = files_of(from.cluster);
+  made.nodes = nodes_of(from);
+  made.election_timeout = from.cluster.election_timeout;
+  made.node_timeout = from.cluster.node_timeout;
+  made.log = [&log](cluster::links::severity how, std::string_view line) {
+    if (how == cluster::links::severity::warning)
+      log.warning("cluster", line);
+    else
+      log.info("cluster", line);
+  };
+  const bool begins = enter_cluster(from, alone, made, wait);
+  made.on_failure = std::move(on_failure);
+  made.version = TROUPE_VERSION;
+  made.answer = [&control, answers = std::move(answers)](
+                  cluster::links::node_id, std::string question,
+                  cluster::members::questions::reply done) {
+    boost::asio::post(control,
+                      [answers, question = std::move(question),
+                       done = std::move(done)] { answers(question, done); });
+  };
+  log.info("cluster", "this is " + cluster::links::who(made.own)
+                        + " of the cluster " + from.cluster.name + ", start "
+                        + std::to_string(made.own.incarnation)
+                        + "; it serves clients when a majority of "
+                        + std::to_string(made.nodes.size())
+                        + " nodes is there");
+  state_ = std::make_unique<state>(std::move(made), control);
+  state_->begins = begins;
+  state_->directory = from.node.data_dir;
+  wait.set([its = state_.get()] { return its->waits(); });
+}
+
+membership::~membership() = default;
+
+void membership::join(actors::node_options& options) {
+  if (state_)
+    state_->its.join(options);
+}
+
+void membership::wait_for_place() const {
+  if (state_)
+    state_->its.wait_for_place(state_->begins);
+}
+
+void membership::stop() {
+  if (state_)
+    state_->its.stop();
+}
+
+void membership::reload_certificates() {
+  if (state_)
+    state_->its.reload_certificates();
+}
+
+void membership::look_around() {
+  if (!state_)
+    return;
+  state_->its.look_around();
+  const auto voters = state_->its.voters();
+  if (voters == 0 || voters == std::exchange(state_->voters, voters))
+    return;
+  try {
+    storage::note_voters(state_->directory, voters);
+  } catch (const storage::storage_error&) {
+    state_->voters = 0; // it is tried again
+  }
+}
+
+std::optional<cluster::members::cluster_view> membership::view() const {
+  return state_ ? std::optional{state_->its.view()} : std::nullopt;
+}
+
+std::vector<std::string> membership::others() const {
+  std::vector<std::string> names;
+  if (state_)
+    for (const auto& x : state_->its.nodes())
+      if (x.number != state_->here)
+        names.push_back(x.name);
+  return names;
+}
+
+void membership::ask(const std::vector<std::string>& nodes,
+                     const std::string& question,
+                     std::chrono::milliseconds patience,
+                     std::function<void(std::vector<said>)> told) {
+  if (!state_)
+    return told({});
+  const auto known = state_->its.nodes();
+  std::vector<cluster::links::node_id> whom;
+  for (const auto& name : nodes)
+    for (const auto& x : known)
+      if (x.name == name)
+        whom.push_back(x.number);
+  state_->its.asked().ask(
+    whom, question, std::chrono::steady_clock::now() + patience,
+    [this, known,
+     told = std::move(told)](std::vector<cluster::members::node_answer> all) {
+      boost::asio::post(state_->control, [known, told, all = std::move(all)] {
+        std::vector<said> made;
+        for (const auto& x : all)
+          for (const auto& one : known)
+            if (one.number == x.from)
+              made.push_back({one.name, x.came, x.text});
+        told(std::move(made));
+      });
+    });
+  state_->watch();
+}
+
+cluster::members::member& membership::its() const {
+  if (!state_)
+    throw std::runtime_error{"this node is alone: cluster.enable is false"};
+  return state_->its;
+}
+
+void membership::join_node(const config::cluster_node& x) {
+  its().change_nodes([&](cluster::members::node_list& all) {
+    all.join({cluster::links::node_id{x.number}, x.name, x.address});
+  });
+}
+
+bool membership::remove_node(const std::string& name) {
+  const auto list = its().list();
+  if (const auto* x = list.find(name);
+      x != nullptr && x->is != cluster::members::node_list::standing::member)
+    return x->is == cluster::members::node_list::standing::removed;
+  std::set<cluster::links::node_id> up;
+  for (const auto& x : its().view().nodes)
+    if (x.here || x.up)
+      up.insert(x.number);
+  its().change_nodes(
+    [&](cluster::members::node_list& all) { all.leave(name, up); });
+  return false;
+}
+
+bool membership::let_lead(const std::string& name, bool leads) {
+  const auto all = its().nodes();
+  const auto found = std::find_if(
+    all.begin(), all.end(), [&](const auto& x) { return x.name == name; });
+  if (found == all.end())
+    throw std::runtime_error{"there is no node " + name
+                             + " in the cluster: see troupe ctl cluster "
+                               "status"};
+  its().let_lead(*found, leads);
+  const auto now = its().view();
+  return std::none_of(now.shards.begin(), now.shards.end(),
+                      [&](const auto& x) { return x.leader == found->number; });
+}
+
+} // namespace troupe::server

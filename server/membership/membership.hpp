@@ -1,0 +1,103 @@
+#pragma once
+// The broker as a member of a cluster, if it is one.
+
+#include "actors/options.hpp"
+#include "cluster/members/cluster_view.hpp"
+#include "config/cluster_nodes.hpp"
+#include "config/load.hpp"
+#include "server/monitoring/log.hpp"
+#include "server/process/start_wait.hpp"
+
+#include <boost/asio/io_context.hpp>
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::cluster::members {
+class member;
+} // namespace troupe::cluster::members
+
+namespace troupe::server {
+
+/// Nothing where `cluster.enable` is false. A program that was built without
+/// Go (TROUPE_RAFT) refuses to be a member.
+class membership {
+public:
+  /// Whether the files of `[cluster]` can be used.
+  /// @throws std::runtime_error  naming the file or the setting.
+  static void check(const config::settings& from);
+
+  /// Answers what another node asks, a line as of `troupe ctl`, on the thread
+  /// that runs `control`.
+  using answerer = std::function<void(
+    const std::string& question, const std::function<void(std::string)>& done)>;
+
+  /// Begins the cluster or finds it, where the data directory is no member's,
+  /// which may take until the others are there; counts this start in it, and
+  /// listens for them. To be called when the signals of the process are
+  /// blocked.
+  /// @param alone  what the node would start with if it were alone.
+  /// @param on_failure  ends the process; see `members::member_options`.
+  /// @param log  outlives this.
+  /// @param wait  is told what the start waits for. It outlives the start, and
+  ///              is not asked after this.
+  /// @throws std::runtime_error  what `check` does, or an address is taken.
+  /// @throws storage::storage_error  the data is another node's.
+  membership(const config::settings& from, const actors::node_options& alone,
+             log_writer& log, start_wait& wait,
+             boost::asio::io_context& control,
+             std::function<void(std::string_view what)> on_failure,
+             answerer answers);
+  ~membership(); ///< after the node
+  membership(const membership&) = delete;
+  membership& operator=(const membership&) = delete;
+
+  void join(actors::node_options& options);
+  /// When the node has started: until the other nodes can rely on it.
+  void wait_for_place() const;
+  /// After the node has stopped.
+  void stop();
+  /// @throws std::runtime_error  the files cannot be used; nothing has changed.
+  void reload_certificates();
+
+  // On the thread that runs `control`, while the node runs.
+
+  /// To be called once a second; see `members::member`.
+  void look_around();
+  /// Nothing: the node is alone.
+  std::optional<cluster::members::cluster_view> view() const;
+  /// The names of all other nodes.
+  std::vector<std::string> others() const;
+  struct said {
+    std::string node;
+    bool came = false;
+    std::string text; ///< the answer, or why there is none
+  };
+  /// Asks these of `others`. `told` is called once, later, in their order.
+  void ask(const std::vector<std::string>& nodes, const std::string& question,
+           std::chrono::milliseconds patience,
+           std::function<void(std::vector<said>)> told);
+
+  // All throw std::runtime_error, which says why it is refused and what to do.
+  // They wait for a majority, of which they know that it is there.
+
+  void join_node(const config::cluster_node& x);
+  /// @returns false: it is on its way; to be called again.
+  bool remove_node(const std::string& name);
+  /// Until it starts again, the node is to lead no shard, or it is after all.
+  /// @returns whether it leads none now.
+  bool let_lead(const std::string& name, bool leads);
+
+private:
+  struct state;
+  cluster::members::member&
+  its() const;                   ///< @throws std::runtime_error  it is alone
+  std::unique_ptr<state> state_; ///< none: the node is alone
+};
+
+} // namespace troupe::server

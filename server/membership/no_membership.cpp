@@ -1,0 +1,71 @@
+// Of programs that were built without the replicated log.
+
+#include "server/membership/membership.hpp"
+#include "server/membership/recover_command.hpp"
+#include "server/process/exit_codes.hpp"
+#include "storage/member_data.hpp"
+
+#include <cstdio>
+#include <stdexcept>
+
+namespace troupe::server {
+
+struct membership::state {};
+
+void membership::check(const config::settings& from) {
+  if (from.cluster.enable)
+    throw std::runtime_error(
+      "cluster.enable is true, but this program was built without clusters "
+      "(TROUPE_RAFT): use one that was built with Go, or set cluster.enable = "
+      "false");
+}
+
+membership::membership(const config::settings& from,
+                       const actors::node_options& /*alone*/,
+                       log_writer& /*log*/, start_wait& /*wait*/,
+                       boost::asio::io_context& /*control*/,
+                       std::function<void(std::string_view)> /*on_failure*/,
+                       answerer /*answers*/) {
+  check(from);
+  if (from.storage.enable)
+    storage::require_alone(from.node.data_dir);
+}
+
+membership::~membership() = default;
+void membership::join(actors::node_options& /*options*/) {}
+void membership::wait_for_place() const {}
+void membership::stop() {}
+void membership::reload_certificates() {}
+void membership::look_around() {}
+std::optional<cluster::members::cluster_view> membership::view() const {
+  return {};
+}
+std::vector<std::string> membership::others() const { return {}; }
+void membership::ask(const std::vector<std::string>& /*nodes*/,
+                     const std::string& /*question*/,
+                     std::chrono::milliseconds /*patience*/,
+                     std::function<void(std::vector<said>)> told) {
+  told({});
+}
+
+namespace {
+
+[[noreturn]] void refuse() {
+  throw std::runtime_error{"this node is alone: cluster.enable is false"};
+}
+
+} // namespace
+
+void membership::join_node(const config::cluster_node& /*x*/) { refuse(); }
+bool membership::remove_node(const std::string& /*name*/) { refuse(); }
+bool membership::let_lead(const std::string& /*name*/, bool /*leads*/) {
+  refuse();
+}
+
+int recover_cluster(const config::settings& /*from*/, bool /*accepts_loss*/) {
+  std::fputs("troupe: this program was built without clusters (TROUPE_RAFT)\n",
+             stderr);
+  return exit_failure;
+}
+
+} // namespace troupe::server

@@ -1,0 +1,188 @@
+#include "server/monitoring/cluster_rules.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace troupe::server {
+
+namespace {
+
+using std::chrono::milliseconds;
+using view = cluster::members::cluster_view;
+
+/// A replica that is so late will not catch up by itself in a moment.
+constexpr milliseconds far_behind{10'000};
+
+double seconds(milliseconds x) { return static_cast<double>(x.count()) / 1e3; }
+
+/// Of a link, the refusal that lasts; null: there is none.
+const cluster::links::ending* refusal_of(const view::node& x) {
+  for (const auto& lane : x.link.of)
+    if (!lane.up && cluster::links::is_refusal(lane.last_end.why))
+      return &lane.last_end;
+  return nullptr;
+}
+
+cluster_fault missing(const view::node& x) {
+  cluster_fault made;
+  const auto& end = x.link.of.front().last_end;
+  made.name = "node_missing:" + x.name;
+  made.lasts = milliseconds{5'000};
+  made.details = {{"node", x.name}, {"address", x.address}};
+  if (x.link.of.front().up && x.silent.count() < 0) {
+    made.message = name_of(x)
+                   + " is connected and has not begun to serve: it reads its "
+                     "data, or waits for a majority";
+    made.lasts = milliseconds{60'000};
+    return made;
+  }
+  made.message = name_of(x) + " is missing";
+  if (!end.text.empty())
+    made.message += " (" + end.text + ')';
+  made.message += ": start it again, or see whether " + x.address
+                  + " can be reached from here";
+  return made;
+}
+
+} // namespace
+
+std::string name_of(const view::node& x) {
+  return fmt::format("node {} \"{}\"", static_cast<std::uint64_t>(x.number),
+                     x.name);
+}
+
+std::string name_shards(const std::vector<std::uint16_t>& all) {
+  constexpr std::size_t most = 8;
+  if (all.size() > most)
+    return std::to_string(all.size()) + " shards";
+  std::string text = all.size() == 1 ? "shard " : "shards ";
+  for (std::size_t i = 0; i < all.size(); ++i)
+    text += (i == 0                ? ""
+             : i + 1 == all.size() ? " and "
+                                   : ", ")
+            + std::to_string(all[i]);
+  return text;
+}
+
+std::vector<cluster_fault> faults_of(const view& now,
+                                     milliseconds clock_differs) {
+  std::vector<cluster_fault> all;
+  std::vector<std::uint16_t> leaderless;
+  std::map<cluster::links::node_id,
+           std::pair<std::vector<std::uint16_t>, milliseconds>>
+    behind;
+  for (const auto& x : now.shards) {
+    if (!x.majority)
+      leaderless.push_back(x.number);
+    for (const auto& one : x.replicas)
+      if (one.up && one.late >= far_behind) {
+        auto& [shards, late] = behind[one.on];
+        shards.push_back(x.number);
+        late = std::max(late, one.late);
+      }
+  }
+  if (!leaderless.empty()) {
+    const auto up = std::count_if(now.nodes.begin(), now.nodes.end(),
+                                  [](const auto& x) { return x.up; });
+    const bool few = static_cast<std::size_t>(up) * 2 <= now.nodes.size();
+    all.push_back(
+      {"shard_without_leader",
+       name_shards(leaderless) + (leaderless.size() == 1 ? " has" : " have")
+         + " no leader with a majority, as this node sees it: what belongs "
+           "there waits, and nothing is lost"
+         + (few ? ". Too few nodes are there: start those that are missing"
+                : ""),
+       {{"shards", std::to_string(leaderless.size())}},
+       milliseconds{3'000}});
+  }
+  for (const auto& x : now.nodes) {
+    if (x.here)
+      continue;
+    if (const auto* why = refusal_of(x)) {
+      all.push_back(
+        {"link_refused:" + x.name,
+         "the link with " + name_of(x) + " is refused: " + why->text,
+         {{"node", x.name},
+          {"cause", std::string{cluster::links::name_of(why->why)}}},
+         milliseconds{0}});
+      continue;
+    }
+    if (!x.up) {
+      all.push_back(missing(x));
+      continue;
+    }
+    if (std::chrono::abs(x.clock_ahead) > clock_differs)
+      all.push_back(
+        {"clock_differs:" + x.name,
+         fmt::format(
+           "the clock of {} is {:.1f} s {} this one: set both by NTP. "
+           "Messages and sessions expire by the time of shards' "
+           "leaders; ends of bans and certificates go by each clock",
+           name_of(x), seconds(std::chrono::abs(x.clock_ahead)),
+           x.clock_ahead.count() > 0 ? "ahead of" : "behind"),
+         {{"node", x.name},
+          {"seconds", fmt::format("{:+.1f}", seconds(x.clock_ahead))}},
+         milliseconds{3'000}});
+  }
+  for (const auto& [number, what] : behind) {
+    const auto* x = now.find(number);
+    if (x == nullptr)
+      continue;
+    all.push_back(
+      {"replica_behind:" + x->name,
+       fmt::format("{} is {:.0f} s behind in {}: it catches up by itself; if "
+                   "that does not end, its disk or its processor is slower "
+                   "than what is published",
+                   name_of(*x), seconds(what.second), name_shards(what.first)),
+       {{"node", x->name},
+        {"seconds", fmt::format("{:.0f}", seconds(what.second))},
+        {"shards", std::to_string(what.first.size())}},
+       milliseconds{10'000}});
+  }
+  return all;
+}
+
+std::string why_cut_off(const view& now) {
+  std::string missing;
+  for (const auto& x : now.nodes)
+    if (!x.up)
+      missing += (missing.empty() ? "" : ", ") + name_of(x);
+  return "no majority of the cluster's nodes answers it"
+         + (missing.empty() ? std::string{} : "; missing: " + missing);
+}
+
+std::string brokers_of(const view& now) {
+  std::string names;
+  for (const auto& x : now.nodes) {
+    if (!x.up)
+      continue;
+    if (names.empty() && !x.here)
+      return {};
+    names += (names.empty() ? "" : ",") + x.name;
+  }
+  return names;
+}
+
+std::vector<health_rules::finding>
+cluster_rules::look(const view& now, milliseconds steady,
+                    milliseconds clock_differs) {
+  std::vector<health_rules::finding> made;
+  std::map<std::string, found> still;
+  for (auto& x : faults_of(now, clock_differs)) {
+    const auto before = all_.find(x.name);
+    auto its = before == all_.end() ? found{steady} : before->second;
+    its.told = its.told || steady - its.since >= x.lasts;
+    if (its.told)
+      made.push_back(
+        {x.name, true, std::move(x.message), std::move(x.details)});
+    still.emplace(std::move(x.name), its);
+  }
+  for (const auto& [name, x] : all_)
+    if (x.told && !still.contains(name))
+      made.push_back({name, false});
+  all_ = std::move(still);
+  return made;
+}
+
+} // namespace troupe::server

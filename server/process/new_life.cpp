@@ -1,0 +1,103 @@
+#include "server/process/new_life.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <cstdlib>
+#include <cstring>
+#include <ctime>
+#include <fstream>
+#include <iterator>
+#include <linux/close_range.h>
+#include <unistd.h>
+
+namespace troupe::server {
+
+namespace {
+
+constexpr auto variable = "TROUPE_BEGAN_AGAIN";
+
+/// Texts that each end with a zero byte.
+std::vector<std::string> read_texts(const char* path) {
+  std::ifstream in{path, std::ios::binary};
+  const std::string all{std::istreambuf_iterator<char>{in}, {}};
+  std::vector<std::string> texts;
+  for (std::size_t at = 0; at < all.size();) {
+    const auto end = std::min(all.find('\0', at), all.size());
+    texts.push_back(all.substr(at, end - at));
+    at = end + 1;
+  }
+  return texts;
+}
+
+std::vector<char*> pointers_to(std::vector<std::string>& texts) {
+  std::vector<char*> all;
+  all.reserve(texts.size() + 1);
+  for (auto& x : texts)
+    all.push_back(x.data());
+  all.push_back(nullptr);
+  return all;
+}
+
+std::int64_t seconds_since_boot() {
+  timespec now{};
+  ::clock_gettime(CLOCK_BOOTTIME, &now);
+  return now.tv_sec;
+}
+
+} // namespace
+
+new_lives::new_lives(std::string_view text) {
+  while (!text.empty()) {
+    std::int64_t x = 0;
+    const auto [to, error] =
+      std::from_chars(text.data(), text.data() + text.size(), x);
+    if (error != std::errc{})
+      return;
+    began_.push_back(x);
+    text.remove_prefix(static_cast<std::size_t>(to - text.data()));
+    text.remove_prefix(std::min<std::size_t>(text.size(), 1));
+  }
+}
+
+new_lives new_lives::take() {
+  const char* text = std::getenv(variable); // NOLINT(concurrency-mt-unsafe)
+  new_lives made{text == nullptr ? std::string_view{} : text};
+  ::unsetenv(variable); // NOLINT(concurrency-mt-unsafe): one thread
+  return made;
+}
+
+std::optional<std::string> new_lives::next(std::int64_t now) const {
+  std::string text;
+  std::size_t count = 0;
+  for (const auto x : began_)
+    if (now - x < span.count()) {
+      text += std::to_string(x) + ' ';
+      ++count;
+    }
+  return count < most ? std::optional{text + std::to_string(now)}
+                      : std::nullopt;
+}
+
+std::string begin_again(const new_lives& before) {
+  const auto text = before.next(seconds_since_boot());
+  if (!text)
+    return "it has begun again " + std::to_string(new_lives::most)
+           + " times within " + std::to_string(new_lives::span.count() / 60)
+           + " minutes";
+  // As they were at the start: what was removed since is there again.
+  auto words = read_texts("/proc/self/cmdline");
+  auto variables = read_texts("/proc/self/environ");
+  if (words.empty())
+    return "its command line cannot be read in /proc/self";
+  const auto name = std::string{variable} + '=';
+  std::erase_if(variables,
+                [&](const std::string& x) { return x.starts_with(name); });
+  variables.push_back(name + *text);
+  ::close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
+  ::execve("/proc/self/exe", pointers_to(words).data(),
+           pointers_to(variables).data());
+  return std::string{"its program cannot be started: "} + std::strerror(errno);
+}
+
+} // namespace troupe::server

@@ -1,0 +1,65 @@
+#include "server/process/start_resources.hpp"
+
+#include "server/process/exit_codes.hpp"
+
+#include <cstdio>
+#include <cstdlib>
+#include <new>
+#include <sys/resource.h>
+#include <system_error>
+
+namespace troupe::server {
+
+namespace {
+
+/// ", of 200 MB of address space (ulimit -v)", or nothing.
+std::string limit_text(decltype(RLIMIT_AS) which, rlim_t unit,
+                       const char* what) {
+  rlimit limit{};
+  if (::getrlimit(which, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY)
+    return {};
+  return ", " + std::to_string(limit.rlim_cur / unit) + what;
+}
+
+std::string want() {
+  return "the system gives the broker no more memory or threads"
+         + limit_text(RLIMIT_AS, 1U << 20U, " MB of address space (ulimit -v)")
+         + limit_text(RLIMIT_NPROC, 1,
+                      " processes and threads of this user (ulimit -u)")
+         + ": raise these limits, or MemoryMax and TasksMax of its service or "
+           "container";
+}
+
+[[noreturn]] void say_and_end() {
+  std::string text;
+  try {
+    if (std::current_exception())
+      throw;
+    text = text_of_failure(nullptr);
+  } catch (const std::exception& why) {
+    text = text_of_failure(&why);
+  } catch (...) {
+    text = "an unknown exception";
+  }
+  std::fprintf(stderr, "troupe: %s\n", text.c_str());
+  std::_Exit(exit_unavailable);
+}
+
+} // namespace
+
+std::string text_of_failure(const std::exception* why) {
+  if (why == nullptr || dynamic_cast<const std::bad_alloc*>(why) != nullptr)
+    return want();
+  const auto* const of_system = dynamic_cast<const std::system_error*>(why);
+  if (of_system != nullptr
+      && (of_system->code() == std::errc::resource_unavailable_try_again
+          || of_system->code() == std::errc::not_enough_memory))
+    return want();
+  return why->what();
+}
+
+start_resources::start_resources() : before_(std::set_terminate(say_and_end)) {}
+
+start_resources::~start_resources() { std::set_terminate(before_); }
+
+} // namespace troupe::server

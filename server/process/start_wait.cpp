@@ -1,0 +1,24 @@
+#include "server/process/start_wait.hpp"
+
+#include <algorithm>
+
+namespace troupe::server {
+
+std::string waits_for(const std::vector<node_in_reach>& nodes,
+                      std::size_t voters) {
+  std::string has;
+  std::string missing;
+  for (const auto& x : nodes) {
+    auto& to = x.reached ? has : missing;
+    to += (to.empty() ? "" : ", ") + x.name;
+    if (!x.reached && !x.why.empty())
+      to += " (" + x.why + ')';
+  }
+  const auto reached = static_cast<std::size_t>(std::count_if(
+    nodes.begin(), nodes.end(), [](const auto& x) { return x.reached; }));
+  return (2 * reached > voters ? "gets ready with the others: has "
+                               : "waits for a majority: has ")
+         + has + (missing.empty() ? "" : "; does not reach " + missing);
+}
+
+} // namespace troupe::server

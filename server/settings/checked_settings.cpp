@@ -1,0 +1,27 @@
+#include "server/settings/checked_settings.hpp"
+
+#include "rules/sinks/rule_file.hpp"
+#include "server/membership/membership.hpp"
+#include "server/settings/listeners.hpp"
+
+namespace troupe::server {
+
+checked_settings
+check_settings(const config::settings& settings, const std::string& file,
+               const std::vector<actors::listener_options>& listeners,
+               const net::tls_context* https) {
+  checked_settings checked;
+  auto& problems = checked.problems;
+  attempt(problems, [&] { checked.accounts = access::read(settings); });
+  attempt(problems,
+          [&] { checked.listeners = listeners_of(settings, listeners); });
+  attempt(problems, [&] { checked.https = https_context_of(settings, https); });
+  attempt(problems, [&] { membership::check(settings); });
+  attempt(problems, [&] {
+    checked.definitions =
+      rules::sinks::rules_of_file(settings.text_with_rules, file);
+  });
+  return checked;
+}
+
+} // namespace troupe::server

@@ -1,0 +1,46 @@
+#pragma once
+// The validation that a start, a reload and `troupe config check` share.
+
+#include "actors/clients/listener_options.hpp"
+#include "config/sections.hpp"
+#include "rules/sinks/definitions/definition.hpp"
+#include "server/access/access.hpp"
+
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+namespace troupe::server {
+
+/// The contents of the files that the settings name. Nothing is in force yet.
+struct checked_settings {
+  access::prepared accounts;
+  std::vector<actors::listener_options> listeners;
+  std::shared_ptr<const net::tls_context> https; ///< null without HTTPS
+  std::vector<rules::sinks::definition> definitions;
+  /// Every error that was found. A part with an error is empty above.
+  std::vector<std::string> problems;
+};
+
+/// Reads users, ACL rules, certificates and the rule engine's definitions.
+/// @param file  the name of the configuration file, for error messages.
+/// @param listeners, https  those in force, whose TLS session tickets stay
+///                          valid. They are empty at the start.
+checked_settings
+check_settings(const config::settings& settings, const std::string& file,
+               const std::vector<actors::listener_options>& listeners = {},
+               const net::tls_context* https = nullptr);
+
+/// Runs `step` and adds the error that it throws to `problems`, so that one
+/// report names all errors.
+template <class F>
+void attempt(std::vector<std::string>& problems, F&& step) {
+  try {
+    step();
+  } catch (const std::runtime_error& error) {
+    problems.emplace_back(error.what());
+  }
+}
+
+} // namespace troupe::server

@@ -1,0 +1,35 @@
+#pragma once
+// From the settings of listeners to the options of the node.
+
+#include "actors/clients/listener_options.hpp"
+#include "config/sections.hpp"
+#include "server/settings/ocsp_stapler.hpp"
+
+#include <memory>
+#include <vector>
+
+namespace troupe::server {
+
+/// Every listener that is enabled, certificates read.
+/// @param before  the open listeners: their session tickets stay good. Empty at
+///                the start.
+/// @throws std::runtime_error naming setting, file and what to do, a line for
+///         each listener
+std::vector<actors::listener_options>
+listeners_of(const config::settings& from,
+             const std::vector<actors::listener_options>& before);
+
+/// What connections to the HTTP API have in common with `https.enable`, and
+/// null without.
+/// @param before  whose session tickets stay good; may be null.
+/// @throws std::runtime_error likewise
+std::shared_ptr<const net::tls_context>
+https_context_of(const config::settings& from, const net::tls_context* before);
+
+/// For those whose certificate has a responder to be asked.
+std::vector<ocsp_stapler::job>
+ocsp_jobs_of(const config::settings& from,
+             const std::vector<actors::listener_options>& listeners,
+             const std::shared_ptr<const net::tls_context>& https);
+
+} // namespace troupe::server

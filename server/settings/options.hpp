@@ -1,0 +1,25 @@
+#pragma once
+// From the settings to the options of the node.
+
+#include "actors/clients/client_news.hpp"
+#include "actors/options.hpp"
+#include "config/load.hpp"
+#include "server/monitoring/health_rules.hpp"
+
+namespace troupe::server {
+
+/// Every setting that the node uses; the rest is used by `serve` itself.
+actors::node_options node_options_of(const config::settings& from);
+/// The same with listeners that are made already.
+actors::node_options
+node_options_of(const config::settings& from,
+                std::vector<actors::listener_options> listeners);
+
+/// `overload.*` and `slow_subs.*`.
+actors::observation_options observation_of(const config::settings& from);
+/// `log.clients` and `sys_topics.sys_event_messages.*`.
+actors::client_news_options client_news_of(const config::settings& from);
+/// `alarms.*`.
+health_options health_options_of(const config::settings& from);
+
+} // namespace troupe::server

@@ -1,0 +1,280 @@
+# Entries of the replicated log.
+#
+# Stored, sent to other nodes and read by newer programs: fields are only added,
+# at the end, with a default that means what entries without them meant; a new
+# command is a new member of the union, proposed once every node knows it.
+# Nothing is removed, renumbered or given another type or meaning.
+#
+# Who waits for a command (reference and token) is not stored unless another
+# node has to know: it means something to the process that proposed it only.
+
+@0xc7d41e5b90a8f362;
+
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("troupe::shard::wire");
+
+using Common = import "common.capnp";
+
+struct LogEntry {
+  # The root. Lies in log.db under shard and index.
+  at @0 :Int64;      # milliseconds, the shard's time at the proposal; not never
+  format @1 :UInt16; # 1
+  commands @2 :List(Command);
+  # In a cluster, else 0:
+  from @3 :UInt32;   # life of the node that proposed it, as in ClientRef
+  number @4 :UInt64; # counts what that life proposes to the shard
+  fences @5 :UInt16; # about clients of that life, that it had heard of
+}
+
+struct HardState {
+  # What a replica must not forget of the elections it took part in. A root of
+  # its own: lies in log.db under its shard. On a single node there is none.
+  term @0 :UInt64;
+  vote @1 :UInt64;   # the node that has its vote in this term; 0: none
+  commit @2 :UInt64; # committed up to here, at least; a hint
+  format @3 :UInt16; # 1
+}
+
+struct LogStart {
+  # What a replica knows in place of the entries that it has no more. A root of
+  # its own: lies in log.db under its shard and a byte 1.
+  index @0 :UInt64;          # of the last of them
+  term @1 :UInt64;           # of that one
+  voters @2 :List(UInt64);   # nodes, as of then
+  learners @3 :List(UInt64); # likewise
+  format @4 :UInt16;         # 1
+}
+
+struct Command {
+  union {
+    unset @0 :Void; # never written
+    publish :group {
+      # A PUBLISH whose topic hashes to the shard. It lies in the command
+      # itself, as most commands are of this kind.
+      message @1 :Common.Message;
+      inbound @2 :Common.InboundIdentity; # null: not QoS 2 of a durable session
+      delay @3 :UInt32;                   # seconds, `$delayed`
+    }
+    claim @4 :Claim;
+    release @5 :Release;
+    subscribe @6 :Subscribe;
+    checkpoint @7 :Checkpoint;
+    inbound @8 :Inbound;
+    inboundEnd @9 :Common.InboundIdentity; # the Packet Identifier is free
+    inboundForget @10 :InboundForget;
+    outbound @11 :Outbound;
+    hold @12 :Hold;
+    advance @13 :Advance;
+    groupDone @14 :GroupDone;
+    groupReturn @15 :GroupReturn;
+    removeRetained @16 :Text; # the topic
+    time @17 :Void;           # timers up to the entry's time are due
+    restart @18 :Text;        # who owned a session is gone: those behind it
+    forward @19 :Forward;
+    forwarded @20 :Forwarded;
+    groupCursor @21 :GroupCursor;
+    limits @22 :Limits;
+    nodeEnded @23 :NodeEnded;
+    groupMember @24 :GroupMember;
+    groupHand @25 :GroupHand;
+    putRecord @26 :PutRecord;
+    ownerSilent @27 :OwnerSilent;
+    exclusive @28 :Exclusive;
+    giveUp @29 :GiveUp;
+    fence @30 :Common.ClientRef; # what it has published counts no more
+    settled @31 :Common.ClientRef; # what it has published is committed
+  }
+}
+
+struct Claim {
+  # A CONNECT asks to own a session.
+  clientId @0 :Text;
+  will @1 :Common.Will;      # null: none
+  expiryInterval @2 :UInt32; # seconds; 2^32 - 1: never
+  cleanStart @3 :Bool;
+  user @4 :Common.SessionUser; # null: it may have every session
+  anyUser @5 :Bool; # sessions of other User Names are the client's, too
+  # In a cluster:
+  who @6 :Common.ClientRef;
+  patience @7 :UInt32; # milliseconds, until the owner has handed over
+  onlyResumes @8 :Bool; # no session is made that outlives the connection
+  freshUntil @9 :Int64 = 0x7fffffffffffffff; # later its client is asked again
+}
+
+struct Release {
+  # The owner gives a session up.
+  clientId @0 :Text;
+  record @1 :Common.SessionRecord; # null: the session ends
+  epoch @2 :UInt64;                # as granted
+  expiryInterval @3 :UInt32;       # seconds; 2^32 - 1: never
+  publishesWill @4 :Bool;          # false: the Will is discarded
+  leftPublications @5 :Bool; # in a cluster: on their way to topic shards
+}
+
+struct Subscribe {
+  # The owner of a durable session subscribes, or unsubscribes.
+  clientId @0 :Text;
+  subscription @1 :Common.Subscription;
+  epoch @2 :UInt64;
+  subscribes @3 :Bool;
+  # In a cluster, where the shards of the filter tell who waits for them:
+  who @4 :Common.ClientRef;
+  token @5 :UInt32; # of `who`, its own number
+}
+
+struct Checkpoint {
+  # How far the owner of a durable session has come.
+  clientId @0 :Text;
+  kept @1 :List(Common.KeptMessage); # in place of what was known of that
+  cursors @2 :List(Common.Cursor);   # those that have moved
+  epoch @3 :UInt64;
+}
+
+struct Inbound {
+  # A QoS 2 publication of a session goes to a shard, or has ended there.
+  clientId @0 :Text;
+  epoch @1 :UInt64;
+  packetIdentifier @2 :UInt16; # not 0
+  shard @3 :UInt16;
+  begins @4 :Bool;
+  who @5 :Common.ClientRef; # in a cluster, as in Subscribe
+}
+
+struct InboundForget {
+  # The session has ended, and its unfinished QoS 2 publications with it.
+  clientId @0 :Text;
+  incarnation @1 :UInt64;
+}
+
+struct Outbound {
+  # What the owner of a durable session is about to send at QoS 2.
+  clientId @0 :Text;
+  states @1 :List(Common.OutboundState); # those that have changed
+  epoch @2 :UInt64;
+  kept @3 :List(Common.KeptMessage); # sent now, the session's own
+  taken @4 :List(Common.GroupPlace); # where groups need not keep these
+}
+
+struct Hold {
+  # A durable session holds, or no longer holds, a filter in the shard.
+  clientId @0 :Text;
+  subscription @1 :Common.Subscription;
+  holds @2 :Bool;
+}
+
+struct Advance {
+  # The session is done with all its messages of the shard up to sequence.
+  clientId @0 :Text;
+  sequence @1 :UInt64;
+}
+
+struct GroupDone {
+  # A member has acknowledged a message of a durable group.
+  shareName @0 :Text;
+  filter @1 :Text;
+  sequence @2 :UInt64;
+}
+
+struct GroupReturn {
+  # A message of a durable group that no live member could take.
+  shareName @0 :Text;
+  filter @1 :Text;
+  message @2 :Common.Message;
+  sequence @3 :UInt64; # where the shard keeps it; 0: it does not
+}
+
+struct GroupCursor {
+  # Every message of a durable group up to upTo is done with, but `open`.
+  shareName @0 :Text;
+  filter @1 :Text;
+  upTo @2 :UInt64;
+  open @3 :List(UInt64); # ascending
+}
+
+struct Limits {
+  # Decides from here on whether the shard keeps a message; 2^64 - 1: no limit.
+  retainedPayloadMax @0 :UInt64 = 0xffffffffffffffff; # bytes
+  retainedMax @1 :UInt64 = 0xffffffffffffffff;        # messages of the shard
+  delayedMax @2 :UInt64 = 0xffffffffffffffff;         # likewise
+  retains @3 :Bool = true; # false: messages with RETAIN are only delivered
+  fullFilters @4 :List(UInt32); # numbers of filters that get nothing more
+}
+
+struct Forward {
+  # A command that another shard's state led to; applied once. Also a row of
+  # `outbox` in the state database of the shard that sends it.
+  what @0 :Command;    # not a Forward
+  sequence @1 :UInt64; # counts what `from` forwards to this shard
+  from @2 :UInt16;     # shard
+  who @3 :Common.ClientRef; # waits for it; null: nobody in a cluster
+  token @4 :UInt32;         # likewise, its own number
+}
+
+struct NodeEnded {
+  # The lives of a node before `before` are over, with all who were connected.
+  before @0 :UInt32; # as in ClientRef
+  after @1 :Text;    # for the Client Identifiers behind it
+  givesBack @2 :Bool; # only what members of groups had
+}
+
+struct GroupMember {
+  # A connected client has become a member of a shared group, or is none any
+  # more. Only in a cluster.
+  shareName @0 :Text;
+  filter @1 :Text;
+  life @2 :UInt32; # of the client's node, as in ClientRef
+  joins @3 :Bool;
+  choice @4 :Common.ShareChoice; # of the group from here on
+}
+
+struct GroupHand {
+  # Who gets what waited for a shared group. Only in a cluster.
+  shareName @0 :Text;
+  filter @1 :Text;
+  revision @2 :UInt64; # without effect if the group has another one
+  upTo @3 :UInt64;     # nothing waits up to here any more
+  leases @4 :List(Common.GroupLease); # ascending
+}
+
+struct PutRecord {
+  # Puts, or erases, a record that all nodes share. Only in the log of shard 0.
+  key @0 :Text;
+  value @1 :Data;      # null: erased
+  expected @2 :UInt64; # its revision, else there is no effect; 0: there is none;
+                       # 2^64 - 1: any
+  holds @3 :List(Hold); # forwarded to the shards of their filters if the
+                        # record changes
+}
+
+struct GiveUp {
+  # Nothing that a filter has up to a sequence is kept any more. Only in a
+  # cluster.
+  shareName @0 :Text;
+  filter @1 :Text;
+  upTo @2 :UInt64;
+  tooOld @3 :UInt64;  # deliveries that are not made, by the reason
+  tooMany @4 :UInt64; # likewise
+}
+
+struct Exclusive {
+  # A client has an `$exclusive/` filter, or gives it back. Only in a cluster.
+  clientId @0 :Text;
+  filter @1 :Text;
+  epoch @2 :UInt64; # of the session's owner; 0: for the shard of the filter
+  takes @3 :Bool;
+  who @4 :Common.ClientRef; # as in Subscribe
+  token @5 :UInt32;         # likewise
+}
+
+struct OwnerSilent {
+  # A claim waits for an owner whose node says nothing: what is committed
+  # serves. Only in a cluster.
+  clientId @0 :Text;
+  epoch @1 :UInt64; # of the owner: without effect for another one
+}
+
+struct Forwarded {
+  # Shard `to` has applied what was forwarded to it up to sequence.
+  to @0 :UInt16;
+  sequence @1 :UInt64;
+}

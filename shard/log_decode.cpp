@@ -1,0 +1,298 @@
+// Reading entries of the log.
+
+#include "shard/log_codec.hpp"
+#include "shard/wire_records.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <optional>
+
+namespace troupe::shard {
+
+namespace {
+
+hold_command read_hold(wire::Hold::Reader from) {
+  hold_command x;
+  x.client_id = read_client_id(from.getClientId());
+  x.subscription = read(from.getSubscription());
+  x.holds = from.getHolds();
+  return x;
+}
+
+/// @param forwarded  inside a Forward, where no other one is.
+command read_command(wire::Command::Reader from, const source& in,
+                     bool forwarded) {
+  switch (from.which()) {
+  case wire::Command::UNSET:
+    throw record_error{"a command has no kind"};
+  case wire::Command::PUBLISH: {
+    const auto at = from.getPublish();
+    publish_command x;
+    x.message = read_message_of(at, in);
+    if (at.hasInbound())
+      x.inbound = read(at.getInbound());
+    x.delay_seconds = at.getDelay();
+    return x;
+  }
+  case wire::Command::CLAIM:
+    return read(from.getClaim(), in);
+  case wire::Command::RELEASE: {
+    const auto at = from.getRelease();
+    release_command x;
+    x.client_id = read_client_id(at.getClientId());
+    x.epoch = at.getEpoch();
+    if (at.hasRecord())
+      x.record = read(at.getRecord(), in);
+    x.expiry_interval = at.getExpiryInterval();
+    x.will = at.getPublishesWill() ? release_command::will_fate::publish
+                                   : release_command::will_fate::discard;
+    x.left_publications = at.getLeftPublications();
+    return x;
+  }
+  case wire::Command::SUBSCRIBE: {
+    const auto at = from.getSubscribe();
+    subscribe_command x;
+    x.client_id = read_client_id(at.getClientId());
+    x.epoch = at.getEpoch();
+    x.subscription = read(at.getSubscription());
+    x.subscribes = at.getSubscribes();
+    if (at.hasWho()) {
+      x.who = read(at.getWho());
+      x.token = at.getToken();
+    }
+    return x;
+  }
+  case wire::Command::CHECKPOINT: {
+    const auto at = from.getCheckpoint();
+    checkpoint_command x;
+    x.client_id = read_client_id(at.getClientId());
+    x.epoch = at.getEpoch();
+    x.kept = read(at.getKept(), in);
+    x.cursors = read(at.getCursors(), in);
+    return x;
+  }
+  case wire::Command::INBOUND: {
+    const auto at = from.getInbound();
+    inbound_command x;
+    x.client_id = read_client_id(at.getClientId());
+    x.epoch = at.getEpoch();
+    x.packet_identifier = read_packet_identifier(at.getPacketIdentifier());
+    x.shard = at.getShard();
+    x.begins = at.getBegins();
+    if (at.hasWho())
+      x.who = read(at.getWho());
+    return x;
+  }
+  case wire::Command::INBOUND_END:
+    return inbound_end_command{read(from.getInboundEnd()), {}};
+  case wire::Command::INBOUND_FORGET: {
+    const auto at = from.getInboundForget();
+    return inbound_forget_command{read_client_id(at.getClientId()),
+                                  at.getIncarnation()};
+  }
+  case wire::Command::OUTBOUND: {
+    const auto at = from.getOutbound();
+    outbound_command x;
+    x.client_id = read_client_id(at.getClientId());
+    x.epoch = at.getEpoch();
+    x.states = read(at.getStates(), in);
+    x.kept = read(at.getKept(), in);
+    x.taken = read(at.getTaken(), in);
+    return x;
+  }
+  case wire::Command::HOLD:
+    return read_hold(from.getHold());
+  case wire::Command::ADVANCE: {
+    const auto at = from.getAdvance();
+    return advance_command{read_client_id(at.getClientId()), at.getSequence()};
+  }
+  case wire::Command::GROUP_DONE: {
+    const auto at = from.getGroupDone();
+    return group_done_command{read_share_name(at.getShareName()),
+                              read_filter(at.getFilter()), at.getSequence()};
+  }
+  case wire::Command::GROUP_RETURN: {
+    const auto at = from.getGroupReturn();
+    return group_return_command{read_share_name(at.getShareName()),
+                                read_filter(at.getFilter()),
+                                read_message_of(at, in), at.getSequence()};
+  }
+  case wire::Command::GROUP_CURSOR: {
+    const auto at = from.getGroupCursor();
+    return group_cursor_command{read_share_name(at.getShareName()),
+                                read_filter(at.getFilter()), at.getUpTo(),
+                                read_sequences(at.getOpen(), in)};
+  }
+  case wire::Command::REMOVE_RETAINED:
+    return remove_retained_command{read_topic(from.getRemoveRetained())};
+  case wire::Command::TIME:
+    return time_command{};
+  case wire::Command::LIMITS: {
+    const auto at = from.getLimits();
+    limits_command x{at.getRetains(), at.getRetainedPayloadMax(),
+                     at.getRetainedMax(), at.getDelayedMax()};
+    for (const auto filter : at.getFullFilters()) {
+      if (!x.full_filters.empty() && filter <= x.full_filters.back())
+        throw record_error{"numbers of filters do not ascend"};
+      x.full_filters.push_back(filter);
+    }
+    return x;
+  }
+  case wire::Command::RESTART:
+    return restart_command{std::string{view(from.getRestart())}};
+  case wire::Command::FORWARD:
+    if (forwarded)
+      throw record_error{"a forwarded command forwards another one"};
+    return read(from.getForward(), in);
+  case wire::Command::FORWARDED: {
+    const auto at = from.getForwarded();
+    return forwarded_command{at.getTo(), at.getSequence()};
+  }
+  case wire::Command::NODE_ENDED: {
+    const auto at = from.getNodeEnded();
+    const node_life before{at.getBefore()};
+    if (node_of(before) == 0)
+      throw record_error{"no node has ended"};
+    return node_ended_command{before, std::string{view(at.getAfter())},
+                              at.getGivesBack()};
+  }
+  case wire::Command::GROUP_MEMBER: {
+    const auto at = from.getGroupMember();
+    return group_member_command{
+      read_share_name(at.getShareName()), read_filter(at.getFilter()),
+      read_life(at.getLife()), at.getJoins(), read(at.getChoice())};
+  }
+  case wire::Command::GROUP_HAND: {
+    const auto at = from.getGroupHand();
+    return group_hand_command{read_share_name(at.getShareName()),
+                              read_filter(at.getFilter()), at.getRevision(),
+                              at.getUpTo(), read(at.getLeases(), in)};
+  }
+  case wire::Command::OWNER_SILENT: {
+    const auto at = from.getOwnerSilent();
+    return owner_silent_command{read_client_id(at.getClientId()),
+                                at.getEpoch()};
+  }
+  case wire::Command::FENCE:
+    return fence_command{read(from.getFence())};
+  case wire::Command::SETTLED:
+    return settled_command{read(from.getSettled())};
+  case wire::Command::PUT_RECORD: {
+    const auto at = from.getPutRecord();
+    put_record_command x;
+    x.key = read_record_key(view(at.getKey()));
+    if (at.hasValue())
+      x.value = read_record_value(at.getValue());
+    x.expected = at.getExpected();
+    for (const auto one : checked(at.getHolds(), in))
+      x.holds.push_back(read_hold(one));
+    return x;
+  }
+  case wire::Command::GIVE_UP: {
+    const auto at = from.getGiveUp();
+    return give_up_command{std::string{view(at.getShareName())},
+                           read_filter(at.getFilter()), at.getUpTo(),
+                           at.getTooOld(), at.getTooMany()};
+  }
+  case wire::Command::EXCLUSIVE: {
+    const auto at = from.getExclusive();
+    exclusive_command x{read_client_id(at.getClientId()),
+                        at.getEpoch(),
+                        read_filter(at.getFilter()),
+                        at.getTakes(),
+                        {},
+                        0};
+    if (at.hasWho()) {
+      x.who = read(at.getWho());
+      x.token = at.getToken();
+    }
+    return x;
+  }
+  }
+  throw record_error{
+    "a command is of kind " + std::to_string(static_cast<int>(from.which()))
+    + ", which this version does not know: a newer one has written it"};
+}
+
+} // namespace
+
+claim_command read(wire::Claim::Reader from, const source& in) {
+  claim_command x;
+  x.client_id = read_client_id(from.getClientId());
+  x.clean_start = from.getCleanStart();
+  x.expiry_interval = from.getExpiryInterval();
+  if (from.hasWill())
+    x.will = read(from.getWill(), in);
+  if (from.hasUser())
+    x.user = read(from.getUser());
+  x.any_user = from.getAnyUser();
+  if (from.hasWho())
+    x.who = read(from.getWho());
+  x.patience = std::chrono::milliseconds{from.getPatience()};
+  x.only_resumes = from.getOnlyResumes();
+  x.fresh_until = in.times.from_stored(from.getFreshUntil());
+  return x;
+}
+
+forward_command read(wire::Forward::Reader from, const source& in) {
+  if (!from.hasWhat())
+    throw record_error{"there is no command where one is forwarded"};
+  auto what = std::make_shared<boxed_command>(
+    boxed_command{read_command(from.getWhat(), in, true)});
+  if (from.hasWho())
+    if (auto* who = waits_for(what->what)) {
+      *who = read(from.getWho());
+      if (auto* hold = std::get_if<hold_command>(&what->what))
+        hold->token = from.getToken();
+    }
+  return {from.getFrom(), from.getSequence(), std::move(what)};
+}
+
+log_entry decode_entry(std::span<const std::uint8_t> in,
+                       const time_base& times) {
+  return read_record<wire::LogEntry>(
+    in, times, [](wire::LogEntry::Reader from, const source& message) {
+      if (from.getFormat() == 0 || from.getFormat() > log_format)
+        throw record_error{
+          "the entry has format " + std::to_string(from.getFormat())
+          + ", this version knows 1 to " + std::to_string(log_format)};
+      log_entry x;
+      x.at = read_past(from.getAt(), message.times);
+      x.from = node_life{from.getFrom()};
+      x.number = from.getNumber();
+      x.fences = from.getFences();
+      const auto list = checked(from.getCommands(), message);
+      x.commands.reserve(list.size());
+      for (const auto one : list)
+        x.commands.push_back(read_command(one, message, false));
+      return x;
+    });
+}
+
+std::int64_t stored_entry_time(std::span<const std::uint8_t> in) {
+  // Of the one segment that the writer makes the beginning is enough.
+  constexpr std::size_t table = 8;
+  constexpr std::size_t enough = 512;
+  const auto begin = in.subspan(0, std::min(in.size() / table * table, enough));
+  if (begin.size() > table
+      && std::all_of(begin.begin(), begin.begin() + 4,
+                     [](std::uint8_t x) { return x == 0; })) {
+    std::array<capnp::word, enough / table> words;
+    std::memcpy(words.data(), begin.data(), begin.size());
+    const kj::ArrayPtr<const capnp::word> segment{words.data() + 1,
+                                                  begin.size() / table - 1};
+    std::optional<std::int64_t> found;
+    const auto problem = kj::runCatchingExceptions([&] {
+      capnp::SegmentArrayMessageReader reader{kj::arrayPtr(&segment, 1)};
+      found = reader.getRoot<wire::LogEntry>().getAt();
+    });
+    if (problem == nullptr && found)
+      return *found;
+  }
+  return read_record<wire::LogEntry>(
+    in, time_base{time_point{}, 0},
+    [](wire::LogEntry::Reader from, const source&) { return from.getAt(); });
+}
+
+} // namespace troupe::shard

@@ -1,0 +1,29 @@
+#pragma once
+// Rules of a cluster that tests break on purpose, to see that it is noticed.
+
+#include <cstdint>
+
+namespace troupe::shard {
+
+enum class rule : std::uint8_t {
+  none,
+  proposals_count_once, ///< an entry that is in the log twice is applied once
+  epochs_end,           ///< nothing is taken of a former owner of a session
+  subacks_wait,         ///< until the shards of the filter know of it
+  states_reset_logs,    ///< a log goes on behind the state that it got
+  limits_are_logged,    ///< and not taken from a node's configuration
+  leases_end,           ///< a node that no majority answers serves nobody
+};
+
+// Whoever releases a program defines NDEBUG: nothing is left of it there.
+#ifdef NDEBUG
+inline constexpr bool rules_can_break = false;
+constexpr bool holds(rule /*x*/) noexcept { return true; }
+#else
+inline constexpr bool rules_can_break = true;
+/// Set before the nodes of a test begin.
+inline rule broken_rule = rule::none;
+inline bool holds(rule x) noexcept { return broken_rule != x; }
+#endif
+
+} // namespace troupe::shard

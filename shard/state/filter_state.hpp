@@ -1,0 +1,82 @@
+#pragma once
+// What a shard knows of a filter in memory.
+
+#include "shard/state/rows.hpp"
+
+#include <boost/container/devector.hpp>
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <unordered_map>
+#include <vector>
+
+namespace troupe::shard {
+
+/// Where the members of a group are, and what follows from it.
+struct group_nodes {
+  std::vector<group_nodes_row::members_of> members;
+  std::uint64_t last = 0; ///< these four as in `group_nodes_row`
+  std::uint64_t revision = 0;
+  std::uint64_t turn = 0;
+  share_choice choice = share_choice::turn;
+  // Of this replica:
+  bool offered = false; ///< a `group_hand_command` is on its way
+  /// Nodes whose members had no room, until they are asked again.
+  std::vector<node_life> full;
+  /// What members here are to get, while a part of it is read from the disk.
+  struct arrival {
+    message_ptr message; ///< null: it is being read
+    bool kept = true;
+    bool asked = false; ///< the disk was
+  };
+  std::map<std::uint64_t, arrival> arriving; ///< by sequence
+  bool fetching = false;
+};
+
+/// What a durable group's leader has done, and what is finished.
+struct group_state {
+  std::uint64_t up_to = 0; ///< as in `group_row`
+  std::set<std::uint64_t> open;
+  std::set<std::uint64_t> done;
+  bool declared = false;
+  /// With a live member, on which node. Alone, a node forgets it at its end.
+  std::unordered_map<std::uint64_t, node_life> leased;
+  std::uint64_t handed = 0; ///< all up to here are leased or finished
+  /// In a cluster, where all of this is equal on every replica; else null.
+  std::unique_ptr<group_nodes> nodes;
+  // Of the leader:
+  bool drained = false; ///< nothing is behind `handed`; not in a cluster
+  bool reading = false; ///< what is behind it, from the disk
+  bool waits = false;   ///< for `group_retries_`
+  void finish(std::uint64_t sequence) {
+    if (sequence <= up_to)
+      open.erase(sequence);
+    else
+      done.insert(sequence);
+  }
+  bool finished(std::uint64_t sequence) const {
+    return sequence <= up_to ? !open.contains(sequence)
+                             : done.contains(sequence);
+  }
+};
+
+/// A filter that sessions hold, or a group.
+struct filter_state {
+  filter_name name;
+  filter_row row;
+  /// Stored messages that match and are in memory; takes none of it while
+  /// there are none.
+  boost::container::devector<std::uint64_t> sequences;
+  /// How many holders' cursors stand where, of those that are counted.
+  std::map<std::uint64_t, std::size_t> cursors;
+  std::uint64_t counted = 0;
+  std::uint32_t serial = 0;           ///< of this object, as in `counted_in`
+  std::uint64_t pages_up_to = 0;      ///< no page has a greater sequence
+  std::uint64_t cleaned = 0;          ///< no page has a lower one
+  std::unique_ptr<group_state> group; ///< of a shared one
+  bool shared() const noexcept { return name.shared(); }
+};
+
+} // namespace troupe::shard

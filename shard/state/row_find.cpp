@@ -1,0 +1,244 @@
+// What a shard asks its disk, answered out of the state database.
+
+#include "shard/state/retained_scan.hpp"
+#include "shard/state/shard_reader.hpp"
+#include "storage/keys.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <unordered_map>
+
+namespace troupe::shard {
+
+namespace {
+
+/// Answers for one shard.
+class finder : private shard_reader {
+public:
+  using shard_reader::shard_reader;
+
+  disk_finds operator()(const row_wants& what) const;
+  disk_finds operator()(const backlog_wants& what) const;
+  disk_finds operator()(const clean_wants& what) const {
+    return find_to_clean(*this, what);
+  }
+
+private:
+  std::optional<holder_rows> holders_of(const std::string& client_id) const;
+  retained_finds page_of(const retained_wants& what) const;
+};
+
+/// What one session holds.
+struct holder_target final : row_target {
+  holder_rows rows;
+  void load_holder(const std::string&, std::uint32_t filter,
+                   const holder_row& x) override {
+    rows.all.push_back({filter, x, 0, false, false});
+  }
+  void load_holder_cursor(const std::string&, std::uint64_t x) override {
+    rows.cursor = x;
+  }
+};
+
+// ---- rows -------------------------------------------------------------------
+
+std::optional<holder_rows>
+finder::holders_of(const std::string& client_id) const {
+  holder_target found;
+  const auto prefix = holder_prefix(shard(), client_id);
+  // Sorted by the number of the filter, as the keys are.
+  scan(row_family::holder, prefix, prefix,
+       [&](std::string_view key, std::string_view value) {
+         decode(row_family::holder, key, value, found);
+         return true;
+       });
+  if (found.rows.all.empty())
+    return std::nullopt;
+  return std::move(found.rows);
+}
+
+retained_finds finder::page_of(const retained_wants& what) const {
+  retained_finds found;
+  const auto prefix = storage::key_of(shard());
+  const auto rows = source().open(row_family::retained, prefix);
+  scan_retained(*rows, prefix, what.filter, what.after,
+                [&](std::string_view key) {
+                  found.more = found.rows.size() == what.limit;
+                  if (found.more)
+                    return false;
+                  last_row row;
+                  decode(row_family::retained, rows->key(), rows->value(), row);
+                  found.rows.emplace_back(key, std::move(*row.retained));
+                  return true;
+                });
+  return found;
+}
+
+disk_finds finder::operator()(const row_wants& what) const {
+  row_finds found;
+  found.token = what.token;
+  for (const auto& id : what.sessions) {
+    last_row row;
+    get(row_family::session, session_key(shard(), id), row);
+    found.sessions.emplace_back(id, std::move(row.session));
+  }
+  for (const auto& id : what.holders)
+    found.holders.emplace_back(id, holders_of(id));
+  for (const auto& topic : what.filters) {
+    last_row row;
+    get(row_family::filter, filter_key(shard(), {{}, topic}), row);
+    found.filters.emplace_back(topic, row.filter);
+  }
+  for (const auto& key : what.retained) {
+    last_row row;
+    get(row_family::retained, retained_row_key(shard(), key), row);
+    found.retained.emplace_back(key, std::move(row.retained));
+  }
+  for (const auto& page : what.pages)
+    found.pages.emplace_back(page, page_of(page));
+  if (what.timers) {
+    found.timers_after = what.timers;
+    const auto after = timer_row_key(shard(), *what.timers, times());
+    scan(row_family::timer, storage::key_of(shard()), after,
+         [&](std::string_view key, std::string_view value) {
+           if (key == after)
+             return true;
+           last_row row;
+           decode(row_family::timer, key, value, row);
+           found.timers.push_back(std::move(*row.timer));
+           return found.timers.size() < timer_window::batch;
+         });
+    found.more_timers = found.timers.size() == timer_window::batch;
+  }
+  if (what.owned) {
+    found.owned_after = what.owned;
+    const auto prefix = storage::key_of(shard());
+    const auto after = owned_key(shard(), *what.owned);
+    scan(row_family::owned, prefix, after,
+         [&](std::string_view key, std::string_view) {
+           if (key != after || what.owned->empty())
+             found.owned.emplace_back(key.substr(prefix.size()));
+           return found.owned.size() < row_wants::owned_at_once;
+         });
+    found.more_owned = found.owned.size() == row_wants::owned_at_once;
+  }
+  return found;
+}
+
+// ---- backlog ----------------------------------------------------------------
+
+disk_finds finder::operator()(const backlog_wants& what) const {
+  backlog_finds found;
+  found.token = what.token;
+  std::map<std::uint64_t, backlog_finds::one> merged;
+  const auto last =
+    what.only.empty() ? what.up_to : std::min(what.up_to, what.only.back());
+  found.up_to = last;
+  const auto is_much = [&](std::size_t bytes) {
+    return what.most_bytes != 0 && bytes >= what.most_bytes;
+  };
+  for (const auto& asked : what.filters) {
+    std::size_t taken = 0;
+    std::size_t bytes = 0;
+    scan(row_family::backlog, storage::key_of(shard(), asked.filter),
+         page_key(shard(), asked.filter, asked.after + 1),
+         [&](std::string_view key, std::string_view value) {
+           last_row row;
+           decode(row_family::backlog, key, value, row);
+           for (auto& x : row.page.entries) {
+             if (x.sequence > last)
+               return false;
+             if (x.sequence <= asked.after
+                 || (!what.only.empty()
+                     && !std::binary_search(what.only.begin(), what.only.end(),
+                                            x.sequence)))
+               continue;
+             if (taken++ == what.limit || is_much(bytes)) {
+               found.more = true; // what is behind is not known
+               found.up_to = std::min(found.up_to, x.sequence - 1);
+               return false;
+             }
+             auto& one = merged[x.sequence];
+             one.sequence = x.sequence;
+             bytes += x.message ? x.message->memory() : 0;
+             if (x.message)
+               one.message = std::move(x.message);
+             one.filters.push_back(asked.filter);
+           }
+           return true;
+         });
+  }
+  std::size_t bytes = 0;
+  for (auto& [sequence, one] : merged) {
+    if (found.messages.size() == what.limit || is_much(bytes)
+        || sequence > found.up_to) {
+      found.more = true;
+      found.up_to = std::min(found.up_to, sequence - 1);
+      break;
+    }
+    if (!one.message) {
+      last_row row;
+      if (!get(row_family::message, message_key(shard(), sequence), row))
+        continue; // cleaned away: nobody waits for it
+      one.message = std::move(row.message.message);
+    }
+    bytes += one.message->memory();
+    found.messages.push_back(std::move(one));
+  }
+  return found;
+}
+
+// ---- start ------------------------------------------------------------------
+
+/// What is always in memory.
+class shard_target final : public row_target {
+public:
+  explicit shard_target(shard_state_machine& to) : to_(to) {}
+  void load(const applied_row& x) override { to_.load(x); }
+  void load_record(std::string&& key, shared_record&& x) override {
+    to_.load_record(std::move(key), std::move(x));
+  }
+  void load_filter(filter_name&& name, const filter_row& x) override {
+    to_.load_filter(std::move(name), x);
+  }
+  void load_group(std::uint32_t filter, group_row&& x) override {
+    to_.load_group(filter, std::move(x));
+  }
+  void load_exclusive(const std::string& client_id,
+                      const std::string& filter) override {
+    to_.load_exclusive(client_id, filter);
+  }
+  void load_outbox(std::uint16_t to, forward_command&& x) override {
+    to_.load_outbox(to, std::move(x));
+  }
+  void load_inbound(const std::string& client_id, std::uint16_t identifier,
+                    std::uint64_t incarnation) override {
+    to_.load_inbound(client_id, identifier, incarnation);
+  }
+
+private:
+  shard_state_machine& to_;
+};
+
+} // namespace
+
+disk_finds find(const row_source& from, std::uint16_t shard,
+                const time_base& times, const disk_wants& what) {
+  return std::visit(finder{from, shard, times}, what);
+}
+
+void load_shard(const row_source& from, std::uint16_t shard,
+                const time_base& times, shard_state_machine& into) {
+  shard_target target{into};
+  const auto prefix = storage::key_of(shard);
+  for (const auto family :
+       {row_family::applied, row_family::filter, row_family::group,
+        row_family::exclusive, row_family::outbox, row_family::inbound}) {
+    const auto rows = from.open(family, prefix);
+    for (rows->seek(prefix); rows->valid(); rows->next())
+      load_row(family, rows->key(), rows->value(), shard, times, target);
+  }
+}
+
+} // namespace troupe::shard

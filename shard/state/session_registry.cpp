@@ -1,0 +1,96 @@
+#include "shard/state/session_registry.hpp"
+
+namespace troupe::shard {
+
+void session_registry::evict(owner& x) {
+  const auto& next = x.waiting.front();
+  if (!std::exchange(x.evicted, true))
+    actions_.evict(x.who,
+                   next.clean_start
+                     || right_to(x.user, next) == session_right::discard);
+}
+
+void session_registry::wait(owner& x, claim_command&& claim) {
+  // A later claim of the same user takes the place of an earlier one. Another
+  // user's does not, since it may have to be refused yet.
+  std::erase_if(x.waiting, [&](const claim_command& earlier) {
+    if (right_to(earlier.user, claim) == session_right::none)
+      return false;
+    actions_.superseded(earlier.who);
+    return true;
+  });
+  x.waiting.push_back(std::move(claim));
+}
+
+void session_registry::claim(claim_command&& x) {
+  const auto [at, fresh] = owners_.try_emplace(x.client_id);
+  auto& of = at->second;
+  if (fresh) {
+    of.who = x.who;
+    of.user = x.user;
+    actions_.admit(std::move(x));
+    return;
+  }
+  const bool live = of.now == phase::live;
+  if (live && right_to(of.user, x) == session_right::none) {
+    actions_.refuse(x.who);
+    return;
+  }
+  wait(of, std::move(x));
+  if (live)
+    evict(of);
+}
+
+bool session_registry::granted(std::string_view client_id) {
+  const auto at = owners_.find(client_id);
+  if (at == owners_.end())
+    return true;
+  auto& of = at->second;
+  of.now = phase::live;
+  std::erase_if(of.waiting, [&](const claim_command& x) {
+    if (right_to(of.user, x) != session_right::none)
+      return false;
+    actions_.refuse(x.who);
+    return true;
+  });
+  if (of.waiting.empty())
+    return true;
+  evict(of);
+  return false;
+}
+
+void session_registry::refused(std::string_view client_id) {
+  if (const auto at = owners_.find(client_id); at != owners_.end()) {
+    at->second.now = phase::releasing;
+    released(client_id);
+  }
+}
+
+bool session_registry::release(std::string_view client_id, client_ref who) {
+  const auto at = owners_.find(client_id);
+  if (at == owners_.end() || at->second.who != who
+      || at->second.now != phase::live)
+    return false;
+  at->second.now = phase::releasing;
+  return true;
+}
+
+void session_registry::released(std::string_view client_id) {
+  const auto at = owners_.find(client_id);
+  if (at == owners_.end() || at->second.now != phase::releasing)
+    return;
+  auto& of = at->second;
+  if (of.waiting.empty()) {
+    owners_.erase(at);
+    return;
+  }
+  auto next = std::move(of.waiting.front());
+  of.waiting.erase(of.waiting.begin());
+  of.who = next.who;
+  of.user = next.user;
+  of.now = phase::claiming;
+  of.evicted = false;
+  actions_.admit(std::move(next));
+}
+
+} // namespace troupe::shard

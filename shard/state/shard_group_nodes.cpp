@@ -1,0 +1,386 @@
+// Shared groups of a cluster: which nodes have members, and who has what. All
+// of it is decided by entries of the log, so a new leader asks nobody.
+
+#include "protocol/hash.hpp"
+#include "shard/state/shard_state_machine.hpp"
+
+#include <algorithm>
+
+namespace troupe::shard {
+
+namespace {
+
+/// So many messages are given to members by one command.
+constexpr std::size_t most_at_once = 256;
+/// When members that all were full are asked again.
+constexpr std::chrono::seconds full_for{1};
+
+template <class Members>
+auto find_life(Members& all, node_life life) {
+  return std::find_if(all.begin(), all.end(),
+                      [&](const auto& x) { return x.life == life; });
+}
+
+/// The numbers of some filters, in an order that all replicas have alike.
+template <class Rows, class Wanted>
+std::vector<std::uint32_t> in_order(const Rows& by_id,
+                                    const Wanted& is_wanted) {
+  std::vector<std::uint32_t> made;
+  for (const auto& [id, row] : by_id)
+    if (is_wanted(*row))
+      made.push_back(id);
+  std::sort(made.begin(), made.end());
+  return made;
+}
+
+} // namespace
+
+// ---- members ---------------------------------------------------------------
+
+void shard_state_machine::on(group_member_command& x, time_point) {
+  auto* row = find_group(x.share_name, x.filter);
+  // Its node may have ended meanwhile, and nobody would tell that it is gone.
+  if (x.joins && !is_over(x.life)) {
+    if (row == nullptr)
+      row = &make_filter({x.share_name, x.filter});
+    auto& group = *row->group;
+    if (group.nodes == nullptr) {
+      // From what all replicas have alike, whatever is in memory here.
+      group.nodes = std::make_unique<group_nodes>();
+      group.nodes->last = applied_.sequence;
+      group.handed = group.open.empty() ? group.up_to : *group.open.begin() - 1;
+    }
+    auto& nodes = *group.nodes;
+    nodes.choice = x.choice;
+    if (const auto at = find_life(nodes.members, x.life);
+        at != nodes.members.end())
+      ++at->count;
+    else
+      nodes.members.push_back({x.life, 1});
+    std::erase(nodes.full, x.life); // the new one has room
+    note(changed_groups_, row->row.id);
+    offer(*row);
+  } else if (!x.joins && row != nullptr && is_in_cluster(*row)) {
+    auto& nodes = *row->group->nodes;
+    if (const auto at = find_life(nodes.members, x.life);
+        at != nodes.members.end()) {
+      note(changed_groups_, row->row.id);
+      if (--at->count == 0) {
+        nodes.members.erase(at);
+        ++nodes.revision;
+      }
+      remove_if_unused(*row);
+    }
+  }
+  effects_.subscribed(x.who, x.token);
+}
+
+void shard_state_machine::remove_if_unused(filter_state& row) {
+  if (row.row.holders == 0 && !has_members(row))
+    remove_filter(row);
+  else
+    offer(row);
+}
+
+void shard_state_machine::end_members() {
+  for (const auto id :
+       in_order(by_id_, [&](const auto& row) { return is_in_cluster(row); })) {
+    auto& row = *by_id_.at(id);
+    auto& group = *row.group;
+    if (std::any_of(group.leased.begin(), group.leased.end(),
+                    [&](const auto& x) { return is_over(x.second); }))
+      bereft_groups_.insert(id);
+    if (std::erase_if(group.nodes->members,
+                      [&](const auto& x) { return is_over(x.life); })
+        == 0)
+      continue;
+    ++group.nodes->revision;
+    note(changed_groups_, id);
+    remove_if_unused(row);
+  }
+}
+
+std::vector<node_life> shard_state_machine::ended_with_messages() {
+  std::vector<node_life> made;
+  std::erase_if(bereft_groups_, [&](std::uint32_t id) {
+    bool any = false;
+    if (const auto row = by_id_.find(id); row != by_id_.end())
+      for (const auto& [sequence, life] : row->second->group->leased)
+        if (is_over(life)) {
+          any = true;
+          made.push_back(proposer_of(life).life);
+        }
+    return !any;
+  });
+  std::sort(made.begin(), made.end());
+  made.erase(std::unique(made.begin(), made.end()), made.end());
+  return made;
+}
+
+void shard_state_machine::give_back(node_life before) {
+  for (const auto id :
+       in_order(by_id_, [&](const auto& row) { return is_in_cluster(row); })) {
+    auto& row = *by_id_.at(id);
+    std::vector<std::uint64_t> had;
+    for (const auto& [sequence, life] : row.group->leased)
+      if (is_before(life, before))
+        had.push_back(sequence);
+    for (const auto sequence : had)
+      take_back(row, sequence);
+    if (!had.empty())
+      offer(row);
+  }
+}
+
+bool shard_state_machine::has_forwarded(
+  const std::vector<cursor>& up_to) const {
+  return std::none_of(up_to.begin(), up_to.end(), [&](const cursor& x) {
+    const auto first = outbox_.lower_bound({x.shard, 0});
+    return first != outbox_.end() && first->first.first == x.shard
+           && first->first.second <= x.sequence;
+  });
+}
+
+void shard_state_machine::take_back(filter_state& row, std::uint64_t sequence) {
+  auto& group = *row.group;
+  group.leased.erase(sequence);
+  group.handed = std::min(group.handed, sequence - 1);
+  ++group.nodes->revision;
+  note(changed_groups_, row.row.id);
+}
+
+node_life shard_state_machine::choose(const group_nodes& of,
+                                      const protocol::message& x,
+                                      std::uint64_t turn, bool waited) const {
+  const auto may = [&](const group_nodes_row::members_of& y) {
+    return !waited
+           || std::find(of.full.begin(), of.full.end(), y.life)
+                == of.full.end();
+  };
+  std::uint64_t members = 0;
+  for (const auto& y : of.members)
+    members += may(y) ? y.count : 0;
+  if (members == 0)
+    return node_life::alone;
+  if (of.choice == share_choice::local && !waited)
+    if (const auto at = find_life(of.members, proposer_);
+        at != of.members.end() && may(*at))
+      return at->life;
+  if (of.choice == share_choice::publisher)
+    turn = x.publisher();
+  else if (of.choice == share_choice::topic)
+    turn = protocol::hash64(x.topic());
+  auto left = turn % members;
+  for (const auto& y : of.members) {
+    if (!may(y))
+      continue;
+    if (left < y.count)
+      return y.life;
+    left -= y.count;
+  }
+  return node_life::alone;
+}
+
+// ---- what comes ------------------------------------------------------------
+
+bool shard_state_machine::publish_to_nodes(filter_state& row,
+                                           std::uint64_t sequence,
+                                           const message_ptr& message,
+                                           bool kept) {
+  auto& group = *row.group;
+  auto& nodes = *group.nodes;
+  const bool others_wait = group.handed < nodes.last;
+  if (kept)
+    nodes.last = sequence;
+  note(changed_groups_, row.row.id);
+  if (nodes.members.empty())
+    return false;
+  if (kept && (others_wait || group.leased.size() >= most_leased)) {
+    offer(row);
+    return true;
+  }
+  // Who is full is known here only, and not what all replicas choose by.
+  const auto to = choose(nodes, *message, nodes.turn++, false);
+  if (kept) {
+    group.handed = sequence;
+    group.leased.emplace(sequence, to);
+  }
+  arrive(row, sequence, to, message, kept);
+  return true;
+}
+
+void shard_state_machine::arrive(filter_state& row, std::uint64_t sequence,
+                                 node_life to, const message_ptr& message,
+                                 bool kept) {
+  if (!effects_.is_here(to))
+    return;
+  row.group->nodes->arriving.insert_or_assign(
+    sequence, group_nodes::arrival{message, kept});
+  pass_on(row);
+}
+
+void shard_state_machine::pass_on(filter_state& row) {
+  auto& all = row.group->nodes->arriving;
+  while (!all.empty() && all.begin()->second.message) {
+    const auto next = all.extract(all.begin());
+    const auto& x = next.mapped();
+    effects_.route_to_group(
+      row.name.share_name, row.name.filter, x.message,
+      x.kept ? protocol::shard_position{options_.shard, next.key()}
+             : protocol::shard_position{});
+  }
+}
+
+void shard_state_machine::read_arriving(filter_state& row) {
+  auto& nodes = *row.group->nodes;
+  if (nodes.fetching)
+    return;
+  backlog_wants wants;
+  for (auto& [sequence, x] : nodes.arriving)
+    if (!x.message && wants.only.size() < most_at_once) {
+      x.asked = true;
+      wants.only.push_back(sequence);
+    }
+  if (wants.only.empty())
+    return;
+  nodes.fetching = true;
+  wants.token = ++last_token_;
+  wants.filters.push_back({row.row.id, wants.only.front() - 1});
+  wants.up_to = wants.only.back();
+  wants.limit = wants.only.size();
+  handing_out asked{row.row.id, floor_, wants.limit, wants.up_to};
+  asked.arrives = true;
+  reading_.emplace(wants.token, asked);
+  effects_.read(std::move(wants));
+}
+
+void shard_state_machine::arrived(filter_state& row, backlog_finds&& found) {
+  auto& nodes = *row.group->nodes;
+  nodes.fetching = false;
+  for (auto& x : found.messages)
+    if (const auto at = nodes.arriving.find(x.sequence);
+        at != nodes.arriving.end())
+      at->second.message = std::move(x.message);
+  std::erase_if(nodes.arriving, [&](const auto& x) {
+    if (x.second.message || !x.second.asked)
+      return false;
+    effects_.group_lost(row.name.share_name, row.name.filter, x.first);
+    return true;
+  });
+  pass_on(row);
+  read_arriving(row);
+}
+
+// ---- what waits ------------------------------------------------------------
+
+void shard_state_machine::offer(filter_state& row) {
+  auto& group = *row.group;
+  auto& nodes = *group.nodes;
+  if (nodes.members.empty() || group.handed >= nodes.last) {
+    waiting_groups_.erase(row.row.id);
+    return;
+  }
+  waiting_groups_.insert(row.row.id);
+  if (nodes.offered || group.reading || group.leased.size() >= most_leased
+      || !effects_.leads_shard())
+    return;
+  if (std::all_of(
+        nodes.members.begin(), nodes.members.end(), [&](const auto& x) {
+          return std::find(nodes.full.begin(), nodes.full.end(), x.life)
+                 != nodes.full.end();
+        })) {
+    if (!std::exchange(group.waits, true))
+      group_retries_.emplace(applied_.now + full_for, row.row.id);
+    return;
+  }
+  const auto most = std::min(most_at_once, most_leased - group.leased.size());
+  if (group.handed < floor_) { // some of it may be on the disk alone
+    backlog_wants wants;
+    wants.token = ++last_token_;
+    wants.filters.push_back({row.row.id, group.handed});
+    wants.up_to = floor_;
+    wants.limit = most;
+    group.reading = true;
+    reading_.emplace(wants.token, handing_out{row.row.id, floor_, most,
+                                              group.handed, nodes.revision});
+    effects_.read(std::move(wants));
+    return;
+  }
+  group_hand_command x;
+  x.up_to = group.handed;
+  auto at =
+    std::upper_bound(row.sequences.begin(), row.sequences.end(), group.handed);
+  for (; at != row.sequences.end() && x.leases.size() < most; ++at) {
+    x.up_to = *at;
+    if (!group.finished(*at) && !group.leased.contains(*at))
+      x.leases.push_back(
+        {*at, choose(nodes, *messages_.find(*at)->value.message,
+                     nodes.turn + x.leases.size(), true)});
+  }
+  if (at == row.sequences.end())
+    x.up_to = nodes.last;
+  propose_hand(row, std::move(x));
+}
+
+void shard_state_machine::offer_page(filter_state& row, backlog_finds&& found,
+                                     const handing_out& asked) {
+  auto& group = *row.group;
+  auto& nodes = *group.nodes;
+  group.reading = false;
+  if (nodes.revision != asked.revision || nodes.members.empty()
+      || !effects_.leads_shard()) {
+    offer(row);
+    return;
+  }
+  group_hand_command x;
+  x.up_to = found.more ? found.up_to : asked.floor;
+  for (const auto& one : found.messages)
+    if (!group.finished(one.sequence) && !group.leased.contains(one.sequence))
+      x.leases.push_back(
+        {one.sequence,
+         choose(nodes, *one.message, nodes.turn + x.leases.size(), true)});
+  propose_hand(row, std::move(x));
+}
+
+void shard_state_machine::propose_hand(filter_state& row,
+                                       group_hand_command&& x) {
+  auto& nodes = *row.group->nodes;
+  if (std::any_of(x.leases.begin(), x.leases.end(), [](const auto& lease) {
+        return lease.life == node_life::alone; // all became full meanwhile
+      })) {
+    offer(row);
+    return;
+  }
+  x.share_name = row.name.share_name;
+  x.filter = row.name.filter;
+  x.revision = nodes.revision;
+  nodes.offered = true;
+  effects_.propose_next(std::move(x));
+}
+
+void shard_state_machine::on(group_hand_command& x, time_point) {
+  auto* row = find_group(x.share_name, x.filter);
+  if (row == nullptr || !is_in_cluster(*row))
+    return;
+  auto& group = *row->group;
+  auto& nodes = *group.nodes;
+  nodes.offered = false;
+  if (x.revision == nodes.revision && x.up_to > group.handed) {
+    ++nodes.revision;
+    nodes.turn += x.leases.size();
+    group.handed = x.up_to;
+    note(changed_groups_, row->row.id);
+    for (const auto& [sequence, life] : x.leases) {
+      if (group.finished(sequence))
+        continue; // a member that had it was slow to say so
+      group.leased.emplace(sequence, life);
+      const auto* here = messages_.find(sequence);
+      arrive(*row, sequence, life, here ? here->value.message : message_ptr{},
+             true);
+    }
+    read_arriving(*row);
+  }
+  offer(*row);
+}
+
+} // namespace troupe::shard

@@ -1,0 +1,155 @@
+"""Programs that take messages of a durable shared group over HTTP."""
+
+import signal
+import tempfile
+import threading
+import time
+import unittest
+
+from tests.support.api import Api, administrator
+from tests.support.broker import Broker
+from tests.support.client import Client
+
+
+class Consumers(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.broker = Broker(http=True)
+        cls.key = administrator(cls.broker)
+        cls.api = Api(cls.broker, cls.key)
+
+    @classmethod
+    def tearDownClass(cls):
+        cls.api.connection.close()
+        cls.broker.close()
+
+    def fetch(self, group, **more):
+        return self.api.post(f"/groups/{group}/fetch",
+                             {"topic": f"{group}/#", **more})["data"]
+
+    def settle(self, how, group, messages, **more):
+        return self.api.post(f"/groups/{group}/{how}", {
+            "ids": [x["id"] for x in messages], **more})["unknown"]
+
+    def publish(self, topic, count, first=0):
+        self.api.post("/publish/bulk", [
+            {"topic": topic, "payload": str(i), "qos": 1}
+            for i in range(first, first + count)], 200)
+
+    def take(self, group, count, **more):
+        """Fetches until there are so many. @returns them"""
+        taken = []
+        until = time.monotonic() + 30
+        while len(taken) < count and time.monotonic() < until:
+            taken += self.fetch(group, wait=1, **more)
+        return taken
+
+    def test_messages_are_kept_taken_and_gone(self):
+        self.assertEqual([], self.fetch("orders"))  # the group is there now
+        self.publish("orders/1", 250)
+        taken = self.take("orders", 250, limit=100)
+        self.assertEqual([str(i) for i in range(250)],
+                         sorted((x["payload"] for x in taken), key=int))
+        self.assertEqual(250, len({x["id"] for x in taken}))
+        self.assertEqual([], self.settle("ack", "orders", taken))
+        self.assertEqual([x["id"] for x in taken],
+                         self.settle("ack", "orders", taken))
+        self.assertEqual([], self.fetch("orders", wait=1))
+
+    def test_what_is_given_back_or_too_late_comes_again(self):
+        self.fetch("again")
+        self.publish("again/1", 3)
+        first = self.take("again", 3, lease=3600)
+        self.assertEqual([], self.settle("return", "again", first[:1]))
+        self.assertEqual([first[0]["payload"]],
+                         [x["payload"] for x in self.take("again", 1)])
+        self.assertEqual([], self.settle("extend", "again", first[1:],
+                                         lease=1))
+        again = self.take("again", 2)
+        self.assertEqual({x["payload"] for x in first[1:]},
+                         {x["payload"] for x in again})
+        self.assertEqual([x["id"] for x in first[1:]],
+                         self.settle("ack", "again", first[1:]))
+
+    def test_a_fetch_waits_for_the_next_message(self):
+        self.fetch("wait")
+        threading.Timer(0.5, self.broker.ctl, ("publish", "wait/1", "--payload", "x")).start()
+        began = time.monotonic()
+        self.assertEqual(["x"], [x["payload"]
+                                 for x in self.fetch("wait", wait=30)])
+        self.assertLess(time.monotonic() - began, 20)
+
+    def test_clients_are_members_of_the_same_group(self):
+        self.fetch("both")
+        with Client(self.broker.port).connect("member") as member:
+            member.subscribe("$share/both/both/#", options=1)
+            self.take("both", 0)
+            self.publish("both/1", 100)
+            mine = self.take("both", 1, limit=1000)
+            while len(mine) < 100:  # the others are the client's
+                more = self.fetch("both", wait=1, limit=1000)
+                if not more:
+                    break
+                mine += more
+            theirs = member.take(100 - len(mine))
+            self.assertEqual({str(i) for i in range(100)},
+                             {x["payload"] for x in mine}
+                             | {x.decode() for _, x in theirs})
+
+    def test_large_messages_are_taken_as_there_is_room(self):
+        self.fetch("large")
+        payload = "x" * 900_000
+        for first in range(0, 120, 3):
+            self.api.post("/publish/bulk", [
+                {"topic": "large/1", "payload": str(i) + payload, "qos": 1}
+                for i in range(first, first + 3)])
+        seen, mine, empty = set(), [], 0
+        while empty < 2:  # until no more come without an acknowledgement
+            more = self.fetch("large", wait=2, limit=10)
+            empty = 0 if more else empty + 1
+            seen |= {x["payload"].rstrip("x") for x in more}
+            mine += [{"id": x["id"]} for x in more]
+        self.assertLess(60, len(seen))
+        self.assertLess(len(seen), 120)
+        self.assertEqual([], self.settle("ack", "large", mine))
+        until = time.monotonic() + 60
+        while len(seen) < 120 and time.monotonic() < until:
+            more = self.fetch("large", wait=1, limit=10)
+            seen |= {x["payload"].rstrip("x") for x in more}
+            self.settle("ack", "large", more)
+        self.assertEqual({str(i) for i in range(120)}, seen)
+
+    def test_a_kill_loses_nothing(self):
+        everything = {str(i) for i in range(100)}
+        with tempfile.TemporaryDirectory() as data:
+            with Broker(data_dir=data, http=True) as broker, \
+                    Api(broker, administrator(broker)) as api:
+                api.post("/groups/jobs/fetch", {"topic": "jobs/#"})
+                api.post("/publish/bulk", [
+                    {"topic": "jobs/1", "payload": x, "qos": 1}
+                    for x in everything])
+                some = api.post("/groups/jobs/fetch", {
+                    "topic": "jobs/#", "wait": 5, "limit": 10})["data"]
+                api.post("/groups/jobs/ack", {"ids": [x["id"] for x in some]})
+                done = {x["payload"] for x in some}
+                broker.end(signal.SIGKILL)
+            with Broker(data_dir=data, http=True) as broker, \
+                    Api(broker, administrator(broker, "later")) as api:
+                left = set()
+                until = time.monotonic() + 30
+                while left | done != everything and time.monotonic() < until:
+                    left |= {x["payload"] for x in api.post(
+                        "/groups/jobs/fetch",
+                        {"topic": "jobs/#", "wait": 1})["data"]}
+                self.assertEqual(everything, left | done)
+
+    def test_bad_groups_are_refused(self):
+        for group, topic in (("a%2Fb", "t"), ("a+", "t"), ("g", "a/#/b"),
+                             ("g", "")):
+            answer = self.api.post(f"/groups/{group}/fetch", {"topic": topic},
+                                   400)
+            self.assertEqual("BAD_REQUEST", answer["code"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,21 @@
+troupe_test_program(admin_dashboard TIER quick LABELS dashboard DEPENDS troupe::admin)
+troupe_suites(admin_dashboard dashboard_files_test.cpp)
+
+troupe_test(admin_dashboard_texts TIER quick LABELS dashboard TIMEOUT 60 COMMAND
+  Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/texts_test.py ${PROJECT_SOURCE_DIR})
+
+# In a browser, with real brokers.
+set(scripts served pages changes data)
+if(TROUPE_RAFT)
+  list(APPEND scripts nodes)
+endif()
+if(TROUPE_POSTGRESQL AND TROUPE_KAFKA)
+  list(APPEND scripts story)
+endif()
+foreach(script ${scripts})
+  troupe_scripts(admin_dashboard TIER standard LABELS dashboard TIMEOUT 600
+    ENVIRONMENT TROUPE_DASHBOARD_FOLDER=${CMAKE_BINARY_DIR}/dashboard SCRIPTS ${script})
+  set_tests_properties(admin_dashboard_${script} PROPERTIES SKIP_RETURN_CODE 77)
+endforeach()
+# It measures the time to the first paint.
+set_tests_properties(admin_dashboard_served PROPERTIES RUN_SERIAL TRUE)

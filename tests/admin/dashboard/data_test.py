@@ -1,0 +1,143 @@
+#!/usr/bin/env python3
+"""Data rules, actions, sources and connectors, as a person makes and mends them."""
+
+from __future__ import annotations
+
+import json
+
+from tests.admin.dashboard.data_pages import FRONT, DataPages
+from tests.admin.dashboard.fleet import MARKUP
+from tests.admin.dashboard.pages import WRONG, main
+from tests.support.broker import Broker
+from tests.support.client import Client
+from tests.support.waiting import wait_until
+
+
+class InEnglish(DataPages):
+    def test_the_editor_shows_mistakes_warnings_and_outputs(self) -> None:
+        self.begin_rule("tried", 'SELECT\n \'🌡\' AS a, nope(1) FROM "t"')
+        self.read(".notice.bad", "line 2")
+        self.click("sql.show")
+        self.assertEqual("nope(1)", self.browser.run("getSelection().toString()"))
+        self.browser.fill("textarea[name=sql]", 'SELECT qos FROM "t" WHERE qos != undefined')
+        self.read(".notice:not(.bad)", "is_not_null")
+        self.browser.fill("textarea[name=sql]", 'SELECT payload.t AS t FROM "air/+" WHERE t > 30')
+        self.browser.wait_for(self.element(".trial [name=topic]") + ".value === 'air/1'")
+        for payload, said in (('{"t":31.5}', '"t": 31.5'),
+                              ('{"t":1}', self.texts["test.no_match"])):
+            self.browser.fill(".trial [name=payload]", payload)
+            self.click("act.test")
+            self.read(".trial [role=status]", said)
+
+    def test_a_rule_that_is_opened_in_the_background_can_be_tested(self) -> None:
+        self.browser.run("void Object.defineProperty(document, 'hidden',"
+                         " {value: true, configurable: true})")
+        self.go("data-rule")
+        self.read("main", self.texts["data_rule.save"])
+        self.browser.fill("textarea[name=sql]", "SELECT")
+        self.read(".notice.bad", "line 1")  # by now the page has asked what it will
+        self.browser.run("delete document.hidden;"
+                         "document.dispatchEvent(new Event('visibilitychange'))")
+        self.read(".trial", self.texts["act.test"])
+
+    def test_each_event_is_recognised_and_its_sample_passes(self) -> None:
+        self.begin_rule("events", "")
+        for event in self.api.get("/rule_events")[::-1]:
+            self.browser.fill("textarea[name=sql]", event["sql_example"])
+            self.browser.wait_for(
+                f"{self.element('.trial select')}?.value === {json.dumps(event['event'])}")
+            self.click("act.test")
+            self.read(".trial pre", "timestamp")
+
+    def test_a_rule_republishes_counts_and_is_deleted(self) -> None:
+        reader = self.fleet.join("reader")
+        reader.subscribe("hot/#", 1)
+        self.begin_rule("hot", 'SELECT payload.t AS t FROM "air/#" WHERE t > 30')
+        self.browser.fill("input[name=description]", MARKUP)
+        self.add_action("republish")
+        self.enter({"topic": "hot/${t}"})
+        self.click("act.take", "dialog button")
+        self.done()
+        self.save_rule()
+        for payload in ({"t": 1}, MARKUP, {"t": 31}):
+            self.publish("air/1", payload)
+        self.assertEqual([("hot/31", b'{"t":31}')], reader.take(1))
+        self.read(".tally", self.texts["data_rule.last_failure"])
+        self.add_action("console")
+        self.browser.run(self.element("[name=store_qos0]") + ".click()")
+        self.save_rule()
+        saved = self.api.get("/rules/hot")
+        self.assertEqual((True, 2), (saved["store_qos0"], len(saved["actions"])))
+        self.see("data-rules?like_id=hot", "data_rules.title", MARKUP)
+        self.counted("matched", 3)
+        self.browser.click("hot")
+        self.do("act.delete")
+        self.api.get("/rules/hot", 404)
+
+    def test_waiting_messages_are_given_up_only_on_request(self) -> None:
+        self.see("data-rule/to-branch", "data_rules.title", "$dead/mqtt:branch")
+        self.publish("branch/1", "waits")
+        self.counted("queuing", 1)
+        self.click("act.remove", row="mqtt:branch")
+        self.click("data_rule.save")
+        self.click("act.cancel", "dialog button")
+        self.read("[role=alert]", self.texts["data_rule.unchanged"])
+        self.assertEqual(["mqtt:branch"], self.api.get("/rules/to-branch")["actions"])
+        self.click("data_rule.save")
+        self.click("data_rule.discard", "dialog button")
+        self.gone(self.texts["data_rule.unsaved"])
+        self.assertEqual([], self.api.get("/rules/to-branch")["actions"])
+        self.add_action("mqtt:branch")
+        self.save_rule()
+
+    def test_each_type_has_a_form_that_names_its_settings(self) -> None:
+        self.see("connectors", "connectors.title")
+        self.click("connectors.add")
+        for kind in self.api.get("/connector_types"):
+            self.choose("dialog select", kind["type"])
+            names = self.browser.run(
+                "[...document.querySelectorAll('dialog [name]')].map(x => x.name)")
+            self.assertLessEqual({x["name"] for x in kind["connector_settings"]}, set(names))
+            text = self.browser.run(self.element("dialog") + ".textContent")
+            self.assertEqual([], [x for x in WRONG if x in text])
+
+    def test_a_failed_test_says_why(self) -> None:
+        self.see("connectors", "connectors.title")
+        self.click("act.edit", row="mqtt:branch")
+        self.click("act.test", "dialog button")
+        self.read(f"{FRONT} [role=alert]", "refused")
+
+    def test_a_source_brings_messages_in(self) -> None:
+        other = self.enterContext(Broker())
+        reader = self.fleet.join("taker")
+        reader.subscribe("far/#", 1)
+        self.see("sources", "sources.title")
+        self.click("sources.add")
+        self.make_with_connector("mqtt", "far", {"server": f"127.0.0.1:{other.port}"},
+                                 {"topic": "far/#"})
+        wait_until(lambda: other.ask("subscriptions"), "it does not subscribe")
+        with Client(other.port).connect("device") as device:
+            device.publish_acked("far/1", b"x")
+        self.assertEqual([("far/1", b"x")], reader.take(1))
+        self.counted("received", 1)
+        for page in ("sources", "connectors"):
+            self.see(page, f"{page}.title")
+            self.do("act.delete", "mqtt:far")
+            self.gone("mqtt:far")
+
+    def test_a_viewer_reads_a_rule(self) -> None:
+        said = self.broker.ctl("user", "create", "eye", "--role", "viewer").stdout.strip()
+        self.browser.run("sessionStorage.clear()")
+        self.addCleanup(self.log_in)
+        self.addCleanup(self.browser.run, "sessionStorage.clear()")
+        self.log_in("eye", said.split(": ")[1])
+        self.see("data-rule/to-branch", "data_rules.title", "$dead/mqtt:branch")
+        self.assertFalse(self.browser.run("!!" + self.element("main button, textarea:read-write")))
+
+
+class InChinese(InEnglish):
+    language = "zh"
+
+
+if __name__ == "__main__":
+    main()

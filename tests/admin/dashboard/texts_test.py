@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+"""Whether the dashboard says everything in both languages.
+
+usage: texts_test.py PATH/TO/repository
+"""
+
+from __future__ import annotations
+
+import json
+import pathlib
+import re
+import sys
+import unittest
+
+ROOT = pathlib.Path(sys.argv.pop(1) if len(sys.argv) > 1 else ".") / "admin" / "dashboard"
+#: A text with one of these beginnings is looked up by a word of the API.
+BY_WORD = ("ban.", "role.", "rule.", "state.", "trouble.", "actions.", "connectors.", "sources.",
+           "counter.", "health.", "setting.")
+
+
+def texts(language: str) -> dict[str, str]:
+    """Also fails if a key is there twice, of which JSON keeps the last."""
+    def once(pairs: list[tuple[str, str]]) -> dict[str, str]:
+        assert len(dict(pairs)) == len(pairs), f"{language}: a key is there twice"
+        return dict(pairs)
+
+    return json.loads((ROOT / f"texts/{language}.json").read_text(),  # type: ignore[no-any-return]
+                      object_pairs_hook=once)
+
+
+def places(text: str) -> list[str]:
+    return sorted(re.findall(r"\{(\w+)\}", text))
+
+
+class Texts(unittest.TestCase):
+    en, zh = texts("en"), texts("zh")
+
+    def test_both_languages_have_the_same_keys_in_the_same_order(self) -> None:
+        self.assertEqual(list(self.en), list(self.zh))
+
+    def test_both_languages_name_the_same_values(self) -> None:
+        for key, text in self.en.items():
+            self.assertEqual(places(text), places(self.zh[key]), key)
+
+    def test_nothing_is_empty_or_left_in_english(self) -> None:
+        same = {"client.tls", "client.keepalive", "message.qos"}  # as the standard has them
+        for key, text in self.en.items():
+            self.assertTrue(text.strip() and self.zh[key].strip(), key)
+            self.assertEqual(text == self.zh[key], key in same, key)
+
+    def test_every_text_is_used(self) -> None:
+        source = "\n".join(x.read_text() for x in (ROOT / "src").rglob("*.ts*"))
+        unused = [x for x in self.en if f'"{x}"' not in source and not x.startswith(BY_WORD)]
+        self.assertEqual([], unused)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,142 @@
+// Shared groups whose members are on different nodes.
+
+#include "tests/cluster/members/three_nodes.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <algorithm>
+
+BOOST_AUTO_TEST_SUITE(groups_test)
+
+using namespace troupe::test;
+
+namespace {
+
+const auto each = boost::test_tools::per_element();
+using lines = std::vector<std::string>;
+constexpr auto last = three_nodes::count;
+
+/// What all of them got, sorted.
+lines together(const std::vector<client*>& all) {
+  lines made;
+  for (const auto* x : all)
+    for (auto& payload : x->payloads())
+      made.push_back(std::move(payload));
+  std::sort(made.begin(), made.end());
+  return made;
+}
+
+lines numbers(int from, int to) {
+  lines made;
+  for (int i = from; i < to; ++i)
+    made.push_back(std::to_string(i));
+  return made;
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(a_message_reaches_one_member_wherever_they_are) {
+  for (const bool durable : {false, true})
+    for (const auto* filter : {"$share/g/t", "$share/g/+"}) {
+      three_nodes all;
+      std::vector<client*> members;
+      for (std::uint32_t node = 1; node <= last; ++node) {
+        members.push_back(&all.connect(node, {.id = "m" + std::to_string(node),
+                                              .expiry = durable ? 100U : 0U}));
+        all.subscribe(*members.back(), filter);
+      }
+      int sent = 10;
+      for (std::uint32_t node = 1; node <= last; ++node) {
+        auto& x = all.connect(node, {.id = "p" + std::to_string(node)});
+        for (const auto level :
+             {qos::at_most_once, qos::at_least_once, qos::exactly_once})
+          for (int i = 0; i < 3; ++i)
+            x.publish("t", std::to_string(sent++), {.qos = level});
+        all.advance(200ms);
+        BOOST_TEST(x.completed == 6U);
+      }
+      BOOST_TEST(together(members) == numbers(10, sent), each);
+      for (const auto* x : members)
+        BOOST_TEST(x->got.size() == 9U); // each has its part
+    }
+}
+
+BOOST_AUTO_TEST_CASE(what_a_member_had_whose_node_died_reaches_another) {
+  for (const bool durable : {false, true}) {
+    three_nodes all;
+    auto& lost = all.connect(1, {.id = "a", .expiry = durable ? 100U : 0U});
+    auto& left = all.connect(2, {.id = "b"});
+    for (auto* x : {&lost, &left})
+      all.subscribe(*x, "$share/g/t");
+    lost.acks = false;
+    auto& publisher = all.connect(3, {.id = "p"});
+    for (int i = 10; i < 20; ++i)
+      publisher.publish("t", std::to_string(i));
+    all.advance(200ms);
+    BOOST_TEST(lost.got.size() == 5U);
+    BOOST_TEST(left.got.size() == 5U);
+    all.kill(1);
+    all.advance(5s);
+    BOOST_TEST(left.got.size() == 5U); // it may be back in a moment
+    all.give_up(1);
+    all.advance(200ms);
+    BOOST_TEST(together({&left}) == numbers(10, 20), each);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(what_a_member_had_whose_node_starts_again_is_delivered) {
+  three_nodes all;
+  auto& lost = all.connect(1, {.id = "a"});
+  auto& left = all.connect(2, {.id = "b"});
+  for (auto* x : {&lost, &left})
+    all.subscribe(*x, "$share/g/t");
+  lost.reads = false;
+  auto& publisher = all.connect(3, {.id = "p"});
+  for (int i = 10; i < 20; ++i)
+    publisher.publish("t", std::to_string(i));
+  all.advance(200ms);
+  all.kill(1);
+  all.start(1);
+  all.advance(1s);
+  BOOST_TEST(together({&left}) == numbers(10, 20), each);
+}
+
+BOOST_AUTO_TEST_CASE(a_member_moves_to_another_node_with_messages_in_flight) {
+  three_nodes all;
+  const connect_shape same{.id = "m", .clean_start = false, .expiry = 100};
+  auto& before = all.connect(1, same);
+  all.subscribe(before, "$share/g/t");
+  before.acks = false;
+  auto& publisher = all.connect(3, {.id = "p"});
+  publisher.publish("t", "10");
+  publisher.publish("t", "11", {.qos = qos::exactly_once});
+  all.advance(200ms);
+  BOOST_TEST(together({&before}) == numbers(10, 12), each);
+  auto& after = all.connect(2, same);
+  BOOST_TEST(after.session_present);
+  all.advance(2s);
+  BOOST_TEST(together({&after}) == numbers(10, 12), each);
+  publisher.publish("t", "12");
+  all.advance(200ms);
+  BOOST_TEST(together({&after}) == numbers(10, 13), each);
+  BOOST_TEST(before.got.size() == 2U);
+}
+
+BOOST_AUTO_TEST_CASE(a_group_waits_for_a_member_on_whatever_node) {
+  three_nodes all;
+  const connect_shape same{.id = "m", .clean_start = false, .expiry = 100};
+  auto& before = all.connect(1, same);
+  all.subscribe(before, "$share/g/t");
+  before.disconnect();
+  auto& publisher = all.connect(3, {.id = "p"});
+  all.advance(200ms);
+  for (int i = 10; i < 20; ++i)
+    publisher.publish("t", std::to_string(i));
+  all.advance(3s); // by now they are on the disks
+  BOOST_TEST(publisher.completed == 10U);
+  auto& after = all.connect(2, same);
+  all.advance(1s);
+  BOOST_TEST(after.payloads() == numbers(10, 20), each);
+}
+
+BOOST_AUTO_TEST_SUITE_END()

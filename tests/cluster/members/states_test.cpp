@@ -1,0 +1,201 @@
+// Logs that end, and nodes that need what is not in them any more.
+
+#include "tests/cluster/members/equal_rows.hpp"
+#include "tests/cluster/members/three_nodes.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <algorithm>
+
+BOOST_AUTO_TEST_SUITE(states_test)
+
+using namespace troupe::test;
+using troupe::cluster::members::letter_kind;
+
+namespace {
+
+const auto each = boost::test_tools::per_element();
+
+/// Keep little of a log, and send a state in small parts.
+troupe::cluster::members::replica_options short_logs() {
+  troupe::cluster::members::replica_options how;
+  how.kept_bytes = 10'000;
+  how.state_part_bytes = 4'000;
+  return how;
+}
+
+/// The same, with states that wait in files.
+troupe::cluster::members::replica_options large_states() {
+  auto how = short_logs();
+  how.state_memory_bytes = 10'000;
+  return how;
+}
+
+/// Publishes to a session that is away, retained messages among others.
+std::vector<std::string> publish_much(three_nodes& all, std::uint32_t node,
+                                      int first, int count) {
+  std::vector<std::string> payloads;
+  auto& x = all.connect(node, {.id = "publisher"});
+  for (int i = first; i < first + count; ++i) {
+    payloads.push_back(std::to_string(i) + std::string(500, '.'));
+    x.publish("kept/" + std::to_string(i % 7), payloads.back(),
+              {.retain = i % 3 == 0});
+    all.advance(20ms);
+  }
+  all.advance(2s);
+  BOOST_TEST(x.completed == static_cast<std::size_t>(count));
+  x.disconnect();
+  all.advance(100ms);
+  return payloads;
+}
+
+void make_session(three_nodes& all, std::uint32_t node) {
+  auto& x =
+    all.connect(node, {.id = "away", .clean_start = false, .expiry = 10'000});
+  all.subscribe(x, "kept/#");
+  x.disconnect();
+  all.advance(100ms);
+}
+
+/// What the session gets at a node, by number.
+void check_session(three_nodes& all, std::uint32_t node,
+                   std::vector<std::string> expected) {
+  auto& x =
+    all.connect(node, {.id = "away", .clean_start = false, .expiry = 10'000});
+  BOOST_TEST(x.session_present);
+  all.advance(2s);
+  auto got = x.payloads();
+  std::sort(got.begin(), got.end());
+  std::sort(expected.begin(), expected.end());
+  BOOST_TEST(got == expected, each);
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(logs_stay_short_while_messages_flow) {
+  three_nodes all{short_logs()};
+  publish_much(all, 1, 0, 100);
+  const auto before = all.logged(1);
+  publish_much(all, 1, 0, 300);
+  for (std::uint32_t node = 1; node <= three_nodes::count; ++node)
+    BOOST_TEST(all.logged(node) < 2 * before);
+  BOOST_TEST(all.sent(letter_kind::state) == 0U); // nobody was away
+  check_rows(all);
+}
+
+void away_for_too_long(const troupe::cluster::members::replica_options& how) {
+  three_nodes all{how};
+  make_session(all, 3);
+  all.kill(3);
+  auto expected = publish_much(all, 1, 0, 200);
+  BOOST_TEST(!all.got_state(2));
+  all.start(3);
+  BOOST_TEST(all.got_state(3));
+  BOOST_TEST(all.sent(letter_kind::state) > 8U); // in parts
+  const auto more = publish_much(all, 3, 200, 20);
+  expected.insert(expected.end(), more.begin(), more.end());
+  check_rows(all);
+  check_session(all, 3, expected);
+}
+
+BOOST_AUTO_TEST_CASE(a_node_that_was_away_for_too_long_gets_the_state) {
+  away_for_too_long(short_logs());
+}
+
+BOOST_AUTO_TEST_CASE(a_state_may_have_more_than_there_is_room_for_in_memory) {
+  away_for_too_long(large_states());
+}
+
+/// It says that it has nothing. Its leaders take it out, as they count on what
+/// it had, and it joins as a new one.
+BOOST_AUTO_TEST_CASE(a_node_that_returns_with_an_empty_disk_is_replaced) {
+  three_nodes all{three_nodes::one_node{}, short_logs()};
+  all.grow();
+  make_session(all, 2);
+  const auto expected = publish_much(all, 2, 0, 50);
+  all.kill(2);
+  all.wipe(2, false);
+  all.start(2);
+  BOOST_TEST(all.got_state(2));
+  all.advance(5s);
+  check_rows(all);
+  all.kill(3); // it is a voter again
+  check_session(all, 2, expected);
+}
+
+BOOST_AUTO_TEST_CASE(a_node_whose_disk_was_lost_gets_the_state) {
+  three_nodes all{short_logs()};
+  make_session(all, 2);
+  const auto expected = publish_much(all, 2, 0, 100);
+  all.kill(2);
+  all.wipe(2);
+  all.advance(2s); // it is taken out
+  all.start(2);
+  BOOST_TEST(all.got_state(2));
+  check_rows(all);
+  // It is a voter again: the others are not enough for a majority without it.
+  all.kill(3);
+  check_session(all, 2, expected);
+}
+
+BOOST_AUTO_TEST_CASE(a_state_comes_though_who_gets_or_sends_it_dies) {
+  for (const bool sender : {false, true}) {
+    three_nodes all{short_logs()};
+    make_session(all, 1);
+    const auto away = all.leader() % three_nodes::count + 1;
+    all.kill(away);
+    const auto expected = publish_much(all, all.leader(), 0, 150);
+    all.start(away, false);
+    all.run_until([&] { return all.sent(letter_kind::state) >= 3U; });
+    BOOST_TEST(!all.got_state(away));
+    const auto dies = sender ? all.leader() : away;
+    all.kill(dies);
+    all.advance(100ms);
+    all.start(dies);
+    BOOST_TEST(all.got_state(away));
+    check_rows(all);
+    check_session(all, away, expected);
+  }
+}
+
+namespace {
+
+/// Whether node 3 gets a state after it has missed 3 MB of one shard's log.
+bool gets_state_after_missing(const std::string& topic, bool dies) {
+  troupe::cluster::members::replica_options how;
+  how.node_timeout = 60s;
+  three_nodes all{how};
+  make_session(all, 1);
+  if (dies)
+    all.kill(3);
+  else
+    all.cut(3);
+  all.advance(5s);
+  auto& x = all.connect(1, {.id = "publisher"});
+  for (int i = 0; i < 100; ++i) {
+    x.publish(topic, std::string(30'000, '.'));
+    all.advance(50ms);
+  }
+  all.advance(1s);
+  BOOST_TEST(x.completed == 100U);
+  if (dies)
+    all.start(3);
+  else
+    all.cut(3, false);
+  all.advance(3s);
+  check_rows(all);
+  return all.got_state(3);
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(a_node_that_starts_gets_what_is_less_state_or_entries) {
+  BOOST_TEST(gets_state_after_missing("passes/through", true));
+  BOOST_TEST(!gets_state_after_missing("kept/1", true));
+}
+
+BOOST_AUTO_TEST_CASE(a_node_that_may_have_clients_gets_the_entries) {
+  BOOST_TEST(!gets_state_after_missing("passes/through", false));
+}
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,0 +1,461 @@
+#include "tests/cluster/members/three_nodes.hpp"
+
+#include "actors/clients/connection.hpp"
+#include "actors/shards/node_storage.hpp"
+#include "actors/shards/shard_actor.hpp"
+#include "cluster/members/growth.hpp"
+#include "shard/log/raft_records.hpp"
+#include "shard/state/row_codec.hpp"
+#include "storage/keys.hpp"
+
+#include <algorithm>
+#include <map>
+#include <stdexcept>
+#include <sys/socket.h>
+
+namespace troupe::test {
+
+using actors::node_storage;
+
+struct three_nodes::member final : cluster::members::post {
+  member(three_nodes& in, std::uint32_t which) : all(in), number(which) {}
+
+  void send(std::vector<cluster::links::letter>& letters) override {
+    if (killed)
+      return;
+    for (const auto& x : letters)
+      ++all.sent_[cluster::members::kind_in(x.channel)];
+    for (auto& x : letters) {
+      const bool late = cluster::members::kind_in(x.channel)
+                        == cluster::members::letter_kind::proposal;
+      all.on_its_way_.push_back({static_cast<shard::node_id>(number),
+                                 std::move(x),
+                                 all.now_ + (late ? slow_by : 0ms)});
+    }
+  }
+
+  actors::node_options options() {
+    actors::node_options made;
+    made.life = shard::life_of(number, ++starts);
+    made.actors.reactors = 2;
+    made.actors.shards = 4;
+    made.actors.wheel_tick = 5ms;
+    made.actors.match_cache = 64;
+    made.actors.slice = {0us, 64};
+    made.storage.emplace();
+    made.storage->directory = directory.path();
+    made.storage->flush_interval = 400ms;
+    made.storage->cache_bytes = std::size_t{1} << 20;
+    made.storage->on_failure = [](std::string_view what) {
+      throw std::runtime_error("a node ends itself: " + std::string{what});
+    };
+    made.on_failure = made.storage->on_failure;
+    made.on_given_up = [this] { given_up = true; };
+    made.world.now = [this] { return all.now_; };
+    made.world.wall_ms = [this] {
+      return std::int64_t{1'700'000'000'000} + number * all.apart_.count()
+             + std::chrono::duration_cast<std::chrono::milliseconds>(
+                 all.now_.time_since_epoch())
+                 .count();
+    };
+    made.world.drive = [this] { return all.take_turns(); };
+    if (all.configures_)
+      all.configures_(number, made);
+    if (all.alone_) {
+      made.life = shard::node_life::alone;
+      return made;
+    }
+    if (!made.world.agree_on_time)
+      made.world.agree_on_time = [this](const shard::clock_at_start& own) {
+        for (const auto& x : all.members_)
+          if (x->node != nullptr)
+            return x->node->storage()->times().to_stored(all.now_);
+        return own.resumed();
+      };
+    made.world.make_log = [this](actors::log_parts&& parts) {
+      auto& its = replicas[&parts.on];
+      if (its == nullptr) {
+        auto how = all.how_;
+        how.self = node->options().life;
+        for (std::uint32_t i = 1; i <= count; ++i)
+          how.voters.push_back(static_cast<shard::node_id>(i));
+        its =
+          std::make_unique<cluster::members::replicas>(parts.on, how, *this);
+      }
+      return its->make_log(std::move(parts));
+    };
+    return made;
+  }
+
+  void start() {
+    killed = given_up = false;
+    node =
+      std::make_unique<actors::node>(options(), [](const actors::log_line&) {});
+    node->start();
+  }
+
+  void end() {
+    paused = false; // else it would never be done
+    clients.clear();
+    node->stop();
+    node.reset();
+    replicas.clear();
+  }
+
+  three_nodes& all;
+  std::uint32_t number;
+  std::uint64_t starts = 0;
+  bool killed = false; ///< what it does while it is taken down, nobody sees
+  bool paused = false;
+  bool is_cut = false;
+  bool given_up = false;
+  std::chrono::milliseconds slow_by{0};
+  temporary_directory directory;
+  std::unique_ptr<actors::node> node;
+  std::map<actors::reactor*, std::unique_ptr<cluster::members::replicas>>
+    replicas;
+  std::vector<std::unique_ptr<client>> clients;
+};
+
+three_nodes::three_nodes(cluster::members::replica_options how,
+                         std::chrono::milliseconds apart,
+                         configuration configures)
+  : how_(std::move(how)),
+    configures_(std::move(configures)),
+    apart_(apart) {
+  for (std::uint32_t i = 0; i < count; ++i)
+    members_[i] = std::make_unique<member>(*this, i + 1);
+  start_all();
+}
+
+three_nodes::three_nodes(one_node, cluster::members::replica_options how,
+                         configuration configures)
+  : how_(std::move(how)),
+    configures_(std::move(configures)),
+    alone_(true) {
+  for (std::uint32_t i = 0; i < count; ++i)
+    members_[i] = std::make_unique<member>(*this, i + 1);
+  members_.front()->start();
+  elect();
+}
+
+void three_nodes::grow(const std::filesystem::path& data) {
+  using std::filesystem::copy_options;
+  auto& first = *members_.front();
+  temporary_directory left; // as a process that is killed leaves it
+  std::filesystem::copy(first.directory.path(), left.path(),
+                        copy_options::recursive);
+  first.end();
+  wipe(1);
+  std::filesystem::copy(data.empty() ? left.path() : data,
+                        first.directory.path(), copy_options::recursive);
+  auto as = first.options();
+  const auto wall = as.world.wall_ms;
+  as.world = {}; // it has threads, and their clock
+  as.world.wall_ms = wall;
+  for (int i = 0; i < 2; ++i) // it does it once
+    cluster::members::begin_with_own_data(as, shard::node_id{1});
+  alone_ = false;
+  how_.joins = true;
+  start_all();
+}
+
+three_nodes::~three_nodes() {
+  for (auto& x : members_)
+    if (x->node != nullptr)
+      x->end();
+}
+
+void three_nodes::start_all() {
+  // Not at one moment, as processes do not: with clocks that tick together two
+  // nodes would often stand for election at the same time, again and again.
+  for (auto& x : members_) {
+    x->start();
+    advance(how_.tick / count);
+  }
+  elect();
+}
+
+void three_nodes::elect() {
+  for (int tries = 0; tries < 100; ++tries) {
+    advance(100ms);
+    std::size_t ready_ones = 0;
+    for (std::uint32_t i = 1; i <= count; ++i)
+      ready_ones += members_[i - 1]->node == nullptr || ready(i) ? 1 : 0;
+    if (ready_ones == count)
+      return;
+  }
+  throw std::runtime_error("the nodes are never ready");
+}
+
+bool three_nodes::take_turns() {
+  bool worked = false;
+  for (auto& x : members_) {
+    if (x->node == nullptr)
+      continue;
+    for (auto& one : x->clients)
+      worked |= one->pump();
+    if (x->paused)
+      continue;
+    for (auto& on : x->node->shared().reactors) {
+      on->adopt_this_thread();
+      worked |= on->turn(now_);
+    }
+    for (const auto which : node_storage::all_work)
+      worked |= x->node->storage()->step(which);
+  }
+  for (auto left = on_its_way_.size(); left != 0; --left) {
+    auto next = std::move(on_its_way_.front());
+    on_its_way_.pop_front();
+    if (next.at > now_) {
+      on_its_way_.push_back(std::move(next));
+      continue;
+    }
+    if (static_cast<std::uint32_t>(next.what.to) == behind_
+        && cluster::members::shard_in(next.what.channel) == 0) {
+      held_back_.push_back(std::move(next));
+      continue;
+    }
+    auto& to = *members_.at(static_cast<std::size_t>(next.what.to) - 1);
+    const auto& from = *members_.at(static_cast<std::size_t>(next.from) - 1);
+    worked = true;
+    if (to.paused || to.is_cut || from.is_cut)
+      continue;
+    const auto bytes = protocol::bytes_view{
+      reinterpret_cast<const std::uint8_t*>(next.what.bytes.data()),
+      next.what.bytes.size()};
+    for (auto& [on, its] : to.replicas)
+      its->receive(next.from, next.what.channel, bytes);
+  }
+  return worked;
+}
+
+void three_nodes::run_until_idle() {
+  for (int idle = 0, rounds = 0; idle < 4; ++rounds) {
+    idle = take_turns() ? 0 : idle + 1;
+    if (rounds == 100'000)
+      throw std::runtime_error("the nodes never become idle");
+  }
+}
+
+void three_nodes::advance(std::chrono::milliseconds time) {
+  const auto target = now_ + time;
+  run_until_idle();
+  while (now_ < target) {
+    now_ = std::min(target, now_ + 5ms);
+    run_until_idle();
+  }
+}
+
+void three_nodes::run_until(const std::function<bool()>& holds) {
+  for (int rounds = 0; !holds(); ++rounds) {
+    if (!take_turns())
+      now_ += 5ms;
+    if (rounds == 100'000)
+      throw std::runtime_error("what is waited for never happens");
+  }
+}
+
+client& three_nodes::begin_connect(std::uint32_t node,
+                                   const connect_shape& shape) {
+  auto& at = *members_.at(node - 1);
+  int ends[2];
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends)
+      != 0)
+    throw std::runtime_error("no socket pair");
+  auto& shared = at.node->shared();
+  auto& on = *shared.reactors[at.clients.size() % shared.reactors.size()];
+  on.adopt_this_thread();
+  auto made = actors::spawn_pinned<actors::connection>(shared.system, on,
+                                                       ends[0], on.scope({}));
+  made.self->begin(made.handle);
+  at.clients.push_back(std::make_unique<client>(ends[1]));
+  auto& who = *at.clients.back();
+  who.connect(shape);
+  return who;
+}
+
+client& three_nodes::connect(std::uint32_t node, const connect_shape& shape) {
+  auto& who = begin_connect(node, shape);
+  for (int tries = 0; tries < 500 && who.connacks == 0; ++tries)
+    advance(10ms);
+  if (who.connacks != 1)
+    throw std::runtime_error("no CONNACK for " + shape.id);
+  return who;
+}
+
+void three_nodes::subscribe(client& who, const std::string& filter,
+                            const subscribe_shape& shape) {
+  const auto before = who.subacks.size();
+  who.subscribe(filter, shape);
+  for (int tries = 0; tries < 40 && who.subacks.size() == before; ++tries)
+    advance(10ms);
+  if (who.subacks.size() != before + 1)
+    throw std::runtime_error("no SUBACK for " + filter);
+}
+
+void three_nodes::kill(std::uint32_t node) {
+  members_.at(node - 1)->killed = true;
+  members_.at(node - 1)->end();
+  for (auto& x : members_)
+    for (auto& [on, its] : x->replicas)
+      its->process_ended(static_cast<shard::node_id>(node));
+}
+
+void three_nodes::start(std::uint32_t node, bool waits) {
+  members_.at(node - 1)->start();
+  if (waits)
+    elect();
+}
+
+void three_nodes::pause(std::uint32_t node, bool stopped) {
+  members_.at(node - 1)->paused = stopped;
+}
+
+void three_nodes::cut(std::uint32_t node, bool is_cut) {
+  members_.at(node - 1)->is_cut = is_cut;
+}
+
+void three_nodes::slow_down(std::uint32_t node, std::chrono::milliseconds by) {
+  members_.at(node - 1)->slow_by = by;
+}
+
+bool three_nodes::was_given_up(std::uint32_t node) const {
+  return members_.at(node - 1)->given_up;
+}
+
+void three_nodes::wipe(std::uint32_t node, bool tells) {
+  for (const auto& x : std::filesystem::directory_iterator{
+         members_.at(node - 1)->directory.path()})
+    std::filesystem::remove_all(x.path());
+  if (!tells)
+    return;
+  for (auto& x : members_)
+    for (auto& [on, its] : x->replicas)
+      its->disk_lost(static_cast<shard::node_id>(node));
+}
+
+void three_nodes::fill_disk(std::uint32_t node, bool full) {
+  members_.at(node - 1)->node->storage()->full().set_own(full);
+}
+
+void three_nodes::hold_back(std::uint32_t node) {
+  behind_ = node;
+  on_its_way_.insert(on_its_way_.begin(), held_back_.begin(), held_back_.end());
+  held_back_.clear();
+}
+
+std::uint32_t three_nodes::leader(std::uint16_t shard) const {
+  for (const auto& x : members_)
+    if (x->node != nullptr && !x->paused
+        && x->node->shared().shard_actors[shard]->is_led_here())
+      return x->number;
+  throw std::runtime_error("nobody leads");
+}
+
+std::size_t three_nodes::sent(cluster::members::letter_kind kind) const {
+  const auto at = sent_.find(kind);
+  return at == sent_.end() ? 0 : at->second;
+}
+
+std::size_t three_nodes::logged(std::uint32_t node) const {
+  std::size_t sum = 0;
+  auto& its = *members_.at(node - 1)->node;
+  const auto shards =
+    static_cast<std::uint16_t>(its.shared().shard_actors.size());
+  for (std::uint16_t i = 0; i < shards; ++i)
+    its.storage()->log().read(i, 0, [&](std::uint64_t, auto) {
+      ++sum;
+      return true;
+    });
+  return sum;
+}
+
+bool three_nodes::got_state(std::uint32_t node) const {
+  auto& its = *members_.at(node - 1)->node;
+  bool found = false;
+  const auto shards =
+    static_cast<std::uint16_t>(its.shared().shard_actors.size());
+  for (std::uint16_t i = 0; i < shards; ++i)
+    found |= its.storage()->state().get(0, shard::start_key(i)).has_value();
+  return found;
+}
+
+namespace {
+
+struct place_of final : shard::row_target {
+  std::string text;
+  void load(const shard::applied_row& x) override {
+    for (const std::uint64_t y :
+         {x.index, x.sequence, x.last_epoch, std::uint64_t{x.next_filter},
+          x.sessions, x.offline, x.retained, x.delayed})
+      text += std::to_string(y) + ' ';
+  }
+};
+
+} // namespace
+
+std::map<std::string, std::string> three_nodes::rows(std::uint32_t node) const {
+  using shard::row_family;
+  auto& from = *members_.at(node - 1)->node->storage();
+  std::map<std::string, std::string> all;
+  constexpr std::uint8_t families = shard::row_family_names.size();
+  for (std::uint8_t i = 0; i < families; ++i) {
+    const auto family = static_cast<row_family>(i);
+    if (family == row_family::backlog || family == row_family::message)
+      continue;
+    from.state().scan(i, {}, [&](std::string_view key, std::string_view value) {
+      auto& text = all[shard::row_family_names[i] + (' ' + std::string{key})];
+      if (family != row_family::applied
+          || key.starts_with(shard::record_key(0, {}))) {
+        text = value;
+      } else if (key.size() == sizeof(std::uint16_t)) { // not of the log
+        place_of place;
+        load_row(family, key, value, storage::get<std::uint16_t>(key),
+                 from.times(), place);
+        text = place.text;
+      }
+      return true;
+    });
+  }
+  std::erase_if(all, [](const auto& x) {
+    return x.first.starts_with("applied ") && x.second.empty();
+  });
+  return all;
+}
+
+void three_nodes::give_up(std::uint32_t node) {
+  auto& by = *members_.at(node % count)->node;
+  for (std::size_t i = 0; i < by.shared().options.actors.shards; ++i)
+    give_up(node, static_cast<std::uint16_t>(i));
+}
+
+void three_nodes::give_up(std::uint32_t node, std::uint16_t shard) {
+  const auto& gone = *members_.at(node - 1);
+  const auto next = shard::life_of(node, gone.starts + 1);
+  auto& by = *members_.at(node % count)->node;
+  auto& on = *by.shared().reactors.front();
+  on.adopt_this_thread();
+  on.to_shard(shard, shard::node_ended_command{next, {}});
+  run_until_idle();
+}
+
+std::uint64_t three_nodes::last_start(std::uint32_t node,
+                                      std::uint32_t by) const {
+  for (const auto& [on, its] : members_.at(by - 1)->replicas) {
+    const auto all = its->look().starts;
+    if (const auto found = all.find(node); found != all.end())
+      return found->second;
+  }
+  return 0;
+}
+
+bool three_nodes::ready(std::uint32_t node) const {
+  const auto& shared = members_.at(node - 1)->node->shared();
+  const auto& all = shared.shard_actors;
+  return !shared.cut_off.load()
+         && std::none_of(all.begin(), all.end(),
+                         [](const auto* x) { return x->busy(); });
+}
+
+} // namespace troupe::test

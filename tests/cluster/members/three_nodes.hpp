@@ -1,0 +1,130 @@
+#pragma once
+// Three whole nodes of a cluster, on one thread and one clock.
+
+#include "actors/node.hpp"
+#include "cluster/members/replicas.hpp"
+#include "tests/actors/client.hpp"
+#include "tests/support/temporary_directory.hpp"
+
+#include <array>
+#include <chrono>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace troupe::test {
+
+using namespace std::chrono_literals;
+
+/// Owns the nodes, their disks and clients, and what is on its way between
+/// them. Nodes are numbered from 1.
+class three_nodes {
+public:
+  static constexpr std::uint32_t count = 3;
+
+  /// All are up, and every shard has a leader.
+  /// @param how  but for who they are.
+  /// @param apart  by so much the wall clock of each node is ahead of that of
+  ///               the one before.
+  /// @param configures  settings of the node with that number.
+  using configuration =
+    std::function<void(std::uint32_t node, actors::node_options&)>;
+  explicit three_nodes(cluster::members::replica_options how = {},
+                       std::chrono::milliseconds apart = 0ms,
+                       configuration configures = {});
+  /// Only node 1 is there, and no member of anything, until `grow`.
+  struct one_node {};
+  three_nodes(one_node, cluster::members::replica_options how,
+              configuration configures = {});
+  ~three_nodes();
+  three_nodes(const three_nodes&) = delete;
+  three_nodes& operator=(const three_nodes&) = delete;
+
+  /// Until nobody has anything to do.
+  void run_until_idle();
+  void advance(std::chrono::milliseconds time);
+  /// Stops in the middle of what is under way.
+  void run_until(const std::function<bool()>& holds);
+
+  /// Does not wait for the CONNACK.
+  client& begin_connect(std::uint32_t node, const connect_shape& shape);
+  /// Waits for it.
+  client& connect(std::uint32_t node, const connect_shape& shape);
+  /// Waits for the SUBACK.
+  void subscribe(client& who, const std::string& filter,
+                 const subscribe_shape& shape = {});
+
+  /// Its process ends at once; its clients see their connections end.
+  void kill(std::uint32_t node);
+  /// And begins again on what it had on its disk.
+  /// @param waits  until it has caught up.
+  void start(std::uint32_t node, bool waits = true);
+  bool ready(std::uint32_t node) const;
+  /// Its process is stopped, or goes on. What is sent to it meanwhile is lost.
+  void pause(std::uint32_t node, bool stopped = true);
+  /// It reaches nobody, or does again; its clients reach it.
+  void cut(std::uint32_t node, bool is_cut = true);
+  /// What it proposes takes so long to the others.
+  void slow_down(std::uint32_t node, std::chrono::milliseconds by);
+  /// It was told that the others have given it up.
+  bool was_given_up(std::uint32_t node) const;
+  /// The number of the last start of `node` that `by` knows; 0: of none.
+  std::uint64_t last_start(std::uint32_t node, std::uint32_t by) const;
+  /// The others have waited long enough for a node that was killed.
+  void give_up(std::uint32_t node);
+  /// Likewise, but only one shard knows so far.
+  void give_up(std::uint32_t node, std::uint16_t shard);
+  /// Node 1 dies. What it had on its disk begins a cluster, and the others join
+  /// it with empty ones.
+  /// @param data  a directory that takes the place of what it had; empty: none.
+  void grow(const std::filesystem::path& data = {});
+  /// Its disk is lost, while it is down.
+  /// @param tells  the others; else they have to notice, which takes
+  ///               a cluster that has grown.
+  void wipe(std::uint32_t node, bool tells = true);
+
+  /// As if there were no room on its disk any more.
+  void fill_disk(std::uint32_t node, bool full);
+
+  /// Letters of shard 0 to that node wait until it is called with 0.
+  void hold_back(std::uint32_t node);
+
+  /// A node that leads the shard.
+  std::uint32_t leader(std::uint16_t shard = 0) const;
+  /// Letters of that kind that any node has sent.
+  std::size_t sent(cluster::members::letter_kind kind) const;
+  /// Entries in the logs on its disk.
+  std::size_t logged(std::uint32_t node) const;
+  /// Whether one of its shards goes on from a state that another node sent.
+  bool got_state(std::uint32_t node) const;
+  /// All rows on its disk, but for messages that are kept: each node has pages
+  /// of its own of these, and cleans them away in its own time.
+  std::map<std::string, std::string> rows(std::uint32_t node) const;
+
+private:
+  struct member;
+  struct letter {
+    shard::node_id from;
+    cluster::links::letter what;
+    std::chrono::steady_clock::time_point at; ///< not before
+  };
+  bool take_turns();
+  void start_all();
+  void elect();
+
+  cluster::members::replica_options how_;
+  configuration configures_;
+  std::chrono::milliseconds apart_{0};
+  bool alone_ = false; ///< before `grow`
+  std::map<cluster::members::letter_kind, std::size_t> sent_;
+  std::chrono::steady_clock::time_point now_{1h};
+  std::deque<letter> on_its_way_;
+  std::uint32_t behind_ = 0; ///< see `hold_back`
+  std::deque<letter> held_back_;
+  std::array<std::unique_ptr<member>, count> members_;
+};
+
+} // namespace troupe::test

@@ -1,0 +1,55 @@
+#!/usr/bin/env python3
+"""Users and rules that were made over the API of one node of three."""
+
+import unittest
+
+from tests.support.api import Api, administrator
+from tests.support.client import Client
+from tests.support.cluster import Cluster
+from tests.support.waiting import wait_until
+
+USERS = "/authentication/password_based:built_in_database/users"
+RULES = "/authorization/sources/built_in_database/rules"
+DISCONNECT = 14
+
+
+class Accounts(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster = Cluster(http=True)
+        self.addCleanup(self.cluster.close)
+        first = self.cluster.nodes[0]
+        self.api = Api(first, administrator(first))
+        self.addCleanup(self.api.connection.close)
+
+    def connect(self, at: int, name: str) -> Client:
+        """As soon as that node knows the user."""
+        made: list[Client] = []
+
+        def known() -> bool:
+            client = Client(self.cluster.nodes[at].port)
+            self.addCleanup(client.__exit__, None, None, None)
+            try:
+                made.append(client.connect(name, user=name, password="x"))
+            except AssertionError:
+                return False
+            return True
+
+        wait_until(known, f"node {at} does not know {name}")
+        return made[0]
+
+    def test_they_count_on_all_nodes(self) -> None:
+        for name in ("ann", "bob", "eve"):
+            self.api.post(USERS, {"user_id": name, "password": "x"}, 201)
+        clients = [self.connect(at, name)
+                   for at, name in enumerate(("ann", "bob", "eve"))]
+        clients[2].subscribe("secret")
+        self.api.delete(USERS + "/bob")
+        self.assertEqual(DISCONNECT, clients[1].receive()[0])
+        self.api.post(RULES + "/users", [{"username": "eve", "rules": [
+            {"topic": "secret", "permission": "deny", "action": "all"}]}], 204)
+        self.assertEqual(DISCONNECT, clients[2].receive()[0])
+        clients[0].ping()
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,122 @@
+#!/usr/bin/env python3
+"""HAProxy before three nodes, as packaging/haproxy.cfg has it."""
+
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+from scripts.free_ports import free_port
+from tests.support.client import TlsClient
+from tests.support.cluster import Cluster
+from tests.support.paths import ROOT
+from tests.support.tls_files import TlsFiles
+from tests.support.waiting import PATIENCE
+
+HAPROXY = shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin")
+EXAMPLE = ROOT / "packaging" / "haproxy.cfg"
+
+
+class Balancer(unittest.TestCase):
+    def setUp(self):
+        home = tempfile.TemporaryDirectory(prefix="troupe-balancer-")
+        self.addCleanup(home.cleanup)
+        self.home = pathlib.Path(home.name)
+        self.files = TlsFiles(self.home)
+        self.cluster = Cluster(
+            *self.files.settings("ssl.balancer"),
+            "listeners.ssl.balancer.proxy_protocol=true",
+            "allow_anonymous=true", http=True)
+        self.addCleanup(self.cluster.close)
+        self.port = free_port()
+        self.start_haproxy()
+
+    def configuration(self):
+        """The example with the addresses of this test."""
+        text = EXAMPLE.read_text()
+        text, found = re.subn(r"bind :8883", f"bind 127.0.0.1:{self.port}",
+                              text)
+        self.assertEqual(found, 1)
+        # Each takes two of the files that this process may have.
+        text = text.replace("maxconn 100000", "maxconn 100")
+        for i, node in enumerate(self.cluster.nodes, start=1):
+            text, found = re.subn(
+                rf"^(  server \w+) 192.0.2.{i}:8884 port 18083$",
+                rf"\1 127.0.0.1:{node.port_of('ssl:balancer')} "
+                f"port {node.http_port}", text, flags=re.M)
+            self.assertEqual(found, 1)
+        return text
+
+    def start_haproxy(self):
+        file = self.home / "haproxy.cfg"
+        file.write_text(self.configuration())
+        with open(self.home / "haproxy.log", "wb") as log:
+            self.haproxy = subprocess.Popen(
+                [HAPROXY, "-db", "-f", str(file)], stdin=subprocess.DEVNULL,
+                stdout=log, stderr=log)
+        self.addCleanup(self.haproxy.wait)
+        self.addCleanup(self.haproxy.kill)
+        until = time.monotonic() + PATIENCE
+        while True:
+            try:
+                self.client("first").socket.close()
+                return
+            except OSError:
+                log = (self.home / "haproxy.log").read_text()
+                self.assertIsNone(self.haproxy.poll(), log)
+                self.assertLess(time.monotonic(), until, log)
+                time.sleep(0.02)
+
+    def client(self, name):
+        made = TlsClient(self.port, self.files.ca)
+        self.addCleanup(made.socket.close)
+        return made.connect(name)
+
+    def clients_of(self, node):
+        """A row that names a node may be another one's."""
+        name = "abc"[self.cluster.nodes.index(node)]
+        return {x["clientid"]: x for x in node.ask("clients", "list")
+                if x.get("node", name) == name}
+
+    def test_clients_are_spread_and_known_by_their_addresses(self):
+        clients = {f"c{i}": self.client(f"c{i}") for i in range(6)}
+        on = [self.clients_of(x) for x in self.cluster.nodes]
+        for each in on:
+            self.assertTrue(each.keys() & clients.keys(), on)
+        for each in on:
+            for name in each.keys() & clients.keys():
+                its = each[name]
+                self.assertEqual(clients[name].name,
+                                 f"{its['ip_address']}:{its['port']}")
+
+    def test_a_node_that_hangs_is_left_out(self):
+        clients = {f"c{i}": self.client(f"c{i}") for i in range(6)}
+        node = self.cluster.nodes[0]
+        there = clients.keys() & self.clients_of(node).keys()
+        self.assertTrue(there)
+        os.kill(node.pid, signal.SIGSTOP)
+        self.addCleanup(os.kill, node.pid, signal.SIGCONT)
+        begin = time.monotonic()
+        for name in there:  # the balancer ends what it has with that node
+            self.assertIsNone(clients[name].receive())
+        self.assertLess(time.monotonic() - begin, PATIENCE / 2)
+        for i in range(6):
+            self.client(f"later{i}").ping()
+
+    def test_a_node_that_is_killed_costs_no_connection_attempt(self):
+        os.kill(self.cluster.nodes[0].pid, signal.SIGKILL)
+        for i in range(12):
+            self.client(f"later{i}").ping()
+
+
+if __name__ == "__main__":
+    if HAPROXY is None:
+        print("left out: haproxy is not installed")
+        sys.exit(77)
+    unittest.main(verbosity=2)

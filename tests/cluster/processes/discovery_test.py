@@ -1,0 +1,196 @@
+#!/usr/bin/env python3
+"""Nodes that find each other by the DNS; its server is this test's."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import signal
+import socket
+import struct
+import tempfile
+import threading
+import time
+import unittest
+import urllib.error
+import urllib.request
+
+from scripts.free_ports import free_port
+from tests.support.broker import Broker, troupe
+from tests.support.client import Client
+from tests.support.waiting import wait_until
+
+A, SRV = 1, 33
+SERVICE = "_cluster._tcp.troupe.test"
+
+
+def own_address() -> str:
+    """One of loopback that no other process has, so that its ports can be
+    handed out before anybody listens there."""
+    pid = os.getpid()
+    return f"127.{64 + (pid >> 16 & 63)}.{pid >> 8 & 255}.{pid & 255}"
+
+
+def encoded(name: str) -> bytes:
+    return b"".join(bytes([len(x)]) + x.encode()
+                    for x in name.split(".")) + b"\0"
+
+
+class Dns:
+    """Answers over UDP, from `records`: (name, type) to the data of each."""
+
+    def __init__(self) -> None:
+        self.records: dict[tuple[str, int], list[bytes]] = {}
+        self.socket = socket.socket(type=socket.SOCK_DGRAM)
+        self.socket.bind(("127.0.0.1", 0))
+        self.address = "127.0.0.1:%d" % self.socket.getsockname()[1]
+        self.thread = threading.Thread(target=self.serve)
+        self.thread.start()
+
+    def add_node(self, name: str, address: str, port: int) -> None:
+        target = f"{name}.troupe.test"
+        self.records.setdefault((SERVICE, SRV), []).append(
+            struct.pack(">HHH", 0, 0, port) + encoded(target))
+        self.records[target, A] = [socket.inet_aton(address)]
+
+    def serve(self) -> None:
+        while True:
+            question, sender = self.socket.recvfrom(4096)
+            if not question:
+                return
+            labels, at = [], 12
+            while size := question[at]:
+                labels.append(question[at + 1:at + 1 + size].decode())
+                at += 1 + size
+            kind, = struct.unpack(">H", question[at + 1:at + 3])
+            found = self.records.get((".".join(labels), kind), [])
+            code = 0x8180 if found else 0x8183  # NXDOMAIN
+            answer = question[:2] + struct.pack(">HHHHH", code, 1, len(found),
+                                                0, 0) + question[12:at + 5]
+            for data in found:  # its name is that of the question
+                answer += struct.pack(">HHHIH", 0xC00C, kind, 1, 1, len(data))
+                answer += data
+            self.socket.sendto(answer, sender)
+
+    def close(self) -> None:
+        with socket.socket(type=socket.SOCK_DGRAM) as last:
+            host, port = self.address.split(":")
+            last.sendto(b"", (host, int(port)))
+        self.thread.join()
+        self.socket.close()
+
+
+class Discovery(unittest.TestCase):
+    def setUp(self) -> None:
+        home = tempfile.TemporaryDirectory(prefix="troupe-discovery-")
+        self.addCleanup(home.cleanup)
+        self.home = pathlib.Path(home.name)
+        made = troupe("certs", self.home / "certs", *(
+            w for i in range(3) for w in ("--node", f"troupe-{i}")))
+        self.assertEqual(made.returncode, 0, made.stderr)
+        self.dns = Dns()
+        self.addCleanup(self.dns.close)
+        self.http_ports = [free_port() for _ in range(3)]
+
+    def settings(self, i: int) -> tuple[str, ...]:
+        certs = self.home / "certs"
+        return (f"node.name=troupe-{i}", "cluster.enable=true",
+                f"cluster.bind={own_address()}:{7000 + i}",
+                f"cluster.discovery={SERVICE}",
+                f"cluster.discovery_server={self.dns.address}",
+                f"cluster.cacertfile={certs}/ca.pem",
+                f"cluster.certfile={certs}/troupe-{i}.pem",
+                f"cluster.keyfile={certs}/troupe-{i}.key")
+
+    def start(self, i: int) -> Broker:
+        http = f"http.bind=127.0.0.1:{self.http_ports[i]}"
+        node = Broker(*self.settings(i), http, "http.enable=true",
+                      data_dir=self.home / f"data-{i}", wait=False)
+        self.addCleanup(node.close)
+        return node
+
+    def add(self, i: int) -> None:
+        self.dns.add_node(f"troupe-{i}", own_address(), 7000 + i)
+
+    def status(self, i: int) -> tuple[int, str]:
+        url = f"http://127.0.0.1:{self.http_ports[i]}/status"
+        try:
+            with urllib.request.urlopen(url, timeout=5) as answer:
+                return answer.status, answer.read().decode()
+        except urllib.error.HTTPError as e:
+            return e.code, e.read().decode()
+        except OSError as e:  # nobody listens yet
+            return 0, str(e)
+
+    def wait_for(self, i: int, node: Broker, text: str) -> None:
+        """Until it says so by HTTP, to operators and in its log."""
+        wait_until(lambda: text in self.status(i)[1],
+                   lambda: f"no {text!r}: {self.status(i)}\n{node.log()}")
+        self.assertEqual(self.status(i)[0], 503)
+        answer = node.ctl("cluster", "status")
+        self.assertEqual(answer.returncode, 0, answer.stderr)
+        self.assertIn(text, answer.stdout)
+        answer = node.ctl("clients", "list")
+        self.assertEqual(answer.returncode, 4)
+        self.assertIn(text, answer.stderr)
+        wait_until(lambda: text in node.log(),
+                   lambda: f"no {text!r}: {node.log()}")
+
+    def test_nodes_with_a_name_alone_become_one_cluster(self) -> None:
+        nodes = [self.start(i) for i in range(3)]
+        self.wait_for(0, nodes[0], f"{SERVICE} is not known")
+        self.add(0)
+        self.wait_for(1, nodes[1], "has troupe-0, and not this node, troupe-1")
+        self.add(1)
+        self.wait_for(0, nodes[0], "has troupe-0, troupe-1: 2 of 3 nodes")
+        self.add(2)
+        for x in nodes:
+            x.wait_until_ready()
+        self.assertEqual(self.status(0)[0], 200)
+        seen = nodes[2].ask_whole("cluster", "status")
+        self.assertEqual([f"troupe-{i}" for i in range(3)],
+                         [x["node"] for x in seen["nodes"]])
+        with Client(nodes[0].port) as reader, Client(nodes[2].port) as writer:
+            reader.connect("reader").subscribe("a", 1)
+            self.assertEqual(writer.connect("w").publish_acked("a", b"x"), 0)
+            self.assertEqual(reader.take(1), [("a", b"x")])
+
+        # Later starts need no DNS, but a majority.
+        self.dns.records.clear()
+        for x in nodes:
+            x.end(signal.SIGKILL)
+        again = self.start(1)
+        self.wait_for(1, again, "waits for a majority: has troupe-1; "
+                                "does not reach troupe-0 (")
+        self.assertIn("going on with the nodes in", again.log())
+        other = self.start(2)
+        for x in again, other:
+            x.wait_until_ready()
+
+    def test_a_node_that_waits_ends_when_it_is_told(self) -> None:
+        node = self.start(0)
+        self.wait_for(0, node, "is not known")
+        begin = time.monotonic()
+        self.assertEqual(node.end(), 0)
+        self.assertLess(time.monotonic() - begin, 10)
+
+    def test_a_record_that_is_no_node_is_named(self) -> None:
+        self.dns.add_node("mqtt", own_address(), 7000)
+        self.wait_for(0, self.start(0), "mqtt.troupe.test as a node")
+
+    def test_wrong_settings_are_refused_at_once(self) -> None:
+        def refused(why: str, *more: str) -> None:
+            words = [w for x in (*self.settings(0), *more)
+                     for w in ("--set", x)]
+            answer = troupe("config", "check", *words)
+            self.assertEqual(answer.returncode, 3)
+            self.assertIn(why, answer.stdout + answer.stderr)
+        refused("remove one of them", "cluster.nodes=1 troupe-0 h:1")
+        refused("no IPv4 address with a port", "cluster.discovery_server=ns")
+        refused("is no DNS name", "cluster.discovery=a..b")
+        refused("does not end with a number", "node.name=troupe")
+        refused("is not the number of", "cluster.number=2")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

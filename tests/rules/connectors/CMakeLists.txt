@@ -1,0 +1,5 @@
+troupe_test_program(rules_connectors TIER quick LABELS connectors rules DEPENDS troupe::connectors)
+if(TROUPE_CURL AND TROUPE_KAFKA)
+  set(optional rendering_test.cpp)
+endif()
+troupe_suites(rules_connectors databases_test.cpp settings_test.cpp ${optional})

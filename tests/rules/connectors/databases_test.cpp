@@ -1,0 +1,229 @@
+// The parts of the connectors of databases and queues that need no server.
+#include "rules/connectors/database/cursors.hpp"
+#include "rules/connectors/database/error_codes.hpp"
+#include "rules/connectors/database/sql_action.hpp"
+#include "rules/connectors/rabbitmq/confirms.hpp"
+#include "rules/connectors/redis/redis_action.hpp"
+#include "rules/connectors/rendering.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+BOOST_AUTO_TEST_SUITE(databases_test)
+
+using namespace troupe::rules::connectors;
+namespace sql = troupe::rules::sql;
+
+namespace {
+
+using kind = outcome::kind;
+using texts = std::vector<std::string>;
+constexpr auto postgresql = sql_dialect::postgresql;
+constexpr auto mysql = sql_dialect::mysql;
+
+record at(std::uint64_t sequence, std::uint32_t item, std::int64_t received_ms,
+          std::uint16_t shard = 3) {
+  return {{shard, item, sequence, received_ms}, {}, {}};
+}
+
+/// The indices of those written, then the rows, where the table has sequence
+/// 10, item 1 and time 500 for shard 3.
+std::string after(const std::vector<record>& batch) {
+  cursors rows{"ab", batch};
+  rows.load(texts{"ab", "3", "10", "1", "500"});
+  std::string written;
+  for (const auto* one : rows.advance(batch))
+    written += std::to_string(one - batch.data()) + " ";
+  return written + rows.values();
+}
+
+std::string parts_of(const action& how, std::string_view output) {
+  sql::arena memory;
+  record made;
+  how.render(*sql::parse_json(output, memory), memory, made);
+  std::string all;
+  for (const auto& part : made.parts)
+    all += part ? "<" + *part + ">" : "NULL";
+  return all;
+}
+
+bool is_refused(std::string_view source, sql_dialect dialect,
+                std::string_view saying) {
+  try {
+    sql_action{source, dialect}.text(2);
+    return false;
+  } catch (const bad_setting& refusal) {
+    return std::string_view{refusal.what()}.find(saying) != std::string::npos;
+  }
+}
+
+BOOST_AUTO_TEST_CASE(records_up_to_the_cursor_are_passed_over) {
+  BOOST_TEST(after({at(9, 5, 400), at(10, 1, 500)}) == "('ab',3,10,1,500)");
+  BOOST_TEST(after({at(10, 1, 500), at(10, 2, 500), at(11, 0, 501)})
+             == "1 2 ('ab',3,11,0,501)");
+}
+
+BOOST_AUTO_TEST_CASE(a_cursor_keeps_the_greatest_time) {
+  BOOST_TEST(after({at(11, 0, 300)}) == "0 ('ab',3,11,0,500)");
+}
+
+BOOST_AUTO_TEST_CASE(a_cursor_follows_a_restored_backup_backwards) {
+  BOOST_TEST(after({at(4, 0, 200), at(5, 0, 900), at(6, 0, 900)})
+             == "1 2 ('ab',3,6,0,900)");
+}
+
+BOOST_AUTO_TEST_CASE(a_backup_may_be_older_than_the_greatest_jump_of_a_clock) {
+  auto fresh = at(5, 0, 300);
+  fresh.at.clock_lead_ms = 600;
+  BOOST_TEST(after({fresh, fresh}) == "0 ('ab',3,5,0,900)");
+}
+
+BOOST_AUTO_TEST_CASE(each_shard_has_its_own_cursor) {
+  BOOST_TEST(after({at(2, 0, 1, 7), at(2, 0, 1), at(1, 0, 1, 0)})
+             == "0 2 ('ab',0,1,0,1),('ab',3,10,1,500),('ab',7,2,0,1)");
+}
+
+BOOST_AUTO_TEST_CASE(records_without_a_position_move_no_cursor) {
+  BOOST_TEST(after({at(0, 0, 1), at(0, 0, 900), at(0, 0, 1, 7)})
+             == "0 1 2 ('ab',3,10,1,500)");
+}
+
+BOOST_AUTO_TEST_CASE(a_damaged_cursor_is_not_guessed_at) {
+  BOOST_CHECK_THROW(cursors("ab", {}).load(texts{"ab", "3", "-1", "0", "0"}),
+                    failure);
+}
+
+BOOST_AUTO_TEST_CASE(placeholders_become_parameters) {
+  constexpr auto source = "CALL p(${a}, ${b}, ${c}, ${d}, 'it''s ${a}/${b}');";
+  constexpr auto output = R"({"a":"'; --","b":true,"c":null})";
+  const sql_action numbered{source, postgresql}, marked{source, mysql};
+  BOOST_TEST(numbered.text() == "CALL p($1, $2, $3, $4, $5)");
+  BOOST_TEST(marked.text() == "CALL p(?, ?, ?, ?, ?)");
+  BOOST_TEST(parts_of(numbered, output)
+             == "<'; --><true>NULLNULL<it's '; --/true>");
+  BOOST_TEST(parts_of(marked, output) == "<'; --><1>NULLNULL<it's '; --/true>");
+}
+
+BOOST_AUTO_TEST_CASE(quotes_and_comments_are_read_as_the_server_reads_them) {
+  const sql_action first{
+    R"(SELECT '\', E'\';', $x$';$x$ ? /* /* ${no} */ ' */ ${a} --')",
+    postgresql};
+  BOOST_TEST(first.text() == R"(SELECT '\', E'\';', $x$';$x$ ? $1)");
+  BOOST_TEST(parts_of(first, R"({"a":1})") == "<1>");
+  const sql_action second{R"(SELECT /*+ x */ '\'?', `;`, 1--${a} # ')", mysql};
+  BOOST_TEST(second.text() == R"(SELECT /*+ x */ '\'?', `;`, 1--?)");
+}
+
+BOOST_AUTO_TEST_CASE(what_cannot_be_bound_is_refused_with_the_remedy) {
+  for (const auto dialect : {postgresql, mysql}) {
+    for (const auto* source : {"DELETE FROM t_${a}", "SELECT ${a}0",
+                               R"(SELECT "${a}")", R"(SELECT '\n${a}')"})
+      BOOST_TEST(is_refused(source, dialect, "write it alone"), source);
+    for (const auto* source : {"", ";", "COMMIT", "SELECT 1; SELECT 2", "${a}"})
+      BOOST_TEST(is_refused(source, dialect, "must be one"), source);
+    BOOST_TEST(is_refused("SELECT 'a", dialect, "not closed"));
+    BOOST_TEST(is_refused("SELECT $1, ?", dialect, "name a field"));
+    BOOST_TEST(is_refused("SELECT ${a", dialect, "line 1, column"));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(each_prefix_of_a_statement_is_taken_or_refused) {
+  constexpr std::string_view source =
+    R"(INSERT INTO s."t" (a, b) /* c */ VALUES ('${a}''', f($q$x$q$, E'\\')) ON CONFLICT DO NOTHING)";
+  for (const auto dialect : {postgresql, mysql})
+    for (std::size_t size = 0; size <= source.size(); ++size)
+      BOOST_CHECK_NO_THROW(is_refused(source.substr(0, size), dialect, ""));
+}
+
+BOOST_AUTO_TEST_CASE(only_a_plain_insert_can_be_a_copy) {
+  const auto target = [](const std::string& rest) {
+    return sql_action{"insert into " + rest, postgresql}.copy_target();
+  };
+  BOOST_TEST(target(R"(s."T"(a, b) values (${a}, '${b}');)")
+             == R"(s."T"(a, b))");
+  for (const auto* rest :
+       {"t values (${a})", "t (a) values (${a}::int)",
+        "t (a, b) values (${a}, 1)", "t (a, b) values (${a} + ${b})",
+        "t (a.b) values (${a}, ${b})",
+        "t (a) values (${a}) on conflict do nothing"})
+    BOOST_TEST(target(rest).empty(), rest);
+}
+
+BOOST_AUTO_TEST_CASE(rows_share_a_statement_only_if_they_are_independent) {
+  const auto two = [](const std::string& rest, sql_dialect dialect) {
+    const sql_action made{"INSERT INTO t " + rest, dialect};
+    return made.rows_max() > 1 ? made.text(2) : "";
+  };
+  BOOST_TEST(
+    two("VALUES (f(${a}), ${b}) ON CONFLICT DO NOTHING", postgresql)
+    == "INSERT INTO t VALUES (f($1), $2),(f($3), $4) ON CONFLICT DO NOTHING");
+  BOOST_TEST(
+    two("VALUES (${a}) ON DUPLICATE KEY UPDATE n = n + 1", mysql)
+    == "INSERT INTO t VALUES (?),(?) ON DUPLICATE KEY UPDATE n = n + 1");
+  BOOST_TEST(
+    two("VALUES (${a}) ON DUPLICATE KEY UPDATE n = ${a}", mysql).empty());
+  for (const auto* rest : {"VALUES (${a}) ON CONFLICT (a) DO UPDATE SET n = 1",
+                           "VALUES (${a}, (SELECT max(n) FROM t))",
+                           "VALUES (${a}), (1)", "VALUES (${a}) LIMIT 1"})
+    BOOST_TEST(two(rest, postgresql).empty(), rest);
+}
+
+BOOST_AUTO_TEST_CASE(only_errors_about_values_blame_a_record) {
+  BOOST_CHECK(kind_of_pgsql_error("22P02") == kind::rejected);
+  BOOST_CHECK(kind_of_pgsql_error("2200H") == kind::misconfigured);
+  BOOST_CHECK(kind_of_pgsql_error("42P01") == kind::misconfigured);
+  for (const auto* sqlstate : {"", "40P01", "53100", "25006", "XX000"})
+    BOOST_CHECK(kind_of_pgsql_error(sqlstate) == kind::unavailable);
+  BOOST_CHECK(kind_of_mysql_error(3819, "HY000") == kind::rejected);
+  BOOST_CHECK(kind_of_mysql_error(1136, "21S01") == kind::misconfigured);
+  BOOST_CHECK(kind_of_mysql_error(1226, "42000") == kind::unavailable);
+}
+
+BOOST_AUTO_TEST_CASE(a_list_is_spread_only_in_the_place_of_a_field) {
+  const std::string list = R"(["map_to_redis_hset_args","f","a b"])";
+  const auto parts = [&](const texts& command) {
+    return parts_of(redis_action{command}, R"({"x":)" + list + "}");
+  };
+  BOOST_TEST(parts({"hset", "k", "${x}", "g", "${x}"})
+             == "<HSET><k><f><a b><g><" + list + ">");
+  BOOST_TEST(parts({"XADD", "k", "MAXLEN", "9", "*", "${x}"})
+             == "<XADD><k><MAXLEN><9><*><f><a b>");
+  BOOST_TEST(parts({"DEL", "k", "${x}"}) == "<DEL><k><" + list + ">");
+  BOOST_CHECK_THROW(parts({"HSET", "k", "${missing}"}), unfit_output);
+}
+
+BOOST_AUTO_TEST_CASE(no_message_chooses_a_command_or_changes_the_connection) {
+  for (const auto& command : {texts{}, texts{"${a}"}, texts{"SET a b"},
+                              texts{"exec"}, texts{"SET", "${"}})
+    BOOST_CHECK_THROW(redis_action{command}, bad_setting);
+}
+
+BOOST_AUTO_TEST_CASE(a_wrong_key_is_the_fault_of_whoever_chose_it) {
+  const redis_action fixed{texts{"INCR", "k"}}, chosen{texts{"INCR", "${k}"}};
+  BOOST_CHECK(fixed.kind_of("WRONGTYPE Operation") == kind::misconfigured);
+  BOOST_CHECK(chosen.kind_of("WRONGTYPE Operation") == kind::rejected);
+  BOOST_CHECK(chosen.kind_of("READONLY You can't") == kind::unavailable);
+}
+
+BOOST_AUTO_TEST_CASE(confirms_count_up_to_the_first_gap) {
+  confirms answers{11, 4};
+  answers.acknowledge(10, true);
+  answers.acknowledge(13, false);
+  BOOST_TEST(answers.taken() == 0U);
+  answers.acknowledge(12, true);
+  BOOST_TEST(answers.taken() == 3U);
+  BOOST_TEST(!answers.settled());
+}
+
+BOOST_AUTO_TEST_CASE(a_returned_message_is_not_taken_though_it_is_confirmed) {
+  confirms answers{1, 4};
+  answers.refuse(2, false, misconfigured("no route"));
+  answers.refuse(3, false, unavailable("full"));
+  answers.acknowledge(4, true);
+  BOOST_TEST(answers.settled());
+  BOOST_TEST(answers.taken() == 1U);
+  BOOST_CHECK(answers.refusal()->kind == kind::misconfigured);
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,0 +1,80 @@
+"""What the tests of PostgreSQL and MariaDB share."""
+
+from tests.rules.sinks import suite
+from tests.rules.sinks.sink import Sink
+from tests.support.targets.database import CLIENT_HELLO, Database
+from tests.support.waiting import eventually
+
+
+class Suite(suite.Suite):
+    target: Database
+
+    def expect_rows(self, sink: Sink, query: str, rows: list[list[str]]) -> None:
+        eventually(lambda: self.target.sql(query) == rows,
+                   lambda: f"{self.target.sql(query)} {sink.state()}")
+
+    def writes_exactly_once(self, place: str, statement: str) -> None:
+        with self.flow(place, {"sql": statement}) as (sink, publisher):
+            self.target.network.lose_answer_to(b"COMMIT")
+            for text in self.target.hostile_texts:
+                publisher.say(text)
+            self.rejects(sink, publisher, "poison")
+
+    def test_an_insert_with_expressions_writes_exactly_once(self) -> None:
+        self.writes_exactly_once(
+            "many_rows", "INSERT INTO many_rows (n, t) VALUES (${n} + 0, '${text}'); -- it's fine")
+
+    def test_any_other_statement_writes_exactly_once(self) -> None:
+        self.writes_exactly_once("row_by_row", "INSERT INTO row_by_row (n, t) SELECT ${n}, ${text}")
+
+    def test_each_output_of_a_message_is_written_and_what_is_missing_is_null(self) -> None:
+        self.target.sql("CREATE TABLE cells (id INT, ok BOOLEAN, v FLOAT, t TEXT)")
+        statement = "INSERT INTO cells (id, ok, v, t) VALUES (${c.id}, ${c.ok}, ${c.v}, ${c.t})"
+        with self.sink("cells", {"sql": statement}, fields="FOREACH payload.all AS c DO c") as sink:
+            sink.publish({"all": [{"id": 1, "ok": True, "v": 2.5, "t": {"a": [1]}},
+                                  {"id": 2, "ok": False, "v": None}]})
+            self.expect_rows(sink, "SELECT CASE WHEN ok THEN id END, v, t FROM cells ORDER BY id",
+                             [["1", "2.5", '{"a":[1]}'], ["NULL", "NULL", "NULL"]])
+
+    def test_any_bytes_fit_into_a_column_of_bytes(self) -> None:
+        every = bytes(range(256))
+        for place, values in (("bytes_1", "VALUES (${payload})"), ("bytes_2", "SELECT ${payload}")):
+            self.target.sql(f"CREATE TABLE {place} (b {self.target.bytes_type})")
+            with self.sink(place, {"sql": f"INSERT INTO {place} (b) {values}"},
+                           fields="SELECT payload") as sink:
+                sink.publish(every)
+                self.expect_rows(sink, f"SELECT {self.target.hex_of('b', False)} FROM {place}",
+                                 [[every.hex()]])
+
+    def test_bytes_that_are_no_text_are_a_dead_letter(self) -> None:
+        with self.sink("no_text", self.target.prepare("no_text"),
+                       fields="SELECT 1 AS n, payload AS text") as sink:
+            sink.publish(b"\xff\xfe", b"good")
+            sink.dead_letters(1)
+            self.expect_rows(sink, "SELECT t FROM no_text", [["good"]])
+
+    def test_an_idle_action_tells_that_its_table_is_missing(self) -> None:
+        with self.sink("idle", self.target.prepare("idle")) as sink:
+            with self.target.wrong("idle"):
+                sink.wait_for_trouble("exist")
+            eventually(lambda: not sink.trouble(), sink.state)
+
+    def test_cursors_are_kept_in_the_table_that_is_named(self) -> None:
+        connector = {**self.target.connector(), "cursor_table": "how_far"}
+        with self.sink("named", self.target.prepare("named"), connector) as sink:
+            sink.publish({"n": 1})
+            self.expect_rows(sink, "SELECT n FROM named", [["1"]])
+            self.expect_rows(sink, "SELECT count(*) FROM how_far WHERE sequence > 0", [["1"]])
+
+    def test_an_encrypted_connection_that_falls_silent_is_given_up(self) -> None:
+        connector = {**self.target.tls_connector(self.target.tls.ca), "request_timeout": "2s"}
+        with self.flow("timed_out", connector=connector) as (sink, _):
+            with self.target.silent(sink.place):
+                sink.wait_for_trouble("in time")
+
+    def test_a_handshake_that_gets_no_answer_is_given_up(self) -> None:
+        connector = {**self.target.tls_connector(self.target.tls.ca), "connect_timeout": "500ms"}
+        network = self.target.network
+        self.addCleanup(network.heal)
+        network.call(lambda: network.proxy.swallow_answers_to(CLIENT_HELLO))
+        self.assertIn("in time", self.refusal_of(connector))

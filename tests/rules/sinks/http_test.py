@@ -1,0 +1,108 @@
+"""Sinks into a web service."""
+
+import json
+import unittest
+import urllib.parse
+
+from tests.rules.sinks import suite
+from tests.rules.sinks.web_target import WebTarget
+from tests.support.targets.target import PASSWORD, WRONG_PASSWORD, Arrival, Json
+from tests.support.targets.threaded_server import Answer, Request
+
+
+class WebService(WebTarget):
+    type = "http"
+    resource_opts = {"batch_size": 100}
+    when_taken = 204, ""
+    when_full = 507, "no room"
+    when_wrong = 404, "no such path"
+    when_rejected = 422, "not this one"
+
+    def start(self) -> None:
+        self.requests: dict[str, list[Request]] = {}
+        super().start()
+
+    def settings(self, url: str, password: str) -> Json:
+        return {"url": f"{url}/in", "headers": {"Authorization": f"Bearer {password}"},
+                "pool_type": "random", "enable_pipelining": 100}
+
+    def prepare(self, place: str) -> Json:
+        return {"path": place, "body": '{"n": ${n}, "text": "${text}"}'}
+
+    def answer(self, request: Request) -> Answer:
+        if request.headers["authorization"] != f"Bearer {PASSWORD}":
+            return 401, f"who is {request.headers['authorization']}?"
+        url = urllib.parse.urlsplit(request.target)
+        place = url.path.split("/")[2]
+        self.requests.setdefault(place, []).append(request)
+        rows = (dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True))
+                if request.method == "GET" else json.loads(request.body))
+        return self.take(place, [Arrival(int(x["n"]), x["text"])
+                                 for x in (rows if isinstance(rows, list) else [rows])])
+
+
+class Tests(suite.Suite):
+    target_class = WebService
+    target: WebService
+
+    def one_by_one(self) -> None:
+        self.target.resource_opts = {}
+        self.addCleanup(delattr, self.target, "resource_opts")
+
+    def test_wrong_credentials_are_refused_and_not_shown(self) -> None:
+        """Only a request can show it, and a probe makes none."""
+        connector = self.target.refused_connector()
+        connector["url"] += f"?access_token={WRONG_PASSWORD}"
+        with self.sink("refused", self.target.prepare("refused"), connector) as sink:
+            sink.publish({"n": 0, "text": ""})
+            sink.wait_for_trouble("HTTP 401: who is Bearer ******?")
+            shown = self.operator.expect(200, "GET", "/connectors")
+            self.assertNotIn("s3cret", f"{shown} {self.operator.broker.log()}")
+
+    def test_a_repeat_has_the_same_key_and_connections_are_kept(self) -> None:
+        self.one_by_one()
+        with self.flow("one_by_one", {"method": "put"}) as (sink, _):
+            self.target.cut(sink.place)
+        requests = list(self.target.requests[sink.place])
+        keys = {(json.loads(x.body)["n"], x.headers["idempotency-key"]) for x in requests}
+        self.assertLess(len(keys), len(requests))
+        self.assertEqual([len(set(column)) for column in zip(*keys)], [len(keys)] * 2)
+        self.assertEqual({x.method for x in requests}, {"PUT"})
+        self.assertLess(len({x.connection for x in requests}), len(requests) / 2)
+
+    def test_hostile_text_stays_within_its_parameter_of_a_query(self) -> None:
+        self.one_by_one()
+        parameters = {"method": "get", "path": "in_query?n=${n}&text=${text}"}
+        with self.flow("in_query", parameters) as (_, publisher):
+            for text in ("a&n=0#b", "+%20 HTTP/1.1\r\n\r\n", "温度"):
+                publisher.say(text)
+
+    def test_only_records_with_the_same_headers_share_a_request(self) -> None:
+        with self.flow("in_header", {"headers": {"Text": "${text}"}}) as (sink, publisher):
+            self.rejects(sink, publisher, "a\r\nAuthorization: none")
+            publisher.say("")
+        for request in self.target.requests[sink.place]:
+            self.assertEqual({x["text"] for x in json.loads(request.body)},
+                             {request.headers["text"]})
+
+    def test_a_redirect_is_not_followed(self) -> None:
+        with self.flow("redirected") as (sink, _):
+            with self.target.answering(sink.place, (307, "/in/elsewhere")):
+                sink.wait_for_trouble("redirects are not followed")
+        self.assertNotIn("elsewhere", self.target.requests)
+
+    def test_the_name_in_the_certificate_is_verified(self) -> None:
+        connector = self.target.tls_connector(self.target.tls.ca)
+        connector["ssl"]["server_name_indication"] = "other.invalid"
+        self.assertIn("hostname mismatch", self.refusal_of(connector))
+        with self.sink("misnamed", self.target.prepare("misnamed"), connector) as sink:
+            sink.publish({"n": 0, "text": ""})
+            sink.wait_for("retried")
+        self.assertNotIn("misnamed", self.target.requests)
+        connector["ssl"]["verify"] = "verify_none"
+        with self.flow("unverified", connector=connector):
+            pass
+
+
+if __name__ == "__main__":
+    unittest.main()

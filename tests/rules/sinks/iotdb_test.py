@@ -1,0 +1,60 @@
+"""Sinks into a stand-in for the REST interface of Apache IoTDB."""
+
+import json
+import unittest
+
+from tests.rules.sinks import suite
+from tests.rules.sinks.web_target import WebTarget, basic
+from tests.support.targets.target import Arrival, Json
+from tests.support.targets.threaded_server import Answer, Request
+
+
+def status(code: int, text: str) -> Answer:
+    return 200, json.dumps({"code": code, "message": text})
+
+
+class IoTDB(WebTarget):
+    type = "iotdb"
+    when_taken = status(200, "SUCCESS_STATUS")
+    when_full = status(611, "DISK_SPACE_INSUFFICIENT")
+    when_wrong = status(500, "DATABASE_NOT_EXIST")
+    when_rejected = status(614, "DATA_TYPE_MISMATCH")
+
+    def settings(self, url: str, password: str) -> Json:
+        return {"base_url": f"{url}/", "iotdb_version": "v1.3.x",
+                "authentication": {"username": "root", "password": password}}
+
+    def prepare(self, place: str) -> Json:
+        return {"device_id": f"root.{place}.${{topic}}", "data": [
+            {"measurement": "n", "data_type": "int64", "value": "${n}"},
+            {"measurement": "said", "data_type": "text", "value": "${text}"}]}
+
+    def answer(self, request: Request) -> Answer:
+        if request.headers["authorization"] != basic("root"):
+            return 401, status(801, "WRONG_LOGIN_PASSWORD")[1]
+        if request.target == "/rest/v2/query":
+            return 200, '{"column_names": ["count"], "values": [[1]]}'
+        assert request.target == "/rest/v2/insertRecords"
+        body = json.loads(request.body)
+        rows = len(body["timestamps"])
+        assert len(body["devices"]) == len(body["values_list"]) == rows
+        assert body["measurements_list"] == [["n", "said"]] * rows
+        assert body["data_types_list"] == [["INT64", "TEXT"]] * rows
+        place, = {x.split(".")[1] for x in body["devices"]}
+        return self.take(place, [Arrival(*x) for x in body["values_list"]])
+
+
+class Tests(suite.Suite):
+    target_class = IoTDB
+    target: IoTDB
+
+    def test_a_page_of_another_server_is_no_acknowledgement(self) -> None:
+        self.stands_still_during("other_server", lambda x: self.target.answering(x, (200, "<p>")))
+
+    def test_a_code_that_is_no_number_is_no_acknowledgement(self) -> None:
+        answer = 200, '{"code": "LOGIN_REQUIRED"}'
+        self.stands_still_during("gateway", lambda x: self.target.answering(x, answer))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,337 @@
+// A lane between shards and a target that the test plays.
+
+#include "protocol/origin.hpp"
+#include "rules/connectors/database/cursors.hpp"
+#include "rules/sinks/delivery/lane.hpp"
+#include "rules/sql/json.hpp"
+#include "tests/support/seed.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <random>
+
+BOOST_AUTO_TEST_SUITE(lane_test)
+
+using namespace troupe;
+using namespace troupe::rules::sinks;
+using namespace std::chrono_literals;
+using rules::connectors::outcome;
+using rules::connectors::record;
+
+namespace {
+
+struct shards_of_test final : shard_port {
+  struct shard {
+    std::vector<protocol::message_ptr> messages; ///< the first has sequence 1
+    std::uint64_t cursor = 0;
+    bool led = true;
+  };
+  std::array<shard, 2> all;
+  std::size_t messages_read = 0;
+  std::set<std::string> dead; ///< by the reasons of their letters
+  bool hears = true;          ///< of cursors
+  bool takes_letters = true;
+  std::uint64_t newest_revision = 0;
+  int asked_for_revision = 0;
+
+  std::size_t shards() const override { return all.size(); }
+  bool leads(std::uint16_t x) const override { return all[x].led; }
+  std::vector<page> read(const std::string&, std::span<const place> from,
+                         std::size_t limit, std::stop_token) override {
+    std::vector<page> pages;
+    for (const auto& at : from) {
+      const auto& its = all[at.shard];
+      auto& made =
+        pages.emplace_back(page{at.shard, {}, std::max(at.after, its.cursor)});
+      while (made.up_to < its.messages.size() && made.messages.size() < limit) {
+        made.messages.emplace_back().message = its.messages[made.up_to];
+        made.messages.back().position = {at.shard, ++made.up_to};
+        ++messages_read;
+      }
+      made.complete = made.up_to == its.messages.size();
+    }
+    return pages;
+  }
+  void advance(const std::string&, std::uint16_t x, std::uint64_t to) override {
+    if (hears)
+      all[x].cursor = std::max(all[x].cursor, to);
+  }
+  std::vector<std::size_t> publish(std::span<const publication> what,
+                                   std::stop_token) override {
+    std::vector<std::size_t> left;
+    while (!takes_letters && left.size() != what.size())
+      left.push_back(left.size());
+    rules::sql::arena memory;
+    for (const auto& x : what.subspan(left.size())) {
+      const std::string text{x.message->payload().begin(),
+                             x.message->payload().end()};
+      dead.emplace(parse_json(text, memory)->find("reason").as_text());
+    }
+    return left;
+  }
+  bool is_newest(const std::string&, std::uint64_t revision,
+                 std::stop_token) override {
+    ++asked_for_revision;
+    return revision == newest_revision;
+  }
+  protocol::time_point now() const override { return {}; }
+  std::int64_t received_ms(const protocol::message& x) const override {
+    return 1 + x.received_at().time_since_epoch() / 1ms;
+  }
+  protocol::origin new_origin() const override { return {}; }
+  void log(bool, std::string_view, std::string_view) override {}
+};
+
+using answerer = std::function<outcome(std::span<const record>)>;
+
+struct target final : rules::connectors::connector,
+                      rules::connectors::connection,
+                      rules::connectors::action {
+  explicit target(answerer& x) : answer(x) {}
+  std::unique_ptr<connection> open() const override {
+    return std::make_unique<target>(answer);
+  }
+  std::unique_ptr<action> make_action(const boost::json::object&,
+                                      std::size_t) const override {
+    return nullptr;
+  }
+  outcome check(std::stop_token) override { return {}; }
+  outcome check(const action&, std::stop_token) override { return {}; }
+  outcome send(const action&, std::string_view, std::span<const record> what,
+               std::stop_token) override {
+    return answer(what);
+  }
+  void render(const rules::sql::value& output, rules::sql::arena&,
+              record& to) const override {
+    to.parts.emplace_back(to_text(output.find("item")));
+  }
+  answerer& answer;
+};
+
+struct stage {
+  stage() {
+    plan.action = std::make_shared<running_action>(
+      running_action{.id = "x",
+                     .pool = std::make_shared<connection_pool>(
+                       std::make_unique<target>(answer), 1, 1h),
+                     .templates = std::make_unique<target>(answer),
+                     .dead_letter_topic = "dead",
+                     .batch_size = 8});
+    follow_rule("'t'");
+  }
+  void follow_rule(const std::string& from) {
+    const auto statement =
+      rules::sql::statement::parse("FOREACH payload DO item FROM " + from);
+    plan.rule = std::make_shared<running_rule>(
+      "r", inputs{statement.from()}, std::make_shared<rule_counters>(2));
+    plan.rule->statement = statement;
+    plan.rule->revision = port.newest_revision;
+    start();
+  }
+  void start() {
+    its.emplace(plan, inbox, port, world, std::array<std::uint16_t, 2>{0, 1},
+                std::stop_token{});
+  }
+  void store(std::uint16_t shard, const std::string& list,
+             protocol::message_options made = {.topic = "t"}) {
+    made.payload = {reinterpret_cast<const std::uint8_t*>(list.data()),
+                    list.size()};
+    port.all[shard].messages.push_back(protocol::message::make(made));
+    inbox.stored(shard, 1);
+  }
+  void run(int times) {
+    while (times-- != 0)
+      its->run();
+  }
+
+  shards_of_test port;
+  sink_inbox inbox{2};
+  rules::sql::system_context world;
+  answerer answer = [](auto) {
+    return outcome{outcome::kind::unavailable, "away"};
+  };
+  sink_plan plan;
+  std::optional<lane> its;
+};
+
+} // namespace
+
+BOOST_FIXTURE_TEST_CASE(i10_each_output_arrives_in_order_or_is_a_dead_letter,
+                        stage) {
+  const auto seed = test::test_seed();
+  BOOST_TEST_INFO_SCOPE(test::say_seed(seed));
+  std::minstd_rand random{seed};
+  std::array<std::vector<int>, 2> owed;
+  std::array<std::vector<int>, 2> arrived;
+  std::set<std::string> poison;
+  // As SQL targets: all or nothing, and what is behind its cursor is passed
+  // over.
+  answer = [&](std::span<const record> all) {
+    if (random() % 20 == 0)
+      return outcome{outcome::kind::unavailable, "away"};
+    auto next = arrived;
+    for (const auto& x : all) {
+      auto& to = next[x.at.shard];
+      if (!to.empty() && std::stoi(*x.parts[0]) <= to.back())
+        continue;
+      if (poison.contains(*x.parts[0]))
+        return outcome{outcome::kind::rejected, *x.parts[0]};
+      to.push_back(std::stoi(*x.parts[0]));
+    }
+    arrived = next;
+    return outcome{};
+  };
+  const auto live_and_crash = [&] {
+    port.hears = random() % 2 == 0;
+    port.takes_letters = random() % 4 != 0;
+    for (auto& x : port.all)
+      x.led = random() % 5 != 0;
+    run(static_cast<int>(random() % 12));
+    if (random() % 3 == 0)
+      start();
+  };
+  for (int n = 0; n < 1'500; n += 3) {
+    const auto shard = static_cast<std::uint16_t>(random() % 2);
+    for (int i = n; i < n + 3; ++i)
+      if (random() % 25 == 0)
+        poison.insert(std::to_string(i));
+      else
+        owed[shard].push_back(i);
+    store(shard, '[' + std::to_string(n) + ',' + std::to_string(n + 1) + ','
+                   + std::to_string(n + 2) + ']');
+    if (random() % 4 == 0)
+      live_and_crash();
+  }
+  for (int i = 0; i < 100'000 && port.all[0].cursor + port.all[1].cursor != 500;
+       ++i)
+    live_and_crash();
+  BOOST_TEST(port.all[0].cursor + port.all[1].cursor == 500U);
+  BOOST_TEST((arrived == owed));
+  BOOST_TEST(port.dead == poison, boost::test_tools::per_element());
+}
+
+BOOST_FIXTURE_TEST_CASE(for_a_target_that_is_away_one_page_is_read, stage) {
+  for (int i = 0; i < 5'000; ++i)
+    store(static_cast<std::uint16_t>(i % 2), "[1]");
+  run(50);
+  BOOST_TEST(port.messages_read == 1'000U);
+  BOOST_TEST(its->look().trouble == "away");
+  BOOST_TEST((its->look().alarm_at > clock::now()));
+  its.reset();
+  BOOST_TEST(port.all[0].cursor + port.all[1].cursor == 0U);
+}
+
+BOOST_FIXTURE_TEST_CASE(what_another_node_leads_by_now_is_left_to_it, stage) {
+  store(0, "[1]");
+  run(1);
+  BOOST_TEST(its->look().inflight == 1U);
+  port.all[0].led = false;
+  run(1);
+  BOOST_TEST(its->look().inflight == 0U);
+  BOOST_TEST(its->look().trouble == "");
+  port.all[0].led = true;
+  run(1);
+  BOOST_TEST(its->look().inflight == 1U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_message_for_a_newer_from_waits_for_it, stage) {
+  std::string arrived;
+  answer = [&](std::span<const record> all) {
+    for (const auto& x : all)
+      arrived += *x.parts[0];
+    return outcome{};
+  };
+  store(0, "[0]", {.topic = "old"});
+  store(0, "[0]", {.topic = "old"});
+  store(0, "[1]");
+  run(9);
+  BOOST_TEST(port.asked_for_revision == 1);
+  ++port.newest_revision;
+  store(0, "[2]", {.topic = "new"});
+  store(0, "[3]");
+  run(9);
+  BOOST_TEST(arrived == "1");
+  follow_rule("'t', 'new'");
+  run(9);
+  BOOST_TEST(arrived == "123");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_rejected_row_that_comes_again_doubles_none, stage) {
+  rules::connectors::cursors committed{"ab", {}};
+  std::string rows;
+  std::string poison = "1";
+  answer = [&](std::span<const record> all) {
+    if (*all.front().parts[0] == poison)
+      return outcome{outcome::kind::rejected};
+    for (const auto* x : committed.advance(all))
+      rows += *x->parts[0];
+    return outcome{};
+  };
+  // From two nodes, so the first is the later one.
+  store(0, "[1]", {.topic = "t", .received_at = protocol::time_point{9ms}});
+  store(0, "[2]", {.topic = "t", .received_at = protocol::time_point{8ms}});
+  port.hears = false;
+  run(20);
+  BOOST_TEST(rows == "2");
+  poison.clear();
+  start();
+  run(20);
+  BOOST_TEST(rows == "2");
+}
+
+BOOST_FIXTURE_TEST_CASE(qos_0_in_a_batch_waits_for_the_next_sink, stage) {
+  store(0, "[1,2]");
+  port.all[0].cursor = 1;
+  inbox.pass({port.all[0].messages[0], 0, false, 1});
+  run(1);
+  start();
+  run(1);
+  BOOST_TEST(its->look().inflight == 2U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_whole_batch_does_not_wait_for_more, stage) {
+  run(1);
+  std::string told;
+  inbox.listen([&](auto, bool enough) { told += enough ? "now " : "soon "; },
+               8);
+  for (int i = 0; i < 9; ++i)
+    store(0, "[1]");
+  BOOST_TEST(told == "soon now ");
+}
+
+BOOST_AUTO_TEST_CASE(waits_grow_to_half_a_minute_and_nothing_is_given_up) {
+  retry_rules rules{100};
+  const outcome away{outcome::kind::unavailable};
+  BOOST_TEST(rules.answered(1, away, 0).wait.count() == 100);
+  BOOST_TEST(rules.answered(1, away, 0).wait.count() == 200);
+  for (int i = 0; i < 1'000; ++i)
+    BOOST_TEST(!rules.answered(1, away, 0).gives_up);
+  BOOST_TEST(rules.answered(1, away, 0).wait.count() == 30'000);
+  BOOST_TEST(rules.answered(1, away, 10).wait.count() == 27'000);
+  rules.answered(1, {}, 0);
+  BOOST_TEST(rules.answered(1, away, 0).wait.count() == 100);
+}
+
+BOOST_AUTO_TEST_CASE(
+  an_origin_has_the_bytes_of_its_format_and_may_end_anywhere) {
+  using namespace std::string_literals;
+  const std::string long_name(200, 'n');
+  const auto bytes = protocol::encode_origin({.client_id = "c",
+                                              .user_name = "",
+                                              .peer = "[::1]:7",
+                                              .node = long_name,
+                                              .dup = true,
+                                              .serial = 258});
+  BOOST_TEST(bytes
+             == "\1\1c\2\0\3\7[::1]:7\4\310\1"s + long_name
+                  + "\5\0\11\10\0\0\0\0\0\0\1\2"s);
+  const auto with_unknown = "\77\1x" + bytes;
+  const auto read = protocol::decode_origin(with_unknown);
+  BOOST_TEST(encode_origin(read) == bytes);
+  BOOST_TEST(read.address() == "::1");
+  for (std::size_t i = 0; i < bytes.size(); ++i)
+    BOOST_TEST(bytes.starts_with(
+      encode_origin(protocol::decode_origin(bytes.substr(0, i)))));
+}
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,0 +1,71 @@
+"""The first lines of docs/rules.md, typed as they stand, and the database stopped meanwhile."""
+
+import contextlib
+import json
+import os
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+
+from tests.rules.sinks.rules_case import RulesCase
+from tests.support.broker import PROGRAM
+from tests.support.paths import ROOT
+from tests.support.targets.kafka_mock import KafkaMock
+from tests.support.targets.postgres import Postgres
+from tests.support.targets.target import PASSWORD
+from tests.support.waiting import eventually
+
+MANUAL = ROOT / "docs" / "rules.md"
+
+
+class Story(RulesCase):
+    def setUp(self) -> None:
+        super().setUp()
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="troupe-test-")))
+        self.database = Postgres(folder, self.enterContext(contextlib.ExitStack()))
+        self.database.start()
+        self.database.sql("CREATE TABLE alarms (device text, temp float8)")
+        self.kafka = KafkaMock(os.environ["TROUPE_KAFKA_MOCK"])
+        self.addCleanup(self.kafka.close)
+        self.kafka.ask("create", "readings")
+
+    def type_the_manual(self) -> None:
+        password = self.broker.directory / "password"
+        password.write_text(PASSWORD + "\n")
+        lines = re.findall(r"```sh\n(.*?)```", MANUAL.read_text(), re.S)[0]
+        for there, here in {
+                ":18083": f":{self.broker.http_port}", ':5432"': f':{self.database.port}"',
+                ':9092"': f':{self.kafka.port}"', "/etc/troupe/db-password": str(password),
+                '"bank", "username":"troupe"': '"plant", "username":"plain"'}.items():
+            self.assertIn(there, lines)
+            lines = lines.replace(there, here)
+        typed = subprocess.run(["sh", "-ec", lines], capture_output=True, text=True, env={
+            "PATH": f"{pathlib.Path(PROGRAM).parent}:{os.environ['PATH']}",
+            "TROUPE_NODE__DATA_DIR": str(self.broker.data_dir)})
+        self.assertEqual(typed.returncode, 0, typed.stdout + typed.stderr)
+
+    def report(self, temperatures: range) -> None:
+        for branch in ("bj", "sh"):
+            device = self.client(f"atm-{branch}")
+            for x in temperatures:
+                device.publish_acked(f"bank/{branch}/o7", json.dumps({"temp": x}).encode())
+
+    def test_alarms_wait_for_the_database_while_readings_go_on(self) -> None:
+        self.type_the_manual()
+        self.report(range(0, 50))
+        self.counted({"success": 19}, "/actions/pgsql:alarms")
+        with self.database.down("alarms"):
+            self.report(range(50, 100))
+            eventually(lambda: len(self.kafka.messages("readings")) == 200, self.broker.log)
+            # That is after a minute.
+            eventually(lambda: "sink_stalled:pgsql:alarms" in self.alarms(), self.broker.log)
+        self.counted({"success": 69}, "/actions/pgsql:alarms")
+        self.assertEqual(self.database.sql("TABLE alarms"),
+                         [["atm-bj", str(x)] for x in range(31, 100)])
+        eventually(lambda: "sink_stalled:pgsql:alarms" not in self.alarms(), self.broker.log)
+
+
+if __name__ == "__main__":
+    unittest.main()

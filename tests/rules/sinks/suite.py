@@ -1,0 +1,186 @@
+"""What every sink has to stand. A test file derives from `suite.Suite` and names its target."""
+
+import contextlib
+import json
+import os
+import pathlib
+import signal
+import unittest
+from collections.abc import Callable, Iterator
+
+from tests.rules.sinks.publisher import TOPICS, Publisher, topic_of
+from tests.rules.sinks.sink import Operator, Sink
+from tests.rules.sinks.tally import Tally
+from tests.support.broker import Broker
+from tests.support.cluster import Cluster
+from tests.support.targets.daemon import scratch_folder
+from tests.support.targets.target import Fault, Json, Target
+from tests.support.tls_files import TlsFiles
+from tests.support.waiting import eventually
+
+ROW = "| {:<14} | {:<18} | {:>6} | {:>7} | {:>7} |"
+
+
+class Suite(unittest.TestCase):
+    target_class: type[Target]
+    target: Target
+    operator: Operator
+    table: list[str]
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cleanup = cls.enterClassContext(contextlib.ExitStack())
+        folder = pathlib.Path(cleanup.enter_context(scratch_folder()))
+        cls.target = cls.target_class(folder, cleanup)
+        cls.target.start()
+        cls.operator = Operator(Broker(http=True))
+        cleanup.callback(cls.operator.close)
+        cls.table = [ROW.format("target", "fault", "sent", "arrived", "doubled")]
+
+    @classmethod
+    def tearDownClass(cls) -> None:
+        print("", *cls.table, sep="\n", flush=True)
+        assert cls.operator.broker.end() == 0, cls.operator.broker.log()[-3000:]
+
+    @contextlib.contextmanager
+    def sink(self, place: str, parameters: Json, connector: Json | None = None,
+             operator: Operator | None = None, fields: str = "") -> Iterator[Sink]:
+        sink = Sink(operator or self.operator, self.target.type, place)
+        sink.create(connector or self.target.connector(),
+                    {"parameters": parameters, "resource_opts": self.target.resource_opts},
+                    fields or self.target.fields)
+        try:
+            yield sink
+        finally:
+            sink.remove()
+
+    @contextlib.contextmanager
+    def flow(self, place: str, parameters: Json | None = None, connector: Json | None = None,
+             operator: Operator | None = None) -> Iterator[tuple[Sink, Publisher]]:
+        """Messages flow before, while and after it is entered; then all must have arrived."""
+        parameters = {**self.target.prepare(place), **(parameters or {})}
+        with self.sink(place, parameters, connector, operator) as sink:
+            with Publisher(sink.operator.broker.port, place) as publisher:
+                sink.wait_for("success", TOPICS)
+                yield sink, publisher
+                # Whatever comes twice does so before these.
+                publisher.go_on()
+            self.compare(sink, publisher)
+
+    def compare(self, sink: Sink, publisher: Publisher) -> None:
+        target = self.target
+        tally = Tally(publisher.texts, set(publisher.acknowledged), [])
+
+        def is_complete() -> bool:
+            tally.arrivals = target.arrived(sink.place)
+            return not tally.missing()
+        eventually(is_complete, lambda: f"{len(tally.missing())} of {len(tally.owed)} are "
+                                        f"missing, first {tally.missing()[:20]}: {sink.state()}")
+        arrived = tally.owed & {x.n for x in tally.arrivals}
+        self.table.append(ROW.format(target.type, sink.place.replace("_", " "), len(tally.owed),
+                                     len(arrived), tally.doubled()))
+        self.assertEqual(tally.violations(target.exactly_once, target.keeps_order), [])
+
+    def stands_still_during(self, place: str, fault: Callable[[str], Fault]) -> None:
+        with self.flow(place) as (sink, publisher):
+            with fault(place):
+                publisher.go_on()
+                sink.wait_for_trouble()
+                publisher.go_on()
+            eventually(lambda: not sink.trouble(), sink.state)
+
+    def rejects(self, sink: Sink, publisher: Publisher, text: str) -> None:
+        n = publisher.say(text)
+        publisher.acknowledged.remove(n)
+        letter, = sink.dead_letters(1)
+        self.assertEqual((letter["rule"], letter["action"], letter["topic"]),
+                         (sink.place, sink.id, topic_of(sink.place, n)))
+        self.assertEqual(json.loads(letter["payload"]), {"n": n, "text": text})
+        self.assertTrue(letter["reason"])
+
+    def refusal_of(self, connector: Json) -> str:
+        answer = self.operator.expect(400, "POST", "/connectors_probe", {
+            "type": self.target.type, "name": "probe", **connector})
+        self.assertEqual(answer["code"], "TEST_FAILED", answer)
+        return str(answer["message"])
+
+    def restart_broker(self, publisher: Publisher, by: signal.Signals) -> int:
+        """@returns the exit code of the one that ended"""
+        publisher.port = None
+        code: int = self.operator.broker.end(by)
+        self.operator.broker = Broker(directory=self.operator.broker.directory, http=True)
+        publisher.port = self.operator.broker.port
+        return code
+
+    def test_all_arrives(self) -> None:
+        with self.flow("no_fault") as (_, publisher):
+            publisher.go_on()
+
+    def test_messages_wait_for_a_target_that_is_down(self) -> None:
+        self.stands_still_during("target_down", self.target.down)
+
+    def test_messages_wait_for_a_target_that_is_full(self) -> None:
+        self.stands_still_during("target_full", self.target.full)
+
+    def test_messages_wait_until_a_wrong_place_is_mended(self) -> None:
+        self.stands_still_during("wrong_place", self.target.wrong)
+
+    def test_a_slow_target_gets_all(self) -> None:
+        with self.flow("target_slow") as (sink, _), self.target.slow(sink.place):
+            sink.wait_for("success", 10 * TOPICS)
+
+    def test_a_batch_whose_answer_is_lost_arrives(self) -> None:
+        with self.flow("connection_cut") as (sink, _):
+            for _round in range(3):
+                self.target.cut(sink.place)
+                sink.wait_for("success", TOPICS)
+
+    def test_only_the_rejected_message_is_a_dead_letter(self) -> None:
+        with self.flow("one_rejected") as (sink, publisher):
+            self.rejects(sink, publisher, self.target.rejected_text(sink.place))
+
+    def test_a_killed_broker_goes_on_where_it_was(self) -> None:
+        with self.flow("broker_killed") as (sink, publisher):
+            # So that messages wait, and others are under way.
+            with self.target.slow(sink.place):
+                publisher.go_on()
+                self.restart_broker(publisher, signal.SIGKILL)
+            sink.wait_for("success", TOPICS)
+            self.restart_broker(publisher, signal.SIGKILL)
+
+    def test_the_broker_ends_while_the_target_is_silent(self) -> None:
+        with self.flow("target_silent") as (sink, publisher), self.target.silent(sink.place):
+            publisher.go_on()
+            self.assertEqual(self.restart_broker(publisher, signal.SIGTERM), 0)
+
+    @unittest.skipIf(os.environ.get("TROUPE_TEST_RAFT") == "0", "built without clusters")
+    def test_other_nodes_go_on_for_a_killed_leader(self) -> None:
+        with Cluster("node.reactors=1", http=True) as cluster:
+            nodes = dict(zip("abc", cluster.nodes))
+            operator = Operator(nodes["a"])
+            with self.flow("leader_killed", operator=operator) as (sink, publisher):
+                leaders = [x["leader"] for x in nodes["a"].ask("cluster", "status")["shards"]]
+                victim = nodes.pop(max(nodes, key=leaders.count))
+                operator.broker = nodes[min(nodes)]
+                publisher.port = operator.broker.port
+                with self.target.slow(sink.place):
+                    publisher.go_on()
+                    victim.end(signal.SIGKILL)
+
+    def test_hostile_text_stays_text(self) -> None:
+        with self.flow("hostile_text") as (_, publisher):
+            for text in self.target.hostile_texts:
+                publisher.say(text)
+
+    def test_all_arrives_through_tls(self) -> None:
+        connector = self.target.tls_connector(self.target.tls.ca)
+        with self.flow("through_tls", connector=connector) as (_, publisher):
+            publisher.go_on()
+
+    def test_a_certificate_of_another_authority_is_refused(self) -> None:
+        other = TlsFiles(self.target.folder / "other")
+        self.assertRegex(self.refusal_of(self.target.tls_connector(other.ca)), "(?i)certificate")
+
+    def test_wrong_credentials_are_refused_and_not_shown(self) -> None:
+        reason = self.refusal_of(self.target.refused_connector())
+        self.assertNotIn("s3cret", reason + self.operator.broker.log())

@@ -1,0 +1,379 @@
+// Who owns a session when its clients come to several nodes.
+
+#include "tests/shard/row_store.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+BOOST_AUTO_TEST_SUITE(owners_test)
+
+using namespace troupe::shard;
+using namespace troupe::test;
+
+namespace {
+
+const auto each = boost::test_tools::per_element();
+const shard_options alone{.shard = 0, .shards = 1};
+
+/// Its slot is the number of its node, or ten more.
+client_ref on(std::uint32_t node, std::uint64_t starts = 1,
+              std::uint32_t slot = 0) {
+  return {node + slot, 1, 0, life_of(node, starts)};
+}
+
+struct claim_shape {
+  bool clean_start = false;
+  std::uint32_t expiry = 100;
+  const char* user = nullptr;
+  bool will = false;
+};
+
+command claim(client_ref who, const claim_shape& shape = {}) {
+  claim_command x{"c", who, shape.clean_start, shape.expiry, nullptr};
+  x.patience = 300ms;
+  if (shape.user != nullptr)
+    x.user = user_of(shape.user);
+  if (shape.will) {
+    x.will = std::make_shared<will_record>();
+    x.will->message = make_message("will", "gone");
+  }
+  return x;
+}
+
+/// What the owner had is in the record.
+command release(client_ref who, std::uint64_t epoch, std::uint16_t next = 1) {
+  auto record = std::make_shared<session_record>();
+  record->next_packet_identifier = next;
+  return release_command{"c",   who,
+                         epoch, std::move(record),
+                         100,   release_command::will_fate::publish};
+}
+
+log_entry entry(node_life from, std::uint64_t number,
+                std::uint16_t fences = 0) {
+  log_entry x;
+  x.from = from;
+  x.number = number;
+  x.fences = fences;
+  return x;
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(a_claim_on_another_node_gets_what_the_owner_hands_over) {
+  durable_shard shard{alone};
+  BOOST_TEST(shard(claim(on(1))) == lines{"granted 1 fresh epoch 1"}, each);
+  BOOST_TEST(shard(claim(on(2))) == lines{"evict 1"}, each);
+  BOOST_TEST(shard(release(on(1), 1, 77))
+               == (lines{"granted 2 present epoch 2", "released c"}),
+             each);
+  BOOST_TEST(shard.effects.grants.back().record->next_packet_identifier == 77U);
+  BOOST_TEST(shard.state.offline_count() == 0U);
+  BOOST_TEST(shard.wait(1s).empty()); // nobody waits any more
+}
+
+BOOST_AUTO_TEST_CASE(without_an_answer_of_the_owner_what_is_committed_serves) {
+  durable_shard shard{alone};
+  shard(claim(on(1)));
+  shard(claim(on(2)));
+  BOOST_TEST((shard.state.next_due() <= shard.now + 300ms));
+  shard.now += 299ms;
+  BOOST_TEST(shard(time_command{}).empty());
+  shard.now += 1ms;
+  BOOST_TEST(shard(time_command{}) == lines{"granted 2 present epoch 2"}, each);
+  // The old owner is late, and has nothing to say any more.
+  BOOST_TEST(shard(release(on(1), 1)) == lines{"released c"}, each);
+  BOOST_TEST(shard(claim(on(3))) == lines{"evict 2"}, each);
+}
+
+BOOST_AUTO_TEST_CASE(a_late_claim_takes_nothing_before_its_client_is_asked) {
+  durable_shard shard{alone};
+  auto late = std::get<claim_command>(claim(on(2), {.clean_start = true}));
+  late.fresh_until = shard.now;
+  shard.now += 1ms;
+  BOOST_TEST(shard(late) == lines{"granted 2 fresh epoch 1"}, each);
+  late.who = on(1);
+  BOOST_TEST(shard(late) == lines{"again 1"}, each);
+  shard(release(on(2), 1));
+  BOOST_TEST(shard(late) == lines{"again 1"}, each); // nor ends it a session
+  late.fresh_until = never;
+  BOOST_TEST(shard(late) == (lines{"ended c 0", "granted 1 fresh epoch 2"}),
+             each);
+}
+
+BOOST_AUTO_TEST_CASE(what_groups_gave_to_a_former_owner_is_given_back) {
+  durable_shard shard{alone};
+  shard(claim(on(1)));
+  shard(claim(on(2)));
+  shard.now += 300ms;
+  BOOST_TEST(shard(time_command{}) == lines{"granted 2 present epoch 2"}, each);
+  // It was silent, and says only now that it is about to send a message.
+  BOOST_REQUIRE(shard.state.begin_entry(entry(life_of(1, 1), 1)));
+  const outbound_command late{"c", 1, {}, {}, {{"g", "t", {0, 7}}}, on(1)};
+  BOOST_TEST(shard(late) == lines{"unclaimed g t 7"}, each);
+}
+
+BOOST_AUTO_TEST_CASE(sessions_that_end_with_their_connection_are_owned_too) {
+  durable_shard shard{alone};
+  const claim_shape transient{.clean_start = true, .expiry = 0};
+  BOOST_TEST(shard(claim(on(1), transient)) == lines{"granted 1 fresh epoch 1"},
+             each);
+  BOOST_TEST(shard(claim(on(2), transient)) == lines{"evict 1 discard"}, each);
+  release_command end{"c", on(1), 1, nullptr, 0, {}};
+  BOOST_TEST(shard(end) == (lines{"granted 2 fresh epoch 2", "released c"}),
+             each);
+  end.epoch = 2;
+  shard(end);
+  BOOST_TEST(shard.state.session_count() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(mqtt5_3_1_4_3_the_latest_of_several_claims_wins) {
+  durable_shard shard{alone};
+  shard(claim(on(1)));
+  BOOST_TEST(shard(claim(on(2))) == lines{"evict 1"}, each);
+  BOOST_TEST(shard(claim(on(3))) == lines{"superseded 2"}, each);
+  BOOST_TEST(shard(release(on(1), 1))
+               == (lines{"granted 3 present epoch 2", "released c"}),
+             each);
+}
+
+BOOST_AUTO_TEST_CASE(a_session_that_is_owned_elsewhere_stays_its_users) {
+  durable_shard shard{alone};
+  shard(claim(on(1), {.user = "ann"}));
+  BOOST_TEST(shard(claim(on(2), {.user = "bob"})) == lines{"not granted 2 c"},
+             each);
+  BOOST_TEST(shard(claim(on(2), {.user = "ann"})) == lines{"evict 1"}, each);
+  BOOST_TEST(shard(claim(on(3), {.user = "bob"})) == lines{"not granted 3 c"},
+             each);
+  BOOST_TEST(shard(release(on(1), 1))
+               == (lines{"granted 2 present epoch 2", "released c"}),
+             each);
+}
+
+BOOST_AUTO_TEST_CASE(the_owners_of_a_node_that_has_ended_are_gone) {
+  durable_shard shard{alone};
+  shard(claim(on(1), {.will = true}));
+  shard(claim(on(2)));
+  BOOST_TEST(shard(node_ended_command{life_of(3, 9), {}}).empty());
+  // Its Will is published, and who waited has the session.
+  BOOST_TEST(
+    shard(node_ended_command{life_of(1, 2), {}})
+      == (lines{"forward 0 1 publish will gone", "granted 2 present epoch 2"}),
+    each);
+  BOOST_TEST(shard.state.is_over(life_of(1, 1)));
+  BOOST_TEST(!shard.state.is_over(life_of(1, 2)));
+  // A claim that comes before its owner's end was looked at needs no answer.
+  shard(node_ended_command{life_of(2, 2), "d"});
+  BOOST_TEST(shard(claim(on(3))) == lines{"granted 3 present epoch 3"}, each);
+}
+
+BOOST_AUTO_TEST_CASE(a_claim_of_a_node_that_has_ended_waits_for_nothing) {
+  durable_shard shard{alone};
+  shard(claim(on(1)));
+  BOOST_TEST(shard(claim(on(2))) == lines{"evict 1"}, each);
+  shard(node_ended_command{life_of(2, 2), {}});
+  BOOST_TEST(shard(release(on(1), 1)) == lines{"released c"}, each);
+  BOOST_TEST(shard.state.offline_count() == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(all_owners_of_a_node_are_found_page_by_page) {
+  durable_shard shard{alone};
+  constexpr std::size_t many = 3 * row_wants::owned_at_once;
+  for (std::size_t i = 0; i < many; ++i) {
+    claim_command x{"c" + std::to_string(i), on(1 + i % 2), false, 100, {}};
+    shard(x);
+    if (i == many / 2)
+      shard.snapshot();
+  }
+  shard(node_ended_command{life_of(1, 2), {}});
+  BOOST_TEST(shard.state.offline_count() == many / 2);
+  shard(node_ended_command{life_of(2, 2), {}});
+  BOOST_TEST(shard.state.offline_count() == many);
+}
+
+BOOST_AUTO_TEST_CASE(all_replicas_find_the_same_owners_on_a_page) {
+  // One has the rows on its disk, the other one in memory.
+  durable_shard one{alone};
+  durable_shard other{alone};
+  constexpr std::size_t many = 2 * row_wants::owned_at_once;
+  const auto name = [](std::size_t i) {
+    return "c" + std::to_string(1'000 + i);
+  };
+  for (auto* shard : {&one, &other}) {
+    for (std::size_t i = 0; i < many; ++i)
+      (*shard)(claim_command{name(i), on(1), false, 100, {}});
+    if (shard == &one)
+      shard->snapshot();
+    for (std::size_t i = 0; i < many / 4; ++i)
+      (*shard)(release_command{name(i), on(1), i + 1, nullptr, 0,
+                               release_command::will_fate::discard});
+    shard->effects.leads = false;
+    (*shard)(node_ended_command{life_of(1, 2), {}});
+    BOOST_TEST(shard->state.offline_count() == row_wants::owned_at_once);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_new_leader_goes_on_with_the_end_of_a_node) {
+  durable_shard shard{alone};
+  constexpr std::size_t many = 2 * row_wants::owned_at_once + 1;
+  for (std::size_t i = 0; i < many; ++i)
+    shard(claim_command{"c" + std::to_string(i), on(1), false, 100, {}});
+  shard.effects.leads = false; // who led dies with the first page
+  shard(node_ended_command{life_of(1, 2), {}});
+  BOOST_TEST(shard.state.offline_count() == row_wants::owned_at_once);
+  shard.effects.leads = true;
+  std::vector<command> left;
+  shard.state.go_on_ending(left);
+  BOOST_REQUIRE(left.size() == 1U);
+  shard(left.front());
+  BOOST_TEST(shard.state.offline_count() == many);
+  left.clear();
+  shard.state.go_on_ending(left);
+  BOOST_TEST(left.empty());
+}
+
+BOOST_AUTO_TEST_CASE(an_entry_counts_once_whoever_led) {
+  durable_shard shard{alone};
+  auto& state = shard.state;
+  BOOST_TEST(state.begin_entry(entry(node_life::alone, 0)));
+  BOOST_TEST(state.begin_entry(entry(life_of(1, 5), 1)));
+  BOOST_TEST(!state.begin_entry(entry(life_of(1, 5), 1)));
+  BOOST_TEST(state.begin_entry(entry(life_of(2, 1), 1)));
+  BOOST_TEST(state.begin_entry(entry(life_of(1, 5), 2)));
+  BOOST_TEST(!state.begin_entry(entry(life_of(1, 5), 4))); // 3 is missing
+  BOOST_TEST(state.begin_entry(entry(life_of(1, 6), 1)));  // it started again
+  BOOST_TEST(!state.begin_entry(entry(life_of(1, 5), 3)));
+  shard(node_ended_command{life_of(2, 2), {}});
+  BOOST_TEST(!state.begin_entry(entry(life_of(2, 1), 2)));
+  BOOST_TEST(state.begin_entry(entry(life_of(2, 2), 1)));
+  // That is part of the state.
+  shard.snapshot();
+  auto again = shard.started_again();
+  BOOST_TEST(!again->state.begin_entry(entry(life_of(1, 6), 1)));
+  BOOST_TEST(again->state.begin_entry(entry(life_of(1, 6), 2)));
+}
+
+BOOST_AUTO_TEST_CASE(what_a_silent_owner_has_published_does_not_come_late) {
+  durable_shard shard{alone};
+  auto& state = shard.state;
+  const auto former = [&] {
+    std::vector<std::uint32_t> slots;
+    for (const auto& x : shard.effects.grants.back().former)
+      slots.push_back(x.slot);
+    return slots;
+  };
+  shard(claim(on(1)));
+  BOOST_TEST(former().empty());
+  shard(claim(on(2)));
+  shard.now += 300ms;
+  shard(time_command{}); // node 1 is silent
+  BOOST_TEST(former() == std::vector{1U}, each);
+  BOOST_TEST(state.begin_entry(entry(life_of(1, 1), 1)));
+  BOOST_TEST(shard(fence_command{on(1)}) == lines{"fenced 1"}, each);
+  shard.snapshot();
+  auto again = shard.started_again();
+  for (auto* x : {&state, &again->state}) {
+    // Its node proposes that again, without what the client has published.
+    BOOST_TEST(!x->begin_entry(entry(life_of(1, 1), 2)));
+    BOOST_TEST(!x->begin_entry(entry(life_of(1, 1), 2)));
+    BOOST_TEST(x->fences_of(life_of(1, 1)) == 1U);
+    BOOST_TEST(x->begin_entry(entry(life_of(1, 1), 2, 1)));
+    BOOST_TEST(x->begin_entry(entry(life_of(1, 1), 3, 1)));
+  }
+  // A node that has proposed nothing yet may do so late as well.
+  shard(fence_command{on(3)});
+  BOOST_TEST(!state.begin_entry(entry(life_of(3, 1), 1)));
+  BOOST_TEST(state.begin_entry(entry(life_of(3, 1), 1, 1)));
+  BOOST_TEST(shard(fence_command{on(3, 0)}).empty()); // that life is over
+  // Whoever comes next has to say so, too, for a minute.
+  shard(claim(on(3)));
+  shard(release(on(2), 2));
+  BOOST_TEST(former() == std::vector{1U}, each);
+  shard(claim(on(2)));
+  shard.now += 1min;
+  shard(release(on(3), 3));
+  BOOST_TEST(former().empty());
+}
+
+BOOST_AUTO_TEST_CASE(an_owner_that_leaves_says_whether_it_has_published) {
+  durable_shard shard{alone};
+  const claim_shape transient{.clean_start = true, .expiry = 0};
+  shard(claim(on(1), transient));
+  shard(claim(on(2), transient));
+  release_command left{"c", on(1), 1, nullptr, 0, {}};
+  left.left_publications = true;
+  shard(left);
+  BOOST_TEST(shard.effects.grants.back().former.size() == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(a_former_owner_outlives_its_session_until_it_is_settled) {
+  const claim_shape transient{.clean_start = true, .expiry = 0};
+  durable_shard before{alone};
+  before(claim(on(1), transient));
+  before(release_command{"c", on(1), 1, nullptr, 0, {}, true});
+  BOOST_TEST(before.state.session_count() == 0U);
+  before.snapshot();
+  const auto shard = before.started_again();
+  const auto visit = [&](client_ref who) {
+    (*shard)(claim(who, transient));
+    const auto grant = shard->effects.grants.back();
+    (*shard)(release_command{"c", who, grant.epoch, nullptr, 0, {}});
+    return grant.former;
+  };
+  BOOST_TEST((visit(on(2)) == std::vector{on(1)}));
+  BOOST_TEST(visit(on(1, 1, 10)).empty()); // its node keeps the order
+  BOOST_TEST((visit(on(3)) == std::vector{on(1)}));
+  (*shard)(settled_command{on(1, 1, 10)});
+  BOOST_TEST(visit(on(3)).size() == 1U);
+  (*shard)(settled_command{on(1)});
+  BOOST_TEST(visit(on(3)).empty());
+}
+
+BOOST_AUTO_TEST_CASE(former_owners_are_of_one_client_and_of_lives_that_go_on) {
+  const time_point now{1h};
+  former_owners all;
+  all.add("c", on(1), now);
+  all.add("c", on(2), now);
+  BOOST_TEST(all.before("d", on(3), now).empty());
+  all.end_before(life_of(1, 1));
+  BOOST_TEST(all.before("c", on(3), now).size() == 2U);
+  all.end_before(life_of(1, 2));
+  BOOST_TEST((all.before("c", on(3), now) == std::vector{on(2)}));
+  for (std::size_t i = 0; i < former_owners::most; ++i)
+    all.add("d", on(1, 2), now);
+  BOOST_TEST(all.all().size() == former_owners::most);
+  BOOST_TEST(all.before("c", on(3), now).empty());
+}
+
+BOOST_AUTO_TEST_CASE(lives_are_told_apart_when_their_count_begins_again) {
+  const auto last = life_of(7, (1U << life_bits) - 1);
+  BOOST_TEST(is_before(last, next_life(last)));
+  BOOST_TEST(!is_before(next_life(last), last));
+  BOOST_TEST(node_of(next_life(last)) == 7U);
+  BOOST_TEST(!is_before(last, last));
+  BOOST_TEST(!is_before(life_of(6, 1), life_of(7, 2)));
+}
+
+BOOST_AUTO_TEST_CASE(who_was_there_when_the_disk_was_read_may_have_gone) {
+  durable_shard before{alone};
+  before(claim(on(1)));
+  before.snapshot();
+  const auto shard = before.started_again();
+  (*shard)(release(on(1), 1)); // the disk does not know it yet
+  shard->disk_is_slow = true;
+  const command ended = node_ended_command{life_of(1, 2), {}};
+  row_wants page;
+  shard->state.want(ended, shard->now, page);
+  BOOST_TEST(page.owned.has_value());
+  shard->reads.emplace_back(page);
+  shard->find_next();
+  shard->flush();
+  shard->write_next();
+  for (int i = 0; i < 5; ++i)
+    shard->give_memory_back();
+  shard->answer_next();
+  row_wants rows;
+  shard->state.want(ended, shard->now, rows);
+  BOOST_TEST(rows.empty());
+}
+
+BOOST_AUTO_TEST_SUITE_END()
