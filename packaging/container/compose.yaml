@@ -8,7 +8,7 @@
 services:
   troupe:
     image: troupe
-    restart: on-failure
+    restart: unless-stopped
     ports:
       - "1883:1883"
       - "127.0.0.1:18083:18083" # dashboard, API and /metrics, for this machine

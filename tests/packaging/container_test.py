@@ -87,6 +87,7 @@ class Image(InFolder):
     def test_compose_starts_it_with_a_file_of_users(self) -> None:
         told = yaml.safe_load((IMAGE / "compose.yaml").read_text())
         service = told["services"]["troupe"]
+        self.assertEqual("unless-stopped", service["restart"])
         self.assertEqual({"data"}, set(told["volumes"]))
         mounts = dict(x.split(":")[:2][::-1] for x in service["volumes"])
         self.assertEqual({instruction("VOLUME"): "data",
