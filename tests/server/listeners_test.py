@@ -323,6 +323,9 @@ level = "warning"
             old.send(0x82, b"\0\1\0" + string("x") + b"\2")
             return old.expect(SUBACK)[-1]
         wait_until(lambda: granted() == 1, "it is not reloaded")
+        # A reload applies the log's settings after those of the reactors.
+        wait_until(lambda: self.broker.ask("log", "level")["level"] == "warning",
+                   "the log keeps its level")
         # Too large to be kept; a topic as any other.
         old.publish_acked("kept", b"more than ten bytes", retain=True)
         self.assertGreaterEqual(old.publish_acked("$delayed/1/x"), 0x80)
