@@ -197,7 +197,7 @@ void shard_actor::flush() {
   storage_->early().flushed(shard_, changed.size());
   storage_->state().write(shard_, applied_, std::move(changed));
   if (applied_ == flushed_ && applied_ != 0)
-    stored_ = applied_ - 1; // until it is told once more
+    stored_ = std::min(stored_, applied_ - 1); // until it is told once more
   flushed_ = applied_;
   unflushed_bytes_ = 0;
   flush_at_ = here().now();

@@ -1,5 +1,7 @@
-// Short stories of QoS 2 that a crash ends, at each of their moments in turn.
+// Short stories of QoS 2 that a crash ends, at each of their moments in turn,
+// and one in which the state database stalls.
 
+#include "actors/shards/shard_actor.hpp"
 #include "tests/simulator/client.hpp"
 #include "tests/simulator/machine.hpp"
 
@@ -57,10 +59,24 @@ public:
       bool worked = writer.pump();
       worked |= reader.pump();
       worked |= machine_.turn(0);
+      if (state_stalls)
+        flush();
       for (const auto which : troupe::actors::node_storage::all_work)
-        worked |= machine_.step(which);
+        if (which != work::state || !state_stalls)
+          worked |= machine_.step(which);
       idle = worked ? -1 : idle;
     }
+  }
+  void advance(std::chrono::milliseconds time) {
+    const auto target = machine_.elapsed() + time;
+    while (machine_.elapsed() < target) {
+      machine_.pass(target - machine_.elapsed());
+      settle();
+    }
+  }
+  void come(client& x) {
+    ++seen_.now;
+    x.connect(machine_.attach(0), false, {});
   }
   /// Both come back to the next life of the node.
   /// @param reads  the reader has what was sent to it before.
@@ -88,9 +104,9 @@ public:
 private:
   using work = troupe::actors::node_storage::work;
 
-  void come(client& x) {
-    ++seen_.now;
-    x.connect(machine_.attach(0), false, {});
+  void flush() {
+    for (auto* shard : machine_.node().shared().shard_actors)
+      shard->flush();
   }
 
   random_source random_{1};
@@ -100,6 +116,9 @@ private:
   unsigned steps_ = 0;
 
 public:
+  /// The state database writes nothing, and the shards flush after each turn,
+  /// as a leader may do at any time to send a snapshot.
+  bool state_stalls = false;
   client writer{seen_, notes_, {.id = "writer", .expiry = 3'600}};
   client reader{seen_, notes_, {.id = "reader", .expiry = 3'600}};
 };
@@ -161,6 +180,42 @@ BOOST_AUTO_TEST_CASE(what_was_under_way_is_completed_after_two_crashes) {
     on.crash(true);
     on.unsubscribe("t/1"); // before the node has read what it had sent
   });
+}
+
+/// Cleaning changes rows without a log entry, so a shard can flush twice at one
+/// index. The second flush must not count earlier rows as written.
+BOOST_AUTO_TEST_CASE(a_session_stays_in_memory_while_its_write_is_stalled) {
+  stage on;
+  const auto publish_to_all_shards = [&] {
+    for (int i = 0; i < 12; ++i) {
+      on.publish("t/" + std::to_string(i));
+      on.settle();
+    }
+  };
+  on.subscribe("t/+");
+  on.settle();
+  on.reader.be_slow(true);
+  publish_to_all_shards();
+  on.advance(2s);
+
+  // The acknowledged messages are cleaned after the session has changed.
+  on.state_stalls = true;
+  on.reader.be_slow(false);
+  on.subscribe("u");
+  on.settle();
+  on.reader.cut(0, true);
+  on.settle();
+  for (int i = 0; i < 6; ++i) {
+    publish_to_all_shards();
+    on.advance(500ms);
+  }
+  on.come(on.reader);
+  on.settle();
+
+  on.state_stalls = false;
+  on.publish("u");
+  on.advance(2s);
+  BOOST_TEST(on.wrong() == "");
 }
 
 BOOST_AUTO_TEST_SUITE_END()
