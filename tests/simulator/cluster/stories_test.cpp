@@ -158,16 +158,20 @@ void a_node_is_cut_off(stage& on) {
 void a_release_is_logged_twice(stage& on) {
   const auto leader = on.one_of(nodes::count);
   auto& client = on.add({.id = "client", .expiry = 3'600});
-  on.lead(leader, "client");
-  on.come(client, leader);
-  client.subscribe("t", qos::at_least_once, retain_handling::do_not_send);
-  on.advance(1s);
-  for (std::uint32_t i = 0; i < nodes::count; ++i)
-    if (i != leader)
-      on.stall_log(i, 1'200ms);
-  client.cut(0, true);
-  on.expect("the leader logs the release twice",
-            [&] { return on.situations().repeated_releases != 0; });
+  const auto repeated = [&] { return on.situations().repeated_releases != 0; };
+  // The leader may step down first, since its followers do not answer.
+  for (int attempt = 0; attempt < 10 && !repeated(); ++attempt) {
+    on.lead(leader, "client");
+    on.come(client, leader);
+    client.subscribe("t", qos::at_least_once, retain_handling::do_not_send);
+    on.advance(milliseconds{100 + on.one_of(1'000)});
+    for (std::uint32_t i = 0; i < nodes::count; ++i)
+      if (i != leader)
+        on.stall_log(i, 1'100ms);
+    client.cut(0, true);
+    on.advance(3s);
+  }
+  on.expect("the leader logs a release twice", repeated);
   on.end(leader);
 }
 
