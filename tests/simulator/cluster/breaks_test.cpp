@@ -61,7 +61,7 @@ void finds(rule what, std::initializer_list<const char*> expected,
 
 BOOST_AUTO_TEST_CASE(a_leader_whose_own_disk_is_enough_is_noticed) {
   finds(cluster_options{.nodes = {.acts_early = early::leader}},
-        {"I", "node", "replicas", "session"});
+        {"I", "node", "replicas", "session"}, 4);
 }
 
 BOOST_AUTO_TEST_CASE(applying_before_the_commit_is_noticed) {
@@ -72,25 +72,25 @@ BOOST_AUTO_TEST_CASE(applying_before_the_commit_is_noticed) {
 BOOST_AUTO_TEST_CASE(an_acknowledgement_before_a_majority_has_it_is_noticed) {
   finds({.disk_faults = true,
          .nodes = {.acts_early = early::leader, .faulty_nodes = 1}},
-        {"I", "replicas"});
+        {"I", "replicas"}, 2);
 }
 
 BOOST_AUTO_TEST_CASE(a_node_that_does_not_wait_for_its_own_disk_is_noticed) {
   finds({.disk_faults = true,
          .nodes = {.before_sync = unsynced::reported, .faulty_nodes = 1}},
-        {"I", "node", "replicas"});
+        {"I", "node", "replicas"}, 3);
 }
 
 BOOST_AUTO_TEST_CASE(a_reply_before_the_fsync_is_noticed) {
   finds({.disk_faults = true,
          .nodes = {.before_sync = unsynced::replied, .faulty_nodes = 2}},
-        {"I", "node", "replicas"});
+        {"I", "node", "replicas"}, 4);
 }
 
 BOOST_AUTO_TEST_CASE(applying_before_the_fsync_is_noticed) {
   finds({.disk_faults = true,
          .nodes = {.before_sync = unsynced::applied, .faulty_nodes = 2}},
-        {"I", "node", "replicas"});
+        {"node: shard"}, 3);
 }
 
 BOOST_AUTO_TEST_CASE(a_proposal_that_counts_twice_is_noticed) {

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <fstream>
 #include <iterator>
+#include <stdexcept>
 #include <variant>
 
 namespace troupe::simulator {
@@ -95,6 +96,10 @@ nodes::member::make_log(actors::log_parts&& parts) {
     how.kept_bytes = all.kept_bytes_;
     how.state_part_bytes = 4'000;
     how.node_timeout = all.shape_.node_timeout;
+    how.on_failure = [this](std::string_view what) {
+      if (!crashing) // a destructor may be crashing it after the first failure
+        throw std::runtime_error("Raft ends the node: " + std::string{what});
+    };
     its = std::make_unique<cluster::members::replicas>(parts.on, how, *this);
   }
   const bool acts_early = all.shape_.acts_early != nodes_shape::early::none
@@ -103,12 +108,14 @@ nodes::member::make_log(actors::log_parts&& parts) {
                      acts_early, by = its.get(),
                      next = std::move(parts.committed)](
                       shard::log_index index, const shard::entry_ptr& entry) {
-    // What begins a term is no entry of anybody's, and has no time.
-    const bool empty = entry->from == shard::node_life::alone;
-    all.agreed_.applied(id_of(number), shard, index,
-                        empty ? "" : shard::encode_entry(*entry, times));
-    if (!acts_early) // else Raft does not know the entry's term yet
-      count_situations(shard, index, *entry, *by->raft(shard));
+    if (!crashing) {
+      // What begins a term is no entry of anybody's, and has no time.
+      const bool empty = entry->from == shard::node_life::alone;
+      all.agreed_.applied(id_of(number), shard, index,
+                          empty ? "" : shard::encode_entry(*entry, times));
+      if (!acts_early) // else Raft does not know the entry's term yet
+        count_situations(shard, index, *entry, *by->raft(shard));
+    }
     next(index, entry);
   };
   if (!acts_early)
@@ -128,7 +135,7 @@ nodes::member::make_log(actors::log_parts&& parts) {
 }
 
 void nodes::member::process_ended() {
-  held = false;
+  held = crashing = false;
   replicas.clear();
   stalled_until.clear();
   unsent.clear();
@@ -158,6 +165,10 @@ void nodes::member::report_unsynced_writes() {
       auto& actor = *on->node().shared().shard_actors[shard];
       actor.appended(0);
       actor.appended(log->last_index());
+      if (has_fault(unsynced::applied)) { // the state outruns the log
+        actor.flush();
+        actor.disk().state().sync_soon();
+      }
     }
 }
 
@@ -214,6 +225,7 @@ void nodes::start(std::uint32_t node) {
 
 void nodes::crash(std::uint32_t node, bool refuses) {
   network_.node_ends(node, refuses);
+  members_[node]->crashing = true;
   members_[node]->on->crash();
   members_[node]->process_ended();
 }

@@ -157,6 +157,9 @@ private:
     std::int64_t left = 0; ///< nanoseconds that its clock has yet to show
     bool held = false;
     bool given_up = false;
+    /// The power is off, and the node only runs to free its memory. Its writes
+    /// seem to succeed, so the entries that it commits now do not count.
+    bool crashing = false;
     std::map<actors::node_storage::work, std::chrono::milliseconds>
       stalled_until;
     /// With `unsynced::applied`, the messages that wait for the next sync.

@@ -190,6 +190,12 @@ void cluster_run::trouble_disks() {
     ++result_.stalls;
     nodes_.stall(
       node, log ? node_storage::work::log : node_storage::work::state, time);
+    if (chance(20)) { // the power fails before the stall is over
+      for (int i = 0; i < 10; ++i)
+        crowd_.act();
+      advance(time / 2);
+      restart_after_crash(node);
+    }
   } else if (what < 85) {
     note("the power of " + name + " will fail");
     nodes_.on(node).fail_at_next_sync();
