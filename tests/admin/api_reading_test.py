@@ -170,7 +170,9 @@ class Reading(unittest.TestCase):
                 Api(broker, administrator(broker, "other")) as other:
             for page in (1, 1, 2):
                 loop.get(f"/clients?page={page}")
+            began = time.monotonic()
             status, answer, headers = loop.ask("GET", "/clients")
+            self.assertGreaterEqual(time.monotonic() - began, 0.1)
             self.assertEqual((429, "TOO_MANY_REQUESTS"), (status, answer["code"]))
             self.assertIn("http.client_list_rate_limit", answer["message"])
             self.assertIn(int(headers["Retry-After"]), range(1_000, 1_201))

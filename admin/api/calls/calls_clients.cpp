@@ -8,6 +8,8 @@
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/json.hpp>
 
 #include <algorithm>
@@ -252,22 +254,35 @@ std::optional<api_result> gather_clients(api_server& api,
   return std::move(all).page();
 }
 
+/// Answers 429 after a pause. A loop that ignores `Retry-After` would otherwise
+/// keep a core busy with refusals.
+void refuse_page(api_server& api, std::chrono::seconds wait,
+                 const http_reply& to) {
+  constexpr std::chrono::milliseconds pause{100};
+  const auto seconds = std::to_string(wait.count());
+  auto refusal = api_result::failure(
+    429, "TOO_MANY_REQUESTS",
+    "this caller has requested more pages of clients than "
+    "http.client_list_rate_limit allows; try again in "
+      + seconds + " s, and request fewer pages with a larger limit");
+  refusal.headers.emplace_back("Retry-After", seconds);
+  const auto timer =
+    std::make_shared<boost::asio::steady_timer>(api.io(), pause);
+  timer->async_wait([timer, to, answer = to_http(std::move(refusal))](
+                      const boost::system::error_code& error) mutable {
+    if (!error)
+      to(std::move(answer));
+  });
+}
+
 /// A page takes time on each reactor, so an unlimited loop over pages would
 /// raise the latency of MQTT messages. A lookup by `clientid` takes no search.
 void list_clients(api_server& api, api_request&& request,
                   const http_reply& to) {
   if (!request.has("clientid"))
     if (const auto wait = api.client_list_limit().take(
-          request.who, std::chrono::steady_clock::now())) {
-      const auto seconds = std::to_string(wait->count());
-      auto refusal = api_result::failure(
-        429, "TOO_MANY_REQUESTS",
-        "this caller has requested more pages of clients than "
-        "http.client_list_rate_limit allows; try again in "
-          + seconds + " s, and request fewer pages with a larger limit");
-      refusal.headers.emplace_back("Retry-After", seconds);
-      return to(to_http(std::move(refusal)));
-    }
+          request.who, std::chrono::steady_clock::now()))
+      return refuse_page(api, *wait, to);
   api.after(gather_clients, std::move(request), to, {});
 }
 
