@@ -2,6 +2,7 @@ include(http/files.cmake)
 troupe_library(dashboard SOURCES ${dashboard})
 
 troupe_library(admin DEPENDS troupe::server troupe::dashboard Boost::url)
+troupe_optimize(troupe_admin 2)
 # These batches are small, so that a change of the API is built quickly.
 troupe_batch(troupe_admin api/api_callers.cpp api/api_document.cpp api/api_keys.cpp
   api/api_input.cpp api/api_path.cpp api/api_request.cpp api/api_scopes.cpp

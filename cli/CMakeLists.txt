@@ -1,4 +1,5 @@
 troupe_library(cli DEPENDS troupe::admin)
+troupe_optimize(troupe_cli 1)
 troupe_batch(troupe_cli config_commands.cpp data_commands.cpp import/erlang_terms.cpp
   completion.cpp import/import_draft.cpp import/emqx_import.cpp
   import/emqx_listeners.cpp import/import_files.cpp import/mosquitto_rules.cpp
@@ -19,9 +20,13 @@ add_custom_target(troupe_version_text BYPRODUCTS ${version}
 # The main function and the sources that use CLI11. A test links them too.
 add_library(troupe_main OBJECT ${version})
 target_link_libraries(troupe_main PUBLIC troupe::cli)
+troupe_optimize(troupe_main 2)
 troupe_batch(troupe_main command_tree.cpp ctl_client.cpp import/import_commands.cpp
   certs_commands.cpp main.cpp self_description.cpp)
 troupe_batch(troupe_main passwd_commands.cpp)
 
 add_executable(troupe)
-target_link_libraries(troupe PRIVATE troupe_main)
+# The linker keeps the first copy of an inline function, so the fully optimized
+# libraries come first.
+target_link_libraries(troupe PRIVATE troupe::actors troupe::actor_logic troupe::shard
+  troupe::protocol troupe::net troupe::storage troupe::sinks troupe_main)

@@ -4,7 +4,10 @@
 # troupe_batch(<target> a.cpp b.cpp ...)
 #   Compiles the sources as one translation unit, so that the headers that they
 #   share are parsed once. See "Batches" in docs/contributing.md.
-# troupe_schemas(<target> a.capnp ...)
+# troupe_optimize(<target> <level>)
+#   Lowers the optimization of code off the path of MQTT messages, for a shorter
+#   build. It applies to the optimized build only.
+# troupe_schemas(<library> a.capnp ...)
 #   Makes a library of the code that Cap'n Proto generates.
 
 add_library(troupe_options INTERFACE)
@@ -34,6 +37,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     -Wno-null-dereference -Wno-restrict -Wno-maybe-uninitialized)
   # This warning takes the sources of a batch for headers.
   target_compile_options(troupe_options INTERFACE -Wno-subobject-linkage)
+  # The compiler does not collect its garbage below 1 GiB, which few batches reach.
+  target_compile_options(troupe_options INTERFACE --param=ggc-min-heapsize=1048576)
 endif()
 
 function(troupe_library name)
@@ -55,6 +60,10 @@ function(troupe_batch target first)
   set(batch ${CMAKE_CURRENT_BINARY_DIR}/${name}.batch.cpp)
   file(CONFIGURE OUTPUT ${batch} CONTENT "${includes}")
   target_sources(${target} PRIVATE ${batch})
+endfunction()
+
+function(troupe_optimize target level)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O${level}>)
 endfunction()
 
 add_custom_target(generated_headers) # what the linter needs of a build

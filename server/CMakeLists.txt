@@ -2,6 +2,7 @@ find_package(spdlog REQUIRED)
 
 troupe_library(server DEPENDS troupe::config troupe::auth troupe::actors troupe::links
   troupe::sinks spdlog::spdlog)
+troupe_optimize(troupe_server 1)
 troupe_batch(troupe_server access/access.cpp access/access_warnings.cpp access/bans.cpp
   access/password_hasher.cpp access/shared_access.cpp access/shared_rules.cpp broker.cpp
   health.cpp monitoring/log.cpp monitoring/log_file.cpp monitoring/log_followers.cpp
