@@ -4,7 +4,7 @@ find_program(TROUPE_NODE NAMES node nodejs)
 
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 set(with_broker Python3::Interpreter ${here}/with_broker.py)
-set(left_out Python3::Interpreter -c "exit(print(__import__('sys').argv[1]) or 77)")
+set(left_out Python3::Interpreter -c "import sys\nprint(sys.argv[1])\nsys.exit(77)")
 
 # client_test(<name> COMMAND ...): left out, with exit code 77 and a reason,
 # where the client library is not installed.
