@@ -8,7 +8,9 @@ includes has changed. The sources of a batch that need a check are read together
 without the rest of their batch.
 
 The static analyzer follows the paths through functions only in sources that
-are named or chosen by --since: through all of them it takes hours.
+are named or chosen by --since: through all of them it takes hours. A change
+of more than ANALYZED_MAX sources, such as a move of folders, therefore gets the
+check that all sources get.
 """
 
 import argparse
@@ -27,6 +29,7 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 # The commands are GCC's; clang knows neither all of its warnings nor these.
 EXTRA = ["--extra-arg=-Wno-unknown-warning-option", "--quiet"]
+ANALYZED_MAX = 200
 ONLY_GCC = ("-mmemset-strategy=", "-mmemcpy-strategy=", "-fno-ipa-", "--param=")
 
 
@@ -158,9 +161,6 @@ def main() -> int:
 
     version = subprocess.run(["clang-tidy", "--version"], check=True,
                              stdout=subprocess.PIPE).stdout
-    analyzes = bool(args.since or args.files)
-    seed = (version + (ROOT / ".clang-tidy").read_bytes() + repr(EXTRA).encode()
-            + (b"analyzed" if analyzes else b""))
     passed = ROOT / "build" / "lint" / "passed"
     passed.mkdir(parents=True, exist_ok=True)
 
@@ -173,6 +173,9 @@ def main() -> int:
         if not wanted:
             print(f"lint: no source has changed since {args.since}")
             return 0
+    analyzes = 0 < len(wanted) <= ANALYZED_MAX
+    seed = (version + (ROOT / ".clang-tidy").read_bytes() + repr(EXTRA).encode()
+            + (b"analyzed" if analyzes else b""))
     work, unchanged = {}, 0
     for flags, sources in batches:
         for file in sources:
