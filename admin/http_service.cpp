@@ -48,7 +48,7 @@ void http_service::start(const std::vector<api_key>& of_file,
                          const actors::mqtt_options& mqtt) {
   api_.start(of_file, mqtt);
   monitor_.emplace(broker_.node());
-  server::sample();
+  sample();
   server_.start();
   thread_ = std::thread([this] {
     // In the real-time class of a broker, reactors would wait for each answer.
@@ -85,7 +85,7 @@ void http_service::sample() {
   timer_.expires_at(time_point_cast<monitor::step>(now) + monitor::step{1});
   timer_.async_wait([this](const boost::system::error_code& error) {
     if (!error)
-      server::sample();
+      sample();
   });
 }
 

@@ -182,6 +182,10 @@ class Reading(unittest.TestCase):
             paths = other.get("/openapi.json")["paths"]
             self.assertIn("429", paths["/clients"]["get"]["responses"])
 
+    def test_the_monitor_takes_a_sample_every_ten_seconds(self):
+        samples = wait_until(lambda: self.api.get("/monitor?latest=60"), "no sample", 15)
+        self.assertEqual(0, samples[0]["time_stamp"] % 10_000)
+
     def test_a_script_gets_many_pages_of_clients_by_default(self):
         for page in range(1, 501):
             self.api.get(f"/clients?page={page}")
