@@ -52,11 +52,13 @@ def included_by(file: pathlib.Path) -> list[pathlib.Path]:
             for folder in (ROOT, file.parent) if (folder / name).is_file()]
 
 
-def dependencies_of(source: pathlib.Path) -> list[pathlib.Path]:
+def dependencies_of(source: pathlib.Path) -> set[pathlib.Path]:
     """The source and all files of this repository that it includes."""
-    found = [source]
-    for file in found:
-        found += [header for header in included_by(file) if header not in found]
+    found, pending = {source}, [source]
+    while pending:
+        new = set(included_by(pending.pop())) - found
+        found |= new
+        pending += new
     return found
 
 
@@ -93,7 +95,7 @@ def changed_since(commit: str) -> set[pathlib.Path]:
 
 
 def sources_for(changed: set[pathlib.Path],
-                includes: dict[pathlib.Path, list[pathlib.Path]]
+                includes: dict[pathlib.Path, set[pathlib.Path]]
                 ) -> set[pathlib.Path]:
     """Sources that show each changed file to the linter once: itself, or for a
     header its own source, or else the first that includes it."""
@@ -106,10 +108,10 @@ def sources_for(changed: set[pathlib.Path],
     return chosen
 
 
-def digest(seed: bytes, flags: list[str], files: list[pathlib.Path]) -> str:
+def digest(seed: bytes, flags: list[str], files: set[pathlib.Path]) -> str:
     sum_ = hashlib.sha256(seed)
     sum_.update(repr(flags).encode())
-    for file in sorted(set(files)):
+    for file in sorted(files):
         sum_.update(str(file.relative_to(ROOT)).encode() + b"\0")
         sum_.update(file.read_bytes() if file.exists() else b"gone")
     return sum_.hexdigest()
@@ -179,10 +181,10 @@ def main() -> int:
     work, unchanged = {}, 0
     for flags, sources in batches:
         for file in sources:
-            files = dependencies[file]
-            if wanted and not wanted.intersection([file] if args.since else files):
+            inputs = dependencies[file]
+            if wanted and not wanted.intersection([file] if args.since else inputs):
                 continue
-            stamp = passed / digest(seed, flags, files)
+            stamp = passed / digest(seed, flags, inputs)
             if stamp.exists():
                 stamp.touch()
                 unchanged += 1
