@@ -4,10 +4,12 @@ troupe_library(dashboard SOURCES ${dashboard})
 troupe_library(admin DEPENDS troupe::server troupe::dashboard Boost::url)
 troupe_optimize(troupe_admin 2)
 # These batches are small, so that a change of the API is built quickly.
-troupe_batch(troupe_admin api/api_callers.cpp api/api_document.cpp api/api_keys.cpp
-  api/api_input.cpp api/api_path.cpp api/api_request.cpp api/api_scopes.cpp
-  api/api_subjects.cpp api/audit_log.cpp api/people.cpp api/prometheus_page.cpp
-  api/zip_archive.cpp http/dashboard_file.cpp http/dashboard_folder.cpp)
+troupe_batch(troupe_admin api/api_callers.cpp api/api_document.cpp
+  api/api_input.cpp api/api_path.cpp api/api_request.cpp api/api_subjects.cpp
+  api/prometheus_page.cpp api/zip_archive.cpp http/dashboard_file.cpp
+  http/dashboard_folder.cpp)
+troupe_batch(troupe_admin operations/api_keys.cpp operations/api_scopes.cpp
+  operations/audit_log.cpp operations/people.cpp)
 troupe_batch(troupe_admin api/all_nodes.cpp api/api_server.cpp api/monitor.cpp
   api/setting_changes.cpp api/trace_plans.cpp api/troubles.cpp)
 troupe_batch(troupe_admin api/device_asker.cpp api/group_consumers.cpp

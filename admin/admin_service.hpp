@@ -1,9 +1,9 @@
 #pragma once
 // The operators' interfaces of a running broker: HTTP and `troupe ctl`.
 
-#include "admin/api/api_keys.hpp"
 #include "admin/ctl/ctl_answers.hpp"
 #include "admin/ctl/ctl_server.hpp"
+#include "admin/operations/api_keys.hpp"
 #include "server/operator_interfaces.hpp"
 
 #include <memory>

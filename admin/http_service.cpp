@@ -1,7 +1,7 @@
 #include "admin/http_service.hpp"
 
-#include "admin/api/api_keys.hpp"
-#include "admin/api/audit_log.hpp"
+#include "admin/operations/api_keys.hpp"
+#include "admin/operations/audit_log.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/settings/shared_settings.hpp"

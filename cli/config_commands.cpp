@@ -1,7 +1,7 @@
 #include "cli/config_commands.hpp"
 
-#include "admin/api/api_keys.hpp"
 #include "admin/ctl/ctl_settings.hpp"
+#include "admin/operations/api_keys.hpp"
 #include "net/tls_context.hpp"
 #include "server/process/exit_codes.hpp"
 #include "server/process/user_eyes.hpp"

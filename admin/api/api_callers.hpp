@@ -2,8 +2,8 @@
 // Who asks the HTTP API, and what they may.
 
 #include "admin/api/api_call.hpp"
-#include "admin/api/api_keys.hpp"
-#include "admin/api/people.hpp"
+#include "admin/operations/api_keys.hpp"
+#include "admin/operations/people.hpp"
 
 #include <optional>
 #include <string_view>

@@ -2,8 +2,8 @@
 
 #include "actors/observation/trace_event.hpp"
 #include "admin/admin_service.hpp"
-#include "admin/api/audit_log.hpp"
 #include "admin/http_service.hpp"
+#include "admin/operations/audit_log.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"

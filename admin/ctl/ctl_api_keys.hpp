@@ -1,8 +1,8 @@
 #pragma once
 // `troupe ctl`: keys of the HTTP API.
 
-#include "admin/api/api_keys.hpp"
 #include "admin/ctl/ctl_commands.hpp"
+#include "admin/operations/api_keys.hpp"
 
 #include <functional>
 

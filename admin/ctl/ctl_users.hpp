@@ -1,8 +1,8 @@
 #pragma once
 // `troupe ctl`: people who log in to the dashboard.
 
-#include "admin/api/people.hpp"
 #include "admin/ctl/ctl_commands.hpp"
+#include "admin/operations/people.hpp"
 
 #include <functional>
 

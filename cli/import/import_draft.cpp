@@ -1,6 +1,6 @@
 #include "cli/import/import_draft.hpp"
 
-#include "admin/api/api_keys.hpp"
+#include "admin/operations/api_keys.hpp"
 #include "auth/acl.hpp"
 #include "auth/user_file.hpp"
 #include "base/text_file.hpp"

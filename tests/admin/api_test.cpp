@@ -1,9 +1,9 @@
 // How calls of the HTTP API are found, checked and described, without sockets.
 #include "admin/api/api_document.hpp"
 #include "admin/api/api_input.hpp"
-#include "admin/api/api_keys.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/caller_rate_limit.hpp"
+#include "admin/operations/api_keys.hpp"
 #include "config/sections.hpp"
 #include "server/monitoring/refused_logins.hpp"
 

@@ -2,9 +2,9 @@
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_server.hpp"
-#include "admin/api/audit_log.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/setting_changes.hpp"
+#include "admin/operations/audit_log.hpp"
 #include "config/text.hpp"
 #include "server/broker.hpp"
 #include "server/settings/shared_settings.hpp"

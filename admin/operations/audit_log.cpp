@@ -1,4 +1,4 @@
-#include "admin/api/audit_log.hpp"
+#include "admin/operations/audit_log.hpp"
 
 #include "base/text_file.hpp"
 #include "base/whole_file.hpp"

@@ -2,7 +2,7 @@
 // Keys that programs use the HTTP API with.
 
 #include "admin/api/api_request.hpp"
-#include "admin/api/api_scopes.hpp"
+#include "admin/operations/api_scopes.hpp"
 #include "base/token_bucket.hpp"
 #include "config/sections.hpp"
 

@@ -1,4 +1,4 @@
-#include "admin/api/api_keys.hpp"
+#include "admin/operations/api_keys.hpp"
 
 #include "base/secrets.hpp"
 #include "base/text_file.hpp"

@@ -1,4 +1,4 @@
-#include "admin/api/api_scopes.hpp"
+#include "admin/operations/api_scopes.hpp"
 
 #include "config/text.hpp"
 #include "server/text/text.hpp"

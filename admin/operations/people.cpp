@@ -1,4 +1,4 @@
-#include "admin/api/people.hpp"
+#include "admin/operations/people.hpp"
 
 #include "auth/password_hash.hpp"
 #include "base/secrets.hpp"
