@@ -1,6 +1,6 @@
 #pragma once
 // Rules about publishing and subscribing. Their file is described in
-// docs/security.md.
+// docs/operating/security.md.
 
 #include "auth/address.hpp"
 #include "auth/authorizer.hpp"

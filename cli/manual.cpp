@@ -242,7 +242,7 @@ std::string configuration_manual(std::string_view page) {
   }
   return made
          + ".SH \"SEE ALSO\"\n.BR troupe (1)\n.PP\n"
-           "Documents such as docs/security.md are in "
+           "Documents such as docs/operating/security.md are in "
            "\\fI/usr/share/doc/troupe\\fR.\n";
 }
 

@@ -12,7 +12,7 @@ std::string command_manual(const command_node& of);
 
 /// troupe.toml(5), from the page that `troupe config docs` prints: headings,
 /// paragraphs, numbered lists and tables of it become those of man(7).
-/// @param page  Markdown as docs/configuration.md has it
+/// @param page  Markdown as docs/reference/configuration.md has it
 std::string configuration_manual(std::string_view page);
 
 } // namespace troupe::cli

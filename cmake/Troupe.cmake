@@ -3,7 +3,7 @@
 #   Each of SOURCES is compiled alone; most sources are added by troupe_batch.
 # troupe_batch(<target> a.cpp b.cpp ...)
 #   Compiles the sources as one translation unit, so that the headers that they
-#   share are parsed once. See "Batches" in docs/contributing.md.
+#   share are parsed once. See "Batches" in docs/internals/contributing.md.
 # troupe_optimize(<target> <level>)
 #   Lowers the optimization of code off the path of MQTT messages, for a shorter
 #   build. It applies to the optimized build only.

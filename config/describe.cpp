@@ -25,7 +25,7 @@ come from these places, the later ones overriding the earlier:
 All sources are checked as a whole before the broker starts, and everything that
 is wrong is reported at once. In the environment and with `--set`, values are
 written without quotes. The file may also have [rules and
-connectors](rules.md#in-the-configuration-file).
+connectors](../concepts/rules.md#in-the-configuration-file).
 
 | type | written |
 |---|---|

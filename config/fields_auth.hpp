@@ -11,7 +11,7 @@ template <>
 inline constexpr std::string_view about<auth> =
   "Which clients may connect. The sources below are asked in turn: "
   "certificates, then the file of users; the first that knows a client "
-  "decides. See docs/security.md.";
+  "decides. See docs/operating/security.md.";
 
 template <>
 inline const auto fields<auth> = field_list{
@@ -108,7 +108,8 @@ inline const auto fields<auth_guard> = field_list{
 
 template <>
 inline constexpr std::string_view about<auth_acl> =
-  "Which clients may publish and subscribe to which topics. docs/security.md "
+  "Which clients may publish and subscribe to which topics. "
+  "docs/operating/security.md "
   "describes the file. Without one everything is allowed.";
 
 template <>

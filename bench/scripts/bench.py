@@ -5,7 +5,7 @@ Each row of the table is a load of troupe-bench. It runs several rounds; in a
 round each broker gets a process of its own, one after the other, and the order
 changes from round to round. What counts is the median of the rounds.
 
-A run writes docs/benchmarks.md, and its raw rounds to build/bench/benchmarks.json.
+A run writes docs/reference/benchmarks.md, and its raw rounds to build/bench/benchmarks.json.
 With --only the other rows stay as the document has them. With --quick
 nothing is written but the table on the terminal. `durable` runs the rows about
 what Troupe keeps on disk instead, `doors` those about TLS, WebSocket and access
@@ -305,7 +305,7 @@ def main() -> int:
                         help="where troupe and troupe-bench are")
     parser.add_argument("--output", type=pathlib.Path, metavar="DIR",
                         help="for benchmarks.md and benchmarks.json, instead "
-                        "of docs/ and build/bench/")
+                        "of docs/reference/ and build/bench/")
     args = parser.parse_args()
     known = {None: rows, "durable": durable_rows, "cluster": cluster_rows,
              "http": http_rows, "rules": rules_rows,
@@ -327,7 +327,7 @@ def main() -> int:
     stored: dict[str, typing.Any] = {
               "machine": describe_machine(programs),
               "times": shlex.join(times), "rows": {}}
-    target = args.output or (None if args.quick else ROOT / "docs")
+    target = args.output or (None if args.quick else ROOT / "docs/reference")
     raw_folder = args.output or RAW_ROUNDS
     kept = {row.name: row for row in known if args.only or row not in chosen}
     if target:

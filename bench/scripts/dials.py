@@ -3,7 +3,7 @@
 
 For each dial the same load runs against two values of it; printed are the
 generator's figures and the counters that the dial moves, each per delivery or
-per turn. Writes docs/dials.md.
+per turn. Writes docs/reference/tuning.md.
 """
 
 import argparse
@@ -149,7 +149,7 @@ def main():
             print(dial, row, flush=True)
         lines.append("")
     if not arguments.only:
-        (ROOT / "docs/dials.md").write_text("\n".join(lines))
+        (ROOT / "docs/reference/tuning.md").write_text("\n".join(lines))
     return 0
 
 

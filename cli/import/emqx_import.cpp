@@ -23,12 +23,12 @@ struct reason {
 
 constexpr std::string_view no_rules =
   "rules and connections to other systems are not taken over: the same "
-  "sections work when they are written as TOML, see docs/rules.md";
+  "sections work when they are written as TOML, see docs/concepts/rules.md";
 
 /// Sections without a counterpart of the same name; others are told so.
 constexpr auto not_carried = std::to_array<reason>(
   {{"cluster", "nodes find and trust each other in another way: see "
-               "docs/cluster.md"},
+               "docs/operating/cluster.md"},
    {"dashboard", "people and addresses of EMQX's dashboard are not taken over; "
                  "http.bind is where this broker answers HTTP, its API among "
                  "it: for this machine alone until you change it"},
@@ -209,8 +209,9 @@ private:
       if (name == "name")
         into_.set_text("node.name", x.text, place(x));
       else if (name == "cookie")
-        into_.leave_out(place(x), "node.cookie: nodes trust each other by "
-                                  "certificates: see docs/cluster.md");
+        into_.leave_out(place(x),
+                        "node.cookie: nodes trust each other by "
+                        "certificates: see docs/operating/cluster.md");
       else if (name == "data_dir")
         into_.leave_out(place(x), "node.data_dir: the data of EMQX is not "
                                   "taken over; node.data_dir is where ours is");

@@ -138,10 +138,11 @@ private:
   void take(const std::string& word, const mosquitto_option& x) {
     if (word == "connection") {
       bridge_ = true;
-      into_.leave_out(x.at, "bridge " + x.value
-                              + ": make a connector of the type mqtt, with an "
-                                "action for what goes out and a source for "
-                                "what comes in, see docs/connectors.md");
+      into_.leave_out(x.at,
+                      "bridge " + x.value
+                        + ": make a connector of the type mqtt, with an "
+                          "action for what goes out and a source for "
+                          "what comes in, see docs/reference/connectors.md");
     } else if (word == "listener") {
       begin_listener(x);
     } else if (word.starts_with("bridge_") || word.starts_with("local_")

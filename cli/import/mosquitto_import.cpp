@@ -50,7 +50,7 @@ struct reason {
 
 constexpr std::string_view no_plugins =
   "plug-ins of Mosquitto do not run here; users and rules that it kept have to "
-  "be made again (troupe passwd, docs/security.md)";
+  "be made again (troupe passwd, docs/operating/security.md)";
 constexpr std::string_view no_counterpart = "has no counterpart here";
 constexpr std::string_view not_needed =
   "is not needed: what was acknowledged is on the disk";

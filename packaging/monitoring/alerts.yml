@@ -16,7 +16,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: Its clients are gone, or Prometheus cannot reach its HTTP listener.
-          runbook: "systemctl status troupe; journalctl -u troupe; docs/troubleshooting.md#the-broker-does-not-start"
+          runbook: "systemctl status troupe; journalctl -u troupe; docs/operating/troubleshooting.md#the-broker-does-not-start"
 
       - alert: TroupeRestarts
         expr: resets(troupe_uptime_seconds[1h]) > 2
@@ -24,7 +24,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has started {{ $value }} times within an hour"
           description: Something ends the process again and again.
-          runbook: "journalctl -u troupe has the reason and the exit code; docs/operations.md#exit-codes"
+          runbook: "journalctl -u troupe has the reason and the exit code; docs/operating/operations.md#exit-codes"
 
       - alert: TroupeAlarm
         # What has an alert of its own below is left out.
@@ -34,7 +34,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.name }}"
           description: The broker has raised this alarm itself.
-          runbook: "troupe ctl alarms has the message; docs/monitoring.md#alarms"
+          runbook: "troupe ctl alarms has the message; docs/operating/monitoring.md#alarms"
 
       - alert: TroupeCertificateEnds
         expr: troupe_alarm_active{name=~"certificate:.*"} == 1
@@ -43,7 +43,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.name }} ends soon"
           description: After its end no client that checks it can connect.
-          runbook: "Renew the file, then troupe ctl reload; docs/security.md#tls"
+          runbook: "Renew the file, then troupe ctl reload; docs/operating/security.md#tls"
 
       - alert: TroupeOverload
         expr: troupe_overload_level >= 2
@@ -52,7 +52,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} slows publishers down"
           description: More data waits in the node than it can carry. At level 3 connections are refused.
-          runbook: "troupe ctl top shows who sends and who does not read; docs/operations.md#overload"
+          runbook: "troupe ctl top shows who sends and who does not read; docs/operating/operations.md#overload"
 
       - alert: TroupeMessagesDropped
         expr: >-
@@ -64,7 +64,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} drops {{ $value | humanize }} messages a second"
           description: Receivers do not keep up with what is sent to them.
-          runbook: "docs/troubleshooting.md#a-message-does-not-arrive names the counters and what to do"
+          runbook: "docs/operating/troubleshooting.md#a-message-does-not-arrive names the counters and what to do"
 
       - alert: TroupeLoginsRefused
         expr: rate(troupe_authentication_failure[10m]) > 1
@@ -73,7 +73,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses {{ $value | humanize }} logins a second"
           description: Somebody tries passwords, or devices have old ones.
-          runbook: "journalctl -u troupe | grep connect.refused names them; docs/troubleshooting.md#my-client-cannot-connect"
+          runbook: "journalctl -u troupe | grep connect.refused names them; docs/operating/troubleshooting.md#my-client-cannot-connect"
 
       - alert: TroupeFilesRunOut
         expr: process_open_fds{job="troupe"} / process_max_fds{job="troupe"} > 0.9
@@ -82,7 +82,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its files open"
           description: Without files no further client can connect.
-          runbook: "Raise LimitNOFILE with systemctl edit troupe; docs/operations.md#what-machine-for-how-many-clients"
+          runbook: "Raise LimitNOFILE with systemctl edit troupe; docs/operating/operations.md#what-machine-for-how-many-clients"
 
       - alert: TroupeDiskLow
         expr: troupe_storage_disk_level == 1
@@ -91,7 +91,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has little space on its disk"
           description: It is below storage.low_space. Clients with much of it get no more.
-          runbook: "troupe ctl backlog shows whose messages wait; docs/troubleshooting.md#the-disk-fills-up"
+          runbook: "troupe ctl backlog shows whose messages wait; docs/operating/troubleshooting.md#the-disk-fills-up"
 
       - alert: TroupeDiskFull
         expr: troupe_storage_disk_level == 2
@@ -99,7 +99,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses messages that need the disk"
           description: Its disk has less than storage.full_space free.
-          runbook: "Make room or end old sessions; docs/durability.md#a-full-disk-and-one-that-fails"
+          runbook: "Make room or end old sessions; docs/concepts/durability.md#a-full-disk-and-one-that-fails"
 
       - alert: TroupeDiskSlow
         expr: >-
@@ -110,7 +110,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} waits {{ $value | humanizeDuration }} for its disk"
           description: Each acknowledgement of a message that is kept waits as long.
-          runbook: "Look for others that use the disk; docs/troubleshooting.md#messages-are-late"
+          runbook: "Look for others that use the disk; docs/operating/troubleshooting.md#messages-are-late"
 
       - alert: TroupeClockJumped
         expr: troupe_storage_clock_jump_seconds > 0
@@ -118,7 +118,7 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} was wrong at its start"
           description: Sessions and messages may expire too late.
-          runbook: "Set the clock, then restart the broker; docs/durability.md#wills-expiry-delayed-messages"
+          runbook: "Set the clock, then restart the broker; docs/concepts/durability.md#wills-expiry-delayed-messages"
 
   - name: troupe-cluster
     rules:
@@ -129,7 +129,7 @@ groups:
         annotations:
           summary: "{{ $value }} shards have no leader"
           description: Their messages and sessions wait. A majority of the nodes is missing or cannot reach each other.
-          runbook: "troupe ctl cluster status on each node; docs/cluster.md#when-nodes-fail, docs/cluster.md#a-majority-is-lost"
+          runbook: "troupe ctl cluster status on each node; docs/operating/cluster.md#when-nodes-fail, docs/operating/cluster.md#a-majority-is-lost"
 
       - alert: TroupeNodeMissing
         expr: troupe_cluster_nodes_up < troupe_cluster_nodes
@@ -138,7 +138,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} hears of {{ $value }} nodes alone"
           description: Of three nodes, the next one that fails stops the cluster.
-          runbook: "Start the node that troupe ctl cluster status names; docs/cluster.md#a-node-that-does-not-start"
+          runbook: "Start the node that troupe ctl cluster status names; docs/operating/cluster.md#a-node-that-does-not-start"
 
       - alert: TroupeReplicaBehind
         expr: troupe_cluster_replica_lag_seconds > 10
@@ -147,7 +147,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind {{ $labels.node }}"
           description: It cannot keep up, and is of no help if another node fails.
-          runbook: "Compare its processors and disk with the others'; docs/monitoring.md#a-cluster"
+          runbook: "Compare its processors and disk with the others'; docs/operating/monitoring.md#a-cluster"
 
       - alert: TroupeElections
         expr: increase(troupe_cluster_terms_total[30m]) > 100 and troupe_uptime_seconds > 3600
@@ -156,4 +156,4 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} sees leaders change again and again"
           description: Nodes do not answer each other in time.
-          runbook: "Look for slow disks and a bad network, then raise cluster.election_timeout; docs/monitoring.md#a-cluster"
+          runbook: "Look for slow disks and a bad network, then raise cluster.election_timeout; docs/operating/monitoring.md#a-cluster"

@@ -43,9 +43,9 @@ health_rules::look(const health_figures& now) {
                  now.overload >= 2,
                  now.overload >= 3
                    ? "new connections are refused: see chapter Overload of "
-                     "docs/operations.md"
+                     "docs/operating/operations.md"
                    : "publishers are slowed down: see chapter Overload of "
-                     "docs/operations.md",
+                     "docs/operating/operations.md",
                  {{"step", std::to_string(now.overload)},
                   {"waiting_bytes", std::to_string(now.waiting)}}});
   all.push_back({"wrong_passwords",

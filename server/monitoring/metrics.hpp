@@ -58,7 +58,7 @@ std::string print(double value);
 /// The text exposition format of Prometheus, version 0.0.4.
 std::string prometheus_text(const observation& of);
 
-/// The reference page, `docs/metrics.md`.
+/// The reference page, `docs/reference/metrics.md`.
 std::string metrics_markdown();
 
 } // namespace troupe::server

@@ -34,7 +34,7 @@ page_sources sources(bool stopping) {
 }
 
 std::string page_of(const std::string& file) {
-  std::ifstream in{troupe::test::source_path("docs/" + file)};
+  std::ifstream in{troupe::test::source_path("docs/reference/" + file)};
   std::ostringstream out;
   out << in.rdbuf();
   return out.str();
@@ -133,8 +133,8 @@ BOOST_AUTO_TEST_CASE(metrics_have_names_of_their_own_and_a_help) {
 
 BOOST_AUTO_TEST_CASE(the_page_of_metrics_is_up_to_date) {
   BOOST_TEST((page_of("metrics.md") == metrics_markdown()),
-             "docs/metrics.md is out of date: troupe metrics docs > "
-             "docs/metrics.md");
+             "docs/reference/metrics.md is out of date: troupe metrics docs > "
+             "docs/reference/metrics.md");
 }
 
 BOOST_AUTO_TEST_CASE(columns_are_aligned_and_numbers_to_the_right) {

@@ -230,7 +230,7 @@ class FreshCloneTest(unittest.TestCase):
         self.docs = pathlib.Path(folder.name, "docs")
         self.raw = pathlib.Path(folder.name, "build/bench")
         self.docs.mkdir()
-        self.before = (bench.ROOT / "docs/benchmarks.md").read_text()
+        self.before = (bench.ROOT / "docs/reference/benchmarks.md").read_text()
         (self.docs / "benchmarks.md").write_text(self.before)
 
     def write(self, section, rows, kept=()):

@@ -240,14 +240,16 @@ BOOST_AUTO_TEST_CASE(a_secret_is_compared_and_not_shown) {
 }
 
 BOOST_AUTO_TEST_CASE(the_reference_page_is_up_to_date) {
-  std::ifstream in{troupe::test::source_path("docs/configuration.md")};
+  std::ifstream in{
+    troupe::test::source_path("docs/reference/configuration.md")};
   std::ostringstream committed;
   committed << in.rdbuf();
-  BOOST_TEST(committed.str() == describe_markdown(),
-             "docs/configuration.md is not what the declarations say; "
-             "regenerate it: "
-               << troupe::test::program_path("config_docs")
-               << " > docs/configuration.md");
+  BOOST_TEST(
+    committed.str() == describe_markdown(),
+    "docs/reference/configuration.md is not what the declarations say; "
+    "regenerate it: "
+      << troupe::test::program_path("config_docs")
+      << " > docs/reference/configuration.md");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -2,10 +2,10 @@
 """The table of MQTT's statements: statement, test, result.
 
 report.py --check         every row that binds a server has a test, every test
-                          names a row, docs/conformance.md says so
-report.py --write         brings docs/conformance.md up to date, results kept
+                          names a row, docs/reference/conformance.md says so
+report.py --write         brings docs/reference/conformance.md up to date, results kept
 report.py --run BINDIR    runs conformance_test in BINDIR and writes the
-                          results to docs/conformance.md
+                          results to docs/reference/conformance.md
 """
 
 import argparse
@@ -21,7 +21,7 @@ import xml.etree.ElementTree as ElementTree
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 STATEMENTS = os.path.join(HERE, "statements.tsv")
-PAGE = os.path.join(ROOT, "docs", "conformance.md")
+PAGE = os.path.join(ROOT, "docs", "reference", "conformance.md")
 VERSIONS = {"mqtt5": "MQTT 5.0", "mqtt311": "MQTT 3.1.1", "mqtt31": "MQTT 3.1"}
 PROGRAM = "conformance_test"
 NOT_RUN = "not run"
@@ -198,7 +198,7 @@ def main():
         except OSError:
             same = False
         if not same:
-            found.append("docs/conformance.md is out of date: report.py --run")
+            found.append("docs/reference/conformance.md is out of date: report.py --run")
     else:
         with open(PAGE, "w", encoding="utf-8") as out:
             out.write(text)

@@ -121,7 +121,7 @@ class MonitoringTest(unittest.TestCase):
     def test_runbooks_name_pages_and_headings_that_exist(self) -> None:
         found = 0
         for x in alerts():
-            for page, anchor in re.findall(r"(docs/\w+\.md)#([\w-]+)",
+            for page, anchor in re.findall(r"(docs/[\w/-]+\.md)#([\w-]+)",
                                            x["annotations"]["runbook"]):
                 headings = re.findall(r"^#+ +(.*)$",
                                       (SOURCE / page).read_text(), re.M)

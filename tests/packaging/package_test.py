@@ -68,11 +68,11 @@ class PackageTest(unittest.TestCase):
                  *(gzip.decompress(x.read_bytes()).decode()
                    for x in (share / "man").rglob("*.gz"))]
         named = {x for text in texts
-                 for x in re.findall(r"docs/[a-z/]+\.md", text)}
-        self.assertIn("docs/security.md", named)
+                 for x in re.findall(r"docs/[a-z/-]+\.md", text)}
+        self.assertIn("docs/operating/security.md", named)
         for x in named:
             self.assertTrue((pages / x).is_file(), x)
-        self.assertIn("/usr/share/doc/troupe/docs/security.md", texts[0])
+        self.assertIn("/usr/share/doc/troupe/docs/operating/security.md", texts[0])
 
     def test_manuals_and_completions_are_what_the_program_prints(self):
         share = self.root / "usr" / "share"

@@ -42,7 +42,7 @@ class UnitTest(unittest.TestCase):
                                              copy).stderr)
 
     def test_its_exposure_is_at_most_what_is_stated(self):
-        page = (SOURCE / "docs" / "operations.md").read_text()
+        page = (SOURCE / "docs" / "operating" / "operations.md").read_text()
         stated = re.search(r"exposure level of at most (\d+\.\d)", page)[1]
         answer = analyze("security", "--offline=yes",
                          f"--threshold={round(float(stated) * 10)}", UNIT)
@@ -74,7 +74,7 @@ class UnitTest(unittest.TestCase):
 
     def test_operators_are_told_every_exit_code(self):
         header = (SOURCE / "server/process/exit_codes.hpp").read_text()
-        page = (SOURCE / "docs" / "operations.md").read_text()
+        page = (SOURCE / "docs" / "operating" / "operations.md").read_text()
         self.assertEqual(re.findall(r"^  exit_\w+ = (\d+),", header, re.M),
                          re.findall(r"^\| (\d) \|", page, re.M))
 

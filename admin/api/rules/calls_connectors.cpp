@@ -17,7 +17,8 @@ namespace json = boost::json;
 using desk = definition_desk;
 
 constexpr api_field settings =
-  any("", "type, name, and what /connector_types and docs/connectors.md list; "
+  any("", "type, name, and what /connector_types and "
+          "docs/reference/connectors.md list; "
           "secrets are shown as ******, and stay if they are sent so");
 constexpr api_field enable_parameter[] = {
   boolean("enable", "False: messages wait")};

@@ -19,7 +19,7 @@ using desk = definition_desk;
 constexpr auto rule = rules::sinks::subject::rule;
 
 constexpr auto sql_field =
-  text("sql", "SELECT or FOREACH, see docs/sql.md").in(1, 65'535);
+  text("sql", "SELECT or FOREACH, see docs/reference/sql.md").in(1, 65'535);
 /// An answer may be sent back as it came.
 constexpr api_field rule_fields[] = {
   text("id", "Letters, digits, - and _; made up if it is missing"),

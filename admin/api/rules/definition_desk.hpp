@@ -58,7 +58,9 @@ inline constexpr api_field discard_parameter[] = {
 
 inline constexpr api_field metrics_fields[] = {
   text("id", "Whose they are").must(),
-  any("metrics", "Of all nodes, by name; docs/metrics.md explains them").must(),
+  any("metrics",
+      "Of all nodes, by name; docs/reference/metrics.md explains them")
+    .must(),
   any("node_metrics", "node and metrics of each").many().must(),
   text("last_failure", "Of a rule").or_null(),
   any("missing", "Nodes that did not answer").many(),

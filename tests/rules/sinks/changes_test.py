@@ -17,7 +17,7 @@ from tests.support.paths import ROOT
 from tests.support.targets.target import Json
 from tests.support.waiting import eventually
 
-MANUAL = ROOT / "docs" / "rules.md"
+MANUAL = ROOT / "docs" / "concepts" / "rules.md"
 LATER = "mqtt:later"
 
 

@@ -16,7 +16,7 @@ from tests.support.paths import ROOT
 from tests.support.targets.threaded_server import Answer, Request, web_server
 from tests.support.waiting import eventually
 
-MANUAL = ROOT / "docs" / "rules.md"
+MANUAL = ROOT / "docs" / "concepts" / "rules.md"
 AVRO = '{"type":"record","name":"R","fields":[{"name":"n","type":"int"}]}'
 PROTO = "message M { required int32 n = 1; }"
 DECODE = "SELECT schema_decode('s', payload, 'M') AS d FROM \"t/#\""

@@ -1,4 +1,4 @@
-"""The first lines of docs/rules.md, typed as they stand, and the database stopped meanwhile."""
+"""The first example of docs/concepts/rules.md, as written, while the database is stopped."""
 
 import contextlib
 import json
@@ -17,7 +17,7 @@ from tests.support.targets.postgres import Postgres
 from tests.support.targets.target import PASSWORD
 from tests.support.waiting import eventually
 
-MANUAL = ROOT / "docs" / "rules.md"
+MANUAL = ROOT / "docs" / "concepts" / "rules.md"
 
 
 class Story(RulesCase):

@@ -43,7 +43,7 @@ BOOST_AUTO_TEST_CASE(operators_and_functions_give_known_values) {
 BOOST_AUTO_TEST_CASE(every_function_is_tested_and_documented) {
   const auto tested = read_source("tests/rules/sql/tables/expressions.txt")
                       + read_source("tests/rules/sql/tables/jq.txt");
-  const auto manual = read_source("docs/sql.md");
+  const auto manual = read_source("docs/reference/sql.md");
   for (const auto& each : all_functions()) {
     if (const bool is_operator = each.first.size() == 1; is_operator)
       continue;
