@@ -137,10 +137,13 @@ std::string_view to_string(api_method x) noexcept;
 /// Who may have an answer.
 enum class api_access : std::uint8_t {
   anybody,
-  read,    ///< viewers and administrators
-  publish, ///< publishers and administrators
-  change,  ///< administrators
-  people,  ///< administrators that logged in: no key
+  authenticated, ///< every role
+  read,          ///< viewers and administrators; no side effects, no payloads
+  payloads,      ///< like `read`, but a viewer needs the scope `payloads`
+  publish,       ///< publishers and administrators
+  consume,       ///< consumers and administrators
+  change,        ///< administrators
+  people,        ///< administrators that logged in: no key
 };
 
 /// Answers at once, or later on the API's thread: must not wait.

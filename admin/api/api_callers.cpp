@@ -36,11 +36,14 @@ std::optional<std::string_view> credentials_in(std::string_view header,
 bool may(api_role has, api_access wanted) noexcept {
   switch (wanted) {
   case api_access::anybody:
+  case api_access::authenticated:
     return true;
   case api_access::read:
     return has != api_role::publisher;
   case api_access::publish:
+  case api_access::consume:
     return has != api_role::viewer;
+  case api_access::payloads:
   case api_access::change:
   case api_access::people:
     break;
@@ -146,6 +149,7 @@ api_callers::permission api_callers::check(const http_request& request,
     found.refusal = api_result::failure(
       403, "UNAUTHORIZED_ROLE",
       "this is not for the role " + std::string{to_string(found.who.role)});
+  found.who.sees_payloads = found.who.role == api_role::administrator;
   return found;
 }
 

@@ -158,6 +158,13 @@ std::string_view access_name(api_access x) {
   switch (x) {
   case api_access::anybody:
     return "Needs no log-in.";
+  case api_access::authenticated:
+    return "For every role.";
+  case api_access::payloads:
+    return "For administrators, and viewers with the scope payloads.";
+  case api_access::consume:
+    return "For consumers, administrators, and publishers with the scope "
+           "consume.";
   case api_access::read:
     return "For viewers and administrators.";
   case api_access::publish:

@@ -26,6 +26,7 @@ struct api_caller {
   kind as = kind::nobody;
   std::string name{}; ///< of the key or the person
   api_role role = api_role::viewer;
+  bool sees_payloads = false;
 };
 
 struct api_request {
