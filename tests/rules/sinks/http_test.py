@@ -17,6 +17,8 @@ class WebService(WebTarget):
     when_full = 507, "no room"
     when_wrong = 404, "no such path"
     when_rejected = 422, "not this one"
+    when_rejecting = 400, "The SSL certificate error"
+    when_failing = 500, "NullPointerException"
 
     def start(self) -> None:
         self.requests: dict[str, list[Request]] = {}

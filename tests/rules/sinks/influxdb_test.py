@@ -111,6 +111,18 @@ class InfluxDB(Target):
         finally:
             self.query("GRANT WRITE ON plant TO writer")
 
+    @contextlib.contextmanager
+    def rejecting(self, place: str) -> Iterator[None]:
+        """The answer of InfluxDB 3 while its write-ahead log is full."""
+        with web_server(lambda _: (400, '{"error": "wal buffer is full"}')) as full:
+            self.network.lead_to(full.port)
+            self.network.call(self.network.proxy.reset)
+            try:
+                yield
+            finally:
+                self.network.lead_to(self.port)
+                self.network.call(self.network.proxy.reset)
+
     def rejected_text(self, place: str) -> str:
         return "42"  # a number, in a field of texts
 

@@ -19,6 +19,8 @@ class IoTDB(WebTarget):
     when_full = status(611, "DISK_SPACE_INSUFFICIENT")
     when_wrong = status(500, "DATABASE_NOT_EXIST")
     when_rejected = status(614, "DATA_TYPE_MISMATCH")
+    when_rejecting = status(607, "OUT_OF_TTL")
+    when_failing = status(701, "SEMANTIC_ERROR")
 
     def settings(self, url: str, password: str) -> Json:
         return {"base_url": f"{url}/", "iotdb_version": "v1.3.x",

@@ -126,6 +126,26 @@ class Mosquitto(Target):
         finally:
             self.allow("readwrite")
 
+    @contextlib.contextmanager
+    def payloads_limited_to(self, size: int) -> Iterator[None]:
+        file = self.folder / "conf"
+        before = file.read_text()
+        with self.server.down():
+            file.write_text(f"message_size_limit {size}\n{before}")
+        try:
+            yield
+        finally:
+            with self.server.down():
+                file.write_text(before)
+
+    def rejecting(self, place: str) -> Fault:
+        return self.payloads_limited_to(5)
+
+    @contextlib.contextmanager
+    def failing(self, place: str) -> Iterator[str]:
+        with self.payloads_limited_to(500):
+            yield "x" * 500
+
     def rejected_text(self, place: str) -> str:
         return "x" * 2000
 

@@ -1,6 +1,8 @@
 """Sinks into MariaDB."""
 
+import contextlib
 import unittest
+from collections.abc import Iterator
 
 from scripts.free_ports import free_port
 from tests.rules.sinks import database
@@ -45,6 +47,21 @@ class Mariadb(Database):
 
     def hex_of(self, column: str, is_text: bool = True) -> str:
         return f"LOWER(HEX({column}))"
+
+    def rejecting(self, place: str) -> Fault:
+        """The table lacks the partition for its next rows."""
+        return self.between(
+            f"ALTER TABLE {place} PARTITION BY RANGE (id) (PARTITION a VALUES LESS THAN (1000000));"
+            f"ALTER TABLE {place} AUTO_INCREMENT = 1000000",
+            f"ALTER TABLE {place} ADD PARTITION (PARTITION b VALUES LESS THAN MAXVALUE)")
+
+    @contextlib.contextmanager
+    def failing(self, place: str) -> Iterator[str]:
+        """Error 4040: JSON is nested too deeply."""
+        with self.between(f"ALTER TABLE {place} ADD head TEXT AS "
+                          "(IF(t LIKE '[[%', JSON_EXTRACT(t, '$[0]'), NULL)) STORED",
+                          f"ALTER TABLE {place} DROP head"):
+            yield "[" * 40 + "]" * 40
 
     def full(self, place: str) -> Fault:
         """It has no quotas, so a trigger raises the error of a full disk."""

@@ -122,6 +122,18 @@ class Rabbitmq(Target):
         finally:
             self.manage("PUT", "/permissions/%2F/sink", rights)
 
+    def limit_messages_to(self, size: int) -> None:
+        self.control("eval", f"application:set_env(rabbit, max_message_size, {size}).")
+        self.network.call(self.network.proxy.reset)  # a channel remembers the limit
+
+    @contextlib.contextmanager
+    def rejecting(self, place: str) -> Iterator[None]:
+        self.limit_messages_to(1)
+        try:
+            yield
+        finally:
+            self.limit_messages_to(MESSAGE_MAX)
+
     def rejected_text(self, place: str) -> str:
         return "x" * (MESSAGE_MAX + 1)
 

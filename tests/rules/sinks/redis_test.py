@@ -70,6 +70,17 @@ class Redis(Target):
     def wrong(self, place: str) -> Fault:
         return self.between("ACL SETUSER sink resetkeys", "ACL SETUSER sink allkeys")
 
+    def rejecting(self, place: str) -> Fault:
+        """The key holds a string in place of its list."""
+        with_key = "EVAL redis.call('RENAME',KEYS[1],'aside');redis.call('SET',KEYS[1],'') 1 "
+        return self.between(with_key + place, f"RENAME aside {place}")
+
+    @contextlib.contextmanager
+    def failing(self, place: str) -> Iterator[str]:
+        """The user may not write the key that this text leads to."""
+        with self.between(f"ACL SETUSER sink resetkeys ~{place}", "ACL SETUSER sink allkeys"):
+            yield "poison"
+
     def rejected_text(self, place: str) -> str:
         self.call("SET", place + ":text", "no list")
         return "poison"

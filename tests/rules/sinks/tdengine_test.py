@@ -22,6 +22,8 @@ class TDengine(WebTarget):
     when_full = error(0x012A, "No enough disk space")
     when_wrong = error(0x2603, "Table does not exist")
     when_rejected = error(0x0224, "Value out of range")
+    when_rejecting = error(0x0216, "syntax error near 'VALUE'")
+    when_failing = error(0x0200, "Invalid operation")
 
     def settings(self, url: str, password: str) -> Json:
         return {"server": url.split("//")[1], "password": password}

@@ -21,6 +21,8 @@ class WebTarget(Target):
     when_full: Answer
     when_wrong: Answer
     when_rejected: Answer
+    when_rejecting: Answer  # to every record
+    when_failing: Answer  # to one record, with an error that does not blame it
 
     @abc.abstractmethod
     def settings(self, url: str, password: str) -> Json:
@@ -33,6 +35,7 @@ class WebTarget(Target):
     def start(self) -> None:
         self.arrivals: dict[str, list[Arrival]] = collections.defaultdict(list)
         self.faults: dict[str, Answer] = {}
+        self.failing_places: set[str] = set()
         self.secure = self.cleanup.enter_context(web_server(self.answer, self.tls))
         self.network.lead_to(self.cleanup.enter_context(web_server(self.answer)).port)
 
@@ -41,6 +44,8 @@ class WebTarget(Target):
             return fault
         if any(x.text == self.rejected_text(place) for x in arrivals):
             return self.when_rejected
+        if place in self.failing_places and any(x.text == "failing" for x in arrivals):
+            return self.when_failing
         self.arrivals[place].extend(arrivals)
         return self.when_taken
 
@@ -73,6 +78,17 @@ class WebTarget(Target):
 
     def wrong(self, place: str) -> Fault:
         return self.answering(place, self.when_wrong)
+
+    def rejecting(self, place: str) -> Fault:
+        return self.answering(place, self.when_rejecting)
+
+    @contextlib.contextmanager
+    def failing(self, place: str) -> Iterator[str]:
+        self.failing_places.add(place)
+        try:
+            yield "failing"
+        finally:
+            self.failing_places.remove(place)
 
     def rejected_text(self, place: str) -> str:
         return "poison"

@@ -6,7 +6,7 @@ import os
 import pathlib
 from collections.abc import Iterator
 
-from tests.support.targets.kafka_mock import POISON, KafkaMock, front
+from tests.support.targets.kafka_mock import INVALID_RECORD, POISON, KafkaMock, front
 from tests.support.targets.target import PASSWORD, WRONG_PASSWORD, Arrival, Fault, Json, Target
 from tests.support.targets.threaded_server import ThreadedServer
 
@@ -59,6 +59,9 @@ class Kafka(Target):
 
     def wrong(self, place: str) -> Fault:
         return self.refusing(TOPIC_AUTHORIZATION_FAILED)
+
+    def rejecting(self, place: str) -> Fault:
+        return self.refusing(INVALID_RECORD)
 
     def rejected_text(self, place: str) -> str:
         return POISON

@@ -1,7 +1,9 @@
 """PostgreSQL as the target of a sink."""
 
+import contextlib
 import pathlib
 import signal
+from collections.abc import Iterator
 
 from scripts.free_ports import free_port
 from tests.support.targets.daemon import Daemon, hand_over, run
@@ -55,6 +57,20 @@ class Postgres(Database):
 
     def hex_of(self, column: str, is_text: bool = True) -> str:
         return f"encode({f'textsend({column})' if is_text else column}, 'hex')"
+
+    def rejecting(self, place: str) -> Fault:
+        """A new NOT NULL column, which the statement does not fill."""
+        return self.between(f"ALTER TABLE {place} ADD site TEXT NOT NULL DEFAULT '';"
+                            f"ALTER TABLE {place} ALTER site DROP DEFAULT",
+                            f"ALTER TABLE {place} DROP site")
+
+    @contextlib.contextmanager
+    def failing(self, place: str) -> Iterator[str]:
+        """A row policy, whose SQLSTATE is that of a missing privilege."""
+        with self.between(f"CREATE POLICY p ON {place} USING (true) WITH CHECK (t <> 'secret');"
+                          f"ALTER TABLE {place} ENABLE ROW LEVEL SECURITY",
+                          f"ALTER TABLE {place} DISABLE ROW LEVEL SECURITY"):
+            yield "secret"
 
     def full(self, place: str) -> Fault:
         """It has no quotas, so a trigger raises the error of a full disk."""

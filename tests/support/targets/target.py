@@ -82,6 +82,18 @@ class Target(abc.ABC):
     def rejected_text(self, place: str) -> str:
         """The `text` of a message that the server never takes."""
 
+    @abc.abstractmethod
+    def rejecting(self, place: str) -> Fault:
+        """The server answers every record with an error that seems to blame the record."""
+
+    @contextlib.contextmanager
+    def failing(self, place: str) -> Iterator[str]:
+        """Yields the `text` of a message that always fails while other messages succeed.
+
+        Where the server allows it, the error does not say that the record is at fault.
+        """
+        yield self.rejected_text(place)
+
     @contextlib.contextmanager
     def slow(self, place: str) -> Iterator[None]:
         with self.network.delayed(0.1):
