@@ -23,8 +23,7 @@ namespace {
 
 namespace asio = boost::asio;
 
-// So long the rules of the file are waited for; then they follow by themselves.
-constexpr std::chrono::seconds rules_at_start{60};
+// A reload waits this long for the rules of the file; then they follow later.
 constexpr std::chrono::seconds rules_at_reload{5};
 
 /// For programs that started this one: on standard output, one line each.
@@ -191,7 +190,13 @@ void broker::start(operator_interfaces& operators) {
     membership_->wait_for_place();
     shared_access_->begin();
     rules_ = std::make_shared<rules::sinks::rule_service>(*node_);
-    rules_->follow_file(std::move(checked.definitions), rules_at_start);
+    start_wait_.set("waits until the rules of its configuration file are in "
+                    "force");
+    if (const auto started =
+          rules_->start_with_file(std::move(checked.definitions));
+        !started)
+      throw start_error(exit_configuration, started.error().message);
+    start_wait_.set(std::string{});
     begin_api_settings();
   }
   bans_.hand_over();

@@ -1,7 +1,7 @@
 troupe_library(sinks DEPENDS troupe::sql troupe::connectors troupe::actors)
 troupe_batch(troupe_sinks catalog.cpp definitions/definition.cpp definitions/holds.cpp
   delivery/feed.cpp engine.cpp input/trial.cpp schemas/schema_checks.cpp
-  definitions/checks.cpp schemas/schema_set.cpp)
+  definitions/checks.cpp schemas/schema_set.cpp drain_check.cpp)
 troupe_batch(troupe_sinks delivery/action_health.cpp delivery/built_in.cpp
   input/message_columns.cpp input/input_kinds.cpp)
 troupe_batch(troupe_sinks delivery/batch.cpp delivery/connection_pool.cpp

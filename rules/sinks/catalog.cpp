@@ -3,6 +3,7 @@
 #include "actors/shards/record_board.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/definitions/holds.hpp"
+#include "rules/sinks/drain_check.hpp"
 #include "rules/sinks/engine.hpp"
 #include "rules/sinks/input/input_kinds.hpp"
 #include "rules/sinks/node_port.hpp"
@@ -11,7 +12,6 @@
 #include <boost/json/serialize.hpp>
 
 #include <map>
-#include <set>
 #include <thread>
 
 namespace troupe::rules::sinks {
@@ -27,13 +27,20 @@ constexpr auto any_revision = shard::put_record_command::any;
 constexpr milliseconds reaches_others{100};
 constexpr milliseconds holds_within{10'000};
 constexpr milliseconds drains_within{3'000};
+/// A record also has to have room for the holds of two versions.
+constexpr std::size_t definition_bytes_max =
+  shard::shared_records::value_max / 3;
+/// Changes are committed in groups of about this size. The filters of a group
+/// are announced in one record, which limits the size.
+constexpr std::size_t group_bytes = shard::shared_records::value_max / 4;
 
 /// @returns whether `done()` in time.
 template <class F>
 bool comes_true(milliseconds patience, const std::stop_token& stop, F&& done) {
   const auto until = steady::now() + patience;
-  for (milliseconds pause{1}; !done();
-       pause = std::min(2 * pause, milliseconds{50})) {
+  for (std::chrono::microseconds pause{200}; !done();
+       pause =
+         std::min<std::chrono::microseconds>(2 * pause, milliseconds{50})) {
     if (stop.stop_requested() || steady::now() > until)
       return false;
     std::this_thread::sleep_for(pause);
@@ -91,85 +98,163 @@ definition catalog::connector_of(const definition& x) const {
 
 definition catalog::put(definition x, const std::optional<definition>& before,
                         waiting what) {
-  const std::lock_guard lock(mutex_);
-  if (!before && all(x.of).size() >= most)
-    throw std::invalid_argument{"there are " + std::to_string(most)
-                                + " of the kind " + std::string{name_of(x.of)}
-                                + " already: delete one"};
-  if (x.value().size() > shard::shared_records::value_max / 3) // with its holds
-    throw std::invalid_argument{x.title() + " is larger than 85 KB"};
-  // A file may change a schema and its rules together; messages wait between.
-  if (x.files.empty())
-    check_uses(x, port_.records());
-  x.modified_ms = port_.wall_ms();
-  x.created_ms = before ? before->created_ms : x.modified_ms;
-  const auto old = before.value_or(definition{x.of, x.id});
-  if (x.of == subject::rule) {
-    if (port_.clustered())
-      warn_of_cluster(x);
-    change_rule(old, x, what);
-    return x;
-  }
-  // What is broken can be switched off.
-  if (!is_of_schema_registry(x.of) && (x.enabled() || !before))
-    try_to_make(x, connector_of(x));
-  write(old, x);
-  return x;
+  change one{before.value_or(definition{x.of, x.id}), {}};
+  one.after = std::move(x);
+  apply({&one, 1}, what);
+  if (one.failure)
+    std::rethrow_exception(one.failure);
+  return std::move(one.after);
 }
 
 void catalog::remove(const definition& x, waiting what) {
-  const std::lock_guard lock(mutex_);
-  for (const auto of : all_subjects)
-    for (const auto& other : all(of))
-      if (x.of != subject::source && other.uses(x))
-        throw refusal{refusal::kind::in_use,
-                      other.title() + " uses " + x.title()
-                        + ": change or delete that first"};
-  definition none;
-  if (what == waiting::refuse && !drains(x, none))
-    throw messages_wait(x);
-  write(x, none);
+  change one{x, {}};
+  apply({&one, 1}, what);
+  if (one.failure)
+    std::rethrow_exception(one.failure);
 }
 
-void catalog::change_rule(definition before, definition& after, waiting what) {
-  plan_holds(after, before);
-  const auto changes = holds_between(before, after);
-  const bool widens = !changes.empty() && changes.front().holds;
-  const bool narrows = !changes.empty() && !changes.back().holds;
-  if (widens)
-    announce(after);
-  // What is new holds before what is old gets through with its messages: none
-  // falls between two filters, or between two actions.
-  auto both = before;
-  if (widens && narrows) {
-    both = with_holds_of(before, after);
-    both.changed_by = port_.node_name();
-    write(before, both);
+void catalog::apply(std::span<change> changes, waiting what) {
+  if (changes.empty())
+    return;
+  const std::lock_guard lock(mutex_);
+  auto stored_count = count_all(port_.records(), changes.front().before.of);
+  for (auto& x : changes)
+    try {
+      if (!x.after.id.empty())
+        prepare(x, stored_count);
+    } catch (const std::exception&) {
+      x.failure = std::current_exception();
+    }
+  refuse_removals_in_use(changes);
+  commit(changes, what);
+}
+
+void catalog::prepare(change& x, std::size_t& stored_count) {
+  auto& after = x.after;
+  const bool is_new = x.before.revision == 0;
+  check_limits(after, is_new ? stored_count : 0);
+  // A file may change a schema and its rules together; messages wait between.
+  if (after.files.empty())
+    check_uses(after, port_.records());
+  after.modified_ms = port_.wall_ms();
+  after.created_ms = is_new ? after.modified_ms : x.before.created_ms;
+  if (after.of == subject::rule) {
+    if (port_.clustered())
+      warn_of_cluster(after);
+    plan_holds(after, x.before);
+  } else if (!is_of_schema_registry(after.of) && (after.enabled() || is_new)) {
+    try_to_make(after, connector_of(after)); // a broken one can be disabled
   }
-  const bool refused = what == waiting::refuse && !drains(before, after);
-  if (!refused)
-    write(both, after);
-  else if (both.revision != before.revision)
-    write(both, before);
-  if (widens)
+  stored_count += is_new ? 1 : 0;
+}
+
+void catalog::check_limits(const definition& x, std::size_t others) {
+  if (others >= most)
+    throw std::invalid_argument{
+      x.title() + " exceeds the limit of " + std::to_string(most)
+      + " definitions of the kind " + std::string{name_of(x.of)}
+      + "; delete one first"};
+  if (x.value().size() > definition_bytes_max)
+    throw std::invalid_argument{x.title() + " is larger than 85 KB"};
+}
+
+void catalog::refuse_removals_in_use(std::span<change> changes) const {
+  const auto of = changes.front().before.of;
+  const auto is_removal = [](const change& x) { return x.after.id.empty(); };
+  if (of == subject::rule || of == subject::source
+      || std::none_of(changes.begin(), changes.end(), is_removal))
+    return;
+  for (const auto kind : {subject::action, subject::rule, subject::source})
+    for (const auto& user : all(kind))
+      for (auto& x : changes)
+        if (is_removal(x) && !x.failure && user.uses(x.before))
+          x.failure = std::make_exception_ptr(refusal{
+            refusal::kind::in_use, user.title() + " uses " + x.before.title()
+                                     + ": change or delete that first"});
+}
+
+void catalog::commit(std::span<change> changes, waiting what) {
+  while (!changes.empty()) {
+    std::size_t count = 0;
+    for (std::size_t bytes = 0; count < changes.size() && bytes < group_bytes;
+         ++count) {
+      const auto& x = changes[count];
+      bytes += (x.after.id.empty() ? x.before : x.after).value().size();
+    }
+    try {
+      commit_together(changes.first(count), what);
+    } catch (const refusal&) { // the next groups would time out as well
+      for (auto& x : changes)
+        x.failure = x.failure ? x.failure : std::current_exception();
+      return;
+    }
+    changes = changes.subspan(count);
+  }
+}
+
+void catalog::commit_together(std::span<change> changes, waiting what) {
+  // New filters and sinks are held before the old ones finish their messages,
+  // so that no message falls between two filters or between two actions.
+  std::vector<std::string> filters;
+  std::map<const change*, definition> overlapping;
+  std::vector<record_write> writes;
+  for (auto& x : changes) {
+    const auto holds = x.failure ? std::vector<shard::hold_command>{}
+                                 : holds_between(x.before, x.after);
+    if (holds.empty() || !holds.front().holds)
+      continue;
+    filters.insert(filters.end(), x.after.held.begin(), x.after.held.end());
+    if (holds.back().holds)
+      continue;
+    auto& both = overlapping[&x] = with_holds_of(x.before, x.after);
+    both.changed_by = port_.node_name();
+    writes.push_back({&x.before, &both, &x.failure});
+  }
+  if (!filters.empty())
+    announce(filters);
+  write(std::exchange(writes, {}));
+  std::erase_if(overlapping,
+                [](const auto& x) { return x.first->failure != nullptr; });
+
+  if (what == waiting::refuse)
+    await_drained(changes);
+  for (auto& x : changes) {
+    const auto both = overlapping.find(&x);
+    if (both != overlapping.end())
+      writes.push_back(
+        {&both->second, x.failure ? &x.before : &x.after, &x.failure});
+    else if (!x.failure)
+      writes.push_back({&x.before, &x.after, &x.failure});
+  }
+  write(writes);
+  if (!filters.empty())
     port_.records().put(coming_key(port_), std::nullopt, any_revision, {});
-  if (refused)
-    throw messages_wait(before);
 }
 
 void catalog::undo_unfinished() {
   const std::lock_guard lock(mutex_);
-  for (auto x : all(subject::rule))
+  std::vector<change> changes;
+  for (const auto& x : all(subject::rule))
     if (x.changed_by == port_.node_name())
-      change_rule(x, x, waiting::discard);
+      plan_holds(changes.emplace_back(change{x, x}).after, x);
+  commit(changes, waiting::discard);
+  for (const auto& x : changes)
+    if (x.failure)
+      std::rethrow_exception(x.failure);
   if (port_.records().find(coming_key(port_)))
     port_.records().put(coming_key(port_), std::nullopt, any_revision, {});
 }
 
-void catalog::announce(const definition& rule) {
+void catalog::await_in_force() {
+  if (!comes_true(holds_within, stop_,
+                  [&] { return port_.holds_are_in_force(); }))
+    throw no_majority();
+  engine_.catch_up();
+}
+
+void catalog::announce(const std::vector<std::string>& filters) {
   const auto said = port_.records().put_and_wait(
-    coming_key(port_), boost::json::serialize(to_array(rule.held)),
-    any_revision);
+    coming_key(port_), boost::json::serialize(to_array(filters)), any_revision);
   if (said.what != outcome::done)
     throw no_majority();
   engine_.catch_up();
@@ -177,55 +262,42 @@ void catalog::announce(const definition& rule) {
     std::this_thread::sleep_for(reaches_others);
 }
 
-bool catalog::drains(definition before, const definition& after) {
-  before.sinks.resize(before.working_sinks());
-  struct mark {
-    std::uint64_t looked_at = 0;
-    std::optional<std::uint64_t> last{}; ///< of the shard, at first
-  };
-  std::map<std::string, std::map<std::uint16_t, mark>> open; // by holder, shard
-  for (const auto& x : holds_between(before, after))
-    if (!x.holds)
-      shard::for_each_shard_of(
-        x.subscription.filter, port_.shards(),
-        [&](std::uint16_t shard) { open[x.client_id][shard]; });
-  const auto is_through = [&](auto& one) {
-    auto& marks = one.second;
-    std::vector<shard_port::place> asked;
-    asked.reserve(marks.size());
-    for (const auto& [shard, x] : marks)
-      asked.push_back({shard, x.looked_at});
-    for (const auto& page : port_.read(one.first, asked, 1, stop_)) {
-      auto& x = marks[page.shard];
-      x.last = x.last.value_or(page.last);
-      x.looked_at = page.messages.empty()
-                      ? page.up_to
-                      : page.messages.front().position.sequence - 1;
-      if (x.looked_at >= *x.last)
-        marks.erase(page.shard);
-    }
-    return marks.empty();
-  };
-  return comes_true(drains_within, stop_, [&] {
-    return std::count_if(open.begin(), open.end(), is_through)
-           == std::ssize(open);
+void catalog::await_drained(std::span<change> changes) {
+  std::map<change*, drain_check> open;
+  for (auto& x : changes)
+    if (!x.failure)
+      open.try_emplace(&x, x.before, x.after, port_.shards());
+  comes_true(drains_within, stop_, [&] {
+    for (auto at = open.begin(); at != open.end();)
+      at = at->second.is_drained(port_, stop_) ? open.erase(at) : std::next(at);
+    return open.empty();
   });
+  for (const auto& x : open)
+    x.first->failure = std::make_exception_ptr(messages_wait(x.first->before));
 }
 
-void catalog::write(const definition& before, definition& after) {
-  const auto said = port_.records().put_and_wait(
-    before.key(),
-    after.id.empty() ? std::nullopt : std::optional{after.value()},
-    before.revision, holds_between(before, after));
-  if (said.what == outcome::other_revision)
-    throw refusal{refusal::kind::conflict, "somebody else has just changed "
-                                             + before.title() + ": try again"};
-  if (said.what != outcome::done || !comes_true(holds_within, stop_, [&] {
-        return port_.holds_are_in_force();
-      }))
-    throw no_majority();
-  after.revision = said.revision;
-  engine_.catch_up();
+void catalog::write(std::span<const record_write> writes) {
+  if (writes.empty())
+    return;
+  std::vector<shard::put_record_command> commands;
+  commands.reserve(writes.size());
+  for (const auto& x : writes)
+    commands.push_back(
+      {x.from->key(),
+       x.to->id.empty() ? std::nullopt : std::optional{x.to->value()},
+       x.from->revision, 0, holds_between(*x.from, *x.to)});
+  const auto answers = port_.put_records(std::move(commands), stop_);
+  for (std::size_t i = 0; i < writes.size(); ++i) {
+    if (answers[i].what == outcome::no_majority)
+      throw no_majority();
+    if (answers[i].what == outcome::done)
+      writes[i].to->revision = answers[i].revision;
+    else
+      *writes[i].failure = std::make_exception_ptr(refusal{
+        refusal::kind::conflict, "somebody else has just changed "
+                                   + writes[i].from->title() + ": try again"});
+  }
+  await_in_force();
 }
 
 } // namespace troupe::rules::sinks

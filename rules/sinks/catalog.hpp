@@ -3,7 +3,9 @@
 
 #include "rules/sinks/definitions/definition.hpp"
 
+#include <exception>
 #include <mutex>
+#include <span>
 #include <stdexcept>
 #include <stop_token>
 
@@ -35,10 +37,22 @@ public:
   /// What becomes of messages that wait for a sink which a change ends.
   enum class waiting : std::uint8_t { refuse, discard };
 
+  /// Creates, replaces or removes one definition.
+  struct change {
+    definition before; ///< It has no revision if the definition is new.
+    definition after;  ///< It has no id if the definition is removed.
+    /// What `put` or `remove` would throw, or null.
+    std::exception_ptr failure{};
+  };
+
   catalog(node_port& port, engine& runner, std::stop_token stop)
     : port_(port),
       engine_(runner),
       stop_(std::move(stop)) {}
+
+  /// @param others  how many more definitions of the same subject there are.
+  /// @throws std::invalid_argument  if `x` is too large, or one too many.
+  static void check_limits(const definition& x, std::size_t others);
 
   std::optional<definition> find(subject of, const std::string& id) const;
   std::vector<definition> all(subject of) const;
@@ -53,18 +67,34 @@ public:
                  waiting what);
   /// @throws refusal
   void remove(const definition& x, waiting what);
+  /// Makes many changes with few commits. Each succeeds or fails on its own.
+  /// @param changes  are about different definitions of one subject.
+  void apply(std::span<change> changes, waiting what);
   /// Takes back changes that this node was in the middle of when it ended.
   /// @throws refusal
   void undo_unfinished();
+  /// Waits until all stored definitions are in force, also those of a change
+  /// that timed out or was interrupted.
+  /// @throws refusal
+  void await_in_force();
 
 private:
-  void change_rule(definition before, definition& after, waiting what);
-  /// Messages get their origin before any of them is kept for the rule.
-  void announce(const definition& rule);
-  /// Whether the sinks that lose a filter are through with what they have now.
-  bool drains(definition before, const definition& after);
-  /// @param after  without an id: it is erased. Gets its revision.
-  void write(const definition& before, definition& after);
+  /// Validates a new version and completes it for storing.
+  void prepare(change& x, std::size_t& stored_count);
+  void refuse_removals_in_use(std::span<change> changes) const;
+  void commit(std::span<change> changes, waiting what);
+  void commit_together(std::span<change> changes, waiting what);
+  /// Messages get their origin before any of them is kept for the rules.
+  void announce(const std::vector<std::string>& filters);
+  /// Refuses each change that would end a sink for which messages still wait.
+  void await_drained(std::span<change> changes);
+
+  struct record_write {
+    const definition* from;
+    definition* to; ///< It gets its revision. Without an id it is erased.
+    std::exception_ptr* failure;
+  };
+  void write(std::span<const record_write> writes);
 
   node_port& port_;
   engine& engine_;

@@ -66,6 +66,7 @@ struct parts {
   targets actions;
   rule_set rules;
   source_set sources;
+  definition_tracker known;
 };
 
 } // namespace
@@ -77,8 +78,11 @@ struct engine::state {
 
   void run(const std::stop_token& stop);
   void turn(bool changed);
-  void follow();
+  void follow(bool retries, bool leaders_moved);
   std::shared_ptr<const figures> look();
+  std::shared_ptr<const figures> look(subject of, const std::string& id);
+  void describe_targets_and_sources(figures& to);
+  void add_rates(figures& to);
   void take_rates(const figures& now, clock::duration since);
   void set_alarms(const figures& now);
 
@@ -93,6 +97,7 @@ struct engine::state {
   // Of the thread:
   std::set<std::string> alarms;
   clock::time_point measured_at = clock::now();
+  clock::duration measuring_took{};
   clock::time_point swept_at = clock::now();
   std::stop_source ending;
   std::thread thread;
@@ -127,9 +132,11 @@ void engine::state::turn(bool changed) {
   const auto now = clock::now();
   const bool sweeps = now - swept_at >= sweep_interval;
   const auto moved = port.look_for_leaders();
-  if (changed || !moved.empty()
-      || (sweeps && (at_work->actions.has_broken() || schemas.has_broken())))
-    follow();
+  const bool retries =
+    (changed || sweeps)
+    && (at_work->actions.has_broken() || schemas.has_broken());
+  if (changed || retries || !moved.empty())
+    follow(retries, !moved.empty());
   for (const auto shard : moved)
     at_work->rules.wake(shard);
   if (sweeps) {
@@ -137,40 +144,88 @@ void engine::state::turn(bool changed) {
     for (std::size_t i = 0; i < port.shards(); ++i)
       at_work->rules.wake(static_cast<std::uint16_t>(i));
   }
-  if (!changed && now - measured_at < figure_interval)
+  // Alarms follow a change at once, but during a series of changes the
+  // statistics of all rules get at most a tenth of the time.
+  const auto started = clock::now();
+  if (started - measured_at
+      < (changed ? 10 * measuring_took : clock::duration{figure_interval}))
     return;
   const auto seen = look();
-  take_rates(*seen, std::max<clock::duration>(
-                      figure_interval, now - std::exchange(measured_at, now)));
+  take_rates(*seen,
+             std::max<clock::duration>(
+               figure_interval, started - std::exchange(measured_at, started)));
   set_alarms(*seen);
+  measuring_took = clock::now() - started;
 }
 
-void engine::state::follow() {
-  const auto all = [&](subject of) { return find_all(port.records(), of); };
+void engine::state::follow(bool retries, bool leaders_moved) {
+  const auto changes_of = [&](subject of) {
+    return at_work->known.take_changes(port.records(), of);
+  };
   // An announcement goes after its rule has come, so it is read before.
   const auto taps = std::make_shared<actors::rule_taps>();
   const auto coming = port.records().all(coming_prefix);
   for (const auto& x : coming)
     taps->add({}, texts_in(boost::json::parse(x.second.value)));
-  auto& [actions, rules, sources] = *at_work;
-  auto defined = all(subject::rule); // before all that they name
-  schemas.follow(all(subject::schema), all(subject::registry));
-  actions.follow(all(subject::connector), all(subject::action));
-  rules.follow(std::move(defined), actions);
-  port.set_taps(rules.add_taps(*taps) || !coming.empty() ? taps : nullptr);
-  rules.restart_sinks();
-  sources.follow(all(subject::source), actions, rules);
+  auto rules = changes_of(subject::rule); // before all that they name
+  const bool rules_changed = !rules.empty();
+  const bool schemas_changed = !changes_of(subject::schema).empty();
+  if (!changes_of(subject::registry).empty() || schemas_changed || retries)
+    schemas.follow(find_all(port.records(), subject::schema),
+                   find_all(port.records(), subject::registry));
+  auto actions = changes_of(subject::action);
+  auto connectors = changes_of(subject::connector);
+  const bool targets_changed =
+    retries || !connectors.empty() || !actions.empty();
+  if (targets_changed)
+    at_work->actions.follow(std::move(connectors), std::move(actions));
+  at_work->rules.follow(std::move(rules), at_work->actions, targets_changed);
+  port.set_taps(at_work->rules.add_taps(*taps) || !coming.empty() ? taps
+                                                                  : nullptr);
+  at_work->rules.restart_sinks();
+  if (auto sources = changes_of(subject::source);
+      !sources.empty() || rules_changed || targets_changed || leaders_moved)
+    at_work->sources.follow(std::move(sources), at_work->actions,
+                            at_work->rules);
 }
 
 std::shared_ptr<const figures> engine::state::look() {
   const auto made = std::make_shared<figures>();
-  at_work->actions.describe(at_work->rules.progress_by_action(),
-                            port.shard_ms(), *made);
-  at_work->sources.describe(*made);
+  describe_targets_and_sources(*made);
   at_work->rules.describe(*made);
   schemas.describe(*made);
+  add_rates(*made);
+  const std::lock_guard lock(last_mutex);
+  return last = made;
+}
+
+std::shared_ptr<const figures> engine::state::look(subject of,
+                                                   const std::string& id) {
+  const auto made = std::make_shared<figures>();
+  const auto actions = of == subject::rule ? at_work->rules.describe(id, *made)
+                                           : std::vector<std::string>{};
+  if (is_of_schema_registry(of))
+    schemas.describe(*made);
+  else if (of != subject::rule || !actions.empty())
+    describe_targets_and_sources(*made);
+  std::erase_if(made->rows, [&](const figures::row& x) {
+    return !(x.of == of && x.id == id)
+           && !(x.of == subject::action
+                && std::ranges::count(actions, x.id) != 0);
+  });
+  add_rates(*made);
+  return made;
+}
+
+void engine::state::describe_targets_and_sources(figures& to) {
+  at_work->actions.describe(at_work->rules.progress_by_action(),
+                            port.shard_ms(), to);
+  at_work->sources.describe(to);
+}
+
+void engine::state::add_rates(figures& to) {
   const auto rounded = [](double x) { return std::round(100 * x) / 100; };
-  for (auto& x : made->rows) {
+  for (auto& x : to.rows) {
     if (!x.numbers.contains("matched"))
       continue;
     const auto& its = rates[{x.of, x.id}];
@@ -181,8 +236,6 @@ std::shared_ptr<const figures> engine::state::look() {
     x.numbers[of_rule ? "matched.rate.last5m" : "rate_last5m"] =
       rounded(its.of_five_minutes);
   }
-  const std::lock_guard lock(last_mutex);
-  return last = made;
 }
 
 void engine::state::take_rates(const figures& now, clock::duration since) {
@@ -240,6 +293,14 @@ std::shared_ptr<const figures> engine::look() {
   if (const std::unique_lock lock(state_->mutex, milliseconds{100});
       lock && state_->at_work)
     return state_->look();
+  const std::lock_guard lock(state_->last_mutex);
+  return state_->last;
+}
+
+std::shared_ptr<const figures> engine::look(subject of, const std::string& id) {
+  if (const std::unique_lock lock(state_->mutex, milliseconds{100});
+      lock && state_->at_work)
+    return state_->look(of, id);
   const std::lock_guard lock(state_->last_mutex);
   return state_->last;
 }

@@ -30,6 +30,9 @@ public:
   void catch_up();
   /// While a change is carried out: as of before it.
   std::shared_ptr<const figures> look();
+  /// Like `look`, but only with the row of one definition and, for a rule, the
+  /// rows of its actions.
+  std::shared_ptr<const figures> look(subject of, const std::string& id);
   const sql::schema_store& schemas() const;
   /// Sets counters and rates to 0.
   void reset(subject of, const std::string& id);

@@ -248,6 +248,26 @@ void node_port::set_taps(const std::shared_ptr<const actors::rule_taps>& to) {
   done->wait(answer_within);
 }
 
+std::vector<actors::record_board::answer>
+node_port::put_records(std::vector<shard::put_record_command> writes,
+                       const std::stop_token& stop) {
+  using board = actors::record_board;
+  const auto pending =
+    std::make_shared<answers<std::pair<std::size_t, board::answer>>>(
+      writes.size());
+  for (std::size_t i = 0; i < writes.size(); ++i)
+    records().put(
+      std::move(writes[i].key), std::move(writes[i].value), writes[i].expected,
+      [pending, i](board::answer x) {
+        pending->add({i, x});
+      },
+      std::move(writes[i].holds));
+  std::vector<board::answer> ordered(writes.size());
+  for (const auto& [i, x] : pending->wait(board::patience + seconds{1}, stop))
+    ordered[i] = x;
+  return ordered;
+}
+
 bool node_port::holds_are_in_force() {
   const auto said = std::make_shared<answers<bool>>(1);
   at_shard(node_, shard::shared_records::shard,

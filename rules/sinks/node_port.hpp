@@ -1,6 +1,7 @@
 #pragma once
 // The one place where the threads of sinks meet the reactors of their node.
 
+#include "actors/shards/record_board.hpp"
 #include "rules/sinks/delivery/shard_port.hpp"
 
 #include <atomic>
@@ -9,7 +10,6 @@
 namespace troupe::actors {
 class alarm_board;
 class node;
-class record_board;
 class rule_taps;
 } // namespace troupe::actors
 
@@ -50,6 +50,10 @@ public:
   std::vector<std::uint16_t> look_for_leaders();
   /// Waits until all reactors have them.
   void set_taps(const std::shared_ptr<const actors::rule_taps>& to);
+  /// Proposes all writes at once, and returns their answers in the same order.
+  std::vector<actors::record_board::answer>
+  put_records(std::vector<shard::put_record_command> writes,
+              const std::stop_token& stop);
   /// Whether each shard has committed the holds that records have led to.
   bool holds_are_in_force();
 

@@ -2,10 +2,12 @@
 
 #include "base/toml.hpp"
 #include "protocol/safe_text.hpp"
+#include "rules/sinks/catalog.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/schemas/schema_checks.hpp"
 
 #include <algorithm>
+#include <map>
 
 namespace troupe::rules::sinks {
 
@@ -109,8 +111,12 @@ private:
     if (has_connector)
       given["type"] = type;
     const auto& made = all_.emplace_back(sinks::checked(of, std::move(given)));
-    for (const auto& other : all_)
-      sinks::check_use(made, other);
+    // Only the first definition beyond the limit is reported.
+    const auto others = counts_[of]++;
+    catalog::check_limits(made, others == catalog::most ? others : 0);
+    if (!made.needs.empty())
+      for (const auto& other : all_)
+        sinks::check_use(made, other);
     if (!has_connector)
       return;
     const auto its = std::find_if(all_.begin(), all_.end(),
@@ -131,6 +137,7 @@ private:
 
   const std::string& file_;
   std::vector<definition> all_;
+  std::map<subject, std::size_t> counts_;
   std::string problems_;
 };
 

@@ -1,6 +1,9 @@
 #include "rules/sinks/rule_service.hpp"
 
+#include "actors/observation/alarm_board.hpp"
+
 #include <algorithm>
+#include <set>
 
 namespace troupe::rules::sinks {
 
@@ -10,7 +13,23 @@ using sinks::definition;
 
 /// A file that was left out by mistake must not take messages with it.
 constexpr auto keep_messages = sinks::catalog::waiting::refuse;
-constexpr std::chrono::seconds again_after{10};
+constexpr std::chrono::milliseconds retry_after_refusal{10'000};
+constexpr std::chrono::milliseconds retry_after_interruption{200};
+constexpr std::string_view file_alarm = "rule_file_not_in_force";
+
+struct file_failure {
+  std::string text;
+  bool is_transient = false;
+};
+
+file_failure examine(const std::exception_ptr& failure) try {
+  std::rethrow_exception(failure);
+} catch (const refusal& e) {
+  return {e.what(), e.why == refusal::kind::conflict
+                      || e.why == refusal::kind::no_majority};
+} catch (const std::exception& e) {
+  return {e.what()};
+}
 
 } // namespace
 
@@ -33,74 +52,145 @@ bool rule_service::follow_file(std::vector<definition> all,
   ++asked_;
   moved_.notify_all();
   return moved_.wait_for(lock, patience, [&] { return tried_ == asked_; })
-         && done_;
+         && last_.problems.empty();
+}
+
+base::result<void> rule_service::start_with_file(std::vector<definition> all) {
+  std::unique_lock lock(mutex_);
+  of_file_ = std::move(all);
+  ++asked_;
+  moved_.notify_all();
+  moved_.wait(lock, stopping(),
+              [&] { return tried_ == asked_ && !last_.interrupted; });
+  if (!last_.missing_rule.empty())
+    return base::error{base::error_kind::invalid, last_.missing_rule};
+  return {};
 }
 
 void rule_service::run() {
   const auto is_asked = [&] { return tried_ != asked_; };
   for (std::unique_lock lock(mutex_);;) {
-    if (done_)
+    if (last_.problems.empty())
       moved_.wait(lock, stopping(), is_asked);
     else
-      moved_.wait_for(lock, stopping(), again_after, is_asked);
+      moved_.wait_for(lock, stopping(),
+                      last_.interrupted ? retry_after_interruption
+                                        : retry_after_refusal,
+                      is_asked);
     if (stop_.stop_requested())
       return;
     const auto all = of_file_;
     const auto number = asked_;
     lock.unlock();
-    const bool done = carry_out(all);
+    auto report = carry_out(all);
+    publish_problems(report);
     lock.lock();
-    done_ = done;
+    last_ = std::move(report);
     tried_ = number;
     moved_.notify_all();
   }
 }
 
-bool rule_service::carry_out(const std::vector<definition>& all) {
-  bool done = true;
-  const auto attempt = [&](const std::string& what, const auto& f) {
-    try {
-      if (!stop_.stop_requested())
-        f();
-    } catch (const std::exception& e) {
-      done = false;
-      port_.log(true, "rules", what + " has to wait: " + e.what());
-    }
-  };
-  attempt("an unfinished change", [&] { catalog_.undo_unfinished(); });
+rule_service::attempt
+rule_service::carry_out(const std::vector<definition>& all) {
+  attempt report;
+  try {
+    catalog_.undo_unfinished();
+    for (const auto of : all_subjects)
+      apply(declarations(all, of), report);
+    for (auto of = all_subjects.rbegin(); of != all_subjects.rend(); ++of)
+      apply(withdrawals(all, *of), report);
+    // The removals may have made room for definitions beyond the limit.
+    report.interrupted |= report.removed_any && !report.problems.empty();
+    if (!all.empty())
+      catalog_.await_in_force();
+  } catch (const std::exception& e) {
+    report.problems.push_back(
+      std::string{"the rules of the configuration file have to wait: "}
+      + e.what());
+    report.interrupted = true;
+  }
+  return report;
+}
+
+std::vector<catalog::change>
+rule_service::declarations(const std::vector<definition>& all, subject of) {
+  std::vector<sinks::catalog::change> changes;
+  for (const auto& x : all) {
+    if (x.of != of)
+      continue;
+    auto before = catalog_.find(of, x.id).value_or(definition{of, x.id});
+    auto files = before.files;
+    if (std::count(files.begin(), files.end(), port_.node_name()) == 0)
+      files.emplace_back(port_.node_name());
+    else if (before.settings == x.settings)
+      continue;
+    for (const auto& text : x.warnings)
+      port_.log(true, "config", x.title() + ": " + text);
+    changes.push_back({std::move(before), x});
+    changes.back().after.files = std::move(files);
+  }
+  return changes;
+}
+
+std::vector<catalog::change>
+rule_service::withdrawals(const std::vector<definition>& all,
+                          subject of) const {
+  std::set<std::string_view> in_file;
   for (const auto& x : all)
-    attempt(x.title() + " of the configuration file", [&] { declare(x); });
-  for (auto of = sinks::all_subjects.rbegin(); of != sinks::all_subjects.rend();
-       ++of)
-    for (const auto& x : catalog_.all(*of))
-      if (std::none_of(all.begin(), all.end(), [&](const auto& y) {
-            return y.of == x.of && y.id == x.id;
-          }))
-        attempt(x.title() + " of the configuration file", [&] { withdraw(x); });
-  return done;
+    if (x.of == of)
+      in_file.insert(x.id);
+  std::vector<sinks::catalog::change> changes;
+  for (const auto& x : catalog_.all(of)) {
+    auto after = x;
+    if (in_file.contains(x.id)
+        || std::erase(after.files, port_.node_name()) == 0)
+      continue;
+    changes.push_back({x, {}});
+    if (!after.files.empty())
+      changes.back().after = std::move(after);
+  }
+  return changes;
 }
 
-void rule_service::declare(definition x) {
-  const auto before = catalog_.find(x.of, x.id);
-  if (before)
-    x.files = before->files;
-  if (std::count(x.files.begin(), x.files.end(), port_.node_name()) == 0)
-    x.files.emplace_back(port_.node_name());
-  else if (before->settings == x.settings)
+void rule_service::apply(std::vector<sinks::catalog::change> changes,
+                         attempt& report) {
+  // After an interruption the changes of later subjects may lack what they
+  // name, and a source must not start before its rules.
+  if (report.interrupted || stop_.stop_requested())
     return;
-  for (const auto& text : x.warnings)
-    port_.log(true, "config", x.title() + ": " + text);
-  catalog_.put(std::move(x), before, keep_messages);
+  catalog_.apply(changes, keep_messages);
+  for (const auto& x : changes) {
+    if (!x.failure) {
+      report.removed_any |= x.after.id.empty();
+      continue;
+    }
+    const auto failure = examine(x.failure);
+    report.problems.push_back(x.before.title()
+                              + " of the configuration file has to wait: "
+                              + failure.text);
+    report.interrupted |= failure.is_transient;
+    if (!failure.is_transient && x.before.of == subject::rule
+        && x.before.revision == 0)
+      report.missing_rule =
+        x.before.title()
+        + " of the configuration file cannot be created: " + failure.text;
+  }
 }
 
-void rule_service::withdraw(const definition& x) {
-  auto after = x;
-  if (std::erase(after.files, port_.node_name()) == 0)
+void rule_service::publish_problems(const attempt& report) {
+  constexpr std::size_t logged_max = 10;
+  const auto& problems = report.problems;
+  if (problems.empty()) {
+    port_.alarms().clear(file_alarm, port_.wall_ms());
     return;
-  if (after.files.empty())
-    catalog_.remove(x, keep_messages);
-  else
-    catalog_.put(std::move(after), x, keep_messages);
+  }
+  for (std::size_t i = 0; i < std::min(problems.size(), logged_max); ++i)
+    port_.log(true, "rules", problems[i]);
+  if (!report.interrupted)
+    port_.alarms().raise(file_alarm, problems.front(),
+                         {{"changes", std::to_string(problems.size())}},
+                         port_.wall_ms());
 }
 
 } // namespace troupe::rules::sinks

@@ -1,6 +1,7 @@
 #pragma once
 // Rules and sinks of a running broker.
 
+#include "base/result.hpp"
 #include "rules/sinks/catalog.hpp"
 #include "rules/sinks/engine.hpp"
 #include "rules/sinks/node_port.hpp"
@@ -23,19 +24,38 @@ public:
   sinks::engine& engine() { return engine_; }
   std::stop_token stopping() const { return stop_.get_token(); }
 
-  /// Makes what the configuration file has, and takes away what it had. What
-  /// cannot be done yet is logged, and tried until it can.
+  /// Creates, changes and removes definitions as the configuration file says.
+  /// What cannot be done yet is logged, raises an alarm, and is tried again.
   /// @returns whether all was done within `patience`.
   bool follow_file(std::vector<sinks::definition> all,
                    std::chrono::seconds patience);
+  /// Follows the file as the node starts, and waits until each rule of the file
+  /// is in force, however long the cluster takes. The stored version of a rule
+  /// stays in force while replacing it would discard waiting messages.
+  /// @returns an error if a new rule cannot be stored at all.
+  base::result<void> start_with_file(std::vector<sinks::definition> all);
   /// Before the node stops. Whoever waits in here gives up.
   void stop();
 
 private:
+  /// What one attempt to follow the file has left undone.
+  struct attempt {
+    std::vector<std::string> problems{};
+    /// An immediate retry may help, as after a timeout or a concurrent change.
+    bool interrupted = false;
+    bool removed_any = false;
+    /// Why a rule of the file does not exist, if another attempt cannot help.
+    std::string missing_rule{};
+  };
+
   void run();
-  bool carry_out(const std::vector<sinks::definition>& all);
-  void declare(sinks::definition x);
-  void withdraw(const sinks::definition& x);
+  attempt carry_out(const std::vector<sinks::definition>& all);
+  std::vector<sinks::catalog::change>
+  declarations(const std::vector<sinks::definition>& all, subject of);
+  std::vector<sinks::catalog::change>
+  withdrawals(const std::vector<sinks::definition>& all, subject of) const;
+  void apply(std::vector<sinks::catalog::change> changes, attempt& report);
+  void publish_problems(const attempt& report);
 
   std::stop_source stop_;
   sinks::node_port port_;
@@ -47,7 +67,7 @@ private:
   std::vector<sinks::definition> of_file_;
   std::uint64_t asked_ = 0; ///< counts `follow_file`
   std::uint64_t tried_ = 0;
-  bool done_ = true;
+  attempt last_;
   std::thread thread_;
 };
 

@@ -86,49 +86,71 @@ rule_set::planned_sink rule_set::plan(const rule& of, std::size_t place,
   return made;
 }
 
-void rule_set::follow(std::vector<definition> rules, targets& actions) {
-  std::map<std::string, planned_sink> next;
+void rule_set::plan_sinks(rule& of, targets& actions) {
+  const auto count = of.defined.enabled() ? of.defined.working_sinks() : 0;
+  const auto wanted = std::span{of.defined.sinks}.first(count);
+  for (const auto& id : of.sinks)
+    if (std::find(wanted.begin(), wanted.end(), id) == wanted.end())
+      unplan_sink(id);
+  of.sinks.assign(wanted.begin(), wanted.end());
+  const auto made = std::make_shared<tap>(of.running->counters);
+  for (std::size_t i = 0; i < count; ++i) {
+    auto next = plan(of, i, actions);
+    made->add(next.inbox, next.plan.action.get());
+    auto& planned = planned_[wanted[i]];
+    if (planned.plan != next.plan)
+      replanned_.insert(wanted[i]);
+    planned = std::move(next);
+  }
+  of.tap = of.defined.enabled() ? made : nullptr;
+}
+
+void rule_set::unplan_sink(const std::string& id) {
+  planned_.erase(id);
+  replanned_.insert(id);
+}
+
+void rule_set::follow(definition_changes rules, targets& actions,
+                      bool actions_changed) {
+  for (const auto& id : rules.removed)
+    for (const auto& sink_id : rules_.at(id).sinks)
+      unplan_sink(sink_id);
   follow_definitions(rules_, std::move(rules), [&](rule& x, bool changed) {
     if (changed)
       make(x);
-    for (std::size_t i = 0;
-         x.defined.enabled() && i < x.defined.working_sinks(); ++i)
-      next[x.defined.sinks[i]] = plan(x, i, actions);
+    if (changed || actions_changed)
+      plan_sinks(x, actions);
   });
-  planned_.swap(next);
 }
 
-void rule_set::end_sinks(bool all) {
-  const auto ends = [&](const auto& x) {
-    const auto at = planned_.find(x.first);
-    return all || at == planned_.end() || at->second.plan != x.second.plan();
-  };
+// All sinks wind down before the first is destroyed, so they share one grace
+// period.
+rule_set::~rule_set() {
   for (auto& x : sinks_)
-    if (ends(x))
-      x.second.wind_down();
-  std::erase_if(sinks_, ends);
+    x.second.wind_down();
+  sinks_.clear();
 }
 
 void rule_set::restart_sinks() {
-  end_sinks(false);
-  for (const auto& [id, x] : planned_)
-    if (x.plan.action)
-      sinks_.try_emplace(id, x.plan, x.inbox, port_, world_);
+  const auto ids = std::exchange(replanned_, {});
+  for (const auto& id : ids)
+    if (const auto at = sinks_.find(id); at != sinks_.end())
+      at->second.wind_down();
+  for (const auto& id : ids)
+    sinks_.erase(id);
+  for (const auto& id : ids)
+    if (const auto at = planned_.find(id);
+        at != planned_.end() && at->second.plan.action)
+      sinks_.try_emplace(id, at->second.plan, at->second.inbox, port_, world_);
 }
 
 bool rule_set::add_taps(actors::rule_taps& to) const {
   for (const auto& [id, x] : rules_) {
-    if (!x.defined.enabled())
+    if (!x.tap)
       continue;
-    const auto made = std::make_shared<tap>(x.running->counters);
-    for (const auto& sink_id :
-         std::span{x.defined.sinks}.first(x.defined.working_sinks())) {
-      const auto& one = planned_.at(sink_id);
-      made->add(one.inbox, one.plan.action.get());
-    }
     auto filters = x.running->from.topics;
     filters.push_back(shard::own_filter(id));
-    to.add({made, shard::own_topic(id), x.running->from.events,
+    to.add({x.tap, shard::own_topic(id), x.running->from.events,
             x.defined.settings.at("store_qos0").as_bool()},
            filters);
   }
@@ -160,35 +182,50 @@ std::map<std::string, progress> rule_set::progress_by_action() const {
   return all;
 }
 
+figures::row rule_set::row_of(const rule& x) {
+  const auto& counted = *x.running->counters;
+  const std::uint64_t passed = counted.passed;
+  const std::uint64_t exception = counted.exception;
+  const std::uint64_t no_result = counted.no_result;
+  const bool stopped = x.defined.enabled() && x.running->stopped;
+  return {.id = x.defined.id,
+          .status = stopped               ? "stopped"
+                    : x.defined.enabled() ? "running"
+                                          : "disabled",
+          .reason = x.running->why_stopped.get(),
+          .last_failure = counted.last_failure.get(),
+          .alarming = stopped,
+          .revision = x.defined.revision,
+          .numbers = {{"matched", passed + exception + no_result},
+                      {"passed", passed},
+                      {"failed", exception + no_result},
+                      {"failed.exception", exception},
+                      {"failed.no_result", no_result},
+                      {"actions.total", counted.actions.matched},
+                      {"actions.success", counted.actions.success},
+                      {"actions.failed", counted.actions.failed},
+                      {"actions.failed.unknown", counted.actions.failed},
+                      // Nothing fails as its target is away: it waits.
+                      {"actions.failed.out_of_service", 0},
+                      {"actions.discarded", counted.actions.dropped}}};
+}
+
 void rule_set::describe(figures& to) const {
-  for (const auto& [id, x] : rules_) {
-    const auto& counted = *x.running->counters;
-    const std::uint64_t passed = counted.passed;
-    const std::uint64_t exception = counted.exception;
-    const std::uint64_t no_result = counted.no_result;
-    const bool stopped = x.defined.enabled() && x.running->stopped;
-    to.rows.push_back(
-      {.id = id,
-       .status = stopped               ? "stopped"
-                 : x.defined.enabled() ? "running"
-                                       : "disabled",
-       .reason = x.running->why_stopped.get(),
-       .last_failure = counted.last_failure.get(),
-       .alarming = stopped,
-       .revision = x.defined.revision,
-       .numbers = {{"matched", passed + exception + no_result},
-                   {"passed", passed},
-                   {"failed", exception + no_result},
-                   {"failed.exception", exception},
-                   {"failed.no_result", no_result},
-                   {"actions.total", counted.actions.matched},
-                   {"actions.success", counted.actions.success},
-                   {"actions.failed", counted.actions.failed},
-                   {"actions.failed.unknown", counted.actions.failed},
-                   // Nothing fails as its target is away: it waits.
-                   {"actions.failed.out_of_service", 0},
-                   {"actions.discarded", counted.actions.dropped}}});
-  }
+  for (const auto& x : rules_)
+    to.rows.push_back(row_of(x.second));
+}
+
+std::vector<std::string> rule_set::describe(const std::string& id,
+                                            figures& to) const {
+  const auto at = rules_.find(id);
+  if (at == rules_.end())
+    return {};
+  to.rows.push_back(row_of(at->second));
+  std::vector<std::string> actions;
+  for (const auto& action : at->second.defined.actions())
+    if (action.is_string())
+      actions.emplace_back(action.get_string());
+  return actions;
 }
 
 void rule_set::reset(const std::string& id) {

@@ -5,6 +5,7 @@
 #include "rules/sinks/targets.hpp"
 
 namespace troupe::actors {
+class rule_tap;
 class rule_taps;
 } // namespace troupe::actors
 
@@ -16,12 +17,13 @@ public:
   rule_set(shard_port& port, const sql::schema_store& schemas)
     : port_(port),
       world_(&schemas) {}
-  ~rule_set() { end_sinks(true); }
+  ~rule_set();
   rule_set(const rule_set&) = delete;
   rule_set& operator=(const rule_set&) = delete;
 
   /// Plans the sinks; `restart_sinks` carries that out.
-  void follow(std::vector<definition> rules, targets& actions);
+  /// @param actions_changed  plans the sinks of the unchanged rules as well.
+  void follow(definition_changes rules, targets& actions, bool actions_changed);
   /// Ends those that are not as planned, which takes up to `sink::grace`, and
   /// starts those that are missing.
   void restart_sinks();
@@ -34,6 +36,8 @@ public:
   std::vector<std::string> readers_of(const std::string& source) const;
   std::map<std::string, progress> progress_by_action() const;
   void describe(figures& to) const;
+  /// Adds the row of one rule, and returns the ids of its actions.
+  std::vector<std::string> describe(const std::string& id, figures& to) const;
   void reset(const std::string& id);
 
 private:
@@ -45,17 +49,22 @@ private:
   struct rule {
     definition defined;
     std::shared_ptr<running_rule> running; ///< not null
+    std::vector<std::string> sinks;        ///< its keys in `planned_`
+    std::shared_ptr<actors::rule_tap> tap; ///< null while the rule is disabled
   };
 
   void make(rule& x) const;
   planned_sink plan(const rule& of, std::size_t place, targets& actions);
-  void end_sinks(bool all);
+  void plan_sinks(rule& of, targets& actions);
+  void unplan_sink(const std::string& id);
+  static figures::row row_of(const rule& x);
 
   shard_port& port_;
   sql::system_context world_;
   std::map<std::string, rule> rules_;
   std::map<std::string, planned_sink> planned_; ///< of enabled rules, by sink
   std::map<std::string, sink> sinks_;           ///< likewise
+  std::set<std::string> replanned_; ///< sinks that `restart_sinks` looks at
 };
 
 } // namespace troupe::rules::sinks

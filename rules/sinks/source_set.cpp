@@ -6,8 +6,8 @@
 
 namespace troupe::rules::sinks {
 
-void source_set::follow(std::vector<definition> sources,
-                        const targets& connectors, const rule_set& rules) {
+void source_set::follow(definition_changes sources, const targets& connectors,
+                        const rule_set& rules) {
   follow_definitions(
     sources_, std::move(sources), [&](source& x, bool changed) {
       auto its = connectors.connector_for(x.defined);

@@ -12,7 +12,7 @@ public:
   explicit source_set(shard_port& port) : port_(port) {}
 
   /// Also after shards have changed their leaders.
-  void follow(std::vector<definition> sources, const targets& connectors,
+  void follow(definition_changes sources, const targets& connectors,
               const rule_set& rules);
   /// One that another node runs has no status here.
   void describe(figures& to) const;

@@ -51,8 +51,8 @@ figures::row health_of(const running_action& x) {
 
 } // namespace
 
-void targets::follow(std::vector<definition> connectors,
-                     std::vector<definition> actions) {
+void targets::follow(definition_changes connectors,
+                     definition_changes actions) {
   follow_definitions(connectors_, std::move(connectors),
                      [](connector& x, bool changed) {
                        if (changed || !x.running)

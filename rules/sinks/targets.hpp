@@ -6,6 +6,7 @@
 #include "rules/sinks/figures.hpp"
 
 #include <map>
+#include <set>
 
 namespace troupe::rules::sinks {
 
@@ -27,8 +28,7 @@ public:
   explicit targets(shard_port& port) : port_(port) {}
 
   /// Also tries again what could not be made.
-  void follow(std::vector<definition> connectors,
-              std::vector<definition> actions);
+  void follow(definition_changes connectors, definition_changes actions);
   bool has_broken() const;
 
   /// That of an action or a source, if both are enabled.
@@ -59,20 +59,21 @@ private:
   std::weak_ptr<connection_pool> console_;
 };
 
-/// Has `all` follow `now`: takes away what is gone, and calls `f(entry,
-/// changed)` for each other one.
+/// Applies the changes to `all`, and calls `f(entry, changed)` for each entry
+/// that remains.
 template <class Entry, class F>
 void follow_definitions(std::map<std::string, Entry>& all,
-                        std::vector<definition>&& now, F&& f) {
-  std::map<std::string, Entry> next;
-  for (auto& x : now) {
-    next.insert(all.extract(x.id));
-    auto& one = next[x.id];
-    const bool changed = one.defined.revision != x.revision;
-    one.defined = std::move(x);
-    f(one, changed);
+                        definition_changes&& changes, F&& f) {
+  for (const auto& id : changes.removed)
+    all.erase(id);
+  std::set<const Entry*> changed;
+  for (auto& x : changes.changed) {
+    auto& entry = all[x.id];
+    entry.defined = std::move(x);
+    changed.insert(&entry);
   }
-  all.swap(next);
+  for (auto& x : all)
+    f(x.second, changed.contains(&x.second));
 }
 
 } // namespace troupe::rules::sinks

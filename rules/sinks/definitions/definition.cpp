@@ -111,6 +111,35 @@ std::vector<definition> find_all(const actors::record_board& in, subject of) {
   return all;
 }
 
+std::size_t count_all(const actors::record_board& in, subject of) {
+  return in.all(prefix_of(of)).size();
+}
+
+definition_changes
+definition_tracker::take_changes(const actors::record_board& in, subject of) {
+  const auto prefix = prefix_of(of);
+  auto& known = known_[of];
+  definition_changes changes;
+  // The records and the known revisions are both ordered by key.
+  auto next = known.begin();
+  const auto remove_next = [&] {
+    changes.removed.push_back(next->first.substr(prefix.size()));
+    next = known.erase(next);
+  };
+  for (const auto& [key, record] : in.all(prefix)) {
+    while (next != known.end() && next->first < key)
+      remove_next();
+    if (next == known.end() || next->first != key)
+      next = known.emplace_hint(next, key, 0);
+    if (std::exchange(next->second, record.revision) != record.revision)
+      changes.changed.push_back(read(of, key.substr(prefix.size()), record));
+    ++next;
+  }
+  while (next != known.end())
+    remove_next();
+  return changes;
+}
+
 json::array to_array(const std::vector<std::string>& texts) {
   json::array all(texts.begin(), texts.end());
   return all;

@@ -6,6 +6,7 @@
 
 #include <boost/json/value.hpp>
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -58,6 +59,26 @@ std::optional<definition> find(const actors::record_board& in, subject of,
                                const std::string& id);
 /// By id.
 std::vector<definition> find_all(const actors::record_board& in, subject of);
+
+std::size_t count_all(const actors::record_board& in, subject of);
+
+struct definition_changes {
+  std::vector<definition> changed{}; ///< The new ones are among them.
+  std::vector<std::string> removed{};
+
+  bool empty() const { return changed.empty() && removed.empty(); }
+};
+
+/// Finds the definitions that have changed, and parses only those.
+class definition_tracker {
+public:
+  /// Returns the changes since the last call for the same subject.
+  definition_changes take_changes(const actors::record_board& in, subject of);
+
+private:
+  using revisions_by_key = std::map<std::string, std::uint64_t>;
+  std::map<subject, revisions_by_key> known_;
+};
 
 boost::json::array to_array(const std::vector<std::string>& texts);
 std::vector<std::string> texts_in(const boost::json::value& list);

@@ -7,7 +7,7 @@ endfunction()
 
 sink_tests(SCRIPTS events mqtt tally)
 sink_tests(ENVIRONMENT TROUPE_NODE__REACTORS=4 SCRIPTS rules)
-sink_tests(ENVIRONMENT TROUPE_NODE__REACTORS=2 SCRIPTS changes)
+sink_tests(ENVIRONMENT TROUPE_NODE__REACTORS=2 SCRIPTS changes loading)
 if(TROUPE_POSTGRESQL)
   sink_tests(SCRIPTS pgsql)
 endif()

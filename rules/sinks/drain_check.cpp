@@ -1,0 +1,37 @@
+#include "rules/sinks/drain_check.hpp"
+
+#include "rules/sinks/definitions/holds.hpp"
+
+namespace troupe::rules::sinks {
+
+drain_check::drain_check(definition before, const definition& after,
+                         std::size_t shards) {
+  before.sinks.resize(before.working_sinks());
+  for (const auto& x : holds_between(before, after))
+    if (!x.holds)
+      shard::for_each_shard_of(
+        x.subscription.filter, shards,
+        [&](std::uint16_t shard) { open_[x.client_id][shard]; });
+}
+
+bool drain_check::is_drained(shard_port& port, const std::stop_token& stop) {
+  for (auto& [holder, positions] : open_) {
+    std::vector<shard_port::place> asked;
+    asked.reserve(positions.size());
+    for (const auto& [shard, x] : positions)
+      asked.push_back({shard, x.checked_up_to});
+    for (const auto& page : port.read(holder, asked, 1, stop)) {
+      auto& x = positions[page.shard];
+      x.last = x.last.value_or(page.last);
+      x.checked_up_to = page.messages.empty()
+                          ? page.up_to
+                          : page.messages.front().position.sequence - 1;
+      if (x.checked_up_to >= *x.last)
+        positions.erase(page.shard);
+    }
+  }
+  std::erase_if(open_, [](const auto& x) { return x.second.empty(); });
+  return open_.empty();
+}
+
+} // namespace troupe::rules::sinks
