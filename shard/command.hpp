@@ -179,6 +179,16 @@ struct group_return_command {
   std::uint64_t sequence = 0; ///< where the shard keeps it; 0: it does not
 };
 
+/// An HTTP consumer has returned a message of a durable group, or let its lease
+/// expire. The shard counts these failed deliveries until the message is done.
+struct group_failure_command {
+  /// The count stops at the largest Subscription Identifier, which carries it.
+  static constexpr std::uint32_t count_max = 268'435'455;
+  std::string share_name;
+  std::string filter;
+  std::uint64_t sequence = 0;
+};
+
 /// Every message of a durable group up to `up_to` is done with, but `open`;
 /// what was told one by one. The group's leader sums it up now and then.
 struct group_cursor_command {
@@ -213,6 +223,12 @@ struct group_hand_command {
 /// Removes a retained message, without a PUBLISH to anybody.
 struct remove_retained_command {
   std::string topic;
+};
+
+/// Removes a `$delayed` message before it is published.
+struct remove_delayed_command {
+  time_point due{};
+  std::uint64_t number = 0; ///< assigned by the shard
 };
 
 /// Time has passed: timers up to the entry's time are due.
@@ -349,7 +365,8 @@ using command = std::variant<
   limits_command, forward_command, forwarded_command, node_ended_command,
   group_member_command, group_hand_command, put_record_command,
   owner_silent_command, give_up_command, exclusive_command, fence_command,
-  settled_command, fetch_read, retained_read>;
+  settled_command, group_failure_command, remove_delayed_command, fetch_read,
+  retained_read>;
 
 struct boxed_command {
   command what;

@@ -83,6 +83,8 @@ struct Command {
     giveUp @29 :GiveUp;
     fence @30 :Common.ClientRef; # what it has published counts no more
     settled @31 :Common.ClientRef; # what it has published is committed
+    groupFailure @32 :GroupFailure;
+    removeDelayed @33 :RemoveDelayed;
   }
 }
 
@@ -173,6 +175,20 @@ struct GroupDone {
   shareName @0 :Text;
   filter @1 :Text;
   sequence @2 :UInt64;
+}
+
+struct GroupFailure {
+  # An HTTP consumer has returned a message of a durable group, or let its lease
+  # expire.
+  shareName @0 :Text;
+  filter @1 :Text;
+  sequence @2 :UInt64;
+}
+
+struct RemoveDelayed {
+  # Removes a `$delayed` message. The fields are the key of its timer.
+  due @0 :Int64; # milliseconds since 1970
+  number @1 :UInt64;
 }
 
 struct GroupReturn {

@@ -112,6 +112,16 @@ command read_command(wire::Command::Reader from, const source& in,
     return group_done_command{read_share_name(at.getShareName()),
                               read_filter(at.getFilter()), at.getSequence()};
   }
+  case wire::Command::GROUP_FAILURE: {
+    const auto at = from.getGroupFailure();
+    return group_failure_command{read_share_name(at.getShareName()),
+                                 read_filter(at.getFilter()), at.getSequence()};
+  }
+  case wire::Command::REMOVE_DELAYED: {
+    const auto at = from.getRemoveDelayed();
+    return remove_delayed_command{in.times.from_stored(at.getDue()),
+                                  at.getNumber()};
+  }
   case wire::Command::GROUP_RETURN: {
     const auto at = from.getGroupReturn();
     return group_return_command{read_share_name(at.getShareName()),

@@ -59,6 +59,12 @@ struct command_words {
   std::size_t operator()(const group_done_command& x) const {
     return words_of<wire::GroupDone> + text(x.share_name) + text(x.filter);
   }
+  std::size_t operator()(const group_failure_command& x) const {
+    return words_of<wire::GroupFailure> + text(x.share_name) + text(x.filter);
+  }
+  std::size_t operator()(const remove_delayed_command&) const {
+    return words_of<wire::RemoveDelayed>;
+  }
   std::size_t operator()(const group_return_command& x) const {
     return words_of<wire::GroupReturn> + text(x.share_name) + text(x.filter)
            + words(*x.message);
@@ -227,6 +233,16 @@ struct command_writer {
     auto at = to.initGroupDone();
     group(at, x);
     at.setSequence(x.sequence);
+  }
+  void operator()(const group_failure_command& x) {
+    auto at = to.initGroupFailure();
+    group(at, x);
+    at.setSequence(x.sequence);
+  }
+  void operator()(const remove_delayed_command& x) {
+    auto at = to.initRemoveDelayed();
+    at.setDue(times.to_stored(x.due));
+    at.setNumber(x.number);
   }
   void operator()(const group_return_command& x) {
     auto at = to.initGroupReturn();

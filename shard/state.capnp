@@ -96,6 +96,11 @@ struct GroupRow {
   done @2 :List(UInt64); # and behind it these, ascending
   declared @3 :Bool;     # held in the name of nobody, too
   nodes @4 :GroupNodes;  # null: never had a member in a cluster
+  struct Failures {
+    sequence @0 :UInt64;
+    count @1 :UInt32; # failed deliveries to HTTP consumers
+  }
+  failures @5 :List(Failures); # ascending; of messages that are not done
 }
 
 struct GroupNodes {

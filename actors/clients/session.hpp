@@ -121,6 +121,8 @@ public:
                        std::string_view what);
   /// False if a group should give the message to somebody else.
   bool takes_from(const shared_group& group) const noexcept;
+  /// Whether its client came through an `inside_door`.
+  bool serves_inside_client() const noexcept;
   /// Whether the queue has no room, with what waits for retained messages.
   bool is_full() const noexcept;
   // Its interface, see actors/messages.hpp.
@@ -398,6 +400,8 @@ private:
   /// Whether the client may still have what was queued or sent before.
   bool still_allowed(const protocol::outbound& x) const;
   void lose(protocol::outbound&& x, protocol::drop_reason why);
+  /// Counts a failed delivery, and offers the message to the group again.
+  void return_to_group(protocol::outbound&& x);
   void settle(protocol::outbound& x, bool refused);
   /// A durable group's shard need not keep `x` any more.
   void done_for_group(const protocol::outbound& x);

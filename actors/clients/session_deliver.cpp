@@ -1,6 +1,7 @@
 // What goes to a client.
 
 #include "actors/clients/connection.hpp"
+#include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
 
@@ -357,6 +358,21 @@ void session::lose(outbound&& x, drop_reason why) {
   note_drop(x.message, why, x.position);
   done_for_group(x);
   count_drop(here().numbers(), why);
+}
+
+bool session::serves_inside_client() const noexcept {
+  return is_inside(connection_->scope());
+}
+
+void session::return_to_group(outbound&& x) {
+  if (x.position) {
+    const auto& group = *static_cast<const shared_group*>(x.group);
+    here().to_shard(x.position.shard,
+                    shard::group_failure_command{
+                      group.share_name, std::string{group.filter->text()},
+                      x.position.sequence});
+  }
+  lose(std::move(x), drop_reason::refused);
 }
 
 void session::settle(outbound& x, bool refused) {

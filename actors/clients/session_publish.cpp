@@ -1,7 +1,6 @@
 // What a client publishes and acknowledges.
 
 #include "actors/clients/connection.hpp"
-#include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
@@ -328,8 +327,8 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
     count(numbers.puback_received);
     auto answer = rules_.on_puback(id);
     if (answer.what == ack::settled && is_failure(in.reason)
-        && answer.settled.group != nullptr && is_inside(connection_->scope()))
-      lose(std::move(answer.settled), protocol::drop_reason::refused);
+        && answer.settled.group != nullptr && serves_inside_client())
+      return_to_group(std::move(answer.settled));
     else if (answer.what == ack::settled)
       settle(answer.settled, is_failure(in.reason));
     else

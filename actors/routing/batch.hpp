@@ -37,6 +37,7 @@ struct to_member {
   shared_group* group = nullptr;
   group_member member;
   std::uint32_t attempts = 0; ///< members that it went to before
+  std::uint32_t failures = 0; ///< see `shard::group_failure_command`
 };
 
 /// In the order in which they were put in, which is the order that

@@ -299,7 +299,8 @@ public:
   /// @returns false if there is none.
   bool route_to_group(const message_ptr& message, shard_position position,
                       shared_group& group, session* publisher,
-                      client_ref except, std::uint32_t attempts);
+                      client_ref except, std::uint32_t attempts,
+                      std::uint32_t failures = 0);
   /// A message that a member could not keep goes to another one, to the
   /// group's shard, or is dropped with a reason.
   void redeliver(const message_ptr& message, shard_position position,

@@ -241,7 +241,7 @@ std::size_t reactor::pick(const shared_group& group,
 bool reactor::route_to_group(const message_ptr& message,
                              shard_position position, shared_group& group,
                              session* publisher, client_ref except,
-                             std::uint32_t attempts) {
+                             std::uint32_t attempts, std::uint32_t failures) {
   const auto& members = *group.members.load(std::memory_order_acquire);
   if (members.empty() || attempts > members.size())
     return false;
@@ -255,7 +255,7 @@ bool reactor::route_to_group(const message_ptr& message,
     at = (at + 1) % members.size();
   if (members[at].who == except)
     return false;
-  to_member what{message, position, &group, members[at], attempts};
+  to_member what{message, position, &group, members[at], attempts, failures};
   if (what.member.who.reactor == index() && publisher == nullptr
       && !line_.empty()) {
     end_of_line().items.emplace_back(std::move(what));
@@ -274,9 +274,14 @@ bool reactor::deliver_to_member(to_member& what) {
     return false;
   // A shard counts on the message to come back if this fails.
   auto* const last = what.position ? nullptr : &what.message;
+  // The API's consumers subscribe without a Subscription Identifier, and get
+  // the number of failed deliveries in its place.
+  const auto identifier = what.failures != 0 && to->serves_inside_client()
+                            ? what.failures
+                            : what.member.identifier;
   try {
     to->deliver(what.message, last, what.position, what.member.options,
-                what.member.identifier, what.group);
+                identifier, what.group);
     return true;
   } catch (const std::exception& e) {
     const bool left = static_cast<bool>(what.message);

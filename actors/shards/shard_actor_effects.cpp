@@ -136,7 +136,8 @@ void shard_actor::route_to_group(const std::string& share_name,
                                  shard_position position) {
   if (auto* group = here().shared().index.find_group(share_name, filter);
       group != nullptr
-      && here().route_to_group(message, position, *group, nullptr, {}, 0))
+      && here().route_to_group(message, position, *group, nullptr, {}, 0,
+                               state_->routed_failures()))
     return;
   // Its last live member just went: the shard hears of it later.
   if (message->qos() == protocol::qos::at_most_once) {

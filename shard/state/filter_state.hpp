@@ -41,6 +41,7 @@ struct group_state {
   std::set<std::uint64_t> open;
   std::set<std::uint64_t> done;
   bool declared = false;
+  std::map<std::uint64_t, std::uint32_t> failures; ///< as in `group_row`
   /// With a live member, on which node. Alone, a node forgets it at its end.
   std::unordered_map<std::uint64_t, node_life> leased;
   std::uint64_t handed = 0; ///< all up to here are leased or finished
@@ -51,10 +52,16 @@ struct group_state {
   bool reading = false; ///< what is behind it, from the disk
   bool waits = false;   ///< for `group_retries_`
   void finish(std::uint64_t sequence) {
+    failures.erase(sequence);
     if (sequence <= up_to)
       open.erase(sequence);
     else
       done.insert(sequence);
+  }
+  /// Call after the cursor has passed messages that `finish` did not get.
+  void forget_finished_failures() {
+    std::erase_if(failures,
+                  [this](const auto& x) { return finished(x.first); });
   }
   bool finished(std::uint64_t sequence) const {
     return sequence <= up_to ? !open.contains(sequence)

@@ -190,6 +190,8 @@ group_row read_group(std::string_view value, const time_base& times) {
                   read_sequences(from.getDone(), in), from.getDeclared()};
       if (from.hasNodes())
         x.nodes = read_nodes(from.getNodes(), in);
+      for (const auto one : checked(from.getFailures(), in))
+        x.failures[one.getSequence()] = one.getCount();
       return x;
     });
 }

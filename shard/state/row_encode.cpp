@@ -242,8 +242,12 @@ std::string encode_row(const group_row& x) {
     x.nodes ? words_of<wire::GroupNodes> + 2 + x.nodes->members.size()
                 + x.nodes->leases.size() * words_of<wire::GroupLease>
             : 0;
+  const std::size_t failure_words =
+    x.failures.empty()
+      ? 0
+      : 1 + x.failures.size() * words_of<wire::GroupRow::Failures>;
   return build<wire::GroupRow>(
-    x.open.size() + x.done.size() + in_cluster,
+    x.open.size() + x.done.size() + in_cluster + failure_words,
     [&](wire::GroupRow::Builder to) {
       if (x.nodes)
         write(to.initNodes(), *x.nodes);
@@ -251,6 +255,15 @@ std::string encode_row(const group_row& x) {
       to.setUpTo(x.up_to);
       write_sequences(x.open, [&](unsigned n) { return to.initOpen(n); });
       write_sequences(x.done, [&](unsigned n) { return to.initDone(n); });
+      if (x.failures.empty())
+        return;
+      auto failures = to.initFailures(static_cast<unsigned>(x.failures.size()));
+      unsigned index = 0;
+      for (const auto& [sequence, count] : x.failures) {
+        auto one = failures[index++];
+        one.setSequence(sequence);
+        one.setCount(count);
+      }
     });
 }
 

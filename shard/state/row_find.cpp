@@ -97,6 +97,12 @@ disk_finds finder::operator()(const row_wants& what) const {
   }
   for (const auto& page : what.pages)
     found.pages.emplace_back(page, page_of(page));
+  for (const auto& key : what.delayed) {
+    last_row row;
+    get(row_family::timer, timer_row_key(shard(), key, times()), row);
+    found.delayed.emplace_back(key,
+                               row.timer ? row.timer->second : message_ptr{});
+  }
   if (what.timers) {
     found.timers_after = what.timers;
     const auto after = timer_row_key(shard(), *what.timers, times());

@@ -62,10 +62,12 @@ struct row_wants {
   std::vector<retained_wants> pages; ///< one for each read, equal ones too
   std::optional<timer_key> timers;   ///< those behind it
   std::optional<std::string> owned;  ///< Client Identifiers behind it
+  std::vector<timer_key> delayed{};  ///< single `$delayed` messages
 
   bool empty() const noexcept {
     return sessions.empty() && holders.empty() && filters.empty()
-           && retained.empty() && pages.empty() && !timers && !owned;
+           && retained.empty() && pages.empty() && !timers && !owned
+           && delayed.empty();
   }
 };
 struct row_finds {
@@ -83,6 +85,7 @@ struct row_finds {
   std::optional<std::string> owned_after;
   std::vector<std::string> owned;
   bool more_owned = false;
+  std::vector<timer_row> delayed{}; ///< without a message: there is no row
 };
 
 /// Messages of some filters.

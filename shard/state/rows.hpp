@@ -8,6 +8,7 @@
 #include <array>
 #include <compare>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -150,6 +151,8 @@ struct group_row {
   std::vector<std::uint64_t> done;
   bool declared = false;                  ///< held in the name of nobody, too
   std::optional<group_nodes_row> nodes{}; ///< if it ever had a member there
+  /// Failed deliveries by sequence; see `group_failure_command`.
+  std::map<std::uint64_t, std::uint32_t> failures{};
 };
 
 /// Messages of one filter, in the order of their sequences.

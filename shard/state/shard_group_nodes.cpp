@@ -224,10 +224,11 @@ void shard_state_machine::pass_on(filter_state& row) {
   while (!all.empty() && all.begin()->second.message) {
     const auto next = all.extract(all.begin());
     const auto& x = next.mapped();
-    effects_.route_to_group(
-      row.name.share_name, row.name.filter, x.message,
-      x.kept ? protocol::shard_position{options_.shard, next.key()}
-             : protocol::shard_position{});
+    if (x.kept)
+      route_kept(row, next.key(), x.message);
+    else
+      effects_.route_to_group(row.name.share_name, row.name.filter, x.message,
+                              {});
   }
 }
 

@@ -25,8 +25,28 @@ void shard_state_machine::on(group_online_command& x, time_point) {
 void shard_state_machine::lease(filter_state& row, std::uint64_t sequence,
                                 const message_ptr& message) {
   row.group->leased.emplace(sequence, node_life::alone);
+  route_kept(row, sequence, message);
+}
+
+void shard_state_machine::route_kept(const filter_state& row,
+                                     std::uint64_t sequence,
+                                     const message_ptr& message) {
+  const auto& failures = row.group->failures;
+  const auto found = failures.find(sequence);
+  routed_failures_ = found == failures.end() ? 0 : found->second;
   effects_.route_to_group(row.name.share_name, row.name.filter, message,
                           {options_.shard, sequence});
+  routed_failures_ = 0;
+}
+
+void shard_state_machine::on(group_failure_command& x, time_point) {
+  auto* row = find_group(x.share_name, x.filter);
+  if (row == nullptr || x.sequence > applied_.sequence
+      || row->group->finished(x.sequence))
+    return;
+  auto& count = row->group->failures[x.sequence];
+  count = std::min(count + 1, group_failure_command::count_max);
+  note(changed_groups_, row->row.id);
 }
 
 /// Gives what waits to live members: `most`, and no more than may be with them
@@ -164,6 +184,7 @@ void shard_state_machine::on(group_cursor_command& x, time_point) {
   group.open = std::move(open);
   group.up_to = x.up_to;
   group.done.erase(group.done.begin(), group.done.upper_bound(x.up_to));
+  group.forget_finished_failures();
   note(changed_groups_, row->row.id);
   clean(*row, group.open.empty() ? group.up_to : *group.open.begin() - 1);
 }

@@ -108,6 +108,7 @@ std::uint64_t shard_state_machine::give_up_of_group(filter_state& row,
     group.up_to = up_to;
     group.done.erase(group.done.begin(), group.done.upper_bound(up_to));
   }
+  group.forget_finished_failures();
   if (is_in_cluster(row) && group.handed < up_to) {
     group.handed = up_to;
     ++group.nodes->revision;

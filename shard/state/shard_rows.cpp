@@ -87,7 +87,8 @@ void shard_state_machine::take_changes(std::uint64_t index, row_writer& to) {
                         {group.open.begin(), group.open.end()},
                         {group.done.begin(), group.done.end()},
                         group.declared,
-                        row_of(group)};
+                        row_of(group),
+                        group.failures};
     to.group(id, &row);
   }
   if (options_.has_disk)
@@ -183,6 +184,7 @@ void shard_state_machine::load_filter(filter_name&& name, const filter_row& x) {
 void shard_state_machine::load_group(std::uint32_t filter, group_row&& x) {
   auto& group = *by_id_.at(filter)->group;
   group.declared = x.declared;
+  group.failures = std::move(x.failures);
   group.up_to = x.up_to;
   group.open.insert(x.open.begin(), x.open.end());
   group.done.insert(x.done.begin(), x.done.end());

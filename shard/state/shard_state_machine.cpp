@@ -2,7 +2,6 @@
 
 #include "protocol/hash.hpp"
 #include "protocol/topic.hpp"
-#include "storage/keys.hpp"
 
 #include <algorithm>
 
@@ -72,6 +71,13 @@ void shard_state_machine::on(time_command&, time_point now) {
     time_passed(std::move(*due), now);
   }
   effects_.propose_next(time_command{});
+}
+
+void shard_state_machine::on(remove_delayed_command& x, time_point) {
+  if (const auto key = delayed_key(x.due, x.number); timers_.contains(key)) {
+    timers_.remove(key);
+    --applied_.delayed;
+  }
 }
 
 void shard_state_machine::time_passed(timer_row&& due, time_point now) {
@@ -177,9 +183,8 @@ void shard_state_machine::on(publish_command& x, time_point now) {
       if (x.inbound) // its PUBREC says no: the identifier is free
         forget_inbound(*x.inbound);
     } else {
-      timers_.add({now + std::chrono::seconds{x.delay_seconds},
-                   timer_kind::delayed,
-                   storage::key_of(applied_.next_delayed++)},
+      timers_.add(delayed_key(now + std::chrono::seconds{x.delay_seconds},
+                              applied_.next_delayed++),
                   x.message);
       ++applied_.delayed;
     }

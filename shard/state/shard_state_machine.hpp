@@ -167,6 +167,7 @@ public:
 
   std::size_t retained_count() const noexcept { return applied_.retained; }
   std::size_t delayed_count() const noexcept { return applied_.delayed; }
+  const timer_window& timers() const noexcept { return timers_; }
   /// Messages that are kept for somebody, or were and are not cleaned away.
   std::size_t stored_count() const noexcept {
     return applied_.backlog + unwritten_;
@@ -210,6 +211,8 @@ public:
   }
   /// Within `shard_effects::route`: whether anybody holds a filter of it.
   bool routes_what_is_held() const noexcept { return !matched_.empty(); }
+  /// Within `shard_effects::route_to_group`: the message's failed deliveries.
+  std::uint32_t routed_failures() const noexcept { return routed_failures_; }
   /// Whether a durable group's messages are stored or handed out here.
   bool keeps_for_group(std::string_view share_name,
                        std::string_view filter) const;
@@ -265,10 +268,12 @@ private:
   void on(group_online_command& x, time_point now);
   void on(group_done_command& x, time_point now);
   void on(group_return_command& x, time_point now);
+  void on(group_failure_command& x, time_point now);
   void on(group_cursor_command& x, time_point now);
   void on(group_member_command& x, time_point now);
   void on(group_hand_command& x, time_point now);
   void on(remove_retained_command& x, time_point now);
+  void on(remove_delayed_command& x, time_point now);
   void on(time_command& x, time_point now);
   void on(restart_command& x, time_point now);
   void on(limits_command& x, time_point now);
@@ -457,6 +462,9 @@ private:
   /// To a member on this node, if that is where `to` is; in its order.
   void arrive(filter_state& row, std::uint64_t sequence, node_life to,
               const message_ptr& message, bool kept);
+  /// Gives a stored message to a member on this node.
+  void route_kept(const filter_state& row, std::uint64_t sequence,
+                  const message_ptr& message);
   void pass_on(filter_state& row);
   void read_arriving(filter_state& row);
   void arrived(filter_state& row, backlog_finds&& found);
@@ -518,6 +526,7 @@ private:
   std::set<std::uint32_t> bereft_groups_;
   std::set<std::uint32_t> waiting_groups_; ///< in a cluster, that have members
   node_life proposer_ = node_life::alone;  ///< of the entry that is applied
+  std::uint32_t routed_failures_ = 0;
   std::set<std::uint32_t> changed_groups_;
   std::set<std::uint32_t> removed_groups_;
   std::map<std::pair<std::uint16_t, std::uint64_t>, forward_command> outbox_;

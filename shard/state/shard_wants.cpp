@@ -133,6 +133,10 @@ void shard_state_machine::want(const command& x, time_point now,
     void operator()(const remove_retained_command& c) const {
       of.want_retained(c.topic, to);
     }
+    void operator()(const remove_delayed_command& c) const {
+      if (auto key = delayed_key(c.due, c.number); !of.timers_.knows(key))
+        to.delayed.push_back(std::move(key));
+    }
     void operator()(const time_command&) const { of.want_time(now, to); }
     void operator()(const restart_command& c) const {
       of.want_owned(c.after, to);
@@ -148,6 +152,7 @@ void shard_state_machine::want(const command& x, time_point now,
     void operator()(const group_online_command&) const {}
     void operator()(const group_done_command&) const {}
     void operator()(const group_return_command&) const {}
+    void operator()(const group_failure_command&) const {}
     void operator()(const group_cursor_command&) const {}
     void operator()(const group_member_command&) const {}
     void operator()(const group_hand_command&) const {}
@@ -198,6 +203,8 @@ void shard_state_machine::supply(row_finds&& found) {
   }
   for (auto& [asked, page] : found.pages)
     retained_pages_.emplace(std::move(asked), std::move(page));
+  for (auto& [key, message] : found.delayed)
+    timers_.supply_delayed(key, std::move(message));
   if (found.timers_after)
     timers_.supply(*found.timers_after, std::move(found.timers),
                    found.more_timers);

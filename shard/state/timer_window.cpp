@@ -1,9 +1,15 @@
 #include "shard/state/timer_window.hpp"
 
+#include "storage/keys.hpp"
+
 #include <algorithm>
 #include <iterator>
 
 namespace troupe::shard {
+
+timer_key delayed_key(time_point due, std::uint64_t number) {
+  return {due, timer_kind::delayed, storage::key_of(number)};
+}
 
 timer_window::timer_window(bool has_disk) : has_disk_(has_disk) {
   if (has_disk)
@@ -24,6 +30,33 @@ void timer_window::remove(const timer_key& key) {
     rows_.erase(at);
   if (has_disk_ && on_disk)
     gone_.insert_or_assign(key, removal{});
+}
+
+void timer_window::supply_delayed(const timer_key& key, message_ptr message) {
+  if (knows(key))
+    return;
+  if (message)
+    rows_.emplace(key, slot{std::move(message), true, false, 0});
+  else
+    gone_.emplace(key, removal{false, 0});
+}
+
+std::vector<timer_row> timer_window::delayed_from(const timer_key& first,
+                                                  std::size_t most) const {
+  std::vector<timer_row> found;
+  for (auto at = rows_.lower_bound(first);
+       at != rows_.end() && found.size() < most; ++at)
+    if (at->first.kind == timer_kind::delayed)
+      found.emplace_back(at->first, at->second.message);
+  return found;
+}
+
+std::vector<timer_key> timer_window::removed_delayed() const {
+  std::vector<timer_key> found;
+  for (const auto& x : gone_)
+    if (x.first.kind == timer_kind::delayed)
+      found.push_back(x.first);
+  return found;
 }
 
 std::optional<timer_key> timer_window::wanted(time_point now) const {

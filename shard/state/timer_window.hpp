@@ -13,6 +13,9 @@ namespace troupe::shard {
 /// A timer on the disk; only `$delayed` messages have one.
 using timer_row = std::pair<timer_key, message_ptr>;
 
+/// The key of the `$delayed` message that its shard gave this number.
+timer_key delayed_key(time_point due, std::uint64_t number);
+
 /// All timers up to some key, and those behind it that changed and are not on
 /// the disk for sure. Not thread-safe.
 class timer_window {
@@ -24,6 +27,20 @@ public:
 
   void add(timer_key key, message_ptr message = {});
   void remove(const timer_key& key);
+
+  /// Whether `contains` is right about this key without a read from the disk.
+  bool knows(const timer_key& key) const {
+    return in_window(key) || rows_.contains(key) || gone_.contains(key);
+  }
+  bool contains(const timer_key& key) const { return rows_.contains(key); }
+  /// Takes what the disk has under the key of one `$delayed` message.
+  /// @param message  null: the disk has no such row.
+  void supply_delayed(const timer_key& key, message_ptr message);
+  /// The first `most` `$delayed` messages in memory from `first` on.
+  std::vector<timer_row> delayed_from(const timer_key& first,
+                                      std::size_t most) const;
+  /// The removed `$delayed` messages that the disk may still have, ascending.
+  std::vector<timer_key> removed_delayed() const;
 
   /// Where to read on, at least `batch` timers, before `take_due` may be called
   /// for `now`; nullopt: they are here.

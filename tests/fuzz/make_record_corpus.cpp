@@ -21,10 +21,17 @@ void write(const std::filesystem::path& path, std::string_view content) {
 /// A command of each kind, and a few of them together.
 void write_entries(const std::filesystem::path& folder) {
   static constexpr const char* names[record_source::kinds] = {
-    "publish", "claim",       "release",        "subscribe",       "checkpoint",
-    "inbound", "inbound_end", "inbound_forget", "outbound",        "hold",
-    "advance", "group_done",  "group_return",   "remove_retained", "time",
-    "restart", "forwarded",   "group_cursor",   "limits",          "forward"};
+    "publish",      "claim",           "release",
+    "subscribe",    "checkpoint",      "inbound",
+    "inbound_end",  "inbound_forget",  "outbound",
+    "hold",         "advance",         "group_done",
+    "group_return", "remove_retained", "time",
+    "restart",      "forwarded",       "group_cursor",
+    "limits",       "node_ended",      "group_member",
+    "group_hand",   "owner_silent",    "put_record",
+    "give_up",      "exclusive",       "fence",
+    "settled",      "group_failure",   "remove_delayed",
+    "forward"};
   record_source random{1};
   const auto write_entry = [&](const std::string& name,
                                std::vector<shard::command>&& commands) {

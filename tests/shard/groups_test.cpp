@@ -361,4 +361,24 @@ BOOST_AUTO_TEST_CASE(what_a_group_is_done_with_goes_though_one_came_back) {
   BOOST_TEST(shard.state.stored_count() == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(failed_deliveries_are_stored_until_the_message_is_done) {
+  using counts = std::map<std::uint64_t, std::uint32_t>;
+  const auto stored = [](durable_shard& shard) {
+    shard.snapshot();
+    return shard.rows.groups.begin()->second.failures;
+  };
+  durable_shard first{{.shard = 3}};
+  first(hold("a"));
+  publish(first, "one");
+  publish(first, "two");
+  for (const std::uint64_t sequence : {1U, 1U, 2U, 3U})
+    first(group_failure_command{"g", "t", sequence});
+  BOOST_TEST((stored(first) == counts{{1, 2}, {2, 1}}));
+  const auto second = first.started_again();
+  (*second)(group_failure_command{"g", "t", 1});
+  (*second)(done(2));
+  (*second)(group_failure_command{"g", "t", 2});
+  BOOST_TEST((stored(*second) == counts{{1, 3}}));
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -79,6 +79,29 @@ BOOST_AUTO_TEST_CASE(a_delayed_publish_waits_and_is_acknowledged_at_once) {
   BOOST_TEST(shard.wait(100s).empty());
 }
 
+BOOST_AUTO_TEST_CASE(a_delayed_message_is_removed_once_from_memory_or_disk) {
+  for (const bool only_on_disk : {false, true}) {
+    auto shard = std::make_unique<durable_shard>(shard_options{.shard = 3});
+    const auto due = shard->now + 10s;
+    for (const auto* payload : {"removed", "kept"})
+      (*shard)(publish_command{make_message("t", payload), {}, 0, 10, true});
+    if (only_on_disk) {
+      shard->snapshot();
+      shard = shard->started_again();
+    }
+    (*shard)(remove_delayed_command{due, 1});
+    (*shard)(remove_delayed_command{due, 1});
+    (*shard)(remove_delayed_command{due, 3});
+    (*shard)(remove_delayed_command{due + 1s, 2});
+    BOOST_TEST(shard->state.delayed_count() == 1U);
+    BOOST_TEST(shard->started_again()->state.delayed_count() == 1U);
+    shard->snapshot();
+    BOOST_TEST(shard->rows.timers.size() == 1U);
+    BOOST_TEST(shard->wait(10s) == lines{"route t kept 1"}, each);
+    BOOST_TEST(shard->state.delayed_count() == 0U);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(delayed_publishes_are_bounded) {
   test_shard shard({.shard = 3, .delayed_max = 1});
   publish_command x{make_message("t", "x"), {5, 1, 0}, 1, 10, true};

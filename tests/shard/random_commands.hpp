@@ -114,6 +114,8 @@ public:
     case 13:
       return group_online_command{"g", wanted.filter};
     case 14:
+      if (step_ % 3 == 0)
+        return group_failure_command{"g", wanted.filter, recent()};
       return group_done_command{"g", wanted.filter, recent()};
     case 15:
       return group_return_command{"g", wanted.filter, message(who),

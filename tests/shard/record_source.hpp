@@ -178,7 +178,7 @@ public:
   }
 
   /// Kinds of commands that may be in the log.
-  static constexpr std::uint32_t kinds = 29;
+  static constexpr std::uint32_t kinds = 31;
   shard::command command(std::uint32_t kind) {
     using namespace shard;
     switch (kind) {
@@ -309,6 +309,10 @@ public:
       return fence_command{client()};
     case 27:
       return settled_command{client()};
+    case 28:
+      return group_failure_command{text(1, 9), filter(), number()};
+    case 29:
+      return remove_delayed_command{time(), number()};
     default:
       return forward();
     }
@@ -431,6 +435,8 @@ public:
   }
   shard::group_row group() {
     shard::group_row x{number(), sequences(), sequences(), coin()};
+    for (const auto sequence : sequences())
+      x.failures[sequence] = 1 + below(9);
     if (coin())
       x.nodes = shard::group_nodes_row{{{life(), 1 + below(9)}, {life(), 1}},
                                        leases(),

@@ -179,6 +179,12 @@ public:
   record_text& operator<<(const shard::group_done_command& x) {
     return *this << "group done" << x.share_name << x.filter << x.sequence;
   }
+  record_text& operator<<(const shard::group_failure_command& x) {
+    return *this << "group failure" << x.share_name << x.filter << x.sequence;
+  }
+  record_text& operator<<(const shard::remove_delayed_command& x) {
+    return *this << "remove delayed" << x.due << x.number;
+  }
   record_text& operator<<(const shard::group_return_command& x) {
     return *this << "group return" << x.share_name << x.filter << x.message
                  << x.sequence;
@@ -262,6 +268,8 @@ public:
   }
   record_text& operator<<(const shard::group_row& x) {
     *this << x.up_to << x.open << x.done << x.declared;
+    for (const auto& [sequence, count] : x.failures)
+      *this << sequence << count;
     return x.nodes ? *this << *x.nodes : *this;
   }
   record_text& operator<<(const shard::group_nodes_row::members_of& x) {
