@@ -147,7 +147,19 @@ inline const auto fields<http> = field_list{
         "Most pages of `GET /api/v5/clients` for one API key or user on each "
         "node; further requests get status 429. The whole count may be used at "
         "once. Requests that name a `clientid` are not counted.",
-        "infinity"}};
+        "infinity"},
+  field{
+    &http::consumer_max_deliveries,
+    "consumer_max_deliveries",
+    {0, 1'000'000, "deliveries"},
+    reload::cold,
+    "How often a message of a shared group is delivered to HTTP consumers "
+    "without an acknowledgement before it becomes a dead letter; 0 means no "
+    "limit. A fetch may set its own `max_deliveries`."},
+  field{
+    &http::emqx_memory_format, "emqx_memory_format", reload::hot,
+    "Whether `GET /api/v5/nodes` shows `memory_total` and `memory_used` as "
+    "text such as `15.52G`, as EMQX does, instead of as numbers of bytes."}};
 
 template <>
 inline constexpr std::string_view about<https> =

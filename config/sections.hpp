@@ -292,6 +292,8 @@ struct http {
   /// Of each caller; nullopt: none. The burst covers all pages of 1,200,000
   /// clients.
   std::optional<rate> client_list_rate_limit = rate{12'000, 10min};
+  std::uint32_t consumer_max_deliveries = 0; ///< 0: no limit
+  bool emqx_memory_format = false;
 };
 
 /// `[https]`: the same with TLS, on an address of its own.

@@ -59,11 +59,13 @@ public:
     std::vector<client_info> rows;
     std::size_t passed = 0; ///< that were found before these
     bool more = false;      ///< there are further ones
+    std::uint64_t next = 0; ///< if there are more: the place to go on from
   };
   /// Goes through clients in the order of their places, which they keep as long
   /// as they are connected, and no further than it has to.
+  /// @param from  `next` of the previous page of the same query
   client_page clients(const client_query& which, std::size_t skip,
-                      std::size_t most);
+                      std::size_t most, std::uint64_t from = 0);
   /// All that pass.
   std::size_t count_clients(const client_query& which);
   /// Connected clients for whom at least `queued` messages wait, or whose
@@ -135,10 +137,12 @@ public:
   std::optional<std::vector<open_message>>
   messages_for(const offline_session& who, open_messages which,
                std::size_t most);
-  /// Calls `use` for each session, in an order that is mostly the same, until
-  /// it returns false.
+  /// Calls `use` for each session, by shard and then by client id, until it
+  /// returns false.
+  /// @param after  a client id; the sessions up to it are not read.
   /// @throws as above
-  void for_each_offline(const std::function<bool(offline_session&&)>& use);
+  void for_each_offline(const std::function<bool(offline_session&&)>& use,
+                        const std::string& after = {});
 
   enum class outcome : std::uint8_t {
     done, ///< and committed

@@ -115,17 +115,18 @@ struct page_search {
   /// Messages wait during a step, so steps are small. They grow with the time
   /// that the search has taken, else a reactor with long turns would never end
   /// it.
-  void go_through(reactor& on) {
+  void go_through(reactor& on, std::size_t place) {
     constexpr std::chrono::milliseconds growth{1};
     constexpr std::int64_t scale_max = 64;
     const auto began = std::chrono::steady_clock::now();
-    std::size_t place = 0;
     in_turns(on, [&] {
       const auto scale =
         1 + (std::chrono::steady_clock::now() - began) / growth;
       return step(on, place,
                   static_cast<std::size_t>(std::min(scale, scale_max)));
     });
+    if (found.more) // The last one that was looked at did not fit.
+      found.next = (std::uint64_t{on.index()} << 32) + place - 1;
   }
 };
 
@@ -180,18 +181,20 @@ std::optional<client_info> operations::client(const std::string& client_id) {
 }
 
 operations::client_page operations::clients(const client_query& which,
-                                            std::size_t skip,
-                                            std::size_t most) {
+                                            std::size_t skip, std::size_t most,
+                                            std::uint64_t from) {
   page_search page{which, skip, most};
   if (!which.client_ids.empty()) { // whoever names them needs no search
-    for (const auto& id : which.client_ids)
-      page.add(client(id));
+    for (auto i = from; i < which.client_ids.size() && !page.found.more; ++i) {
+      page.add(client(which.client_ids[i]));
+      page.found.next = i;
+    }
     return std::move(page.found);
   }
   page.found.rows.reserve(std::min(most, places_at_once)); // not on a reactor
-  for (const auto& on : shared_.reactors)
-    if (!page.found.more)
-      page.go_through(*on);
+  const auto first = from >> 32;
+  for (auto i = first; i < shared_.reactors.size() && !page.found.more; ++i)
+    page.go_through(*shared_.reactors[i], i == first ? from & 0xFFFF'FFFF : 0);
   return std::move(page.found);
 }
 

@@ -126,9 +126,12 @@ operations::offline(const std::string& client_id) {
 }
 
 void operations::for_each_offline(
-  const std::function<bool(offline_session&&)>& use) {
-  for (std::size_t i = 0; i < shared_.shard_actors.size(); ++i) {
+  const std::function<bool(offline_session&&)>& use, const std::string& after) {
+  const auto shards = shared_.shard_actors.size();
+  const std::size_t first = after.empty() ? 0 : shard::shard_of(after, shards);
+  for (auto i = first; i < shards; ++i) {
     const auto shard = static_cast<std::uint16_t>(i);
+    const auto behind = i == first ? after : std::string{};
     std::vector<offline_session> here;
     std::unordered_set<std::string> known;
     on_all([&](reactor& on) {
@@ -137,31 +140,42 @@ void operations::for_each_offline(
         return;
       its.state().for_each_resident_session(
         [&](const std::string& id, const shard::session_row* row) {
+          if (id <= behind)
+            return;
           if (of_.storage() != nullptr)
             known.insert(id);
           if (row != nullptr && !row->owned)
             here.push_back(describe(id, *row));
         });
     });
-    for (auto& x : here)
-      if (!use(std::move(x)))
-        return;
-    if (of_.storage() == nullptr)
-      continue;
-    // What is in memory is newer than what the disk has.
-    const shard::stored_rows disk(of_.storage()->state());
-    const auto prefix = storage::key_of(shard);
-    const auto rows = disk.open(shard::row_family::session, prefix);
-    for (rows->seek(prefix); rows->valid(); rows->next()) {
-      if (shared_.no_more_questions.load())
-        return;
-      session_target one;
-      shard::load_row(shard::row_family::session, rows->key(), rows->value(),
-                      shard, of_.storage()->times(), one);
-      if (one.row && !one.row->owned && !known.contains(one.client_id)
-          && !use(describe(one.client_id, *one.row)))
-        return;
+    std::sort(here.begin(), here.end(), [](const auto& a, const auto& b) {
+      return a.client_id < b.client_id;
+    });
+    auto next = here.begin();
+    if (of_.storage() != nullptr) {
+      // What is in memory is newer than what the disk has.
+      const shard::stored_rows disk(of_.storage()->state());
+      const auto prefix = storage::key_of(shard);
+      const auto rows = disk.open(shard::row_family::session, prefix);
+      for (rows->seek(prefix + behind); rows->valid(); rows->next()) {
+        if (shared_.no_more_questions.load())
+          return;
+        session_target one;
+        shard::load_row(shard::row_family::session, rows->key(), rows->value(),
+                        shard, of_.storage()->times(), one);
+        if (!one.row || one.row->owned || one.client_id == behind
+            || known.contains(one.client_id))
+          continue;
+        for (; next != here.end() && next->client_id < one.client_id; ++next)
+          if (!use(std::move(*next)))
+            return;
+        if (!use(describe(one.client_id, *one.row)))
+          return;
+      }
     }
+    for (; next != here.end(); ++next)
+      if (!use(std::move(*next)))
+        return;
   }
 }
 
