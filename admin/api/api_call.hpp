@@ -25,6 +25,11 @@ enum class api_type : std::uint8_t {
   file, ///< a whole body: as it is, or the part of multipart/form-data
 };
 
+/// The limit of every list in a request, unless its field states another one.
+inline constexpr std::size_t default_items_max = 10'000;
+/// The most times that a query may repeat a parameter.
+inline constexpr std::size_t query_items_max = 1'000;
+
 /// A value: a parameter, a field of an object, or a whole body.
 struct api_field {
   std::string_view name;
@@ -40,6 +45,9 @@ struct api_field {
   bool list = false;     ///< several of it; a parameter is repeated then
   bool nullable = false; ///< or null
   bool old = false;      ///< taken for old programs, and not shown
+  /// In a request: the most items of a list or a map, and of each array or
+  /// object within a value of the type `any`.
+  std::size_t items_max = default_items_max;
 
   constexpr api_field must() const {
     auto x = *this;
@@ -60,6 +68,11 @@ struct api_field {
   constexpr api_field many() const {
     auto x = *this;
     x.list = true;
+    return x;
+  }
+  constexpr api_field at_most(std::size_t items) const {
+    auto x = *this;
+    x.items_max = items;
     return x;
   }
   constexpr api_field or_null() const {
@@ -109,9 +122,10 @@ constexpr api_field page_of(std::span<const api_field> fields) {
 
 /// Of calls that answer pages, among `parameters`.
 inline constexpr api_field page_parameter =
-  integer("page", "Which page; 1 is the first").in(1, 1'000'000'000);
+  integer("page", "The page number, starting at 1").in(1, 1'000'000'000);
 inline constexpr api_field limit_parameter =
-  integer("limit", "Rows of a page; 100 unless said otherwise").in(1, 10'000);
+  integer("limit", "The number of rows on a page; 100 by default")
+    .in(1, 10'000);
 
 struct api_outcome {
   unsigned status;
