@@ -118,7 +118,15 @@ inline const auto fields<durable> = field_list{
         {0.01, 1.0, "of the room"},
         reload::cold,
         "Likewise for all sessions of one user name. Beyond it those that have "
-        "most are cut first."}};
+        "most are cut first."},
+  field{&durable::dead_letter_max_bytes,
+        "dead_letter_max_bytes",
+        {1_KB, 16'384_MB},
+        reload::hot,
+        "The most disk space that all stored dead letters may take on each "
+        "node. At the limit no dead letter is dropped: an action waits at its "
+        "next one, and the alarm dead_letters_full is raised. Without storage "
+        "dead letters are in memory, and the limit is at most 64 MB."}};
 
 template <>
 inline constexpr std::string_view about<http> =

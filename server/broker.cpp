@@ -26,6 +26,12 @@ namespace asio = boost::asio;
 // A reload waits this long for the rules of the file; then they follow later.
 constexpr std::chrono::seconds rules_at_reload{5};
 
+std::uint64_t dead_letter_limit_of(const config::settings& from) {
+  constexpr std::uint64_t in_memory_max = std::uint64_t{64} << 20;
+  const std::uint64_t limit = from.durable.dead_letter_max_bytes.count;
+  return from.storage.enable ? limit : std::min(limit, in_memory_max);
+}
+
 /// For programs that started this one: on standard output, one line each.
 void announce(const std::string& line) {
   std::printf("%s\n", line.c_str());
@@ -190,6 +196,7 @@ void broker::start(operator_interfaces& operators) {
     membership_->wait_for_place();
     shared_access_->begin();
     rules_ = std::make_shared<rules::sinks::rule_service>(*node_);
+    rules_->dead_letters().set_max_bytes(dead_letter_limit_of(settings_));
     start_wait_.set("waits until the rules of its configuration file are in "
                     "force");
     if (const auto started =
@@ -461,6 +468,7 @@ reload_report broker::try_to_reload() {
   closed.reset();
   node_->set_observation(observation_of(now));
   node_->set_client_news(client_news_of(now));
+  rules_->dead_letters().set_max_bytes(dead_letter_limit_of(now));
   if (!rules_->follow_file(std::move(checked.definitions), rules_at_reload))
     report.warnings.push_back(
       {sources_.file, "rule_engine",

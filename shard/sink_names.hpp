@@ -16,8 +16,13 @@ inline std::string sink_holder(std::string_view rule, std::string_view sink) {
 inline bool is_sink_holder(std::string_view name) noexcept {
   return name.starts_with(not_utf8);
 }
+/// Takes the place of a rule's id in the names of dead-letter queues.
+inline constexpr std::string_view dead_letter_owner = "$dead";
+
 /// Any holder, for people.
 inline std::string shown_holder(const std::string& name) {
+  if (name.starts_with(sink_holder(dead_letter_owner, {})))
+    return "(dead letters of " + name.substr(name.find('/') + 1) + ')';
   return is_sink_holder(name)
            ? "(rule " + name.substr(1, name.find('/') - 1) + ')'
            : name;

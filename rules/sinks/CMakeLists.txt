@@ -2,9 +2,11 @@ troupe_library(sinks DEPENDS troupe::sql troupe::connectors troupe::actors)
 troupe_batch(troupe_sinks catalog.cpp definitions/definition.cpp definitions/holds.cpp
   delivery/feed.cpp engine.cpp input/trial.cpp schemas/schema_checks.cpp
   definitions/checks.cpp schemas/schema_set.cpp drain_check.cpp)
+troupe_batch(troupe_sinks dead_letters/dead_letter.cpp dead_letters/dead_letter_queue.cpp
+  dead_letters/dead_letter_store.cpp dead_letters/replay.cpp)
 troupe_batch(troupe_sinks delivery/action_health.cpp delivery/built_in.cpp
   input/message_columns.cpp input/input_kinds.cpp)
 troupe_batch(troupe_sinks delivery/batch.cpp delivery/connection_pool.cpp
-  delivery/lane.cpp delivery/retry_rules.cpp delivery/sink.cpp delivery/sink_inbox.cpp
+  delivery/lane.cpp delivery/retry_policy.cpp delivery/sink.cpp delivery/sink_inbox.cpp
   delivery/worker_pool.cpp input/intake.cpp node_port.cpp rule_set.cpp
   schemas/registry_cache.cpp source_set.cpp targets.cpp rule_file.cpp rule_service.cpp)

@@ -3,6 +3,7 @@
 #include "actors/observation/alarm_board.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "actors/shards/record_board.hpp"
+#include "rules/sinks/dead_letters/dead_letter_store.hpp"
 #include "rules/sinks/node_port.hpp"
 #include "rules/sinks/schemas/schema_set.hpp"
 #include "rules/sinks/source_set.hpp"
@@ -194,6 +195,7 @@ std::shared_ptr<const figures> engine::state::look() {
   describe_targets_and_sources(*made);
   at_work->rules.describe(*made);
   schemas.describe(*made);
+  made->dead_letters = port.dead_letters().stats();
   add_rates(*made);
   const std::lock_guard lock(last_mutex);
   return last = made;
@@ -318,6 +320,21 @@ void engine::reset(subject of, const std::string& id) {
     state_->at_work->actions.reset(id);
   else if (of == subject::source)
     state_->at_work->sources.reset(id);
+}
+
+std::optional<sink_plan> engine::plan_of(const std::string& rule,
+                                         const std::string& sink,
+                                         const std::string& action) {
+  const std::lock_guard lock(state_->mutex);
+  if (!state_->at_work)
+    return std::nullopt;
+  return state_->at_work->rules.plan_of(rule, sink, action);
+}
+
+bool engine::skip(const std::string& action,
+                  const std::shared_ptr<skip_request>& request) {
+  const std::lock_guard lock(state_->mutex);
+  return state_->at_work && state_->at_work->rules.skip(action, request);
 }
 
 } // namespace troupe::rules::sinks

@@ -4,6 +4,7 @@
 #include "rules/sinks/figures.hpp"
 
 #include <memory>
+#include <optional>
 
 namespace troupe::rules::sql {
 class schema_store;
@@ -12,6 +13,8 @@ class schema_store;
 namespace troupe::rules::sinks {
 
 class node_port;
+struct sink_plan;
+struct skip_request;
 
 /// A thread of its own follows the shared records and the leaders of shards,
 /// and raises alarms. Thread-safe; not for reactors.
@@ -36,6 +39,16 @@ public:
   const sql::schema_store& schemas() const;
   /// Sets counters and rates to 0.
   void reset(subject of, const std::string& id);
+
+  /// The running sink with this id. If the rule was created again, the only
+  /// sink of that rule and action is returned in its place.
+  std::optional<sink_plan> plan_of(const std::string& rule,
+                                   const std::string& sink,
+                                   const std::string& action);
+  /// Hands the request to the action's failing worker with the oldest record.
+  /// @returns false if no worker of the action is failing on this node.
+  bool skip(const std::string& action,
+            const std::shared_ptr<skip_request>& request);
 
 private:
   struct state;

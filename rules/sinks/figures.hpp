@@ -17,6 +17,24 @@ inline constexpr std::string_view connected = "connected";
 inline constexpr std::string_view connecting = "connecting";
 inline constexpr std::string_view disconnected = "disconnected";
 
+/// The stored dead letters. Every node reports those of the whole cluster.
+struct dead_letter_stats {
+  struct queue {
+    std::string name{};
+    std::uint64_t count = 0;
+    std::uint64_t bytes = 0;
+    std::uint64_t newest_id = 0;
+    // When the first and the last letter were stored, in Unix time:
+    std::int64_t oldest_ms = 0;
+    std::int64_t newest_ms = 0;
+  };
+  std::vector<queue> queues{}; ///< by name, without the empty ones
+  std::uint64_t bytes = 0;
+  std::uint64_t max_bytes = 0;
+
+  bool full() const noexcept { return bytes >= max_bytes; }
+};
+
 struct figures {
   struct row {
     subject of = subject::rule;
@@ -30,6 +48,7 @@ struct figures {
     std::map<std::string, double, std::less<>> numbers{}; ///< by EMQX's names
   };
   std::vector<row> rows;
+  dead_letter_stats dead_letters{};
 };
 
 /// Of a counter that is looked at now and then; all per second.

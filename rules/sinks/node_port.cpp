@@ -4,6 +4,7 @@
 #include "actors/rules/origins.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "protocol/hash.hpp"
+#include "rules/sinks/dead_letters/dead_letter_store.hpp"
 #include "rules/sinks/definitions/definition.hpp"
 #include "shard/sink_names.hpp"
 
@@ -85,7 +86,10 @@ node_port::node_port(actors::node& of)
     leads_(of.options().actors.shards) {
   for (auto& x : leads_)
     x = !clustered();
+  dead_letters_ = std::make_unique<dead_letter_store>(*this);
 }
+
+node_port::~node_port() = default;
 
 std::vector<shard_port::page> node_port::read(const std::string& holder,
                                               std::span<const place> from,
@@ -146,6 +150,44 @@ std::vector<std::size_t> node_port::publish(std::span<const publication> what,
     if (!kept[i])
       left.push_back(i);
   return left;
+}
+
+base::result<void>
+node_port::store_dead_letters(std::span<const dead_letter> letters,
+                              const std::stop_token& stop) {
+  return dead_letters_->add(letters, stop);
+}
+
+base::result<void> node_port::return_to_group(
+  const std::string& share_name, const std::string& filter,
+  const protocol::message_ptr& message, const std::stop_token& stop) {
+  const auto place_of_topic = shard::shard_of(message->topic(), shards());
+  const auto kept = std::make_shared<answers<bool>>(1);
+  at_shard(
+    node_, place_of_topic, [=](reactor& on, const actors::shard_actor& its) {
+      if (!its.state().keeps_for_group(share_name, filter))
+        return kept->add(false);
+      on.to_shard(place_of_topic,
+                  shard::group_return_command{share_name, filter, message, 0});
+      // A shard answers a read after it has applied the commands before it.
+      const auto who =
+        on.questions().add(on.whose(), [kept](actors::client_event&) {
+          kept->add(true);
+          return false;
+        });
+      on.to_shard(place_of_topic,
+                  shard::fetch_read{
+                    shard::sink_holder(shard::dead_letter_owner, {}), who});
+    });
+  const auto said = kept->wait(answer_within, stop);
+  if (said.empty())
+    return base::error{base::error_kind::unavailable,
+                       "the cluster has no majority"};
+  if (!said.front())
+    return base::error{base::error_kind::not_found,
+                       "the group $share/" + share_name + '/' + filter
+                         + " stores no messages: declare it first"};
+  return {};
 }
 
 bool node_port::is_newest(const std::string& rule, std::uint64_t revision,

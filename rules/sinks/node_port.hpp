@@ -15,10 +15,13 @@ class rule_taps;
 
 namespace troupe::rules::sinks {
 
+class dead_letter_store;
+
 class node_port final : public shard_port {
 public:
   /// @param of  runs for as long as this is used.
   explicit node_port(actors::node& of);
+  ~node_port() override;
 
   std::size_t shards() const override { return leads_.size(); }
   bool leads(std::uint16_t shard) const override { return leads_[shard]; }
@@ -28,6 +31,8 @@ public:
                std::uint64_t sequence) override;
   std::vector<std::size_t> publish(std::span<const publication> what,
                                    std::stop_token stop) override;
+  base::result<void> store_dead_letters(std::span<const dead_letter> letters,
+                                        const std::stop_token& stop) override;
   bool is_newest(const std::string& rule, std::uint64_t revision,
                  std::stop_token stop) override;
   protocol::time_point now() const override;
@@ -44,6 +49,13 @@ public:
   std::int64_t shard_ms() const;
   actors::record_board& records();
   actors::alarm_board& alarms();
+  dead_letter_store& dead_letters() { return *dead_letters_; }
+  /// Stores a message for one durable group, and waits until that is committed.
+  /// The error is `not_found` if the group is not durable or does not exist.
+  base::result<void> return_to_group(const std::string& share_name,
+                                     const std::string& filter,
+                                     const protocol::message_ptr& message,
+                                     const std::stop_token& stop);
 
   /// Finds out what `leads` answers. One thread.
   /// @returns the shards for which that has changed.
@@ -60,6 +72,7 @@ public:
 private:
   actors::node& node_;
   std::vector<std::atomic<bool>> leads_;
+  std::unique_ptr<dead_letter_store> dead_letters_; ///< last: it has a thread
 };
 
 } // namespace troupe::rules::sinks

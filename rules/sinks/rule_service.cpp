@@ -43,6 +43,7 @@ void rule_service::stop() {
   if (stop_.request_stop())
     thread_.join();
   engine_.stop();
+  dead_letters().stop();
 }
 
 bool rule_service::follow_file(std::vector<definition> all,

@@ -3,6 +3,8 @@
 
 #include "base/result.hpp"
 #include "rules/sinks/catalog.hpp"
+#include "rules/sinks/dead_letters/dead_letter_store.hpp"
+#include "rules/sinks/dead_letters/replay.hpp"
 #include "rules/sinks/engine.hpp"
 #include "rules/sinks/node_port.hpp"
 
@@ -22,6 +24,12 @@ public:
 
   sinks::catalog& catalog() { return catalog_; }
   sinks::engine& engine() { return engine_; }
+  dead_letter_store& dead_letters() { return port_.dead_letters(); }
+  /// Blocks: see `replay_dead_letters`.
+  base::result<replay_report> replay(const std::string& queue,
+                                     std::uint64_t up_to) {
+    return replay_dead_letters(port_, engine_, queue, up_to, stopping());
+  }
   std::stop_token stopping() const { return stop_.get_token(); }
 
   /// Creates, changes and removes definitions as the configuration file says.

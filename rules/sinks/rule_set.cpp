@@ -233,4 +233,34 @@ void rule_set::reset(const std::string& id) {
     at->second.running->counters->reset();
 }
 
+std::optional<sink_plan> rule_set::plan_of(const std::string& rule_id,
+                                           const std::string& sink_id,
+                                           const std::string& action_id) const {
+  std::vector<sink_plan> alike;
+  for (const auto& [id, x] : planned_) {
+    if (!x.plan.action || x.plan.rule->id != rule_id
+        || x.action_id != action_id)
+      continue;
+    if (id == sink_id)
+      return x.plan;
+    alike.push_back(x.plan);
+  }
+  return alike.size() == 1 ? std::optional{alike.front()} : std::nullopt;
+}
+
+bool rule_set::skip(const std::string& action_id,
+                    const std::shared_ptr<skip_request>& request) {
+  sink* oldest = nullptr;
+  std::int64_t oldest_ms = 0;
+  for (auto& [id, x] : sinks_)
+    if (const auto since = x.plan().action->id == action_id
+                             ? x.oldest_failing_ms()
+                             : std::nullopt;
+        since && (oldest == nullptr || *since < oldest_ms)) {
+      oldest = &x;
+      oldest_ms = *since;
+    }
+  return oldest != nullptr && oldest->skip(request);
+}
+
 } // namespace troupe::rules::sinks

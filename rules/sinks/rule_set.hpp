@@ -40,6 +40,13 @@ public:
   std::vector<std::string> describe(const std::string& id, figures& to) const;
   void reset(const std::string& id);
 
+  // See the functions of `engine` with these names.
+  std::optional<sink_plan> plan_of(const std::string& rule_id,
+                                   const std::string& sink_id,
+                                   const std::string& action_id) const;
+  bool skip(const std::string& action_id,
+            const std::shared_ptr<skip_request>& request);
+
 private:
   struct planned_sink {
     std::string action_id;

@@ -108,6 +108,14 @@ void targets::make(action& x) {
       .batch_size = size_of(settings, "resource_opts.batch_size"),
       .batch_time = duration_of(settings, "resource_opts.batch_time"),
       .lanes = size_of(settings, "resource_opts.worker_pool_size")});
+    // A definition from an earlier release has neither setting.
+    if (const auto after =
+          duration_of(settings, "resource_opts.dead_letter_after");
+        after.count() != 0)
+      made->retries.dead_letter_after = after;
+    made->stores_dead_letters =
+      !settings.contains("store_dead_letters")
+      || connectors::boolean_of(settings, "store_dead_letters");
     made->health = std::make_unique<action_health>(
       *made->pool, *made->templates, counters->success);
     x.running = made;

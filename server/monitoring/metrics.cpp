@@ -9,13 +9,6 @@
 
 namespace troupe::server {
 
-namespace {
-
-using numbers = actors::node::numbers;
-using of_reactor = numbers::of_reactor;
-using of_kind = of_reactor::of_kind;
-
-/// Quoted, as the text format wants it.
 std::string label_value(std::string_view text) {
   std::string made = "\"";
   for (const char c : text)
@@ -27,6 +20,12 @@ std::string label_value(std::string_view text) {
       made += c;
   return made + '"';
 }
+
+namespace {
+
+using numbers = actors::node::numbers;
+using of_reactor = numbers::of_reactor;
+using of_kind = of_reactor::of_kind;
 
 class metric_table {
 public:

@@ -52,6 +52,9 @@ struct metric {
 /// In the order of the reference page. Made once; any thread.
 const std::vector<metric>& all_metrics();
 
+/// Quotes and escapes any text as the value of a label.
+std::string label_value(std::string_view text);
+
 /// A value without needless digits: whole numbers as such.
 std::string print(double value);
 

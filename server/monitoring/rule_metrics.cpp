@@ -69,9 +69,38 @@ void read(const figure& what, const rules::sinks::figures& from,
   }
 }
 
+void add_dead_letter_metrics(std::vector<metric>& to) {
+  using queue = rules::sinks::dead_letter_stats::queue;
+  const auto by_queue = [](std::uint64_t queue::*field) {
+    return [field](const observation& of, std::vector<sample>& out) {
+      if (!of.rules)
+        return;
+      for (const auto& x : of.rules->dead_letters.queues)
+        out.push_back(
+          {"queue=" + label_value(x.name), static_cast<double>(x.*field)});
+    };
+  };
+  to.push_back({"troupe_dead_letters", gauge,
+                "Stored dead letters of the whole cluster; an empty queue has "
+                "no sample",
+                "queue", by_queue(&queue::count)});
+  to.push_back({"troupe_dead_letters_bytes", gauge,
+                "The size of the stored dead letters", "queue",
+                by_queue(&queue::bytes)});
+  to.push_back(
+    {"troupe_dead_letters_max_bytes", gauge,
+     "The size limit of all queues together, durable.dead_letter_max_bytes", "",
+     [](const observation& of, std::vector<sample>& out) {
+       if (of.rules)
+         out.push_back(
+           {"", static_cast<double>(of.rules->dead_letters.max_bytes)});
+     }});
+}
+
 } // namespace
 
 void add_rule_metrics(std::vector<metric>& to) {
+  add_dead_letter_metrics(to);
   for (const auto& x : rule_figures) {
     auto name =
       "troupe_" + std::string{name_of(x.of)} + '_' + std::string{x.name};

@@ -51,6 +51,28 @@ std::string_view payload_of(const protocol::message& x) {
 
 } // namespace
 
+connectors::record make_record(const sink_plan& plan, const shard_port& port,
+                               const message_columns& input,
+                               const sql::value& output,
+                               const connectors::position& at,
+                               std::int64_t latest_ms, sql::arena& memory) {
+  const auto& action = *plan.action;
+  const auto& rule = plan.rule->id;
+  if (action.publishes && came_out_of(input.from(), rule))
+    throw std::invalid_argument{
+      "it has come out of this rule already, and would go round for ever: "
+      "publish to a topic that FROM does not match"};
+  if (action.publishes
+      && std::ranges::count(input.from().rules, ' ') >= longest_chain)
+    throw std::invalid_argument{
+      "it has come through 4 rules already, which is the most"};
+  connectors::record made{at, input.subject(), {}, latest_ms};
+  action.templates->render(output, memory, made);
+  if (action.publishes)
+    made.parts.emplace_back(origin_behind(input.from(), rule, port));
+  return made;
+}
+
 bool batch::add(const item& what) {
   // Of the thread, so that sinks without work hold no memory.
   thread_local sql::arena memory;
@@ -80,7 +102,7 @@ bool batch::add(const item& what) {
     rule.stop(done.reason);
     // Else this message would stop the rule each time that it is started.
     plan_.count(&delivery_counters::matched, 1);
-    write_letter(*what.message, at, done.reason);
+    write_letter(what.message, at, dead_letter::all_items, done.reason);
   } else if (done.verdict == sql::verdict::passed && plan_.action->templates) {
     render(what, input, outputs, at, memory);
   }
@@ -138,45 +160,33 @@ void batch::trace_answer(std::size_t sent, const connectors::outcome& answer) {
 void batch::render(const item& what, const message_columns& input,
                    std::span<const value> outputs, connectors::position at,
                    sql::arena& memory) {
-  const auto& action = *plan_.action;
-  const auto& rule = plan_.rule->id;
   plan_.count(&delivery_counters::matched, outputs.size());
   for (; at.item != outputs.size(); ++at.item)
     try {
       if (bytes_ > message_bytes_max) {
         plan_.count(&delivery_counters::failed, outputs.size() - at.item - 1);
-        write_letter(*what.message, at,
+        write_letter(what.message, at, dead_letter::all_items,
                      "its outputs are more than 64 MB: this one and those "
                      "behind it are not sent");
         return;
       }
-      if (action.publishes && came_out_of(input.from(), rule))
-        throw std::invalid_argument{
-          "it has come out of this rule already, and would go round for ever: "
-          "publish to a topic that FROM does not match"};
-      if (action.publishes
-          && std::ranges::count(input.from().rules, ' ') >= longest_chain)
-        throw std::invalid_argument{
-          "it has come through 4 rules already, which is the most"};
-      connectors::record made{at, input.subject(), {}, latest_ms_[at.shard]};
-      action.templates->render(outputs[at.item], memory, made);
-      if (action.publishes)
-        made.parts.emplace_back(origin_behind(input.from(), rule, port_));
+      auto made = make_record(plan_, port_, input, outputs[at.item], at,
+                              latest_ms_[at.shard], memory);
       for (const auto& part : made.parts)
         bytes_ += part ? part->size() : 0;
       records_.push_back(std::move(made));
-      messages_.push_back(what.message);
+      messages_.push_back(what);
     } catch (const std::exception& e) {
-      write_letter(*what.message, at, e.what());
+      write_letter(what.message, at, at.item, e.what());
     }
 }
 
-void batch::write_letter(const protocol::message& about,
+void batch::write_letter(const protocol::message_ptr& about,
                          const connectors::position& at,
-                         std::string_view reason) {
+                         std::uint32_t last_item, std::string_view reason) {
   const auto& rule = plan_.rule->id;
   const auto& action = *plan_.action;
-  const message_columns input{about, rule, at.received_ms};
+  const message_columns input{*about, rule, at.received_ms};
   const auto& from = input.from();
   auto text = action.id + " gave up a message of "
               + protocol::shortened(input.subject(), 200) + ": "
@@ -187,11 +197,33 @@ void batch::write_letter(const protocol::message& about,
   if (trace_)
     trace_(
       {"given up", action.id, input.subject(), from.client_id, {}, reason});
-  // No letter about a letter, and none for a loop: it might come back, too.
-  if (from.rules.find(letter_mark) != std::string_view::npos
-      || (action.publishes && came_out_of(from, rule)))
+  // The rule has republished this message once already, so nothing is lost.
+  if (action.publishes && came_out_of(from, rule))
     return;
+  if (action.stores_dead_letters) {
+    letters_.push_back({.name = action.id,
+                        .reason = std::string{reason},
+                        .message = about,
+                        .rule = rule,
+                        .sink = plan_.id,
+                        .first_item = at.item,
+                        .last_item = last_item,
+                        .key = connectors::record_id(plan_.id, at),
+                        .received_ms = at.received_ms});
+    bytes_ += about->memory();
+  }
+  // A publication about a published dead letter might come back without end.
+  if (from.rules.find(letter_mark) == std::string_view::npos)
+    add_publication(*about, at, reason);
+}
 
+void batch::add_publication(const protocol::message& about,
+                            const connectors::position& at,
+                            std::string_view reason) {
+  const auto& rule = plan_.rule->id;
+  const auto& action = *plan_.action;
+  const message_columns input{about, rule, at.received_ms};
+  const auto& from = input.from();
   const auto payload = payload_of(about);
   const bool plain = sql::is_utf8(payload);
   const auto encoded =
@@ -210,7 +242,7 @@ void batch::write_letter(const protocol::message& about,
      {"payload_encoding", value::text(plain ? "plain" : "base64")},
      {"payload", value::text(plain ? payload : encoded)}}));
   bytes_ += letter.size();
-  letters_.push_back({protocol::message::make(
+  publications_.push_back({protocol::message::make(
     {.topic = action.dead_letter_topic,
      .payload = {reinterpret_cast<const std::uint8_t*>(letter.data()),
                  letter.size()},
@@ -229,8 +261,37 @@ void batch::acknowledge(std::size_t count) {
 }
 
 void batch::give_up(std::string_view reason) {
-  write_letter(*messages_[first_], records_[first_].at, reason);
+  const auto& at = records_[first_].at;
+  write_letter(messages_[first_].message, at, at.item, reason);
   acknowledge(1);
+}
+
+void batch::give_up(const item& what, std::string_view reason) {
+  const connectors::position at{
+    what.shard, 0, what.stored ? what.number : 0,
+    port_.received_ms(*what.message),
+    protocol::decode_origin(what.message->origin()).clock_lead_ms};
+  if (what.stored)
+    latest_ms_[at.shard] = std::max(latest_ms_[at.shard], at.later_ms());
+  plan_.count(&delivery_counters::matched, 1);
+  write_letter(what.message, at, dead_letter::all_items, reason);
+}
+
+sink_history::message_key batch::key_of(std::size_t place) const {
+  const auto& message = messages_[first_ + place];
+  return {message.shard, message.stored, message.number};
+}
+
+std::vector<std::size_t> batch::heads_of_other_shards() const {
+  const auto all = records();
+  std::vector<bool> seen(latest_ms_.size());
+  std::vector<std::size_t> heads;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if (i != 0 && !seen[all[i].at.shard])
+      heads.push_back(i);
+    seen[all[i].at.shard] = true;
+  }
+  return heads;
 }
 
 void batch::acknowledge(std::size_t count, std::span<const std::size_t> but) {
@@ -256,14 +317,24 @@ void batch::forget(std::uint16_t shard) {
 void batch::give_back(sink_inbox& to) const {
   for (auto i = records_.size(); i-- > first_;)
     if (records_[i].at.sequence == 0
-        && (i == first_ || messages_[i].get() != messages_[i - 1].get()))
-      to.put_back({messages_[i], records_[i].at.shard, false});
+        && (i == first_
+            || messages_[i].message.get() != messages_[i - 1].message.get()))
+      to.put_back(item{messages_[i]});
 }
 
-void batch::publish_dead_letters(const std::stop_token& stop) {
-  port_.publish_from(letters_, stop);
+base::result<void> batch::hand_over_dead_letters(const std::stop_token& stop) {
+  if (!letters_.empty())
+    if (auto stored = port_.store_dead_letters(letters_, stop); !stored)
+      return stored;
+  letters_.clear();
+  port_.publish_from(publications_, stop);
+  if (!publications_.empty())
+    return base::error{base::error_kind::unavailable,
+                       "a dead letter cannot be published: the disk is full, "
+                       "or the cluster has no majority"};
   if (empty())
     bytes_ = 0;
+  return {};
 }
 
 } // namespace troupe::rules::sinks

@@ -2,12 +2,21 @@
 // From messages to the records that a target gets, or to dead letters.
 
 #include "rules/sinks/delivery/shard_port.hpp"
+#include "rules/sinks/delivery/sink_history.hpp"
 #include "rules/sinks/delivery/sink_inbox.hpp"
 #include "rules/sinks/delivery/sink_plan.hpp"
 
 namespace troupe::rules::sinks {
 
 class message_columns;
+
+/// Renders one output of a rule for the action of a sink.
+/// @throws std::exception  the output cannot be sent.
+connectors::record make_record(const sink_plan& plan, const shard_port& port,
+                               const message_columns& input,
+                               const sql::value& output,
+                               const connectors::position& at,
+                               std::int64_t latest_ms, sql::arena& memory);
 
 /// What was made of some messages and is not acknowledged yet. One thread at a
 /// time; all that it is given outlives it.
@@ -33,24 +42,43 @@ public:
   bool full() const noexcept {
     return records().size() >= plan_.action->batch_size || bytes_ >= bytes_max;
   }
-  bool empty() const noexcept { return records().empty() && letters_.empty(); }
+  /// A worker that looks for a record of another shard fills beyond `full`, up
+  /// to this limit.
+  bool overfull() const noexcept {
+    return records().size() > plan_.action->batch_size + 1'000
+           || bytes_ >= 2 * bytes_max;
+  }
+  bool empty() const noexcept {
+    return records().empty() && !has_dead_letters();
+  }
 
   std::span<const connectors::record> records() const noexcept {
     return std::span{records_}.subspan(first_);
   }
+  /// Identifies the message of the record at this place in `records`.
+  sink_history::message_key key_of(std::size_t place) const;
+  /// The place of the first record of each shard, other than the shard of the
+  /// very first record. Sending one of them early keeps the order of topics.
+  std::vector<std::size_t> heads_of_other_shards() const;
+
   /// Takes the first ones of `records` away.
   void acknowledge(std::size_t count);
   /// Likewise, but for those at these places, ascending.
   void acknowledge(std::size_t count, std::span<const std::size_t> but);
   /// Makes a dead letter of the first one.
   void give_up(std::string_view reason);
+  /// Makes a dead letter of a message that has not been evaluated.
+  void give_up(const item& what, std::string_view reason);
   /// Takes those of stored messages of a shard away.
   void forget(std::uint16_t shard);
 
-  /// They are published before any further record is sent: a target that knows
+  /// They are stored before any further record is sent: a target that knows
   /// what it has had would pass over the rejected one after a crash.
-  bool has_dead_letters() const noexcept { return !letters_.empty(); }
-  void publish_dead_letters(const std::stop_token& stop);
+  bool has_dead_letters() const noexcept {
+    return !letters_.empty() || !publications_.empty();
+  }
+  /// Stores the dead letters, then publishes them to the dead-letter topic.
+  base::result<void> hand_over_dead_letters(const std::stop_token& stop);
   /// At the end: messages that no shard keeps wait for the next sink.
   void give_back(sink_inbox& to) const;
 
@@ -62,8 +90,12 @@ private:
   void render(const item& what, const message_columns& input,
               std::span<const sql::value> outputs, connectors::position at,
               sql::arena& memory);
-  void write_letter(const protocol::message& about,
-                    const connectors::position& at, std::string_view reason);
+  /// @param last_item  the letter stands for the outputs from `at.item` to it.
+  void write_letter(const protocol::message_ptr& about,
+                    const connectors::position& at, std::uint32_t last_item,
+                    std::string_view reason);
+  void add_publication(const protocol::message& about,
+                       const connectors::position& at, std::string_view reason);
 
   const sink_plan& plan_;
   shard_port& port_;
@@ -71,10 +103,11 @@ private:
   rule_trace trace_;
   std::vector<std::int64_t> latest_ms_; ///< by shard, for `record::latest_ms`
   std::vector<connectors::record> records_;
-  std::vector<protocol::message_ptr> messages_; ///< of each record
-  std::size_t first_ = 0;                       ///< those before it are done
+  std::vector<item> messages_; ///< of each record
+  std::size_t first_ = 0;      ///< those before it are done
   std::size_t bytes_ = 0;
-  std::vector<shard_port::publication> letters_;
+  std::vector<dead_letter> letters_;
+  std::vector<shard_port::publication> publications_;
 };
 
 } // namespace troupe::rules::sinks

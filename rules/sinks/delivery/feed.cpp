@@ -93,7 +93,23 @@ std::optional<item> feed::next() {
   return first;
 }
 
+std::optional<item> feed::take_back() {
+  const auto last = std::exchange(put_back_, std::nullopt);
+  if (!last)
+    return std::nullopt;
+  if (!last->stored)
+    return inbox_.take_passing(last->shard);
+  if (read_.empty() || read_.front().shard != last->shard
+      || read_.front().number != last->number)
+    return std::nullopt;
+  auto first = std::move(read_.front());
+  read_.pop_front();
+  cursor_of(first.shard).taken = first.number;
+  return first;
+}
+
 void feed::put_back(item&& what) {
+  put_back_ = item{{}, what.shard, what.stored, what.number};
   if (!what.stored)
     return inbox_.put_back(std::move(what));
   cursor_of(what.shard).taken = what.number - 1;

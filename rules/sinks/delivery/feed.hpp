@@ -22,6 +22,8 @@ public:
   std::optional<item> next();
   /// The message that `next` has just given comes again.
   void put_back(item&& what);
+  /// Takes the message that was put back last, if it is still the next one.
+  std::optional<item> take_back();
   /// Counts the times that shards were asked.
   std::uint64_t reads() const noexcept { return reads_; }
   /// Whether there is more than was taken, for which no word will come.
@@ -63,6 +65,7 @@ private:
   const std::size_t page_size_;
   std::vector<cursor> cursors_; ///< by shard, ascending
   std::deque<item> read_;
+  std::optional<item> put_back_; ///< the last one, without its message
   std::uint64_t reads_ = 0;
   std::size_t backlog_turn_ = 0; ///< in `cursors_`
   std::size_t passing_turn_ = 0; ///< likewise

@@ -2,6 +2,8 @@
 
 #include "shard/sink_names.hpp"
 
+#include <numeric>
+
 namespace troupe::rules::sinks {
 
 namespace {
@@ -27,22 +29,24 @@ void progress::add(const progress& other) {
   }
 }
 
-lane::lane(const sink_plan& plan, sink_inbox& inbox, shard_port& port,
-           sql::context& world, std::span<const std::uint16_t> shards,
-           std::stop_token stop)
+lane::lane(const sink_plan& plan, sink_inbox& inbox, sink_history& history,
+           shard_port& port, sql::context& world,
+           std::span<const std::uint16_t> shards, std::stop_token stop)
   : plan_(plan),
     inbox_(inbox),
+    history_(history),
     port_(port),
     world_(world),
     stop_(std::move(stop)),
     feed_(port, inbox, shard::sink_holder(plan.rule->id, plan.id), shards,
           std::clamp<std::size_t>(plan.action->batch_size, 1'000, 4'000)),
     batch_(plan, port, world),
-    retries_(plan.action->batch_size) {}
+    retries_(plan.action->batch_size, plan.action->retries) {}
 
 lane::~lane() {
   feed_.advance();
   batch_.give_back(inbox_);
+  end_skip();
 }
 
 clock::time_point lane::run() noexcept {
@@ -60,20 +64,24 @@ clock::time_point lane::step() {
   if (failed_)
     return worker_pool::never;
   // The next leader sends them; these copies might arrive behind newer ones.
-  for (const auto shard : feed_.give_up_lost())
+  for (const auto shard : feed_.give_up_lost()) {
     batch_.forget(shard);
-  if (batch_.empty()) {
-    fill();
-    if (!lacks_ || lacks_since_ == worker_pool::never)
-      note_answer({}, {});
+    retries_.forget_record();
   }
+  if (batch_.empty()) {
+    fill(&batch::full);
+    retry_at_ = {};
+    if (!lacks_ || lacks_since_ == worker_pool::never)
+      clear_trouble();
+  }
+  carry_out_skip();
   if (!batch_.empty() && !waits()) {
     recoveries_ = plan_.action->pool->recoveries();
     note_sizes();
-    if (!batch_.has_dead_letters())
+    if (batch_.has_dead_letters())
+      hand_over_dead_letters();
+    else if (!retries_.take_probe(history_.successes()) || !probe())
       send();
-    else
-      publish_dead_letters();
   }
   if (batch_.empty())
     feed_.all_done();
@@ -86,6 +94,8 @@ clock::time_point lane::step() {
   }
   if (!batch_.empty())
     return waits() ? std::min(retry_at_, now + look_interval) : now;
+  if (skipping_)
+    return now;
   if (lacks_)
     return await_schema();
   if (awaits_rule_)
@@ -105,11 +115,9 @@ clock::time_point lane::await_schema() {
   lacks_since_ = std::min(lacks_since_, now);
   const auto waited = now - lacks_since_;
   if (waited >= look_interval)
-    note_answer({lacks_->why == cause::misconfigured
-                   ? outcome::kind::misconfigured
-                   : outcome::kind::unavailable,
-                 lacks_->what()},
-                look_interval);
+    note_trouble(lacks_->what(), lacks_->why == cause::misconfigured
+                                   ? std::chrono::seconds{0}
+                                   : patience);
   return now
          + std::clamp<clock::duration>(waited / 2, milliseconds{1},
                                        look_interval);
@@ -117,10 +125,12 @@ clock::time_point lane::await_schema() {
 
 bool lane::waits() const {
   return clock::now() < retry_at_
-         && recoveries_ == plan_.action->pool->recoveries();
+         && recoveries_ == plan_.action->pool->recoveries()
+         && (batch_.has_dead_letters()
+             || !retries_.may_retry_early(history_.successes()));
 }
 
-void lane::fill() {
+void lane::fill(bool (batch::*is_full)() const noexcept) {
   awaits_rule_ = false;
   lacks_.reset();
   if (plan_.rule->stopped)
@@ -128,7 +138,8 @@ void lane::fill() {
   feed_.refill(stop_);
   batch_.look_for_traces();
   const auto until = clock::now() + longest_fill;
-  while (!batch_.full() && !plan_.rule->stopped && !awaits_rule_ && !lacks_) {
+  while (!(batch_.*is_full)() && !plan_.rule->stopped && !awaits_rule_
+         && !lacks_) {
     if (auto next = feed_.next())
       take(std::move(*next));
     else if (feed_.has_more()) // a backlog fills batches beyond a page
@@ -160,73 +171,171 @@ void lane::take(item&& what) {
     confirmed_reads_ = feed_.reads();
 }
 
-void lane::publish_dead_letters() {
-  batch_.publish_dead_letters(stop_);
-  if (!batch_.has_dead_letters())
-    note_answer({}, {});
-  else
-    note_answer({outcome::kind::unavailable,
-                 "a dead letter cannot be published: the disk is full, or the "
-                 "cluster has no majority"},
-                std::chrono::seconds{1});
+void lane::hand_over_dead_letters() {
+  const auto handed = batch_.hand_over_dead_letters(stop_);
+  if (handed) {
+    clear_trouble();
+    return;
+  }
+  retry_at_ = clock::now() + std::chrono::seconds{1};
+  note_trouble(handed.error().message,
+               handed.error().kind == base::error_kind::exhausted
+                 ? std::chrono::seconds{0}
+                 : patience);
+}
+
+void lane::carry_out_skip() {
+  if (const std::lock_guard lock(mutex_); next_skip_) {
+    end_skip();
+    skipping_ = std::exchange(next_skip_, nullptr);
+  }
+  if (!skipping_ || batch_.has_dead_letters())
+    return;
+  if (skipping_->skipped == skipping_->count || (batch_.empty() && !lacks_))
+    return end_skip();
+  const std::string reason = "skipped by an operator: ";
+  if (!batch_.empty()) {
+    if (!retries_.is_failing()) // the record is sent first
+      return;
+    batch_.give_up(reason + last_error_);
+    retries_.forget_record();
+  } else if (const auto waiting = feed_.take_back()) {
+    batch_.give_up(*waiting, reason + lacks_->what());
+    lacks_.reset();
+  } else {
+    return end_skip();
+  }
+  ++skipping_->skipped;
+  retry_at_ = {};
+}
+
+void lane::end_skip() {
+  if (const auto request = std::exchange(skipping_, nullptr))
+    request->done = true;
+}
+
+bool lane::probe() {
+  if (batch_.heads_of_other_shards().empty())
+    fill(&batch::overfull);
+  if (batch_.has_dead_letters()) // they are stored before anything is sent
+    return true;
+  const auto heads = batch_.heads_of_other_shards();
+  if (heads.empty())
+    return false;
+  const auto place = heads[probe_turn_++ % heads.size()];
+  const auto& action = *plan_.action;
+  const auto answer = action.pool->send(
+    *action.templates, plan_.id, batch_.records().subspan(place, 1), stop_);
+  batch_.trace_answer(1, answer);
+  if (answer.what != outcome::kind::done) {
+    plan_.count(&delivery_counters::retried, 1);
+    history_.failed(batch_.key_of(place));
+    return true;
+  }
+  std::vector<std::size_t> earlier(place);
+  std::iota(earlier.begin(), earlier.end(), std::size_t{0});
+  batch_.acknowledge(place + 1, earlier);
+  plan_.count(&delivery_counters::success, 1);
+  history_.succeeded();
+  return true;
 }
 
 void lane::send() {
   const auto& action = *plan_.action;
-  const auto some =
-    batch_.records().first(retries_.next(batch_.records().size()));
-  const auto answer =
-    action.pool->send(*action.templates, plan_.id, some, stop_);
-  batch_.trace_answer(some.size(), answer);
-  if (!answer.culprits.empty()) {
-    sort_out(some.size(), answer);
-    return;
+  const auto sent = retries_.next(batch_.records().size());
+  retry_policy::evidence seen{.successes_before = history_.successes()};
+  const auto answer = action.pool->send(*action.templates, plan_.id,
+                                        batch_.records().first(sent), stop_);
+  batch_.trace_answer(sent, answer);
+  const auto left = answer.culprits.empty() ? acknowledge(sent, answer)
+                                            : sort_out(sent, answer);
+  if (left != sent) {
+    history_.succeeded();
+    end_skip();
   }
-  const auto next = retries_.answered(some.size(), answer, world_.random());
-  // Further outputs of the same message may follow.
-  for (const auto& x : some.first(next.acknowledged))
-    if (x.at.sequence != 0)
-      feed_.done(x.at.shard, x.at.sequence - 1);
-  plan_.count(&delivery_counters::success, next.acknowledged);
-  if (!next.gives_up)
-    plan_.count(&delivery_counters::retried, some.size() - next.acknowledged);
-  batch_.acknowledge(next.acknowledged);
-  if (next.gives_up)
-    batch_.give_up(answer.reason);
-  note_answer(answer, next.wait);
+  if (left != 0) {
+    last_error_ = answer.reason;
+    const auto health = action.pool->health();
+    seen.successes_after = history_.successes();
+    seen.failing = history_.failed(batch_.key_of(0));
+    seen.reachable = health && health->what == outcome::kind::done;
+    seen.partial_outage =
+      !answer.culprits.empty() && answer.what != outcome::kind::rejected;
+    seen.now = clock::now();
+    seen.chance = world_.random();
+  }
+  // A send that the shutdown has cut off says nothing about its records.
+  if (left != 0 && stop_.stop_requested())
+    return;
+  const auto next = retries_.answered(sent, left, answer.what, seen);
+  if (next.what != retry_policy::verdict::give_up)
+    plan_.count(&delivery_counters::retried, left);
+  follow(next, answer);
 }
 
-void lane::sort_out(std::size_t sent, const outcome& answer) {
+std::size_t lane::acknowledge(std::size_t sent, const outcome& answer) {
+  const auto taken = answer.what == outcome::kind::done
+                       ? sent
+                       : std::min(answer.taken, sent - 1);
+  // Further outputs of the same message may follow.
+  for (const auto& x : batch_.records().first(taken))
+    if (x.at.sequence != 0)
+      feed_.done(x.at.shard, x.at.sequence - 1);
+  plan_.count(&delivery_counters::success, taken);
+  batch_.acknowledge(taken);
+  return sent - taken;
+}
+
+std::size_t lane::sort_out(std::size_t sent, const outcome& answer) {
   const auto& culprits = answer.culprits;
   plan_.count(&delivery_counters::success, sent - culprits.size());
   batch_.acknowledge(sent, culprits);
-  if (answer.what != outcome::kind::rejected) {
-    plan_.count(&delivery_counters::retried, culprits.size());
-    note_answer(answer, retries_.answered(sent, answer, world_.random()).wait);
-    return;
-  }
-  for (std::size_t i = 0; i < culprits.size(); ++i)
+  if (answer.what != outcome::kind::rejected)
+    return culprits.size();
+  // A rejected record is not retried once a later record has overtaken it.
+  std::size_t overtaken = 0;
+  for (; overtaken < culprits.size()
+         && sent - culprits[overtaken] > culprits.size() - overtaken;
+       ++overtaken)
     batch_.give_up(answer.reason);
-  note_answer({}, {});
+  return culprits.size() - overtaken;
 }
 
-void lane::note_answer(const outcome& answer, milliseconds wait) {
-  const auto now = clock::now();
-  retry_at_ = now + wait;
+void lane::follow(const retry_policy::step& next, const outcome& answer) {
+  using verdict = retry_policy::verdict;
+  retry_at_ = clock::now() + next.wait;
+  if (next.what == verdict::give_up)
+    batch_.give_up(answer.reason);
+  if (next.what == verdict::stop)
+    note_trouble("the target has rejected "
+                   + std::to_string(sink_history::failing_max)
+                   + " different messages in a row and accepted none, so the "
+                     "action keeps its messages and retries. Fix the target, "
+                     "or skip the record if it is at fault: "
+                   + answer.reason,
+                 stop_alarm_delay);
+  else if (next.what == verdict::wait)
+    note_trouble(answer.reason, answer.what == outcome::kind::misconfigured
+                                  ? std::chrono::seconds{0}
+                                  : patience);
+  else
+    clear_trouble();
+}
+
+void lane::note_trouble(const std::string& why, clock::duration alarm_after) {
   const std::lock_guard lock(mutex_);
-  if (wait.count() == 0) {
-    shown_.trouble.clear();
-    shown_.alarm_at = worker_pool::never;
-    return;
-  }
   if (shown_.trouble.empty() && !stop_.stop_requested())
     port_.log(true, "action.waits",
               "rule " + plan_.rule->id + ": messages wait for "
-                + plan_.action->id + ": " + answer.reason);
-  shown_.trouble = answer.reason;
-  shown_.alarm_at = std::min(
-    shown_.alarm_at,
-    answer.what == outcome::kind::misconfigured ? now : now + patience);
+                + plan_.action->id + ": " + why);
+  shown_.trouble = why;
+  shown_.alarm_at = std::min(shown_.alarm_at, clock::now() + alarm_after);
+}
+
+void lane::clear_trouble() {
+  const std::lock_guard lock(mutex_);
+  shown_.trouble.clear();
+  shown_.alarm_at = worker_pool::never;
 }
 
 void lane::note_sizes() {
@@ -235,6 +344,11 @@ void lane::note_sizes() {
   shown_.inflight = records.size();
   shown_.queuing = feed_.size();
   shown_.oldest_ms = records.empty() ? 0 : records.front().at.received_ms;
+}
+
+void lane::skip(std::shared_ptr<skip_request> request) {
+  const std::lock_guard lock(mutex_);
+  next_skip_ = std::move(request);
 }
 
 progress lane::look() const {

@@ -3,7 +3,7 @@
 
 #include "rules/sinks/delivery/batch.hpp"
 #include "rules/sinks/delivery/feed.hpp"
-#include "rules/sinks/delivery/retry_rules.hpp"
+#include "rules/sinks/delivery/skip_request.hpp"
 
 namespace troupe::rules::sinks {
 
@@ -29,42 +29,62 @@ public:
   static constexpr std::chrono::milliseconds advance_interval{250};
   /// So long a target may be away without an alarm.
   static constexpr std::chrono::seconds patience{60};
+  /// A stop for rejections that ends within this time raises no alarm.
+  static constexpr std::chrono::seconds stop_alarm_delay{2};
 
   /// @param shards  ascending
-  lane(const sink_plan& plan, sink_inbox& inbox, shard_port& port,
-       sql::context& world, std::span<const std::uint16_t> shards,
-       std::stop_token stop);
+  lane(const sink_plan& plan, sink_inbox& inbox, sink_history& history,
+       shard_port& port, sql::context& world,
+       std::span<const std::uint16_t> shards, std::stop_token stop);
   /// Tells the shards how far it has come.
   ~lane() override;
 
   clock::time_point run() noexcept override;
   /// Any thread.
   progress look() const;
+  /// The next run takes up the request, in place of an earlier one. Any thread.
+  void skip(std::shared_ptr<skip_request> request);
 
 private:
   clock::time_point step();
   bool waits() const;
-  void fill();
+  /// @param is_full  `batch::full` or `batch::overfull`.
+  void fill(bool (batch::*is_full)() const noexcept);
   void take(item&& what);
   /// Shows why the next message waits, once that has lasted.
   /// @returns when to evaluate it again.
   clock::time_point await_schema();
-  void publish_dead_letters();
+  void hand_over_dead_letters();
+  void carry_out_skip();
+  void end_skip();
+  /// Sends one record of another shard, to learn whether the target works.
+  /// @returns false if there is none.
+  bool probe();
   void send();
-  /// The target has named what it has not taken.
-  void sort_out(std::size_t sent, const connectors::outcome& answer);
-  void note_answer(const connectors::outcome& answer,
-                   std::chrono::milliseconds wait);
+  /// Takes what the target has acknowledged out of the batch.
+  /// @returns how many of the records that were sent are left.
+  std::size_t acknowledge(std::size_t sent, const connectors::outcome& answer);
+  /// Likewise, for a target that has named the records it has not taken.
+  std::size_t sort_out(std::size_t sent, const connectors::outcome& answer);
+  void follow(const retry_policy::step& next,
+              const connectors::outcome& answer);
+  /// Shows why the messages wait.
+  void note_trouble(const std::string& why, clock::duration alarm_after);
+  void clear_trouble();
   void note_sizes();
 
   const sink_plan& plan_;
   sink_inbox& inbox_;
+  sink_history& history_;
   shard_port& port_;
   sql::context& world_;
   const std::stop_token stop_;
   feed feed_;
   batch batch_;
-  retry_rules retries_;
+  retry_policy retries_;
+  std::string last_error_;     ///< of the target, for the first record
+  std::size_t probe_turn_ = 0; ///< chooses among the other shards
+  std::shared_ptr<skip_request> skipping_;
   clock::time_point retry_at_{};
   std::uint64_t recoveries_ = 0; ///< of the pool, before the last send
   clock::time_point advance_at_{};
@@ -76,7 +96,8 @@ private:
   /// Since when no message has been evaluated for that reason.
   clock::time_point lacks_since_ = worker_pool::never;
   mutable std::mutex mutex_;
-  progress shown_; ///< guarded by mutex_
+  progress shown_;                          ///< guarded by mutex_
+  std::shared_ptr<skip_request> next_skip_; ///< guarded by mutex_
 };
 
 } // namespace troupe::rules::sinks

@@ -1,8 +1,10 @@
 #pragma once
 // What sinks ask of the shards of their node.
 
+#include "base/result.hpp"
 #include "protocol/client_session.hpp"
 #include "protocol/origin.hpp"
+#include "rules/sinks/dead_letters/dead_letter.hpp"
 #include "rules/sinks/delivery/rule_trace.hpp"
 
 #include <span>
@@ -55,6 +57,10 @@ public:
       left.push_back(what[i]);
     what.swap(left);
   }
+  /// Waits until the letters are committed: see `dead_letter_store::add`.
+  virtual base::result<void>
+  store_dead_letters(std::span<const dead_letter> letters,
+                     const std::stop_token& stop) = 0;
 
   /// Whether no node had a newer revision of the rule when this was called.
   /// Waits for a commit; false also if none comes in time.

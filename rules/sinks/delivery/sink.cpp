@@ -11,8 +11,8 @@ sink::sink(sink_plan plan, std::shared_ptr<sink_inbox> inbox, shard_port& port,
     std::vector<std::uint16_t> shards;
     for (auto shard = i; shard < port.shards(); shard += count)
       shards.push_back(static_cast<std::uint16_t>(shard));
-    lanes_.push_back(std::make_unique<lane>(plan_, *inbox_, port, world, shards,
-                                            stop_.get_token()));
+    lanes_.push_back(std::make_unique<lane>(plan_, *inbox_, history_, port,
+                                            world, shards, stop_.get_token()));
   }
   inbox_->listen(
     [this](std::uint16_t shard, bool enough) {
@@ -40,6 +40,34 @@ sink::~sink() {
   stop_.request_stop();
   for (const auto& x : lanes_)
     workers().retire(*x);
+}
+
+lane* sink::oldest_failing() const {
+  lane* found = nullptr;
+  std::int64_t oldest_ms = 0;
+  for (const auto& x : lanes_)
+    if (const auto now = x->look();
+        !now.trouble.empty()
+        && (found == nullptr || now.oldest_ms < oldest_ms)) {
+      found = x.get();
+      oldest_ms = now.oldest_ms;
+    }
+  return found;
+}
+
+std::optional<std::int64_t> sink::oldest_failing_ms() const {
+  const auto* found = oldest_failing();
+  return found == nullptr ? std::nullopt
+                          : std::optional{found->look().oldest_ms};
+}
+
+bool sink::skip(const std::shared_ptr<skip_request>& request) {
+  auto* found = oldest_failing();
+  if (found == nullptr)
+    return false;
+  found->skip(request);
+  workers().schedule(*found, clock::now());
+  return true;
 }
 
 progress sink::look() const {

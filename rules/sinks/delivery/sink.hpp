@@ -26,12 +26,21 @@ public:
   void wind_down();
   /// Any thread.
   progress look() const;
+  /// Hands the request to the failing worker whose first record is the oldest.
+  /// @returns false if no worker is failing.
+  bool skip(const std::shared_ptr<skip_request>& request);
+  /// When that record was received; nullopt if no worker is failing.
+  std::optional<std::int64_t> oldest_failing_ms() const;
 
 private:
   worker_pool& workers() const { return plan_.action->pool->workers(); }
 
+  /// Null if no worker is failing.
+  lane* oldest_failing() const;
+
   const sink_plan plan_;
   const std::shared_ptr<sink_inbox> inbox_;
+  sink_history history_;
   std::stop_source stop_;
   clock::time_point ends_at_ = worker_pool::never;
   std::vector<std::unique_ptr<lane>> lanes_;

@@ -2,6 +2,7 @@
 // A rule and an action as they run on this node, and a sink: one of each.
 
 #include "rules/sinks/delivery/action_health.hpp"
+#include "rules/sinks/delivery/retry_policy.hpp"
 #include "rules/sinks/input/input_kinds.hpp"
 #include "rules/sql/statement.hpp"
 
@@ -43,6 +44,9 @@ struct running_action {
   std::size_t batch_size = 500;
   std::chrono::milliseconds batch_time{10};
   std::size_t lanes = 4;
+  retry_options retries{};
+  /// False: dead letters are only published to `dead_letter_topic`.
+  bool stores_dead_letters = true;
   /// It makes messages here: the last part of each record is their origin.
   bool publishes = false;
   /// Null if it is built in. The last member, since it uses others.

@@ -8,7 +8,9 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <numeric>
 #include <random>
+#include <thread>
 
 BOOST_AUTO_TEST_SUITE(lane_test)
 
@@ -28,9 +30,11 @@ struct shards_of_test final : shard_port {
   };
   std::array<shard, 2> all;
   std::size_t messages_read = 0;
-  std::set<std::string> dead; ///< by the reasons of their letters
+  std::set<std::string> dead; ///< the last word of each published reason
   bool hears = true;          ///< of cursors
   bool takes_letters = true;
+  std::vector<dead_letter> stored;
+  bool store_is_full = false;
   std::uint64_t newest_revision = 0;
   int asked_for_revision = 0;
 
@@ -65,9 +69,17 @@ struct shards_of_test final : shard_port {
     for (const auto& x : what.subspan(left.size())) {
       const std::string text{x.message->payload().begin(),
                              x.message->payload().end()};
-      dead.emplace(parse_json(text, memory)->find("reason").as_text());
+      const auto reason = parse_json(text, memory)->find("reason").as_text();
+      dead.emplace(reason.substr(reason.rfind(' ') + 1));
     }
     return left;
+  }
+  base::result<void> store_dead_letters(std::span<const dead_letter> letters,
+                                        const std::stop_token&) override {
+    if (store_is_full)
+      return base::error{base::error_kind::exhausted, "the store is full"};
+    stored.insert(stored.end(), letters.begin(), letters.end());
+    return {};
   }
   bool is_newest(const std::string&, std::uint64_t revision,
                  std::stop_token) override {
@@ -108,15 +120,22 @@ struct target final : rules::connectors::connector,
   answerer& answer;
 };
 
+std::vector<std::size_t> places_of(std::span<const record> all) {
+  std::vector<std::size_t> places(all.size());
+  std::iota(places.begin(), places.end(), std::size_t{0});
+  return places;
+}
+
 struct stage {
-  stage() {
+  explicit stage(const retry_options& retries = {0ms, 0ms, 0ms}) {
     plan.action = std::make_shared<running_action>(
       running_action{.id = "x",
                      .pool = std::make_shared<connection_pool>(
                        std::make_unique<target>(answer), 1, 1h),
                      .templates = std::make_unique<target>(answer),
                      .dead_letter_topic = "dead",
-                     .batch_size = 8});
+                     .batch_size = 8,
+                     .retries = retries});
     follow_rule("'t'");
   }
   void follow_rule(const std::string& from) {
@@ -129,8 +148,8 @@ struct stage {
     start();
   }
   void start() {
-    its.emplace(plan, inbox, port, world, std::array<std::uint16_t, 2>{0, 1},
-                std::stop_token{});
+    its.emplace(plan, inbox, history, port, world,
+                std::array<std::uint16_t, 2>{0, 1}, std::stop_token{});
   }
   void store(std::uint16_t shard, const std::string& list,
              protocol::message_options made = {.topic = "t"}) {
@@ -143,9 +162,31 @@ struct stage {
     while (times-- != 0)
       its->run();
   }
+  /// The target takes everything but the items in `bad`, all or nothing.
+  void fail_with(outcome::kind error) {
+    answer = [this, error](std::span<const record> all) {
+      for (const auto& x : all)
+        if (bad.contains(*x.parts[0]))
+          return outcome{error, "bad " + *x.parts[0]};
+      for (const auto& x : all)
+        taken += *x.parts[0];
+      return outcome{};
+    };
+    while (!plan.action->pool->health())
+      std::this_thread::yield();
+  }
+  /// Stores one message for each digit.
+  void store_each(std::uint16_t shard, std::string_view digits) {
+    for (const char digit : digits)
+      store(shard, {'[', digit, ']'});
+  }
+
+  std::set<std::string> bad;
+  std::string taken;
 
   shards_of_test port;
   sink_inbox inbox{2};
+  sink_history history;
   rules::sql::system_context world;
   answerer answer = [](auto) {
     return outcome{outcome::kind::unavailable, "away"};
@@ -167,8 +208,8 @@ BOOST_FIXTURE_TEST_CASE(i10_each_output_arrives_in_order_or_is_a_dead_letter,
   // As SQL targets: all or nothing, and what is behind its cursor is passed
   // over.
   answer = [&](std::span<const record> all) {
-    if (random() % 20 == 0)
-      return outcome{outcome::kind::unavailable, "away"};
+    if (random() % 20 == 0) // no record is at fault
+      return outcome{outcome::kind::unavailable, "away", 0, places_of(all)};
     auto next = arrived;
     for (const auto& x : all) {
       auto& to = next[x.at.shard];
@@ -184,11 +225,17 @@ BOOST_FIXTURE_TEST_CASE(i10_each_output_arrives_in_order_or_is_a_dead_letter,
   const auto live_and_crash = [&] {
     port.hears = random() % 2 == 0;
     port.takes_letters = random() % 4 != 0;
+    port.store_is_full = random() % 4 == 0;
     for (auto& x : port.all)
       x.led = random() % 5 != 0;
     run(static_cast<int>(random() % 12));
     if (random() % 3 == 0)
       start();
+    // Several bad records in a row stop the worker until an operator skips.
+    if (its->look().trouble.starts_with("the target has rejected")) {
+      its->skip(std::make_shared<skip_request>(1));
+      run(1);
+    }
   };
   for (int n = 0; n < 1'500; n += 3) {
     const auto shard = static_cast<std::uint16_t>(random() % 2);
@@ -207,13 +254,21 @@ BOOST_FIXTURE_TEST_CASE(i10_each_output_arrives_in_order_or_is_a_dead_letter,
     live_and_crash();
   BOOST_TEST(port.all[0].cursor + port.all[1].cursor == 500U);
   BOOST_TEST((arrived == owed));
+  std::set<std::string> stored;
+  for (const auto& letter : port.stored) {
+    const std::string list{letter.message->payload().begin(),
+                           letter.message->payload().end()};
+    stored.insert(
+      std::to_string(std::stoul(list.substr(1)) + letter.first_item));
+  }
+  BOOST_TEST(stored == poison, boost::test_tools::per_element());
   BOOST_TEST(port.dead == poison, boost::test_tools::per_element());
 }
 
 BOOST_FIXTURE_TEST_CASE(for_a_target_that_is_away_one_page_is_read, stage) {
   for (int i = 0; i < 5'000; ++i)
     store(static_cast<std::uint16_t>(i % 2), "[1]");
-  run(50);
+  run(4);
   BOOST_TEST(port.messages_read == 1'000U);
   BOOST_TEST(its->look().trouble == "away");
   BOOST_TEST((its->look().alarm_at > clock::now()));
@@ -299,17 +354,142 @@ BOOST_FIXTURE_TEST_CASE(a_whole_batch_does_not_wait_for_more, stage) {
   BOOST_TEST(told == "soon now ");
 }
 
-BOOST_AUTO_TEST_CASE(waits_grow_to_half_a_minute_and_nothing_is_given_up) {
-  retry_rules rules{100};
-  const outcome away{outcome::kind::unavailable};
-  BOOST_TEST(rules.answered(1, away, 0).wait.count() == 100);
-  BOOST_TEST(rules.answered(1, away, 0).wait.count() == 200);
-  for (int i = 0; i < 1'000; ++i)
-    BOOST_TEST(!rules.answered(1, away, 0).gives_up);
-  BOOST_TEST(rules.answered(1, away, 0).wait.count() == 30'000);
-  BOOST_TEST(rules.answered(1, away, 10).wait.count() == 27'000);
-  rules.answered(1, {}, 0);
-  BOOST_TEST(rules.answered(1, away, 0).wait.count() == 100);
+BOOST_FIXTURE_TEST_CASE(a_backlog_waits_for_a_target_that_rejects_everything,
+                        stage) {
+  fail_with(outcome::kind::rejected);
+  bad = {"1", "2", "3", "4", "5", "6"};
+  store_each(0, "1234");
+  store_each(1, "56");
+  run(200);
+  BOOST_TEST(port.stored.size() == 1U);
+  BOOST_TEST(its->look().trouble.starts_with("the target has rejected 3"));
+  BOOST_TEST((its->look().alarm_at <= clock::now() + lane::stop_alarm_delay));
+  bad.clear();
+  run(50);
+  BOOST_TEST(taken.size() == 5U);
+  BOOST_TEST(its->look().trouble == "");
+}
+
+BOOST_FIXTURE_TEST_CASE(one_record_now_and_then_stops_the_action_too, stage) {
+  fail_with(outcome::kind::rejected);
+  bad = {"1", "2", "3", "4", "5"};
+  for (const auto* digit : {"1", "2", "3", "4", "5"}) {
+    store_each(0, digit);
+    run(50);
+  }
+  BOOST_TEST(port.stored.size() == 2U);
+  bad.clear();
+  run(50);
+  BOOST_TEST(taken == "345");
+}
+
+BOOST_FIXTURE_TEST_CASE(the_outputs_of_one_message_count_as_one_failure,
+                        stage) {
+  fail_with(outcome::kind::rejected);
+  bad = {"1", "2", "3", "4"};
+  store(0, "[1,2,3,4]");
+  store_each(0, "5");
+  run(100);
+  BOOST_TEST(port.stored.size() == 4U);
+  BOOST_TEST(taken == "5");
+}
+
+BOOST_FIXTURE_TEST_CASE(
+  a_record_that_fails_while_another_shard_works_is_isolated, stage) {
+  fail_with(outcome::kind::unavailable);
+  bad = {"2"};
+  store_each(0, "123");
+  run(200);
+  // Only later records of its shard wait, and they must not overtake it.
+  BOOST_TEST(taken == "1");
+  BOOST_TEST(port.stored.empty());
+  store_each(1, "7");
+  run(50);
+  BOOST_TEST(taken == "173");
+  BOOST_TEST_REQUIRE(port.stored.size() == 1U);
+  BOOST_TEST(port.stored[0].reason == "bad 2");
+}
+
+BOOST_FIXTURE_TEST_CASE(nothing_passes_a_dead_letter_that_finds_no_room,
+                        stage) {
+  fail_with(outcome::kind::rejected);
+  bad = {"1"};
+  port.store_is_full = true;
+  store_each(0, "12");
+  run(50);
+  BOOST_TEST(its->look().trouble == "the store is full");
+  BOOST_TEST((its->look().alarm_at <= clock::now()));
+  its.reset();
+  BOOST_TEST(taken == "");
+  BOOST_TEST(port.all[0].cursor == 0U);
+  port.store_is_full = false;
+  start();
+  run(50);
+  BOOST_TEST(port.stored.size() == 1U);
+  BOOST_TEST(taken == "2");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_skip_ends_at_its_count_or_at_the_first_success,
+                        stage) {
+  fail_with(outcome::kind::misconfigured);
+  bad = {"1", "2", "3", "5"};
+  store_each(0, "12345");
+  const auto skip = [&](std::size_t count) {
+    run(50);
+    const auto request = std::make_shared<skip_request>(count);
+    its->skip(request);
+    run(50);
+    BOOST_TEST(request->done.load());
+    return request->skipped.load();
+  };
+  BOOST_TEST(skip(1) == 1U);
+  BOOST_TEST(skip(100) == 2U);
+  BOOST_TEST(taken == "4");
+  BOOST_TEST_REQUIRE(port.stored.size() == 3U);
+  BOOST_TEST(port.stored[2].reason == "skipped by an operator: bad 3");
+}
+
+BOOST_FIXTURE_TEST_CASE(named_records_are_given_up_only_if_others_succeed,
+                        stage) {
+  answer = [](std::span<const record> all) {
+    return outcome{outcome::kind::rejected, "read-only", 0, places_of(all)};
+  };
+  store_each(0, "123456");
+  run(200);
+  BOOST_TEST(port.stored.size() == 2U);
+  BOOST_TEST(its->look().inflight == 4U);
+}
+
+BOOST_AUTO_TEST_CASE(a_stored_dead_letter_has_all_parts_of_its_message) {
+  const std::string payload{"\xff\0x", 3};
+  const auto origin =
+    protocol::encode_origin({.client_id = "c", .rules = "r "});
+  const dead_letter given{
+    .kind = dead_letter_kind::group,
+    .name = "billing",
+    .reason = "not \xff UTF-8",
+    .message = protocol::message::make(
+      {.topic = "$\xFE/r",
+       .payload = {reinterpret_cast<const std::uint8_t*>(payload.data()), 3},
+       .qos = protocol::qos::exactly_once,
+       .retain = true,
+       .origin = origin}),
+    .filter = "cash/#",
+    .received_ms = 17};
+  const auto stored = encode_dead_letter(given, "queue", {});
+  BOOST_TEST(!stored->retain());
+  const auto read = decode_dead_letter(*stored, 9);
+  BOOST_TEST(read.queue() == "group:billing");
+  BOOST_TEST(read.filter == "cash/#");
+  BOOST_TEST(read.reason == "not \\xff UTF-8");
+  BOOST_TEST(read.last_item == dead_letter::all_items);
+  BOOST_TEST(read.received_ms == 17);
+  BOOST_TEST(read.message->topic() == "$\xFE/r");
+  BOOST_TEST(read.message->origin() == origin);
+  BOOST_TEST(read.message->retain());
+  BOOST_TEST((read.message->qos() == protocol::qos::exactly_once));
+  BOOST_TEST(
+    std::ranges::equal(read.message->payload(), given.message->payload()));
 }
 
 BOOST_AUTO_TEST_CASE(

@@ -1,0 +1,59 @@
+#pragma once
+// A message that could not be delivered, and the form in which it is stored.
+
+#include "protocol/message.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace troupe::rules::sinks {
+
+/// What gave the message up. The numbers are stored.
+enum class dead_letter_kind : std::uint8_t {
+  action = 0, ///< A replay evaluates the rule again, for this action only.
+  source = 1, ///< A replay publishes the message to its topic.
+  group = 2,  ///< A replay returns the message to this group only.
+};
+
+struct dead_letter {
+  static constexpr std::uint32_t all_items = ~std::uint32_t{0};
+
+  dead_letter_kind kind = dead_letter_kind::action;
+  /// The id of the action or the source, or the share name of the group.
+  std::string name{};
+  std::string reason{};
+  protocol::message_ptr message{};
+  /// The topic filter of a group.
+  std::string filter{};
+
+  // An action's letter names the outputs of the rule that were not delivered.
+  std::string rule{};
+  std::string sink{};
+  std::uint32_t first_item = 0;
+  std::uint32_t last_item = all_items;
+  /// Is equal in letters that a crash has duplicated. It may be empty.
+  std::string key{};
+
+  /// As `shard_port::received_ms`. The store fills it in if it is 0.
+  std::int64_t received_ms = 0;
+  /// Unix time, set by the store.
+  std::int64_t failed_ms = 0;
+  /// Ascends within a queue, and is equal on all nodes. Set by the store.
+  std::uint64_t id = 0;
+
+  /// The name of its queue: `pgsql:alarms`, `source:mqtt:up`, `group:billing`.
+  std::string queue() const;
+};
+
+/// Makes the message that a shard stores under `topic`. The format is described
+/// in docs/formats/state.md.
+protocol::message_ptr encode_dead_letter(const dead_letter& letter,
+                                         std::string_view topic,
+                                         protocol::time_point now);
+/// A stored message whose description is unreadable gives a letter with its
+/// payload, so that it can still be listed and purged.
+dead_letter decode_dead_letter(const protocol::message& stored,
+                               std::uint64_t id);
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,134 @@
+#include "rules/sinks/dead_letters/dead_letter_queue.hpp"
+
+#include "shard/command.hpp"
+#include "shard/sink_names.hpp"
+
+#include <algorithm>
+
+namespace troupe::rules::sinks {
+
+namespace {
+
+constexpr std::size_t letters_per_scan = 1'000;
+
+dead_letter letter_of(const protocol::outbound& stored) {
+  return decode_dead_letter(*stored.message, stored.position.sequence);
+}
+
+} // namespace
+
+dead_letter_queue::dead_letter_queue(shard_port& port, std::string name)
+  : port_(port),
+    holder_(shard::sink_holder(shard::dead_letter_owner, name)),
+    topic_(shard::own_topic(shard::dead_letter_owner) + '/' + name),
+    shard_(shard::shard_of(topic_, port.shards())),
+    stats_{.name = std::move(name)} {}
+
+base::result<void>
+dead_letter_queue::append(std::span<const dead_letter> letters,
+                          const std::stop_token& stop) {
+  std::vector<shard_port::publication> stored;
+  stored.reserve(letters.size());
+  for (const auto& letter : letters)
+    stored.push_back({encode_dead_letter(letter, topic_, port_.now())});
+  if (!port_.publish(stored, stop).empty())
+    return base::error{base::error_kind::unavailable,
+                       "a dead letter cannot be stored: the disk is full, or "
+                       "the cluster has no majority"};
+  return {};
+}
+
+base::result<shard_port::page>
+dead_letter_queue::read_page(std::uint64_t after, std::size_t limit,
+                             const std::stop_token& stop) {
+  for (shard_port::place from{shard_, after};;) {
+    auto pages = port_.read(holder_, {&from, 1}, limit, stop);
+    if (pages.empty())
+      return base::error{base::error_kind::unavailable,
+                         "shard " + std::to_string(shard_)
+                           + ", which stores these dead letters, did not "
+                             "answer in time: check `troupe ctl cluster "
+                             "status`, and try again"};
+    if (!pages.front().messages.empty() || pages.front().complete)
+      return std::move(pages.front());
+    from.after = std::max(from.after, pages.front().up_to);
+  }
+}
+
+base::result<std::vector<dead_letter>>
+dead_letter_queue::read(std::uint64_t after, std::size_t limit,
+                        const std::stop_token& stop) {
+  const auto page = read_page(after, limit, stop);
+  if (!page)
+    return page.error();
+  std::vector<dead_letter> letters;
+  letters.reserve(page->messages.size());
+  for (const auto& stored : page->messages)
+    letters.push_back(letter_of(stored));
+  return letters;
+}
+
+base::result<void> dead_letter_queue::remove(std::uint64_t up_to,
+                                             const std::stop_token& stop) {
+  port_.advance(holder_, shard_, up_to);
+  // A shard answers a read after it has applied the commands before it.
+  return refresh(stop);
+}
+
+base::result<void> dead_letter_queue::refresh(const std::stop_token& stop) {
+  const std::lock_guard lock(refresh_mutex_);
+  const auto front = read_page(0, 1, stop);
+  if (!front)
+    return front.error();
+  forget_before(*front);
+  for (bool complete = front->messages.empty(); !complete;) {
+    const auto page = read_page(stats().newest_id, letters_per_scan, stop);
+    if (!page)
+      return page.error();
+    count(*page);
+    complete = page->complete;
+  }
+  return {};
+}
+
+void dead_letter_queue::forget_before(const shard_port::page& front) {
+  const auto oldest =
+    front.messages.empty() ? dead_letter{} : letter_of(front.messages.front());
+  const std::lock_guard lock(mutex_);
+  while (!entries_.empty()
+         && (front.messages.empty() || entries_.front().id < oldest.id)) {
+    stats_.bytes -= entries_.front().bytes;
+    entries_.pop_front();
+  }
+  stats_.count = entries_.size();
+  stats_.oldest_ms = oldest.failed_ms;
+}
+
+void dead_letter_queue::count(const shard_port::page& page) {
+  if (page.messages.empty())
+    return;
+  const auto newest = letter_of(page.messages.back());
+  const std::lock_guard lock(mutex_);
+  for (const auto& stored : page.messages) {
+    entries_.push_back({stored.position.sequence, stored.message->memory()});
+    stats_.bytes += entries_.back().bytes;
+  }
+  stats_.count = entries_.size();
+  stats_.newest_id = newest.id;
+  stats_.newest_ms = newest.failed_ms;
+}
+
+dead_letter_stats::queue dead_letter_queue::stats() const {
+  const std::lock_guard lock(mutex_);
+  return stats_;
+}
+
+std::uint64_t dead_letter_queue::count_up_to(std::uint64_t id) const {
+  const std::lock_guard lock(mutex_);
+  const auto end =
+    std::partition_point(entries_.begin(), entries_.end(),
+                         [&](const entry& x) { return x.id <= id; });
+  return static_cast<std::uint64_t>(end - entries_.begin());
+}
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,66 @@
+#pragma once
+// The dead letters of one action, source or group.
+
+#include "rules/sinks/dead_letters/dead_letter.hpp"
+#include "rules/sinks/delivery/shard_port.hpp"
+#include "rules/sinks/figures.hpp"
+
+#include <deque>
+#include <mutex>
+
+namespace troupe::rules::sinks {
+
+/// A queue is a durable subscriber of a topic that no client can name. The
+/// topic's shard stores and replicates the letters, and a letter's id is its
+/// sequence there. Letters therefore leave a queue from its front only.
+///
+/// Thread-safe. Calls other than `stats` block, so reactors must not make them.
+class dead_letter_queue {
+public:
+  /// @param port  outlives this.
+  dead_letter_queue(shard_port& port, std::string name);
+
+  const std::string& holder() const noexcept { return holder_; }
+  const std::string& topic() const noexcept { return topic_; }
+
+  /// Waits until the letters are committed. The subscription must exist.
+  base::result<void> append(std::span<const dead_letter> letters,
+                            const std::stop_token& stop);
+  /// Returns up to `limit` letters with an id above `after`, fewer if they are
+  /// large, and none only at the end of the queue.
+  base::result<std::vector<dead_letter>>
+  read(std::uint64_t after, std::size_t limit, const std::stop_token& stop);
+  /// Removes the letters up to this id, and waits until that is committed.
+  base::result<void> remove(std::uint64_t up_to, const std::stop_token& stop);
+
+  /// Brings the statistics up to date with this node's replica of the shard. It
+  /// reads only the letters that are new since the last call.
+  base::result<void> refresh(const std::stop_token& stop);
+  dead_letter_stats::queue stats() const;
+  /// The number of letters up to this id, as of the last `refresh`.
+  std::uint64_t count_up_to(std::uint64_t id) const;
+
+private:
+  struct entry {
+    std::uint64_t id = 0;
+    std::size_t bytes = 0;
+  };
+
+  /// Returns a page that has messages or is the last one.
+  base::result<shard_port::page> read_page(std::uint64_t after,
+                                           std::size_t limit,
+                                           const std::stop_token& stop);
+  void forget_before(const shard_port::page& front);
+  void count(const shard_port::page& page);
+
+  shard_port& port_;
+  const std::string holder_;
+  const std::string topic_;
+  const std::uint16_t shard_;
+  std::mutex refresh_mutex_; ///< is held during a whole `refresh`
+  mutable std::mutex mutex_; ///< guards the next two
+  std::deque<entry> entries_;
+  dead_letter_stats::queue stats_;
+};
+
+} // namespace troupe::rules::sinks

@@ -1,0 +1,196 @@
+#include "rules/sinks/dead_letters/dead_letter_store.hpp"
+
+#include "actors/observation/alarm_board.hpp"
+#include "actors/shards/record_board.hpp"
+#include "protocol/safe_text.hpp"
+#include "rules/sinks/definitions/checks.hpp"
+#include "rules/sinks/node_port.hpp"
+
+#include <condition_variable>
+
+namespace troupe::rules::sinks {
+
+namespace {
+
+/// Precedes a queue's name in the key of its record. The value is the sink id
+/// of its replays.
+const std::string queue_record_prefix = "dead-letters/";
+
+constexpr std::chrono::seconds refresh_interval{1};
+constexpr std::chrono::seconds subscribe_timeout{5};
+
+void sleep_unless_stopped(std::chrono::milliseconds time,
+                          const std::stop_token& stop) {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any{}.wait_for(lock, stop, time,
+                                         [] { return false; });
+}
+
+std::string why_full(std::uint64_t max_bytes) {
+  return "the dead-letter store has reached durable.dead_letter_max_bytes ("
+         + std::to_string(max_bytes)
+         + " bytes), so messages wait behind the next dead letter: replay or "
+           "purge dead letters (troupe ctl dead-letters list), or raise the "
+           "limit";
+}
+
+} // namespace
+
+dead_letter_store::dead_letter_store(node_port& port)
+  : port_(port),
+    thread_([this](const std::stop_token& token) { run(token); }) {}
+
+void dead_letter_store::stop() {
+  if (thread_.request_stop())
+    thread_.join();
+}
+
+dead_letter_queue& dead_letter_store::queue_named(const std::string& name) {
+  const std::lock_guard lock(mutex_);
+  return queues_.try_emplace(name, port_, name).first->second;
+}
+
+base::result<void> dead_letter_store::subscribe(const std::string& name,
+                                                const std::stop_token& stop) {
+  if (const std::lock_guard lock(mutex_); subscribed_.contains(name))
+    return {};
+  const base::error no_majority{
+    base::error_kind::unavailable,
+    "a dead letter cannot be stored: the cluster has no majority"};
+  auto& queue = queue_named(name);
+  const auto key = queue_record_prefix + name;
+  if (!port_.records().find(key)) {
+    shard::hold_command hold;
+    hold.client_id = queue.holder();
+    hold.subscription.filter = queue.topic();
+    hold.subscription.options.maximum_qos = protocol::qos::at_least_once;
+    // If another node comes first, its record has the same subscription.
+    if (port_.records().put_and_wait(key, random_id(), 0, {hold}).what
+        == actors::record_board::outcome::no_majority)
+      return no_majority;
+  }
+  const auto deadline = std::chrono::steady_clock::now() + subscribe_timeout;
+  while (!port_.holds_are_in_force()) {
+    if (stop.stop_requested() || std::chrono::steady_clock::now() > deadline)
+      return no_majority;
+    sleep_unless_stopped(std::chrono::milliseconds{5}, stop);
+  }
+  // The letters from before a restart count towards the limit.
+  if (auto counted = queue.refresh(stop); !counted)
+    return counted;
+  const std::lock_guard lock(mutex_);
+  subscribed_.insert(name);
+  return {};
+}
+
+base::result<void> dead_letter_store::add(std::span<const dead_letter> letters,
+                                          const std::stop_token& stop) {
+  std::map<std::string, std::vector<dead_letter>> by_queue;
+  for (const auto& given : letters) {
+    auto& letter = by_queue[given.queue()].emplace_back(given);
+    letter.failed_ms = port_.wall_ms();
+    if (letter.received_ms == 0)
+      letter.received_ms = port_.received_ms(*letter.message);
+  }
+  for (const auto& entry : by_queue)
+    if (auto ready = subscribe(entry.first, stop); !ready)
+      return ready;
+  if (const auto now = stats(); now.full() && !letters.empty())
+    return base::error{base::error_kind::exhausted, why_full(now.max_bytes)};
+  for (const auto& [name, some] : by_queue) {
+    auto& queue = queue_named(name);
+    if (auto stored = queue.append(some, stop); !stored)
+      return stored;
+    // The letters are safe. If counting fails, the thread counts them later.
+    static_cast<void>(queue.refresh(stop));
+  }
+  return {};
+}
+
+base::result<dead_letter_queue*>
+dead_letter_store::open(const std::string& name, const std::stop_token& stop) {
+  if (!port_.records().find(queue_record_prefix + name))
+    return base::error{base::error_kind::not_found,
+                       "there is no dead-letter queue \""
+                         + protocol::printable(protocol::shortened(name, 220))
+                         + "\": `troupe ctl dead-letters list` and GET "
+                           "/dead_letters show the queues"};
+  auto& queue = queue_named(name);
+  if (const auto counted = queue.refresh(stop); !counted)
+    return counted.error();
+  return &queue;
+}
+
+base::result<std::uint64_t>
+dead_letter_store::purge(const std::string& name, std::uint64_t up_to,
+                         const std::stop_token& stop) {
+  const auto opened = open(name, stop);
+  if (!opened)
+    return opened.error();
+  auto& queue = **opened;
+  // Letters that arrive from now on stay: the operator has not seen them.
+  const auto last = std::min(up_to, queue.stats().newest_id);
+  const auto count = queue.count_up_to(last);
+  if (const auto removed = queue.remove(last, stop); !removed)
+    return removed.error();
+  return count;
+}
+
+dead_letter_stats dead_letter_store::stats() const {
+  dead_letter_stats all{.max_bytes = max_bytes_};
+  const std::lock_guard lock(mutex_);
+  for (const auto& entry : queues_)
+    if (auto one = entry.second.stats(); one.count != 0) {
+      all.bytes += one.bytes;
+      all.queues.push_back(std::move(one));
+    }
+  return all;
+}
+
+std::string dead_letter_store::replay_id(const std::string& name) const {
+  const auto record = port_.records().find(queue_record_prefix + name);
+  return record ? record->value : std::string{};
+}
+
+void dead_letter_store::run(const std::stop_token& stop) {
+  ::pthread_setname_np(::pthread_self(), "dead-letters");
+  for (; !stop.stop_requested(); sleep_unless_stopped(refresh_interval, stop))
+    try {
+      for (const auto& record : port_.records().all(queue_record_prefix))
+        // A queue whose shard does not answer keeps its last statistics.
+        static_cast<void>(
+          queue_named(record.first.substr(queue_record_prefix.size()))
+            .refresh(stop));
+      set_alarms(stats());
+    } catch (const std::exception& e) { // out of memory
+      port_.log(true, "rules",
+                std::string{"cannot count the dead letters: "} + e.what());
+    }
+}
+
+void dead_letter_store::set_alarms(const dead_letter_stats& now) {
+  auto over = std::exchange(alarms_, {});
+  const auto raise =
+    [&](const std::string& name, std::string message,
+        std::vector<std::pair<std::string, std::string>> details) {
+      port_.alarms().raise(name, std::move(message), std::move(details),
+                           port_.wall_ms());
+      alarms_.insert(name);
+      over.erase(name);
+    };
+  for (const auto& queue : now.queues)
+    raise("dead_letters:" + queue.name,
+          "messages could not be delivered and are stored as dead letters: fix "
+          "the cause that `troupe ctl dead-letters show "
+            + protocol::one_word(queue.name)
+            + "` gives, then replay or purge them",
+          {{"queue", queue.name}, {"count", std::to_string(queue.count)}});
+  if (now.full())
+    raise("dead_letters_full", why_full(now.max_bytes),
+          {{"bytes", std::to_string(now.bytes)}});
+  for (const auto& name : over)
+    port_.alarms().clear(name, port_.wall_ms());
+}
+
+} // namespace troupe::rules::sinks

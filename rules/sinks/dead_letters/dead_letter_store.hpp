@@ -1,0 +1,70 @@
+#pragma once
+// All queues of dead letters, with their size limit and their alarms.
+
+#include "rules/sinks/dead_letters/dead_letter_queue.hpp"
+
+#include <atomic>
+#include <map>
+#include <set>
+#include <thread>
+
+namespace troupe::rules::sinks {
+
+class node_port;
+
+/// Each queue is named by a record of the cluster metadata, which is written
+/// together with the queue's subscription. A thread of the store follows the
+/// queues on this node's replicas, so every node has the same statistics.
+///
+/// Thread-safe. Calls that take a stop token block, so reactors must not make
+/// them.
+class dead_letter_store {
+public:
+  /// @param port  outlives this.
+  explicit dead_letter_store(node_port& port);
+
+  /// Ends the thread. Call it while the node still runs.
+  void stop();
+  void set_max_bytes(std::uint64_t limit) { max_bytes_ = limit; }
+
+  /// Waits until the letters are committed. After an error the caller must keep
+  /// the original messages and try again: `exhausted` means that the store is
+  /// full. The last call that is accepted may exceed the limit.
+  base::result<void> add(std::span<const dead_letter> letters,
+                         const std::stop_token& stop);
+  /// Returns the queue, with current statistics, or `not_found` if it has never
+  /// had a letter. A queue lives as long as the store.
+  base::result<dead_letter_queue*> open(const std::string& name,
+                                        const std::stop_token& stop);
+  /// Deletes the letters of a queue up to an id. @returns their number.
+  base::result<std::uint64_t> purge(const std::string& name,
+                                    std::uint64_t up_to,
+                                    const std::stop_token& stop);
+  /// Lists the queues that are not empty. Changes that other nodes have made
+  /// show within about a second.
+  dead_letter_stats stats() const;
+
+  /// The sink id under which targets see the replays of a queue.
+  std::string replay_id(const std::string& name) const;
+  /// Is held during a replay, so that this node sends no letter twice.
+  std::mutex& replay_mutex() { return replay_mutex_; }
+
+private:
+  dead_letter_queue& queue_named(const std::string& name);
+  /// Makes sure that the shard keeps what is appended to the queue.
+  base::result<void> subscribe(const std::string& name,
+                               const std::stop_token& stop);
+  void run(const std::stop_token& stop);
+  void set_alarms(const dead_letter_stats& now);
+
+  node_port& port_;
+  std::atomic<std::uint64_t> max_bytes_{std::uint64_t{1} << 30};
+  std::mutex replay_mutex_;
+  mutable std::mutex mutex_; ///< guards the next two
+  std::map<std::string, dead_letter_queue> queues_;
+  std::set<std::string> subscribed_;
+  std::set<std::string> alarms_; ///< used by the thread only
+  std::jthread thread_;
+};
+
+} // namespace troupe::rules::sinks
