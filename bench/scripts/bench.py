@@ -35,8 +35,9 @@ from bench_cluster_rows import cluster_rows  # noqa: E402
 from bench_doors_rows import door_rows  # noqa: E402
 from bench_durable_rows import durable_rows  # noqa: E402
 from bench_http_rows import http_rows  # noqa: E402
+from bench_page import write_document  # noqa: E402
 from bench_rabbitmq import installed, version  # noqa: E402
-from bench_report import kept_rows, summary, write_document  # noqa: E402
+from bench_report import kept_rows, summary  # noqa: E402
 from bench_rows import MOSQUITTO, TROUPE, Result, Row, rows  # noqa: E402
 from bench_rules_rows import rules_rows  # noqa: E402
 from bench_memory import measure_memory  # noqa: E402

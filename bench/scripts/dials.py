@@ -27,21 +27,21 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 DIALS = [
     ("actors.flush", ["turn", "message"], [],
      ["pairs", "--qos", "0"], ["writes", "cpu"],
-     "Output once per turn, or with every message: system calls."),
+     "Writing once per event loop iteration (`turn`) saves system calls."),
     ("actors.match_cache_entries", ["4096", "0"], [],
      ["fan-in", "--qos", "0", "-n", "200", "--outstanding", "50"],
      ["misses", "cpu"],
-     "Topics whose matches are remembered: each miss is a search."),
+     "The match cache saves an index search for each recently used topic."),
     ("actors.credit", ["65536", "32"], ["node.reactors=2"],
      ["fan-out", "--qos", "0"], ["stalls", "batch", "rate"],
-     "Items under way between reactors: with little credit sockets stay "
-     "unread until a batch has come back."),
+     "Credit limits the messages in transit between reactors. "
+     "A reactor without credit stops reading."),
     ("node.reactors", ["1", "2"], [],
      ["pairs", "--qos", "1"], ["batch", "wake", "cpu", "rate"],
-     "Threads: more cores, and batches between them."),
+     "More reactors use more cores, but messages must then cross threads."),
     ("actors.sockets_per_turn", ["256", "2"], [],
      ["pairs", "--qos", "1"], ["turn", "events", "cpu"],
-     "Sockets looked at before output is written: length of a turn."),
+     "Reading more sockets before each write makes an iteration longer."),
 ]
 
 LABELS = {
@@ -50,8 +50,8 @@ LABELS = {
     "stalls": "stalls per second",
     "batch": "items per batch",
     "wake": "wake-ups per 1,000 deliveries",
-    "turn": "microseconds per turn",
-    "events": "socket events per turn",
+    "turn": "µs per iteration",
+    "events": "socket events per iteration",
     "cpu": "broker CPU per delivery, us",
     "rate": "deliveries per second",
 }
@@ -127,12 +127,11 @@ def main():
     parser.add_argument("--seconds", type=int, default=4)
     parser.add_argument("--only", default="")
     arguments = parser.parse_args()
-    lines = ["# What the dials do", "",
-             "Written by `./dev bench dials` on "
-             f"{datetime.date.today()}, {platform.machine()}, Linux "
-             f"{platform.release()}. Each dial at two values under one load "
-             "of `troupe-bench`; the figures beside the generator's come from "
-             "`/metrics`.", ""]
+    lines = ["# Tuning settings", "",
+             "Before you change a setting of the event loops, see what it costs. Each table",
+             "compares two values under one load, with counters from `/metrics`.",
+             f"`./dev bench dials` wrote this page on {datetime.date.today()} "
+             f"({platform.machine()}, Linux {platform.release()}).", ""]
     for dial, values, extra, load, shown, why in DIALS:
         if not dial.startswith(arguments.only):
             continue

@@ -21,6 +21,7 @@ import bench_clients  # noqa: E402
 import bench_cluster  # noqa: E402
 import bench_cluster_rows  # noqa: E402
 import bench_endurance  # noqa: E402
+import bench_page  # noqa: E402
 import bench_report  # noqa: E402
 from bench_brokers import RunFailed  # noqa: E402
 from bench_nodes import Wire, run_all  # noqa: E402
@@ -168,7 +169,7 @@ class FiguresTest(unittest.TestCase):
         stored = {"machine": {}, "times": "", "rows": {"cluster-latency": {
             "when": "2000-01-01", "rounds": {"troupe": [result]}}}}
         with tempfile.TemporaryDirectory() as name:
-            bench_report.write_document(pathlib.Path(name), stored, "cluster")
+            bench_page.write_document(pathlib.Path(name), stored, "cluster")
             text = (pathlib.Path(name) / "benchmarks.md").read_text()
         self.assertIn("RabbitMQ: no room\n", text)
         self.assertIn("## Cluster", text)

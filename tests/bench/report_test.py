@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What bench/scripts/bench.py and bench_report.py make of results.
+"""What bench/scripts/bench.py, bench_report.py and bench_page.py make of results.
 
 usage: report_test.py PATH/TO/bench/scripts [unittest arguments]
 """
@@ -16,8 +16,9 @@ sys.path.insert(0, sys.argv.pop(1))
 import bench  # noqa: E402
 import bench_brokers  # noqa: E402
 import bench_doors_rows  # noqa: E402
+import bench_page  # noqa: E402
+import bench_published  # noqa: E402
 import bench_report  # noqa: E402
-import bench_rows  # noqa: E402
 from broker_metrics import quantile  # noqa: E402
 
 
@@ -165,7 +166,7 @@ class DoorsTest(unittest.TestCase):
         stored = {"machine": {}, "times": "", "rows": {"tls-storm": {
             **found(), "as": {"command": storm.command}}}}
         self.assertIn(f"`troupe-bench {storm.command}`",
-                      "\n".join(bench_report.render_doors(stored)))
+                      bench_page.render(bench_published.SECTIONS["doors"], stored, "", set()))
 
     def test_the_door_is_that_of_the_load(self):
         for load, door in (("pairs --qos 1", "tcp"), ("idle --tls", "ssl"),
@@ -184,8 +185,12 @@ class DoorsTest(unittest.TestCase):
 
 
 class DocumentTest(unittest.TestCase):
+    def render(self, name, rows):
+        stored = {"machine": {"Troupe": "abc1234"}, "rows": rows}
+        return bench_page.render(bench_published.SECTIONS[name], stored, "", set())
+
     def test_each_set_keeps_the_rows_of_the_other(self):
-        section = {"machine": {}, "times": "--duration 8", "rows": {}}
+        section = {"machine": {"Troupe": "abc1234"}, "times": "--duration 8", "rows": {}}
         main = {**section, "rows": {"shared": found(troupe=[result(1)])}}
         durable = {**section, "rows": {"durable-sessions": found(troupe=[{
             **result(), "at_rest": {"own_bytes_each": 3},
@@ -195,13 +200,12 @@ class DocumentTest(unittest.TestCase):
             folder = pathlib.Path(name)
             for stored, section in ((durable, "durable"), (doors, "doors"),
                                     (main, None), (durable, "durable")):
-                bench_report.write_document(folder, stored, section)
+                bench_page.write_document(folder, stored, section)
                 whole = json.loads((folder / "benchmarks.json").read_text())
                 text = (folder / "benchmarks.md").read_text()
-                self.assertIn("| bytes each, beyond caches | 4 | 2 | 3 | must |",
-                              text)
-            self.assertIn("| deliveries per broker-CPU-second | 1 | - |", text)
-            self.assertIn("| 18,000 | 17,000 | 2,000 | aim |", text)
+                self.assertIn("beyond caches, bytes | 3 | abc1234 |", text)
+            self.assertIn("| deliveries per CPU-second | 1 | - | - | abc1234 |", text)
+            self.assertIn("| memory per connection, bytes | 2,000 | - | - | abc1234 |", text)
             for stored, section in ((durable, "durable"), (doors, "doors"),
                                     (main, None)):
                 self.assertEqual(bench_report.kept_rows(folder, section),
@@ -209,16 +213,25 @@ class DocumentTest(unittest.TestCase):
             self.assertEqual((whole["durable"], whole["doors"]),
                              (durable, doors))
 
-    def test_it_names_each_row_and_its_command(self):
-        names = [each.name for each in bench.rows()]
-        self.assertEqual(len(set(names)), len(names))
-        text = bench_report.render(
-            {"machine": {"CPU": "x"}, "times": "--duration 8",
-             "rows": {"fan-in": found(troupe=[result(5)],
-                                      mosquitto=[result(3)])}})
-        for each in bench_rows.rows():
-            self.assertIn(f"- {each.name}: `troupe-bench {each.command}`", text)
-        self.assertIn("| 5 | 3 | 1.70x | 2.00x | 1.67x | **below** |", text)
+    def test_a_row_has_both_results_and_their_ratio_but_no_target(self):
+        text = self.render(None, {"fan-in": found(troupe=[result(512_345)],
+                                                  mosquitto=[result(300_000)])})
+        self.assertIn("| 512,000 | 300,000 | 1.71 | abc1234 |", text)
+        self.assertNotRegex(text, r"\b(must|aim|reached|below)\b")
+
+    def test_the_chart_shows_the_headline_rows_that_have_a_ratio(self):
+        text = self.render(None, {
+            "pairs-64-q0": found(troupe=[result(1200)], mosquitto=[result(100)]),
+            "fan-in": found(troupe=[result(5)], mosquitto=[result(2)]),
+            "shared": found(troupe=[result(5)])})
+        self.assertIn('x-axis ["QoS 0", "Fan-in"]\n  y-axis "Ratio" 0 --> 15\n  bar [12, 2.5]',
+                      text)
+        self.assertNotIn("mermaid", self.render(None, {}))
+
+    def test_the_result_of_rabbitmq_follows_from_the_ratio(self):
+        text = self.render("http", {"http-publish": found(troupe=[{
+            "messages_per_cpu_second": 6000, "rabbitmq": {"messages_per_cpu_second": 300}}])})
+        self.assertIn("| 6,000 | 300 | 20 | abc1234 |", text)
 
 
 class FreshCloneTest(unittest.TestCase):
@@ -234,8 +247,8 @@ class FreshCloneTest(unittest.TestCase):
         (self.docs / "benchmarks.md").write_text(self.before)
 
     def write(self, section, rows, kept=()):
-        stored = {"machine": {"CPU": "another"}, "times": "", "rows": rows}
-        bench_report.write_document(self.docs, stored, section, self.raw, kept)
+        stored = {"machine": {"CPU": "another", "Troupe": "abc1234"}, "times": "", "rows": rows}
+        bench_page.write_document(self.docs, stored, section, self.raw, kept)
         return (self.docs / "benchmarks.md").read_text()
 
     def test_a_section_leaves_the_other_sections_as_they_are(self):
@@ -245,7 +258,7 @@ class FreshCloneTest(unittest.TestCase):
         self.assertTrue(text.startswith(self.before[:start]))
         self.assertTrue(text.endswith(self.before[end:]))
         self.assertEqual(text.count("\n## HTTP\n"), 1)
-        self.assertEqual(text.count("| CPU | another |"), 1)
+        self.assertEqual(text[start:-len(self.before[end:])].count("- Commit "), 1)
 
     def test_raw_rounds_stay_out_of_the_manual(self):
         rows = {"shared": found(troupe=[result(1)])}
@@ -254,23 +267,27 @@ class FreshCloneTest(unittest.TestCase):
         self.assertEqual(bench_report.kept_rows(self.raw, None), rows)
         self.assertTrue(bench.RAW_ROUNDS.is_relative_to(bench.ROOT / "build"))
 
-    def test_rows_that_did_not_run_keep_their_lines(self):
+    def test_rows_that_did_not_run_keep_their_results_commits_and_machines(self):
         # Rounds of a kept row may be older than the document.
-        rows = {"shared": found(troupe=[result(1)]),
+        rows = {"connect": found(troupe=[result(500_000)]),
                 "fan-in": found(troupe=[result(2)])}
         text = self.write(None, rows,
-                          [each for each in bench.rows() if each.name != "shared"])
-        new = [line for line in text.splitlines()
-               if line.startswith("|") and line not in self.before.splitlines()]
-        self.assertEqual(new, ["| CPU | another |",
-                               *bench_report.summary([row("shared")], rows)[2:]])
+                          [each for each in bench.rows() if each.name != "connect"])
+        self.assertEqual(
+            [line for line in text.splitlines() if line not in self.before.splitlines()],
+            ["| Connect and disconnect | CPU per connection, µs | 2 | - | - | abc1234 |",
+             "- Commit abc1234; CPU: another"])
+        for section in text.split("\n## ")[1:]:
+            for line in section[section.index("---|\n"):].splitlines():
+                if line.startswith("| "):
+                    self.assertIn(f"- Commit {line.split()[-2]};", section)
 
-    def test_load_and_figure_identify_a_line_of_a_table(self):
-        for rows in (bench.rows, bench.durable_rows, bench.door_rows,
-                     bench.cluster_rows, bench.http_rows, bench.rules_rows):
-            keys = [(each.title, figure.title)
-                    for each in rows() for figure in each.figures]
-            self.assertEqual(len(set(keys)), len(keys), rows.__name__)
+    def test_load_and_measure_identify_a_line_of_a_table(self):
+        for section in bench_published.SECTIONS.values():
+            keys = [(line.load, line.measure) for line in section.lines]
+            self.assertEqual(len(set(keys)), len(keys), section.heading)
+            for load, measure in keys:
+                self.assertIn(f"| {load} | {measure} |", self.before)
 
 
 if __name__ == "__main__":

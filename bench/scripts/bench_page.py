@@ -1,0 +1,115 @@
+"""Writes docs/reference/benchmarks.md from the results of `./dev bench`."""
+
+import pathlib
+import re
+from collections.abc import Iterable
+
+from bench_published import INTRODUCTION, SECTIONS, Line, Section
+from bench_report import medians, write_rounds
+from bench_rows import MOSQUITTO, TROUPE, Row
+
+MACHINE_LINE = "- Commit "
+
+
+def rounded(value: float | None) -> str:
+    if value is None:
+        return "-"
+    value = float(f"{value:.3g}")
+    return f"{value:,.0f}" if value >= 100 else f"{value:g}"
+
+
+def table_line(section: Section, line: Line, troupe: float | None, peer: float | None,
+               commit: str) -> str:
+    cells = [line.load, line.measure, rounded(troupe)]
+    if section.peer:
+        ratio = troupe / peer if troupe is not None and peer else None
+        cells += [rounded(peer), rounded(ratio)]
+    return "| " + " | ".join([*cells, "-" if troupe is None else commit]) + " |"
+
+
+def measured_line(section: Section, line: Line, results: dict[str, dict], commit: str) -> str:
+    row = next(each for each in section.rows() if each.name == line.row)
+    result = results.get(line.row, {"rounds": {}})
+    found = medians(row.figures[line.figure], result)
+    troupe, peer = found.get(TROUPE), found.get(MOSQUITTO)
+    if troupe is not None and line.ratio_figure is not None:
+        ratio = medians(row.figures[line.ratio_figure], result).get(TROUPE)
+        peer = troupe / ratio if ratio else None
+    return table_line(section, line, troupe, peer, commit)
+
+
+def machine_line(machine: dict[str, str]) -> str:
+    facts = "; ".join(f"{key}: {value}" for key, value in machine.items()
+                      if key != "Troupe" and value != "not here")
+    return f"{MACHINE_LINE}{machine.get('Troupe', '-')}; {facts}"
+
+
+def chart(section: Section, table: list[str]) -> list[str]:
+    """Draws the ratios of the headline rows. It reads the table, since that may have older rows."""
+    ratios = {line.chart_label: text.split(" | ")[4].replace(",", "")
+              for line, text in zip(section.lines, table) if line.chart_label}
+    ratios = {label: ratio for label, ratio in ratios.items() if ratio != "-"}
+    if not ratios:
+        return []
+    labels = ", ".join(f'"{label}"' for label in ratios)
+    top = 5 * (int(max(map(float, ratios.values()))) // 5 + 1)
+    return ["```mermaid", "xychart-beta",
+            f'  title "Deliveries per CPU-second ({section.peer} = 1)"',
+            f"  x-axis [{labels}]", f'  y-axis "Ratio" 0 --> {top}',
+            f"  bar [{', '.join(ratios.values())}]", "```", ""]
+
+
+def section_text(section: Section, table: list[str], notes: list[str]) -> str:
+    columns = ["Load", "Measure", "Troupe", *([section.peer, "Ratio"] if section.peer else []),
+               "Commit"]
+    return "\n".join([f"## {section.heading}", "", section.text, "", *chart(section, table),
+                      "| " + " | ".join(columns) + " |", "|---" * len(columns) + "|",
+                      *table, "", *notes])
+
+
+def deviations(section: Section, results: dict[str, dict]) -> list[str]:
+    """Names a peer that failed, and each load that ran with other options than usual."""
+    notes = sorted({"- RabbitMQ: " + result["rabbitmq"]["trouble"].splitlines()[0]
+                    for found in results.values() for result in found["rounds"].get(TROUPE, [])
+                    if "trouble" in result.get("rabbitmq", {})})
+    for row in section.rows():
+        notes += [f"- {row.name} ran with the {field} `troupe-bench {value}`"
+                  for field, value in results.get(row.name, {}).get("as", {}).items()
+                  if value != getattr(row, field)]
+    return notes
+
+
+def render(section: Section, stored: dict, old: str, kept: set[str]) -> str:
+    """The rows named in `kept` keep their lines of `old`, with the machine that measured them."""
+    commit = stored["machine"].get("Troupe", "-")
+    old_lines = old.splitlines()
+    table = []
+    for line in section.lines:
+        before = [text for text in old_lines
+                  if line.row in kept and text.startswith(f"| {line.load} | {line.measure} |")]
+        table.append(before[0] if before else measured_line(section, line, stored["rows"], commit))
+    older = {text.split()[-2] for text in table} - {commit}
+    machines = [text for text in old_lines if text.startswith(MACHINE_LINE)
+                and text.removeprefix(MACHINE_LINE).split(";")[0] in older]
+    return section_text(section, table, [*machines, machine_line(stored["machine"]),
+                                         *deviations(section, stored["rows"])])
+
+
+def write_document(target: pathlib.Path, stored: dict, name: str | None,
+                   raw_folder: pathlib.Path | None = None, kept: Iterable[Row] = ()) -> None:
+    """Replaces the section `name` of benchmarks.md in `target`, except its `kept` rows.
+
+    Everything else is copied from the document, not rendered from raw rounds:
+    a fresh clone has none, and those of an old build may be out of date.
+    The raw rounds go to `raw_folder`, which defaults to `target`.
+    """
+    write_rounds(raw_folder or target, stored, name)
+    file = target / "benchmarks.md"
+    _, *parts = re.split(r"(?m)^(?=## )", file.read_text() if file.exists() else "")
+    texts = {part.splitlines()[0].removeprefix("## "): part.strip() for part in parts}
+    section = SECTIONS[name]
+    texts[section.heading] = render(section, stored, texts.get(section.heading, ""),
+                                    {row.name for row in kept})
+    ordered = [texts[each.heading] for each in SECTIONS.values() if each.heading in texts]
+    target.mkdir(parents=True, exist_ok=True)
+    file.write_text("\n\n".join([INTRODUCTION, *ordered]) + "\n")

@@ -1,0 +1,157 @@
+"""The figures and texts of docs/reference/benchmarks.md.
+
+The page shows only figures that help a user to choose a broker or to size a machine.
+"""
+
+import dataclasses
+from collections.abc import Callable
+
+from bench_cluster_rows import cluster_rows
+from bench_doors_rows import door_rows
+from bench_durable_rows import durable_rows
+from bench_http_rows import http_rows
+from bench_rows import Row, rows
+from bench_rules_rows import rules_rows
+
+
+@dataclasses.dataclass(frozen=True)
+class Line:
+    row: str  # the name of a Row
+    figure: int  # the index of one of its figures
+    load: str
+    measure: str
+    ratio_figure: int | None = None  # the figure that is Troupe's result divided by RabbitMQ's
+    chart_label: str = ""  # set for a headline row
+
+
+@dataclasses.dataclass(frozen=True)
+class Section:
+    heading: str
+    text: str
+    peer: str  # empty if Troupe runs alone
+    rows: Callable[[], list[Row]]
+    lines: tuple[Line, ...]
+
+
+INTRODUCTION = """\
+# Benchmarks
+
+These figures help you to compare Troupe with other brokers and to size a machine. `./dev bench`
+writes this page, so do not edit it. Each section names the command that measures it, and each row
+names its commit. A commit marked `-dirty` had uncommitted changes. Rows from different commits or
+machines cannot be compared with each other.
+
+The broker, the load generator and any database share one machine. Troupe and its peer run the same
+load in turn, in fresh processes, and a result is the median of the rounds, rounded to three digits.
+A continuous load runs for 8 seconds after 2 seconds of warm-up. A *pair* is one publisher with one
+subscriber, and payloads have 64 bytes unless stated. The ratio is Troupe's result divided by the
+peer's. [bench/README.md](../../bench/README.md) has the full method."""
+
+PER_CPU = "deliveries per CPU-second"
+PAUSE = "longest wait for PUBACK, s"
+MEMORY = "memory per connection, bytes"
+BUSY = "100 publishers, 20 in flight each"
+SINGLE = "1 publisher, 1 in flight"
+RATE = "messages per second"
+
+SECTIONS: dict[str | None, Section] = {
+    None: Section(
+        "Single node, in memory",
+        "`./dev bench` uses transient sessions. Mosquitto runs without its queue limit and log.",
+        "Mosquitto", rows, (
+            Line("pairs-64-q0", 0, "50 pairs, QoS 0", PER_CPU, chart_label="QoS 0"),
+            Line("pairs-64-q1", 0, "50 pairs, QoS 1", PER_CPU, chart_label="QoS 1"),
+            Line("pairs-64-q2", 0, "50 pairs, QoS 2", PER_CPU, chart_label="QoS 2"),
+            Line("pairs-1k-q1", 0, "50 pairs, 1 KiB, QoS 1", PER_CPU, chart_label="1 KiB"),
+            Line("fan-in", 0, "1,000 publishers to 1 subscriber, QoS 1", PER_CPU,
+                 chart_label="Fan-in"),
+            Line("fan-out-q1", 0, "1 publisher to 1,000 subscribers, QoS 1", PER_CPU,
+                 chart_label="Fan-out"),
+            Line("shared", 0, "Shared subscription, 50 to 50, QoS 1", PER_CPU,
+                 chart_label="Shared"),
+            Line("paced-q1", 0, "5,000 messages/s, QoS 1", "p99 latency, µs"),
+            Line("paced-q1", 1, "5,000 messages/s, QoS 1", "CPU per delivery, µs"),
+            Line("connect", 0, "Connect and disconnect", "CPU per connection, µs"),
+            Line("idle", 0, "10,000 idle connections", MEMORY),
+            Line("filters", 0, "1,000,000 topic filters", "memory per filter, bytes"),
+            Line("idle-200k", 0, "200,000 connections, 20,000 messages/s",
+                 "connections without loss"),
+            Line("idle-200k", 1, "200,000 connections, 20,000 messages/s", MEMORY))),
+    "durable": Section(
+        "Single node, on disk",
+        "`./dev bench durable` publishes to offline sessions with fsync, and then checks that\n"
+        "every acknowledged message is delivered. Mosquitto does not sync before it acknowledges,\n"
+        "so there is no peer.",
+        "", durable_rows, (
+            Line("durable-acks", 0, BUSY, "PUBACKs per second"),
+            Line("durable-latency", 1, SINGLE, "median PUBACK latency, µs"),
+            Line("durable-pairs", 0, "50 pairs, durable sessions online",
+                 "throughput relative to transient sessions"),
+            Line("durable-subscribe", 0, "20,000 durable wildcard subscriptions",
+                 "SUBACKs per second"),
+            Line("durable-resume", 0, "10,000 sessions resume with 100 messages each",
+                 RATE),
+            Line("durable-retained", 0, "1,000,000 retained messages", "writes per second"),
+            Line("durable-retained", 1, "1,000,000 retained messages", "reads per second"),
+            Line("durable-sessions", 0, "400,000 more offline sessions",
+                 "memory per session beyond caches, bytes"),
+            Line("durable-broadcast", 1, "1 KiB to 100,000 offline sessions",
+                 "bytes written per message"),
+            Line("durable-start", 1, "1,000,000 sessions, 10,000,000 stored messages",
+                 "restart after `kill -9`, ms"))),
+    "doors": Section(
+        "TLS, WebSocket and ACL",
+        "`./dev bench doors` uses TLS 1.3 with ECDSA P-256 certificates. In a relative row, each\n"
+        "broker is compared with itself. During the reconnect storm, 200 other clients publish.",
+        "Mosquitto", door_rows, (
+            Line("tls-handshake", 0, "Full TLS handshake", "CPU per connection, µs"),
+            Line("tls-resumed", 1, "Resumed TLS handshake", "CPU per connection, µs"),
+            Line("tls-idle", 0, "10,000 idle TLS connections", MEMORY),
+            Line("tls-pairs", 0, "50 pairs over TLS, QoS 1", "throughput relative to TCP"),
+            Line("ws-pairs", 0, "50 pairs over WebSocket, QoS 1", "throughput relative to TCP"),
+            Line("tls-storm", 3, "15,000 TLS clients reconnect", "time until all are served, s"),
+            Line("tls-storm", 5, "15,000 TLS clients reconnect", "CPU per client, µs"),
+            Line("tls-storm", 1, "15,000 TLS clients reconnect", "p99 latency of others, ms"),
+            Line("acl-pairs", 0, "50 pairs, 10,000 ACL rules", "throughput relative to no ACL"))),
+    "cluster": Section(
+        "Cluster",
+        "`./dev bench cluster` runs three nodes that share one machine's cores and disk. The peer\n"
+        "is a cluster of three with quorum queues, and its result is derived from the measured\n"
+        "ratio. Each fault hits every node in turn while 48 clients publish. The rows of the\n"
+        "one-hour load need `--only cluster-endurance`.",
+        "RabbitMQ", cluster_rows, (
+            Line("cluster-acks", 0, BUSY, "PUBACKs per second", ratio_figure=3),
+            Line("cluster-acks", 1, BUSY, "throughput relative to one node"),
+            Line("cluster-latency", 0, SINGLE, "median PUBACK latency, µs", ratio_figure=2),
+            Line("cluster-kill", 1, "A node is killed", PAUSE),
+            Line("cluster-stop", 1, "A node hangs", PAUSE),
+            Line("cluster-cut", 1, "A node is partitioned", PAUSE),
+            Line("cluster-steps", 0, "Takeover from another node", "median CONNACK latency, ms"),
+            Line("cluster-connect", 0, "Connect and disconnect", "connections per second"),
+            Line("cluster-return", 0, "A node returns after 60 s at 5,000 messages/s",
+                 "time until it serves, s"),
+            Line("cluster-endurance", 2, "One hour with bursts", "peak memory per node, MB"),
+            Line("cluster-endurance", 4, "One hour with bursts", "peak log size per node, MB"))),
+    "http": Section(
+        "HTTP",
+        "`./dev bench http` uses persistent connections. The peer is the management API, and its\n"
+        "result is derived from the measured ratio.",
+        "RabbitMQ", http_rows, (
+            Line("http-publish", 0, "`POST /publish`, QoS 1", "requests per CPU-second",
+                 ratio_figure=1),
+            Line("http-bulk", 0, "`POST /publish/bulk`, 100 each", "messages per CPU-second"),
+            Line("http-consume", 0, "Fetch and acknowledge, 100 each", RATE),
+            Line("http-clients", 0, "`GET /clients`, 100 of 100,000", "median latency, ms"))),
+    "rules": Section(
+        "Rules",
+        "`./dev bench rules` publishes 1,000,000 JSON messages of 256 bytes at QoS 1 to 500\n"
+        "topics, and measures until the target has acknowledged the last one.",
+        "", rules_rows, (
+            Line("rules-evaluate", 0, "`SELECT` with one comparison", "messages per CPU-second"),
+            Line("rules-evaluate", 1, "`SELECT` with one comparison", "speed relative to jq"),
+            Line("rules-postgresql", 2, "PostgreSQL, exactly once", RATE),
+            Line("rules-kafka", 0, "Kafka's mock cluster", RATE),
+            Line("rules-http", 0, "HTTP, batches of 100", RATE),
+            Line("rules-outage", 0, "3,000,000 messages wait for a target",
+                 "additional peak memory, MB"))),
+}
