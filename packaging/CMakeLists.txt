@@ -17,12 +17,13 @@ install(FILES troupe.toml DESTINATION /etc/troupe)
 install(FILES troupe.logrotate DESTINATION /etc/logrotate.d RENAME troupe)
 # The manual as it is in the source: its links lead from page to page.
 install(FILES copyright ${PROJECT_SOURCE_DIR}/README.md
+  ${PROJECT_SOURCE_DIR}/README.zh-CN.md
   DESTINATION share/doc/troupe)
 install(FILES haproxy.cfg DESTINATION share/doc/troupe/examples)
 install(DIRECTORY container kubernetes monitoring
   DESTINATION share/doc/troupe/examples PATTERN *.deb EXCLUDE)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/troupe
-  FILES_MATCHING PATTERN *.md PATTERN *.png)
+  FILES_MATCHING PATTERN *.md PATTERN *.png PATTERN device.* PATTERN Device.java)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME troupe)

@@ -82,7 +82,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its files open"
           description: Without files no further client can connect.
-          runbook: "Raise LimitNOFILE with systemctl edit troupe; docs/operating/operations.md#what-machine-for-how-many-clients"
+          runbook: "Raise LimitNOFILE with systemctl edit troupe; docs/operating/operations.md#sizing"
 
       - alert: TroupeDiskLow
         expr: troupe_storage_disk_level == 1
@@ -99,7 +99,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses messages that need the disk"
           description: Its disk has less than storage.full_space free.
-          runbook: "Make room or end old sessions; docs/concepts/durability.md#a-full-disk-and-one-that-fails"
+          runbook: "Make room or end old sessions; docs/concepts/durability.md#a-full-or-failing-disk"
 
       - alert: TroupeDiskSlow
         expr: >-
@@ -147,7 +147,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind {{ $labels.node }}"
           description: It cannot keep up, and is of no help if another node fails.
-          runbook: "Compare its processors and disk with the others'; docs/operating/monitoring.md#a-cluster"
+          runbook: "Compare its processors and disk with the others'; docs/operating/monitoring.md#cluster-health"
 
       - alert: TroupeElections
         expr: increase(troupe_cluster_terms_total[30m]) > 100 and troupe_uptime_seconds > 3600
@@ -156,4 +156,4 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} sees leaders change again and again"
           description: Nodes do not answer each other in time.
-          runbook: "Look for slow disks and a bad network, then raise cluster.election_timeout; docs/operating/monitoring.md#a-cluster"
+          runbook: "Look for slow disks and a bad network, then raise cluster.election_timeout; docs/operating/monitoring.md#cluster-health"

@@ -46,6 +46,7 @@ class PackageTest(unittest.TestCase):
             share + "bash-completion/completions/troupe",
             share + "doc/troupe/CHANGELOG.md.gz",
             share + "doc/troupe/README.md",
+            share + "doc/troupe/README.zh-CN.md",
             share + "doc/troupe/changelog.gz",
             share + "doc/troupe/copyright",
             *(share + "doc/troupe/examples/" + x for x in (

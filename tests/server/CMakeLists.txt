@@ -7,7 +7,7 @@ troupe_suites(server health_rules_test.cpp new_life_test.cpp options_test.cpp
 
 troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_news
   dials disk_full faults files limits listeners log long_work overload process proxy
-  quick_start service session_owner takeover tls trace websocket)
+  service session_owner taken_addresses takeover tls trace websocket)
 # Moves gigabytes.
 troupe_scripts(server TIER long LABELS server TIMEOUT 900 SCRIPTS large)
 # Limits of a listener, retained and live messages, locks: reactors share them.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`./dev cluster`, as a new user types it, and README.md's lines about it."""
+"""`./dev cluster`, as a new user types it, and the manual's example of it."""
 
 import json
 import os
@@ -125,9 +125,9 @@ class Tool(unittest.TestCase):
         self.refused("restart", "a", why="./dev cluster start starts all")
         self.assertLess(time.monotonic() - begin, 30)
 
-    def test_the_lines_of_the_readme_and_those_it_prints(self):
-        text = (ROOT / "README.md").read_text()
-        part = text[text.index("\n## Three nodes"):]
+    def test_the_lines_of_the_manual_and_those_it_prints(self):
+        text = (ROOT / "docs" / "operating" / "cluster.md").read_text()
+        part = text[text.index("\n## Try it"):]
         start, *lines = re.search(r"```sh\n(.*?)```", part,
                                   re.S)[1].splitlines()
         *lines, restart, stop = lines
