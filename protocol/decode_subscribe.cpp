@@ -40,6 +40,16 @@ bool lacks_a_part(std::string_view filter, protocol_version version) noexcept {
          || separator + 1 == filter.size();
 }
 
+/// Whether a Share Name contains `+` or `#` [MQTT-4.8.2-2]. Earlier versions
+/// have no shared subscriptions, and refuse such a filter in the SUBACK.
+bool has_wildcard_in_share_name(std::string_view filter,
+                                protocol_version version) noexcept {
+  constexpr std::string_view share = "$share/";
+  if (version != protocol_version::mqtt_5_0 || !filter.starts_with(share))
+    return false;
+  return filter.find_first_of("+#") < filter.find('/', share.size());
+}
+
 /// Checks the filters of a SUBSCRIBE, or of an UNSUBSCRIBE, whose filters
 /// have no options, and counts them; there is at least one.
 reason_code check_filters(wire_reader& in, bool with_options,
@@ -54,6 +64,8 @@ reason_code check_filters(wire_reader& in, bool with_options,
     const auto options = with_options ? in.u8() : std::uint8_t{0};
     if (in.failed() || lacks_a_part(filter, version))
       return reason_code::malformed_packet;
+    if (has_wildcard_in_share_name(filter, version))
+      return reason_code::protocol_error;
     if (const auto bad = check_options(options, filter, version); is_bad(bad))
       return bad;
   }

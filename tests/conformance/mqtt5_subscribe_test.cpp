@@ -134,9 +134,9 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_8_3_5_refuses_reserved_subscription_options) {
 
 BOOST_AUTO_TEST_CASE(mqtt5_3_9_3_2_sends_only_the_listed_suback_codes) {
   using codes = std::vector<unsigned>;
-  const std::vector<filter> many{{"a", 2},          {"a+", 1},
-                                 {"$share/g/a", 1}, {"$share/g/a#", 1},
-                                 {"$share/+/a", 1}, {"#", retain_handling_2}};
+  const std::vector<filter> many{{"a", 2},           {"a+", 1},
+                                 {"$share/g/a", 1},  {"$share/g/a#", 1},
+                                 {"$share/g/+a", 1}, {"#", retain_handling_2}};
   constexpr auto invalid = code::topic_filter_invalid;
   auto c = connected(); // the decoder knows the table
   BOOST_TEST(c.subscribe(many).reasons

@@ -90,9 +90,14 @@ BOOST_AUTO_TEST_CASE(mqtt5_4_8_2_2_refuses_bad_share_names_and_filters) {
                      {code::malformed});
     expect_violation(v, unsubscribe(v, 1, {bad}), {code::malformed});
   }
+  for (const auto* bad :
+       {"$share/+/t", "$share/#/t", "$share/a+b/t", "$share/a#/t"}) {
+    expect_violation(v, subscribe(v, 1, {{"good", 1}, {bad, 1}}),
+                     {code::protocol_error});
+    expect_violation(v, unsubscribe(v, 1, {bad}), {code::protocol_error});
+  }
   auto c = connected();
-  for (const auto* bad : {"$share/+/t", "$share/#/t", "$share/a+b/t",
-                          "$share/a#/t", "$share/g/a#", "$share/g/a/#/b"})
+  for (const auto* bad : {"$share/g/a#", "$share/g/a/#/b"})
     BOOST_TEST(c.subscribe(bad, 1).reasons.at(0) == code::topic_filter_invalid,
                bad);
   const auto topic = unique("t");

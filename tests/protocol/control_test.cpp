@@ -219,7 +219,9 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_8_3_what_is_wrong_with_a_subscribe) {
       {"a shared one without a filter", one(text("$share/g/") + u8(0)),
        malformed},
       {"a shared one with a wildcard in its name",
-       one(text("$share/+/a") + u8(0)), fine},
+       one(text("$share/+/a") + u8(0)), error},
+      {"a shared one with wildcards after its name",
+       one(text("$share/g/+/#") + u8(0)), fine},
     });
   check(unsubscribes(v5),
         {
