@@ -4,6 +4,21 @@
 
 namespace troupe::protocol {
 
+namespace {
+
+/// The broker's own topics are below `$SYS/brokers`, so they never match.
+bool is_own_bridge_state(std::string_view topic,
+                         std::string_view client_id) noexcept {
+  constexpr std::string_view prefix = "$SYS/broker/connection/";
+  if (client_id.empty() || !topic.starts_with(prefix))
+    return false;
+  topic.remove_prefix(prefix.size());
+  return topic.starts_with(client_id)
+         && topic.substr(client_id.size()) == "/state";
+}
+
+} // namespace
+
 publish_answer check_publish(const publish_packet& in,
                              const publish_limits& limits,
                              bool allowed) noexcept {
@@ -21,7 +36,8 @@ publish_answer check_publish(const publish_packet& in,
   if (!allowed)
     return no(way::refuse, reason_code::not_authorized);
   answer.topic = in.topic;
-  if (in.topic.starts_with('$')) {
+  if (in.topic.starts_with('$')
+      && !is_own_bridge_state(in.topic, limits.client_id)) {
     const auto delayed = parse_delayed_topic(in.topic);
     if (!delayed)
       return no(way::refuse, delayed.error());

@@ -18,6 +18,10 @@ struct publish_limits {
   bool retain_available = true;
   bool delayed_available = true; ///< `$delayed/{seconds}/{topic}`
   std::size_t topic_levels = 128;
+  /// The publisher. It may publish to
+  /// `$SYS/broker/connection/{client_id}/state`, where a Mosquitto bridge
+  /// reports whether it is connected.
+  std::string_view client_id{};
 };
 
 /// The decision about one PUBLISH.

@@ -171,9 +171,8 @@ private:
   void take(const protocol::connect_packet& in, const mqtt_options& rules);
   objection check(const protocol::connect_packet& in,
                   const login_surroundings& at) const;
-  static objection check_will(const protocol::will_message& will,
-                              protocol::protocol_version version,
-                              const mqtt_options& rules);
+  objection check_will(const protocol::will_message& will,
+                       const mqtt_options& rules) const;
   void take_will(const protocol::connect_packet& in,
                  const login_surroundings& at);
   objection take_names_of_certificate(const login_surroundings& at);

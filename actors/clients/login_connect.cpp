@@ -60,9 +60,13 @@ login::step login::connect(const protocol::frame& in,
     said_.client_id = make_client_id();
     said_.assigned_id = true;
   }
-  take_will(packet, at);
   if (auto found = take_names_of_certificate(at))
     return std::move(*found);
+  // The Will belongs to the final Client Identifier, which a certificate may
+  // set.
+  if (auto found = packet.will ? check_will(*packet.will, rules) : std::nullopt)
+    return std::move(*found);
+  take_will(packet, at);
   if (auto found = banned(at))
     return std::move(*found);
   if (auto found = locked_out(packet, at))
@@ -150,29 +154,28 @@ login::objection login::check(const protocol::connect_packet& in,
     return no(reason_code::client_identifier_not_valid,
               beyond("length of the Client Identifier", in.client_id.size(),
                      "mqtt.max_clientid_len", rules.max_clientid_len));
-  return in.will ? check_will(*in.will, in.version, rules) : std::nullopt;
+  return std::nullopt;
 }
 
 /// A Will is a publication, and meets what any other meets.
 login::objection login::check_will(const protocol::will_message& will,
-                                   protocol_version version,
-                                   const mqtt_options& rules) {
+                                   const mqtt_options& rules) const {
   const auto no = [](reason_code why, std::string_view cause) {
     return refusal{why, std::string{cause}, std::string{cause}};
   };
   if (will.retain && !rules.retainer_enable
-      && version == protocol_version::mqtt_5_0) // [MQTT-3.2.2-13]
+      && said_.version == protocol_version::mqtt_5_0) // [MQTT-3.2.2-13]
     return no(reason_code::retain_not_supported,
               "Will Retain, but retainer.enable is false");
   protocol::publish_packet as;
   as.topic = will.topic;
   as.qos = will.qos;
   as.retain = will.retain;
-  const auto answer =
-    protocol::check_publish(as,
-                            {rules.max_qos_allowed, rules.retain_available,
-                             rules.delayed_enable, rules.max_topic_levels},
-                            true);
+  const auto answer = protocol::check_publish(
+    as,
+    {rules.max_qos_allowed, rules.retain_available, rules.delayed_enable,
+     rules.max_topic_levels, said_.client_id},
+    true);
   switch (answer.reason) {
   case reason_code::success:
     return std::nullopt;
@@ -181,7 +184,9 @@ login::objection login::check_will(const protocol::will_message& will,
   case reason_code::retain_not_supported:
     return no(answer.reason, "Will Retain, but mqtt.retain_available is false");
   case reason_code::not_authorized:
-    return no(answer.reason, "the Will Topic is the broker's own");
+    return no(answer.reason,
+              "the Will Topic is the broker's own: below $SYS/, a client may "
+              "publish only to $SYS/broker/connection/CLIENTID/state");
   default:
     return no(answer.reason,
               "the Will Topic has more levels than mqtt.max_topic_levels, or "

@@ -47,11 +47,11 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   using way = protocol::publish_answer::way;
   auto& numbers = here().numbers();
   const auto& limits = connection_->limits();
-  auto answer =
-    protocol::check_publish(in,
-                            {limits.max_qos_allowed, limits.retain_available,
-                             limits.delayed_enable, limits.max_topic_levels},
-                            allowed);
+  auto answer = protocol::check_publish(
+    in,
+    {limits.max_qos_allowed, limits.retain_available, limits.delayed_enable,
+     limits.max_topic_levels, client_id_},
+    allowed);
   if (answer.what == way::close)
     return answer.reason;
   count(numbers.messages_received);

@@ -60,6 +60,9 @@ foreach(version 3.1.1 5)
   endif()
 endforeach()
 
+client_test(mosquitto_bridge COMMAND
+  Python3::Interpreter ${here}/mosquitto_bridge_test.py)
+
 client_test(chromium COMMAND
   Python3::Interpreter ${here}/chromium_test.py)
 

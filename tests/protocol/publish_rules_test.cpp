@@ -69,6 +69,21 @@ BOOST_AUTO_TEST_CASE(topics_that_clients_may_not_publish_to_are_refused) {
   BOOST_TEST(checked(to("$other/x")) == "$other/x 0");
 }
 
+BOOST_AUTO_TEST_CASE(a_client_may_publish_only_its_own_bridge_state) {
+  const publish_limits bridge{.client_id = "shop.up"};
+  const std::string own = "$SYS/broker/connection/shop.up/state";
+  BOOST_TEST(checked(to(own), bridge) == own + " 0");
+  BOOST_TEST(checked(to(own), bridge, false) == "refuse 135");
+  BOOST_TEST(checked(to("$SYS/broker/connection//state")) == "refuse 135");
+  for (const auto* other : {"$SYS/broker/connection/shop.up2/state",
+                            "$SYS/broker/connection/shop/state",
+                            "$SYS/broker/connection/shop.up/state/more",
+                            "$SYS/broker/connection/shop.up",
+                            "$SYS/brokers/connection/shop.up/state",
+                            "$delayed/1/$SYS/broker/connection/shop.up/state"})
+    BOOST_TEST(checked(to(other), bridge) == "refuse 135", other);
+}
+
 BOOST_AUTO_TEST_CASE(only_what_lasts_goes_through_its_shard) {
   const auto one = to("t");
   BOOST_TEST(goes(one, {}, way::direct));
