@@ -30,6 +30,7 @@ type replica struct {
 	touched    bool
 	applied    uint64 // handed out as committed; the core may know it later
 	lastChange uint64 // of members; no other one in the log is behind it
+	readSerial uint64 // counts the read requests that it has taken as the leader
 	replied    reply  // the last one that was sent
 	needless   bool   // the same once more would tell nothing
 	unguarded  bool
@@ -390,6 +391,9 @@ func (r *replica) send(m *raftpb.Message, out *output) {
 	if m.Type == raftpb.MsgSnap {
 		r.sendState(m, out)
 		return
+	}
+	if m.Type == raftpb.MsgReadIndexResp {
+		removeSerial(m)
 	}
 	if m.Type == raftpb.MsgAppResp && !m.Reject {
 		now := reply{m.To, m.Term, m.Index}

@@ -121,6 +121,38 @@ BOOST_AUTO_TEST_CASE(a_state_is_told_how_new_it_has_to_be) {
   BOOST_TEST(of_c.all[1].value() == 2U);
 }
 
+BOOST_AUTO_TEST_CASE(a_late_heartbeat_response_confirms_no_newer_read) {
+  three all;
+  all.elect(1);
+  const auto carry = [](const auto& messages, std::uint64_t id, replica& to) {
+    for (const auto& [receiver, bytes] : messages)
+      if (receiver == id)
+        to.log->step(bytes);
+    to.turn();
+  };
+  // Node 3 confirms the leader for a read of node 2. The response of node 2 is
+  // delayed, and so is a repetition of its request.
+  answers first;
+  all.b.log->read_index(first.next());
+  all.b.turn();
+  const auto request = std::exchange(all.b.sent, {});
+  carry(request, 1, all.a);
+  carry(all.a.sent, 2, all.b);
+  const auto late_response = std::exchange(all.b.sent, {});
+  all.settle({1, 3});
+  // The other two go on without node 1, which still believes that it leads.
+  all.elect(2, {2, 3});
+  all.b.propose("x");
+  all.settle({2, 3});
+  BOOST_REQUIRE(all.a.log->leads());
+  answers stale;
+  all.a.log->read_index(stale.next());
+  all.a.turn();
+  carry(request, 1, all.a);
+  carry(late_response, 1, all.a);
+  BOOST_TEST(stale.all.empty());
+}
+
 BOOST_AUTO_TEST_CASE(without_a_majority_a_question_fails_in_time) {
   three all;
   all.elect(1);
