@@ -479,6 +479,7 @@ reload_report broker::try_to_reload() {
   log_.set_limits(now.log);
   settings_ = now;
   api_settings_->reloaded(configured);
+  membership_->reloaded(configured);
   listeners_ = std::move(listeners);
   ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_));
   for (const auto& x : node_->listeners()) {

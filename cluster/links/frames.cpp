@@ -94,6 +94,8 @@ void write(wire::Hello::Builder to, const hello& x) {
   to.setOldestAttempt(x.oldest_attempt);
   to.setWindow(x.window);
   to.setMessageMax(x.message_max);
+  assert(x.settings.size() <= settings_max);
+  write_text(x.settings, [&](unsigned size) { return to.initSettings(size); });
 }
 
 std::string read_name(capnp::Text::Reader from, const char* what) {
@@ -131,6 +133,11 @@ hello read(wire::Hello::Reader from) {
   x.oldest_attempt = from.getOldestAttempt();
   x.window = from.getWindow();
   x.message_max = from.getMessageMax();
+  const auto settings = from.getSettings();
+  if (settings.size() > settings_max)
+    throw frame_error{"its settings have " + std::to_string(settings.size())
+                      + " bytes"};
+  x.settings.assign(settings.begin(), settings.size());
   return x;
 }
 
@@ -176,7 +183,7 @@ struct writer {
   void operator()(std::monostate) const {}
   void operator()(const hello& x) const {
     build(words_of<wire::Hello> + room_for(x.cluster.size())
-            + 2 * room_for(name_max),
+            + 2 * room_for(name_max) + room_for(x.settings.size()),
           [&](wire::Frame::Builder it) { write(it.initHello(), x); });
   }
   void operator()(welcome) const {

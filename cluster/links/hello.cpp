@@ -36,6 +36,8 @@ std::string_view name_of(cause x) noexcept {
     return "other_node";
   case cause::wrong_certificate:
     return "wrong_certificate";
+  case cause::other_settings:
+    return "other_settings";
   case cause::duplicate:
     return "duplicate";
   case cause::stopped:

@@ -44,8 +44,12 @@ struct hello {
   std::uint64_t oldest_attempt = 0;
   std::uint64_t window = 0;      ///< bytes that it takes before it gives credit
   std::uint64_t message_max = 0; ///< bytes of the longest message it takes
+  /// The settings that must be equal on all nodes (`setting_list.hpp`), in up
+  /// to `settings_max` bytes.
+  std::string settings{};
 };
 inline constexpr std::size_t name_max = 255;
+inline constexpr std::size_t settings_max = 2'048;
 
 /// Why a link ends. The numbers are sent.
 enum class cause : std::uint16_t {
@@ -61,6 +65,7 @@ enum class cause : std::uint16_t {
   older_incarnation = 8,  ///< a later start of the node was seen
   other_node = 9,         ///< another node than the one that was dialed
   wrong_certificate = 10, ///< not of the cluster's CA, or another node's
+  other_settings = 11,    ///< a setting differs that must be equal
   // These pass.
   duplicate = 20,          ///< the pair has another connection for this lane
   stopped = 21,            ///< in order

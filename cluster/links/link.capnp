@@ -52,6 +52,8 @@ struct Hello {
   oldestAttempt @11 :UInt64; # the first of them that is still open there
   window @12 :UInt64;        # bytes; the first `credit`
   messageMax @13 :UInt64;    # bytes of the longest message that is accepted
+  settings @14 :Text;
+  # Lines of "name = value" that must be equal on all nodes; up to 2,048 bytes.
 }
 
 struct Ending {

@@ -1,6 +1,7 @@
 #include "cluster/links/refusals.hpp"
 
 #include "cluster/links/beginning.hpp"
+#include "cluster/links/setting_list.hpp"
 #include "protocol/safe_text.hpp"
 
 namespace troupe::cluster::links {
@@ -72,6 +73,14 @@ std::optional<ending> compare(const hello& own, const hello& theirs,
                                       + " what " + who(own)
                                       + " has said in the lane "
                                       + std::string{name_of(own.lane)}};
+  if (const auto differences = describe_differences(
+        {who(own), own.settings}, {who(theirs), theirs.settings});
+      !differences.empty())
+    return ending{cause::other_settings,
+                  "settings differ that must be equal on all nodes: "
+                    + differences
+                    + ". Give the node the values of the other nodes, and "
+                      "restart it"};
   return std::nullopt;
 }
 

@@ -38,6 +38,8 @@ struct node_report {
   std::int64_t wall_ms = 0;    ///< likewise, when it was written
   std::vector<replica_figures> replicas;
   std::vector<links::node_id> hears; ///< other nodes that are up, ascending
+  /// The settings that should be equal on all nodes (`links/setting_list.hpp`).
+  std::string settings{};
 };
 
 struct cluster_view {

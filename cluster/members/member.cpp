@@ -327,8 +327,9 @@ replicas::figures member::figures() const {
   return all;
 }
 
-void member::look_around() {
+void member::look_around(std::string settings) {
   node_report own;
+  own.settings = std::move(settings);
   own.version = options_.version;
   own.started_ms = started_ms_;
   own.wall_ms = wall_ms();

@@ -76,7 +76,8 @@ public:
 
   /// To be called once a second: tells the others how it is here, and gives the
   /// lead of a shard away if this node has too many.
-  void look_around();
+  /// @param settings  see `node_report`.
+  void look_around(std::string settings);
   cluster_view view() const;
   /// Likewise, and from `join` on: the links alone.
   std::vector<links::peer_status> link_status() const { return hub_->status(); }

@@ -43,7 +43,8 @@ std::string encode(const node_report& x) {
   made += all + storage::key_of(static_cast<std::uint16_t>(x.hears.size()));
   for (const auto one : x.hears)
     made += storage::key_of(static_cast<std::uint64_t>(one));
-  return made;
+  made += storage::key_of(static_cast<std::uint32_t>(x.settings.size()));
+  return made + x.settings;
 }
 
 node_report decode_report(links::bytes_view in) {
@@ -87,6 +88,10 @@ node_report decode_report(links::bytes_view in) {
   for (auto i = read(others, std::uint16_t{}); i > 0; --i) {
     auto one = cut(8);
     made.hears.push_back(links::node_id{read(one, std::uint64_t{})});
+  }
+  if (!left.empty()) { // earlier versions send no settings
+    auto length = cut(4);
+    made.settings = cut(read(length, std::uint32_t{}));
   }
   return made;
 }

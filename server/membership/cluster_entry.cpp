@@ -5,6 +5,7 @@
 #include "cluster/members/introduction.hpp"
 #include "config/cluster_nodes.hpp"
 #include "net/pem_files.hpp"
+#include "server/membership/compared_settings.hpp"
 #include "storage/error.hpp"
 #include "storage/member_data.hpp"
 
@@ -73,6 +74,7 @@ cluster::links::hello introduce(const config::settings& from) {
     cluster::links::node_id{config::own_cluster_node(from).value().number};
   made.node_name = from.node.name;
   made.instance = random_number();
+  made.settings = settings_that_must_match(from);
   return made;
 }
 

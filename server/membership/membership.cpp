@@ -1,8 +1,10 @@
 #include "server/membership/membership.hpp"
 
+#include "cluster/links/setting_list.hpp"
 #include "config/cluster_nodes.hpp"
 #include "config/text.hpp"
 #include "server/membership/cluster_entry.hpp"
+#include "server/membership/compared_settings.hpp"
 #include "server/membership/node_discovery.hpp"
 #include "storage/error.hpp"
 #include "storage/member_data.hpp"
@@ -11,6 +13,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <stdexcept>
 #include <utility>
@@ -35,8 +38,10 @@ nodes_of(const config::settings& from) {
 } // namespace
 
 struct membership::state {
-  state(cluster::members::member_options&& options, boost::asio::io_context& on)
+  state(cluster::members::member_options&& options, boost::asio::io_context& on,
+        log_writer& writer)
     : control(on),
+      log(writer),
       timer(on),
       here(options.own.node),
       counted(options.voters),
@@ -70,12 +75,37 @@ struct membership::state {
     return waits_for(all, std::max<std::size_t>(counted, its.voters()));
   }
 
+  /// Logs a line whenever the differences from another node change.
+  void compare_settings() {
+    for (const auto& node : its.view().nodes) {
+      if (node.here || !node.up)
+        continue;
+      const auto peer = "node " + node.name;
+      auto differences = cluster::links::describe_differences(
+        {"this node", settings}, {peer, node.says.settings});
+      auto& last = logged_differences[node.number];
+      if (differences == last)
+        continue;
+      if (differences.empty())
+        log.info("cluster.settings",
+                 "the settings of " + peer + " match those of this node again");
+      else
+        log.warning("cluster.settings",
+                    "settings differ that should be equal on all nodes: "
+                      + differences);
+      last = std::move(differences);
+    }
+  }
+
   boost::asio::io_context& control;
+  log_writer& log;
   boost::asio::steady_timer timer;
   cluster::links::node_id here;
   const std::size_t counted; ///< for majorities, when this node ran last
   cluster::members::member its;
   std::string directory;
+  std::string settings; ///< see `settings_that_should_match`
+  std::map<cluster::links::node_id, std::string> logged_differences;
   std::uint32_t voters = 0; ///< as the data directory has it
   bool begins = false;      ///< the cluster, with nothing: all others are there
 };
@@ -128,7 +158,8 @@ membership::membership(const config::settings& given,
                         + "; it serves clients when a majority of "
                         + std::to_string(made.nodes.size())
                         + " nodes is there");
-  state_ = std::make_unique<state>(std::move(made), control);
+  state_ = std::make_unique<state>(std::move(made), control, log);
+  reloaded(from);
   state_->begins = begins;
   state_->directory = from.node.data_dir;
   wait.set([its = state_.get()] { return its->waits(); });
@@ -156,10 +187,16 @@ void membership::reload_certificates() {
     state_->its.reload_certificates();
 }
 
+void membership::reloaded(const config::settings& configured) {
+  if (state_)
+    state_->settings = settings_that_should_match(configured);
+}
+
 void membership::look_around() {
   if (!state_)
     return;
-  state_->its.look_around();
+  state_->its.look_around(state_->settings);
+  state_->compare_settings();
   const auto voters = state_->its.voters();
   if (voters == 0 || voters == std::exchange(state_->voters, voters))
     return;

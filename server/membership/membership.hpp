@@ -67,8 +67,11 @@ public:
 
   // On the thread that runs `control`, while the node runs.
 
-  /// To be called once a second; see `members::member`.
+  /// To be called once a second; see `members::member`. Also warns about
+  /// settings that differ between this node and another one.
   void look_around();
+  /// Takes the configuration that a reload has put in force.
+  void reloaded(const config::settings& configured);
   /// Nothing: the node is alone.
   std::optional<cluster::members::cluster_view> view() const;
   /// The names of all other nodes.

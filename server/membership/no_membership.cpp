@@ -37,6 +37,7 @@ void membership::wait_for_place() const {}
 void membership::stop() {}
 void membership::reload_certificates() {}
 void membership::look_around() {}
+void membership::reloaded(const config::settings& /*configured*/) {}
 std::optional<cluster::members::cluster_view> membership::view() const {
   return {};
 }

@@ -33,6 +33,25 @@ void check(link_pair& x, cause why, const std::vector<std::string>& words) {
 
 } // namespace
 
+BOOST_AUTO_TEST_CASE(different_settings_are_refused_with_both_values) {
+  auto a = node(1, "a");
+  auto b = node(2, "b");
+  a.settings = "shards.count = 16\nequal = 1\n";
+  b.settings = "equal = 1\nshards.count = 8\n";
+  link_pair x{a, b};
+  check(x, cause::other_settings,
+        {"shards.count is ", "16 on node 1 \"a\"", "8 on node 2 \"b\""});
+}
+
+BOOST_AUTO_TEST_CASE(a_setting_that_only_one_version_sends_is_ignored) {
+  auto newer = node(1, "a");
+  newer.settings = "shards.count = 16\n";
+  link_pair x{newer, node(2, "b")};
+  x.run();
+  BOOST_TEST(x.dialer.up.has_value());
+  BOOST_TEST(x.dialed.up.has_value());
+}
+
 BOOST_AUTO_TEST_CASE(another_cluster) {
   auto other = node(2, "b");
   other.cluster.fill(8);

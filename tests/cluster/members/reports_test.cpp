@@ -35,6 +35,7 @@ BOOST_AUTO_TEST_CASE(a_report_is_read_as_it_was_written) {
   const seen_cluster from;
   auto report = from.report_of(2);
   report.hears = {cluster::links::node_id{1}, cluster::links::node_id{3}};
+  report.settings = "a = 1\n";
   const auto text = encode(report);
   const auto read = decode_report(bytes_of(text));
   BOOST_TEST(read.version == "1.2.3");
@@ -47,9 +48,14 @@ BOOST_AUTO_TEST_CASE(a_report_is_read_as_it_was_written) {
   BOOST_TEST(read.replicas[5].applied == 100U);
   BOOST_CHECK(read.hears == report.hears);
   BOOST_TEST(encode(read) == text);
+  BOOST_TEST(read.settings == report.settings);
+  // The report of an earlier version ends before the settings.
+  const auto earlier = text.size() - 4 - report.settings.size();
+  BOOST_TEST(decode_report(bytes_of(text).first(earlier)).settings.empty());
   for (std::size_t size = 0; size < text.size(); ++size)
-    BOOST_CHECK_THROW(decode_report(bytes_of(text).first(size)),
-                      shard::record_error);
+    if (size != earlier)
+      BOOST_CHECK_THROW(decode_report(bytes_of(text).first(size)),
+                        shard::record_error);
   // What a later version adds.
   BOOST_TEST(decode_report(bytes_of(text + "more")).replicas.size() == 6U);
 }

@@ -1,0 +1,51 @@
+#include "cluster/links/setting_list.hpp"
+
+#include "protocol/safe_text.hpp"
+
+#include <algorithm>
+#include <map>
+
+namespace troupe::cluster::links {
+
+namespace {
+
+constexpr std::string_view setting_separator = " = ";
+
+std::map<std::string_view, std::string_view>
+parse_settings(std::string_view list) {
+  std::map<std::string_view, std::string_view> values;
+  while (!list.empty()) {
+    const auto line = list.substr(0, list.find('\n'));
+    list.remove_prefix(std::min(list.size(), line.size() + 1));
+    if (const auto at = line.find(setting_separator); at != line.npos)
+      values.emplace(line.substr(0, at),
+                     line.substr(at + setting_separator.size()));
+  }
+  return values;
+}
+
+} // namespace
+
+void add_setting(std::string& list, std::string_view name,
+                 std::string_view value) {
+  list.append(name).append(setting_separator).append(value).push_back('\n');
+}
+
+std::string describe_differences(const node_settings& first,
+                                 const node_settings& second) {
+  const auto others = parse_settings(second.list);
+  std::string text;
+  for (const auto& [name, value] : parse_settings(first.list)) {
+    const auto other = others.find(name);
+    if (other == others.end() || other->second == value)
+      continue;
+    text.append(text.empty() ? "" : "; ").append(protocol::printable(name));
+    text.append(" is ").append(protocol::printable(value));
+    text.append(" on ").append(first.node);
+    text.append(" and ").append(protocol::printable(other->second));
+    text.append(" on ").append(second.node);
+  }
+  return text;
+}
+
+} // namespace troupe::cluster::links
