@@ -35,4 +35,4 @@ troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
   operations/operations_lookup.cpp operations/outside_messages.cpp
   rules/event_reports.cpp shards/copied_files.cpp shards/node_storage.cpp
   shards/record_board.cpp shards/shard_actor_effects.cpp shards/shard_actor_ended.cpp
-  shards/shard_actor_lost.cpp)
+  shards/shard_actor_lost.cpp shards/shard_actor_handover.cpp shards/will_barrier.cpp)

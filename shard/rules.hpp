@@ -13,6 +13,7 @@ enum class rule : std::uint8_t {
   states_reset_logs,    ///< a log goes on behind the state that it got
   limits_are_logged,    ///< and not taken from a node's configuration
   leases_end,           ///< a node that no majority answers serves nobody
+  wills_come_first,     ///< CONNACK waits for the previous connection's Will
 };
 
 // Whoever releases a program defines NDEBUG: nothing is left of it there.

@@ -30,9 +30,9 @@ void write_line(reactor& on, const client_info& who, std::string_view cause,
 
 /// The topic of `event` if anybody is to have the message, else nothing. A
 /// Client Identifier may be too long for a topic.
-std::string wanted_topic(reactor& on, std::string_view client_id,
-                         std::string_view event) {
-  auto made = "$SYS/brokers/" + on.shared().options.name + "/clients/";
+std::string wanted_topic(reactor& on, std::string_view node,
+                         std::string_view client_id, std::string_view event) {
+  auto made = "$SYS/brokers/" + std::string{node} + "/clients/";
   const auto start = static_cast<std::ptrdiff_t>(made.size());
   made += client_id;
   // No topic may have these. The payload has the true name.
@@ -43,6 +43,8 @@ std::string wanted_topic(reactor& on, std::string_view client_id,
   constexpr std::size_t longest = 65'535;
   if (made.size() > longest)
     return {};
+  if (on.shared().clustered()) // the index lacks the other nodes' subscribers
+    return made;
   // Not by the reactor's own `match`: whoever ends a connection may be on the
   // way of a message and still hold its answer.
   match_result found;
@@ -107,7 +109,9 @@ void client_news::connected(reactor& on, const connection& who,
                  + (session_present ? "its session goes on" : "a new session"));
   if (!tells)
     return;
-  if (auto topic = wanted_topic(on, x->client_id, "connected"); !topic.empty())
+  if (auto topic =
+        wanted_topic(on, on.shared().options.name, x->client_id, "connected");
+      !topic.empty())
     publish_later(
       on, std::move(topic),
       facts_of(on, who, *x) + ",\"keepalive\":" + std::to_string(x->keep_alive)
@@ -134,13 +138,30 @@ void client_news::disconnected(reactor& on, const connection& who,
                why.text);
   if (!tells)
     return;
-  if (auto topic = wanted_topic(on, x->client_id, "disconnected");
+  if (auto topic = wanted_topic(on, on.shared().options.name, x->client_id,
+                                "disconnected");
       !topic.empty())
     publish_later(on, std::move(topic),
                   facts_of(on, who, *x) + ",\"reason\":"
                     + protocol::json_string(why.word) + ",\"disconnected_at\":"
                     + std::to_string(on.shared().options.world.wall_ms())
                     + '}');
+}
+
+void client_news::lost(reactor& on, const lost_client& who) {
+  using protocol::json_string;
+  if (!disconnected_.load(std::memory_order_relaxed))
+    return;
+  auto topic = wanted_topic(on, who.node, who.client_id, "disconnected");
+  if (topic.empty())
+    return;
+  const auto time = std::to_string(who.disconnected_ms);
+  publish_later(
+    on, std::move(topic),
+    "{\"clientid\":" + json_string(who.client_id) + ",\"username\":"
+      + json_string(who.user_name.empty() ? "undefined" : who.user_name)
+      + ",\"protocol\":\"mqtt\",\"ts\":" + time + ",\"reason\":"
+      + json_string(who.reason) + ",\"disconnected_at\":" + time + '}');
 }
 
 } // namespace troupe::actors

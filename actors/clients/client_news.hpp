@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace troupe::actors {
 
@@ -27,9 +28,18 @@ struct client_news_options {
   bool disconnected = true;
 };
 
+/// A connection on a node that was declared dead. The texts are borrowed.
+struct lost_client {
+  std::string_view node;
+  std::string_view client_id;
+  std::string_view user_name{}; ///< empty: none
+  std::string_view reason;
+  std::int64_t disconnected_ms = 0; ///< since 1970
+};
+
 /// Tells of clients that connect and leave: a line of the log at level info,
-/// and a message below `$SYS` with the JSON that EMQX sends there. Messages
-/// that nobody has subscribed to are not made. Thread-safe.
+/// and a message below `$SYS` with the JSON that EMQX sends there. A single
+/// node makes no message that nobody has subscribed to. Thread-safe.
 class client_news {
 public:
   void set(const client_news_options& to) noexcept;
@@ -38,6 +48,8 @@ public:
   /// The connection of `who` ends; its session and socket are still there. On
   /// its reactor.
   void disconnected(reactor& on, const connection& who, const ending& why);
+  /// Publishes `disconnected` on behalf of the client's dead node.
+  void lost(reactor& on, const lost_client& who);
 
 private:
   std::atomic<client_lines> log_{client_lines::all};

@@ -199,6 +199,17 @@ void report_disconnected(reactor& on, const connection& who,
   report(on, rule_event::client_disconnected, facts);
 }
 
+void report_lost(reactor& on, const lost_client& who) {
+  json::object facts{{"clientid", who.client_id},
+                     {"node", who.node},
+                     {"reason", who.reason},
+                     {"disconnected_at", who.disconnected_ms}};
+  if (!who.user_name.empty())
+    facts["username"] = who.user_name;
+  facts["disconn_props"] = of_properties({});
+  report(on, rule_event::client_disconnected, facts);
+}
+
 void report_ping(reactor& on, const connection& who) {
   auto facts = of_connection(who);
   if (const auto x = who.describe()) {

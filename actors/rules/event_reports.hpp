@@ -13,6 +13,7 @@ namespace troupe::actors {
 
 class connection;
 class reactor;
+struct lost_client;
 struct shared_state;
 
 void report_delivered(reactor& on, const connection& to,
@@ -36,6 +37,8 @@ void report_connack(reactor& on, const connection& who, const login& how,
 void report_disconnected(reactor& on, const connection& who,
                          std::string_view reason,
                          protocol::user_properties_view properties);
+/// Reports `client.disconnected` on behalf of the client's dead node.
+void report_lost(reactor& on, const lost_client& who);
 void report_ping(reactor& on, const connection& who);
 void report_authentication(reactor& on, const connection& who, const login& how,
                            protocol::reason_code answer);

@@ -440,9 +440,10 @@ void shard_actor::apply_some(bool whole) {
   for (; applied_commands_ < entry->commands.size(); ++applied_commands_) {
     if (!whole && (slice.over() || here().line_is_full())) {
       here().go_on_later([this, alive = caf::strong_actor_ptr{ctrl()}] {
-        if (ended() || applying_ == nullptr)
+        if (ended())
           return;
-        apply_some(false);
+        if (applying_ != nullptr) // `flush` may have finished it meanwhile
+          apply_some(false);
         apply_next();
       });
       return;
@@ -456,6 +457,10 @@ void shard_actor::apply_some(bool whole) {
         static_cast<std::uint64_t>(entry->commands.size()));
   for (const auto& x : std::exchange(to_confirm_, {}))
     here().to_shard(x.shard, shard::forwarded_command{shard_, x.sequence});
+  if (!lost_owners_.empty())
+    report_lost_owners(*entry);
+  if (barrier_.has_wills())
+    release_grants();
   if (applies_own_)
     give_credit_back();
   update_gauges();

@@ -3,7 +3,10 @@
 
 #include "actors/routing/reactor.hpp"
 #include "actors/shards/backlog_shares.hpp"
+#include "actors/shards/lost_owners.hpp"
+#include "actors/shards/outbox_retry.hpp"
 #include "actors/shards/shard_clock.hpp"
+#include "actors/shards/will_barrier.hpp"
 #include "shard/log/replicated_log.hpp"
 #include "shard/state/session_registry.hpp"
 #include "shard/state/shard_state_machine.hpp"
@@ -63,6 +66,12 @@ public:
   /// What members had on nodes that have ended goes to others as soon as it is
   /// known that they have not taken it for good.
   void settle_ended_lives();
+  /// On the leader, sends forwarded commands again that stay unconfirmed.
+  void retry_outbox();
+  /// @param name_of  returns the name of the node with that number.
+  void name_nodes_by(std::function<std::string(std::uint32_t)> name_of) {
+    node_name_ = std::move(name_of);
+  }
   /// @param trims  is told up to where the log is not needed here any more.
   void trim_by(std::function<void(shard::log_index up_to)> trims) {
     trims_ = std::move(trims);
@@ -81,7 +90,8 @@ public:
   /// Whether commands wait to be committed or applied.
   bool busy() const noexcept {
     return next_ != nullptr || applying_ != nullptr || !committed_.empty()
-           || !gathered_.empty() || !unsure_.empty() || to_begin_ || replaced_;
+           || !gathered_.empty() || !unsure_.empty() || to_begin_ || replaced_
+           || barrier_.holds_grants();
   }
   /// Writes what changed to the state database.
   void flush();
@@ -179,6 +189,15 @@ private:
                  const protocol::message& message);
   void sweep();
   void update_shares(shard_backlog&& kept);
+  /// Tells `barrier_` of a forwarded command if it is a Will.
+  void note_will(std::uint16_t to, const shard::forward_command& x);
+  void note_wills_in_outbox();
+  /// Sends the grant, or holds it while a Will of the client is not committed.
+  void send_grant(client_ref who, const std::string& client_id,
+                  claim_granted_ptr grant);
+  void release_grants();
+  /// To be called when `entry` has been applied.
+  void report_lost_owners(const shard::log_entry& entry);
 
   void admit(shard::claim_command&& x) override;
   void superseded(client_ref who) override;
@@ -212,6 +231,8 @@ private:
                const shard::claim_granted& what) override;
   void no_room_for(client_ref who, const std::string& client_id) override;
   void not_granted(client_ref who, const std::string& client_id) override;
+  void owner_lost(const std::string& client_id, const shard::session_row& row,
+                  shard::time_point now) override;
   void released(const std::string& client_id) override;
   void session_ended(const std::string& client_id,
                      const shard::session_record& record) override;
@@ -278,6 +299,10 @@ private:
   std::map<std::uint32_t, last_words>
     last_words_; ///< of earlier lives, by node
   latest_lives::view lives_;
+  will_barrier barrier_;
+  outbox_retry outbox_retry_;
+  lost_owners lost_owners_;
+  std::function<std::string(std::uint32_t)> node_name_; ///< set in a cluster
   /// The entry that is being written, while its rows are read.
   shard::entry_ptr next_;
   bool next_is_logged_ = false;

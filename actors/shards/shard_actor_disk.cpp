@@ -26,6 +26,7 @@ void shard_actor::recover(node_storage& from) {
   const shard::stored_rows rows{from.state()};
   shard::load_shard(rows, shard_, from.times(), *state_);
   applied_ = flushed_ = stored_ = state_->applied_index();
+  note_wills_in_outbox();
   auto on_committed = [this](shard::log_index index,
                              const shard::entry_ptr& entry) {
     committed(index, entry);

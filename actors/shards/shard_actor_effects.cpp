@@ -184,6 +184,7 @@ void shard_actor::dropped(protocol::drop_reason why, std::size_t count_of) {
 // ---- effects: other shards and the index -----------------------------------
 
 void shard_actor::forward(std::uint16_t to, shard::forward_command&& what) {
+  note_will(to, what);
   if (!acts()) // `begin` sends it
     return;
   if (const auto* publish =
@@ -243,7 +244,10 @@ bool shard_actor::is_denied(const shard::publish_command::will_source& of,
 }
 
 void shard_actor::forwarded(std::uint16_t from, std::uint64_t sequence) {
-  if (acts())
+  // In a cluster the sender confirms, since a shard may have no leader when the
+  // entry is applied. If the sender dies, the next leader of `from` sends
+  // again.
+  if (here().shared().clustered() ? applies_own_ : acts())
     shard::sequence_of(to_confirm_, from) = sequence;
 }
 
@@ -288,7 +292,8 @@ void shard_actor::granted(client_ref who, const std::string& client_id,
     return;
   if (is_here(who.life))
     tell_lives();
-  here().to_client(who, std::make_shared<const shard::claim_granted>(what));
+  send_grant(who, client_id,
+             std::make_shared<const shard::claim_granted>(what));
   registry_.granted(client_id);
 }
 
@@ -321,7 +326,8 @@ void shard_actor::claim_again(client_ref who) {
 }
 
 void shard_actor::evict(client_ref owner, bool discard) {
-  here().to_client(owner, eviction{discard});
+  if (!barrier_.hold_eviction(owner, {discard}))
+    here().to_client(owner, eviction{discard});
 }
 
 void shard_actor::fenced(client_ref former) {

@@ -28,6 +28,21 @@ void shard_actor::serve_without(
   propose();
 }
 
+void shard_actor::retry_outbox() {
+  const auto now = here().now();
+  if (!leads() || !outbox_retry_.is_check_due(now))
+    return;
+  std::optional<std::uint16_t> target;
+  bool stalled = false;
+  state_->for_each_forward(
+    [&](std::uint16_t to, const shard::forward_command& x) {
+      if (std::exchange(target, to) != to) // the oldest one for this shard
+        stalled = outbox_retry_.is_stalled({to, x.sequence}, now);
+      if (stalled)
+        forward(to, shard::forward_command{x});
+    });
+}
+
 void shard_actor::tell_lives() {
   for (const auto& x : state_->proposers())
     here().shared().latest_lives.tell(x.life, lives_);

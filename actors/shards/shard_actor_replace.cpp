@@ -158,6 +158,8 @@ void shard_actor::take_new_state(
   led_ = asked_for_entry_ = false;
   has_rows_ = nullptr;
   to_confirm_.clear();
+  lost_owners_ = {}; // the skipped entries may have released them
+  note_wills_in_outbox();
   const bool has_next = next_ != nullptr && next_is_logged_
                         && (committed || next_->number <= number);
   if (has_next) { // it was applied elsewhere, and those who wait end now
@@ -183,6 +185,7 @@ void shard_actor::take_new_state(
   taken(number);
   here().shared().end_clients({.reason = protocol::reason_code::server_busy,
                                .cause = "the node was behind the others"});
+  release_grants();
   apply_next();
   propose();
   arm();

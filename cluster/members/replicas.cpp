@@ -2,6 +2,7 @@
 
 #include "base/gathered_wake_ups.hpp"
 #include "cluster/members/kept_entries.hpp"
+#include "cluster/members/node_list.hpp"
 #include "cluster/members/state_receiver.hpp"
 #include "cluster/members/state_sender.hpp"
 #include "shard/log/raft_records.hpp"
@@ -24,6 +25,21 @@ std::string text_of(std::span<const std::uint8_t> x) {
 
 bool contains(const std::vector<node_id>& all, node_id x) {
   return std::find(all.begin(), all.end(), x) != all.end();
+}
+
+/// The name of a node, or its number if the list of nodes lacks it.
+std::string listed_name(const actors::record_board& records,
+                        std::uint32_t number) {
+  try {
+    if (const auto record = records.find(node_list::key)) {
+      const node_list list{record->value};
+      if (const auto* entry = list.find(links::node_id{number}))
+        return entry->who.name;
+    }
+  } catch (const std::invalid_argument&) {
+    // `member` reports a list that cannot be read.
+  }
+  return std::to_string(number);
 }
 
 constexpr std::chrono::milliseconds between_looks{450};
@@ -75,6 +91,9 @@ public:
                                                 of_.options_.node_timeout);
     committed_ = std::max(committed_, parts.applied);
     actor_.trim_by([this](shard::log_index up_to) { kept_.stored(up_to); });
+    actor_.name_nodes_by([node = &parts.on.shared()](std::uint32_t number) {
+      return listed_name(node->records, number);
+    });
     of_.schedule();
   }
   ~log() override {
@@ -146,6 +165,7 @@ public:
       return of_.is_silent(owner);
     });
     actor_.settle_ended_lives();
+    actor_.retry_outbox();
     sender_.tick();
     receiver_.tick();
     kept_.tick();

@@ -112,6 +112,10 @@ public:
   virtual void claim_again(client_ref who) = 0;
   /// The claim of `who` lost against a later one. Likewise.
   virtual void superseded(client_ref who) = 0;
+  /// In a cluster: the owner in `row` loses the session without having
+  /// released it, because its node is dead or does not answer.
+  virtual void owner_lost(const std::string& client_id, const session_row& row,
+                          time_point now) = 0;
   /// The release of `client_id` is applied.
   virtual void released(const std::string& client_id) = 0;
   /// A session ended that nobody owned: by expiry or Clean Start.

@@ -90,6 +90,8 @@ void shard_state_machine::on(owner_silent_command& x, time_point now) {
 void shard_state_machine::vacate(const std::string& client_id, time_point now) {
   auto& row = sessions_.change(client_id);
   auto next = take_claim(client_id, row);
+  if (row.owner.life != node_life::alone)
+    effects_.owner_lost(client_id, row, now);
   note_former(client_id, row, now);
   leave(client_id, row, now);
   if (row.expiry_interval == 0)

@@ -226,6 +226,8 @@ public:
   void superseded(shard::client_ref who) override {
     write("superseded ", who.slot);
   }
+  void owner_lost(const std::string&, const shard::session_row&,
+                  shard::time_point) override {}
   void released(const std::string& client_id) override {
     write("released ", client_id);
   }

@@ -119,8 +119,16 @@ std::string history::say(const will& x) const {
 std::size_t history::set_will(std::size_t client, milliseconds delay) {
   auto& x = wills.emplace_back();
   x.client = client;
+  x.connection = members[client].connection;
   x.delay = delay;
   return wills.size() - 1;
+}
+
+bool history::awaits_will(std::size_t client) const {
+  return std::any_of(wills.begin(), wills.end(), [&](const will& x) {
+    return x.client == client && x.certain && x.ended && x.came == 0
+           && !x.said_goodbye && !x.resumed_in_time;
+  });
 }
 
 void history::will_came(std::size_t number) {
@@ -139,6 +147,9 @@ void history::will_came(std::size_t number) {
     violated("I7", "its client was back in time: " + say(x));
   else if (!x.session_over && time < x.ended_at + x.delay)
     violated("I7", "too soon: " + say(x));
+  // A CONNECT that was not answered may be taken after a later one.
+  else if (x.certain && x.connection < members[x.client].online_since)
+    violated("I7", "after a message of a later connection: " + say(x));
 }
 
 void history::check_wills() {

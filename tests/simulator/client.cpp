@@ -67,7 +67,7 @@ void client::connect(int fd, bool clean_start,
     will_ =
       seen_.set_will(who_, milliseconds{delays ? 1'000 * *will_delay : 0});
     topic = "will/" + shape_.id;
-    payload = std::to_string(*will_);
+    payload = 'w' + std::to_string(*will_);
     packet.will.emplace();
     packet.will->topic = topic;
     packet.will->payload = view(payload);

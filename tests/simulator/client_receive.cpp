@@ -79,6 +79,9 @@ void client::on_connack(const protocol::frame& in) {
     seen_.wills[*will_].certain = true;
   if (present)
     resume();
+  // As a device that reports "online" on its Will Topic, with the Will's QoS.
+  if (seen_.awaits_will(who_))
+    publish("will/" + shape_.id, {.qos = qos::exactly_once});
 }
 
 /// [MQTT-4.4.0-1]: under the old identifiers, in the old order.
@@ -126,8 +129,8 @@ void client::on_publish(const protocol::frame& in) {
       confirmed_.erase(id);
     }
   }
-  if (!again && x.topic.starts_with("will/"))
-    seen_.will_came(std::stoul(payload));
+  if (!again && payload.starts_with('w'))
+    seen_.will_came(std::stoul(payload.substr(1)));
   else if (!again)
     seen_.received(
       who_, x.topic, payload,

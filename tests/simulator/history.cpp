@@ -145,6 +145,7 @@ publication& history::publish(std::size_t publisher, std::string topic) {
   auto& x = publications.emplace_back();
   x.index = publications.size() - 1;
   x.publisher = publisher;
+  x.connection = members[publisher].connection;
   x.topic = std::move(topic);
   x.sent = x.last_sent = now;
   x.at = time;
@@ -183,6 +184,10 @@ void history::received(std::size_t who, std::string_view topic,
                 });
   if (!wanted)
     violated("I6", to.name + " got what it has no subscription for: " + say(x));
+  if (topic.starts_with("will/")) {
+    auto& since = members[x.publisher].online_since;
+    since = std::max(since, x.connection);
+  }
   auto& before = to.got[index];
   if (how.retain) {
     check_fresh(to, x);

@@ -31,13 +31,14 @@ struct publication {
   std::string topic;
   protocol::qos qos = qos::at_most_once;
   bool retain = false;
-  bool expires = false;      ///< has a Message Expiry Interval
-  milliseconds delay{-1};    ///< of `$delayed/`; -1: none
-  milliseconds at{0};        ///< sent first
-  moment sent = 0;           ///< likewise
-  moment last_sent = 0;      ///< again, after a reconnect
-  std::size_t resent = 0;    ///< times
-  moment accepted = not_yet; ///< PUBACK or PUBREC came
+  bool expires = false;       ///< has a Message Expiry Interval
+  milliseconds delay{-1};     ///< of `$delayed/`; -1: none
+  milliseconds at{0};         ///< sent first
+  moment sent = 0;            ///< likewise
+  moment last_sent = 0;       ///< again, after a reconnect
+  std::size_t resent = 0;     ///< times
+  moment accepted = not_yet;  ///< PUBACK or PUBREC came
+  std::size_t connection = 0; ///< of its publisher, in which it was sent first
 };
 
 /// A filter that a session has, as its client sees it.
@@ -75,11 +76,14 @@ struct member {
     newest;
   moment session_ended = 0; ///< the last one it had
   moment reads = not_yet;   ///< asked for retained messages, in a new session
+  /// Its latest connection from which a message has arrived on its Will Topic.
+  std::size_t online_since = 0;
 };
 
 /// A CONNECT with a will.
 struct will {
   std::size_t client = 0;
+  std::size_t connection = 0; ///< of its client
   milliseconds delay{0};
   bool certain = false; ///< CONNACK came
   bool said_goodbye = false;
@@ -126,6 +130,8 @@ public:
   void acknowledged(std::size_t who, std::string_view payload);
   /// After `connecting`. @returns its number, which is its payload.
   std::size_t set_will(std::size_t client, milliseconds delay);
+  /// Whether the Will of one of the client's earlier connections may yet come.
+  bool awaits_will(std::size_t client) const;
   void will_came(std::size_t number);
   void node_ended();
   /// The node has nothing left to do, and knows all that clients sent.

@@ -49,6 +49,50 @@ BOOST_AUTO_TEST_CASE(the_clients_of_a_dead_node_are_gone_at_once) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_client_taken_from_a_silent_node_is_reported_once) {
+  for (const bool returns : {false, true}) {
+    three_nodes all{with_leases()};
+    const auto silent = other(all.leader());
+    auto& reader = all.connect(other(silent), {.id = "reader"});
+    all.subscribe(reader, "$SYS/brokers/+/clients/willing/disconnected");
+    all.connect(silent, with_will);
+    all.advance(100ms);
+    all.pause(silent);
+    all.connect(other(silent, 2), with_will);
+    if (returns) { // and reports the end of the connection itself
+      all.pause(silent, false);
+      all.advance(3s);
+      BOOST_TEST(reader.got.size() == 1U);
+    }
+    all.kill(silent);
+    all.advance(4s);
+    BOOST_TEST_REQUIRE(reader.got.size() == 1U);
+    BOOST_TEST(reader.got[0].payload.find("takenover") != std::string::npos);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_takeover_reaches_a_client_that_waits_for_its_old_will) {
+  three_nodes all{with_leases()};
+  auto device = with_will;
+  while (troupe::shard::shard_of(device.id, 4) == 0)
+    device.id += 'x';
+  while (troupe::shard::shard_of(device.will_topic, 4) != 0)
+    device.will_topic += 'x';
+  // The node that forwards the Will does not learn that it is committed.
+  const auto home = all.leader(troupe::shard::shard_of(device.id, 4));
+  all.connect(home, device);
+  all.hold_back(home);
+  auto& second = all.begin_connect(home, {.id = device.id});
+  all.advance(20ms);
+  auto& third = all.begin_connect(home, {.id = device.id});
+  all.advance(20ms);
+  BOOST_TEST(second.connacks + third.connacks == 0U);
+  all.hold_back(0);
+  all.advance(100ms);
+  BOOST_TEST((second.disconnected == reason_code::session_taken_over));
+  BOOST_TEST((third.connacks == 1U && third.live()));
+}
+
 BOOST_AUTO_TEST_CASE(a_node_without_a_majority_serves_nobody) {
   three_nodes all{with_leases()};
   const auto alone = other(all.leader());

@@ -123,4 +123,32 @@ BOOST_AUTO_TEST_CASE(what_was_acknowledged_outlives_each_node) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(entries_behind_one_that_a_flush_finished_are_applied) {
+  three_nodes all;
+  const auto leader = all.leader();
+  const auto follower = leader % three_nodes::count + 1;
+  std::string topic = "t";
+  while (troupe::shard::shard_of(topic, 4) != 0)
+    topic += 't';
+  auto& reader = all.connect(follower, {.id = "reader"});
+  all.subscribe(reader, topic);
+  auto& writer = all.connect(leader, {.id = "writer"});
+  // The follower gets entries that take several turns each, all at once.
+  all.hold_back(follower);
+  constexpr std::size_t burst = 500;
+  for (int round = 0; round < 2; ++round) {
+    for (std::size_t i = 0; i < burst; ++i)
+      writer.publish(topic, "x", {.qos = qos::at_most_once});
+    all.run_until_idle();
+  }
+  all.hold_back(0);
+  int turns = 0;
+  all.run_until([&] {
+    all.flush(follower);
+    return ++turns == 20;
+  });
+  all.run_until_idle();
+  BOOST_TEST(reader.got.size() == 2 * burst);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -320,6 +320,13 @@ void three_nodes::slow_down(std::uint32_t node, std::chrono::milliseconds by) {
   members_.at(node - 1)->slow_by = by;
 }
 
+void three_nodes::flush(std::uint32_t node) {
+  for (auto* shard : members_.at(node - 1)->node->shared().shard_actors) {
+    shard->here().adopt_this_thread();
+    shard->flush();
+  }
+}
+
 bool three_nodes::was_given_up(std::uint32_t node) const {
   return members_.at(node - 1)->given_up;
 }

@@ -86,6 +86,9 @@ public:
   ///               a cluster that has grown.
   void wipe(std::uint32_t node, bool tells = true);
 
+  /// Has all shards of the node write their rows now.
+  void flush(std::uint32_t node);
+
   /// As if there were no room on its disk any more.
   void fill_disk(std::uint32_t node, bool full);
 

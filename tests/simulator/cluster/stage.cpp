@@ -34,13 +34,18 @@ client& stage::add(const client_shape& shape) {
   return *clients_.back().its;
 }
 
-void stage::come(client& x, std::uint32_t node,
+void stage::dial(client& x, std::uint32_t node,
                  std::optional<std::uint32_t> will_delay) {
   note(x.shape().id + " goes to node " + std::to_string(node + 1));
   for (auto& one : clients_)
     if (one.its.get() == &x)
       one.node = node;
   x.connect(nodes_.on(node).attach(0), false, will_delay);
+}
+
+void stage::come(client& x, std::uint32_t node,
+                 std::optional<std::uint32_t> will_delay) {
+  dial(x, node, will_delay);
   expect(x.shape().id + " is served", [&] { return x.connected(); });
 }
 
@@ -69,12 +74,17 @@ void stage::stall_log(std::uint32_t node, milliseconds time) {
   nodes_.stall(node, actors::node_storage::work::log, time);
 }
 
-void stage::crash(std::uint32_t node) {
+void stage::pause(std::uint32_t node, bool paused) {
+  note("node " + std::to_string(node + 1) + (paused ? " stops" : " continues"));
+  nodes_.hold(node, paused);
+}
+
+void stage::crash(std::uint32_t node, bool refuses) {
   note("crash node " + std::to_string(node + 1));
   for (auto& x : clients_)
     if (x.its->open() && x.node == node)
       x.its->cut(0, false);
-  nodes_.crash(node, false);
+  nodes_.crash(node, refuses);
   seen_.node_ended();
 }
 

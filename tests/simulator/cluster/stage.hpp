@@ -23,7 +23,10 @@ public:
   explicit stage(std::uint32_t seed, const nodes_shape& shape = {});
 
   client& add(const client_shape& shape);
-  /// And waits until it is connected.
+  /// Sends CONNECT to the node.
+  void dial(client& x, std::uint32_t node,
+            std::optional<std::uint32_t> will_delay = {});
+  /// Dials, and waits until the client is connected.
   void come(client& x, std::uint32_t node,
             std::optional<std::uint32_t> will_delay = {});
   /// Of topics or Client Identifiers.
@@ -36,7 +39,10 @@ public:
   /// The node's log is not written for `time`.
   void stall_log(std::uint32_t node, milliseconds time);
   /// Its clients lose their connections.
-  void crash(std::uint32_t node);
+  /// @param refuses  the others learn at once that the process has ended.
+  void crash(std::uint32_t node, bool refuses = false);
+  /// Stops the node's process, or lets it continue.
+  void pause(std::uint32_t node, bool paused);
 
   /// Everybody does what there is to do; who was given up begins again.
   void advance(milliseconds time);

@@ -8,6 +8,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <algorithm>
 #include <ctime>
 #include <exception>
 #include <iostream>
@@ -175,6 +176,79 @@ void a_release_is_logged_twice(stage& on) {
   on.end(leader);
 }
 
+/// Connects a watcher of all Wills, and devices whose Wills have that delay.
+/// @returns the watcher, followed by the devices.
+std::vector<client*> add_devices(stage& on, std::uint32_t watcher_node,
+                                 std::uint32_t node, std::uint32_t will_delay) {
+  std::vector all{&on.add({.id = "watcher", .expiry = 3'600})};
+  on.come(*all.front(), watcher_node);
+  all.front()->subscribe("will/+", qos::exactly_once,
+                         retain_handling::do_not_send);
+  for (int i = 0; i < 6; ++i) {
+    all.push_back(
+      &on.add({.id = "device" + std::to_string(i), .expiry = 3'600}));
+    on.come(*all.back(), node, will_delay);
+  }
+  on.advance(milliseconds{100 + on.one_of(1'000)});
+  return all;
+}
+
+void expect_all_wills(stage& on) {
+  const auto& wills = on.seen().wills;
+  on.expect("all Wills come", [&] {
+    return std::all_of(wills.begin(), wills.end(),
+                       [](const will& x) { return x.came == 1; });
+  });
+}
+
+/// A node is killed. Its devices connect to the others at once, and publish to
+/// their Will Topics as soon as they have CONNACK.
+void devices_return_after_their_node_died(stage& on) {
+  const auto dead = on.one_of(nodes::count);
+  const auto survivor = [&] {
+    return (dead + 1 + on.one_of(2)) % nodes::count;
+  };
+  const auto clients = add_devices(on, survivor(), dead, 0);
+  on.crash(dead, on.chance(70));
+  for (std::size_t i = 1; i < clients.size(); ++i)
+    on.dial(*clients[i], survivor());
+  for (const auto* x : clients)
+    on.expect(x->shape().id + " is served", [&] { return x->connected(); });
+  expect_all_wills(on);
+  on.end(survivor());
+}
+
+/// Devices with delayed Wills end while their node has no majority. Some
+/// seconds after the majority is back, another node is killed and stays down.
+void devices_end_without_a_majority(stage& on) {
+  const auto home = on.one_of(nodes::count);
+  const auto dead = (home + 1 + on.one_of(2)) % nodes::count;
+  const auto third = nodes::count - home - dead;
+  const auto clients = add_devices(on, on.chance(50) ? home : third, home, 2);
+  const bool by_pause = on.chance(50);
+  for (const auto other : {dead, third})
+    if (by_pause) {
+      on.pause(other, true);
+    } else {
+      on.cut(other, home);
+      on.cut(home, other);
+      on.cut(other, other == dead ? third : dead);
+    }
+  for (std::size_t i = 1; i < clients.size(); ++i) {
+    on.advance(milliseconds{1 + on.one_of(1'200)});
+    clients[i]->drop();
+  }
+  on.heal();
+  on.pause(dead, false);
+  on.pause(third, false);
+  on.advance(milliseconds{1 + on.one_of(7'000)});
+  on.crash(dead, on.chance(70));
+  on.advance(15s);
+  if (!clients.front()->open()) // its node's lease ran out
+    on.come(*clients.front(), home);
+  expect_all_wills(on);
+}
+
 const nodes_shape with_leases{.node_timeout = 10s};
 
 } // namespace
@@ -193,6 +267,19 @@ BOOST_AUTO_TEST_CASE(a_node_without_a_majority_ends_its_clients_first) {
 
 BOOST_AUTO_TEST_CASE(a_repeated_entry_is_reported_as_it_was_logged) {
   ends_well(a_release_is_logged_twice);
+}
+
+BOOST_AUTO_TEST_CASE(a_will_comes_before_the_messages_of_the_next_connection) {
+  ends_well(devices_return_after_their_node_died, with_leases);
+}
+
+BOOST_AUTO_TEST_CASE(a_connack_before_the_old_will_is_noticed) {
+  notices(rule::wills_come_first, devices_return_after_their_node_died,
+          "I7: after a message of a later connection", with_leases);
+}
+
+BOOST_AUTO_TEST_CASE(a_delayed_will_outlasts_a_lost_majority_and_a_crash) {
+  ends_well(devices_end_without_a_majority, with_leases);
 }
 
 BOOST_AUTO_TEST_CASE(serving_without_a_lease_is_noticed) {

@@ -1,0 +1,59 @@
+#!/usr/bin/env python3
+"""What subscribers learn about the clients of other nodes, and of a killed node.
+
+usage: presence_test.py [TEST...]
+"""
+
+import json
+import unittest
+
+from tests.cluster.processes.cluster_case import ClusterCase
+from tests.support.client import Client
+from tests.support.packets import Will, connect_packet, publish_packet
+
+DEVICES = [f"device{i}" for i in range(60)]
+
+
+class Presence(ClusterCase):
+    def test_old_wills_come_before_the_messages_of_new_connections(self) -> None:
+        watcher = self.client(0, "watcher")
+        watcher.subscribe("state/+")
+        for name in DEVICES:
+            self.client(2, name, will=Will(f"state/{name}", "offline", qos=1))
+        sockets = [self.enterContext(Client(self.ports[i % 2])) for i in range(len(DEVICES))]
+        self.nodes[2].kill()
+        for name, device in zip(DEVICES, sockets):
+            device.send_data(connect_packet(5, name)
+                             + publish_packet(5, f"state/{name}", b"online", 1, retain=True))
+        last = dict(watcher.take(2 * len(DEVICES)))
+        self.assertEqual([topic for topic, state in last.items() if state != b"online"], [])
+
+    def test_client_events_of_all_nodes_arrive_once(self) -> None:
+        watcher = self.client(0, "watcher")
+        watcher.socket.settimeout(20)
+        watcher.subscribe("$SYS/brokers/c/clients/#")
+
+        def events(count: int) -> dict[str, dict[str, object]]:
+            return {topic: json.loads(payload) for topic, payload in watcher.take(count)}
+
+        def topics(event: str) -> set[str]:
+            return {f"$SYS/brokers/c/clients/{name}/{event}" for name in DEVICES}
+
+        for name in DEVICES:
+            self.client(2, name, user="shop")
+        self.assertEqual(set(events(len(DEVICES))), topics("connected"))
+        self.nodes[2].kill()
+        lost = events(len(DEVICES))
+        self.assertEqual(set(lost), topics("disconnected"))
+        for topic, event in lost.items():
+            self.assertEqual((event["clientid"], event["username"], event["reason"]),
+                             (topic.split("/")[4], "shop", "node_down"))
+        # The node's restart ends its previous incarnation once more, in every shard.
+        self.cluster.start(self.nodes[2])
+        for name in DEVICES:
+            self.client(2, name, user="shop")
+        self.assertEqual(set(events(len(DEVICES))), topics("connected"))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
