@@ -10,8 +10,8 @@ troupe_batch(troupe_admin api/api_callers.cpp api/api_document.cpp
   http/dashboard_folder.cpp)
 troupe_batch(troupe_admin operations/api_keys.cpp operations/api_scopes.cpp
   operations/audit_log.cpp operations/people.cpp)
-troupe_batch(troupe_admin api/all_nodes.cpp api/api_server.cpp api/monitor.cpp
-  api/setting_changes.cpp api/trace_plans.cpp api/troubles.cpp)
+troupe_batch(troupe_admin api/all_nodes.cpp api/api_server.cpp operations/monitor.cpp
+  api/setting_changes.cpp api/trace_plans.cpp operations/troubles.cpp)
 troupe_batch(troupe_admin api/device_asker.cpp api/group_consumers.cpp
   api/http_publisher.cpp api/inside_client.cpp api/message_stream.cpp)
 troupe_batch(troupe_admin api/static_files.cpp http/http_connection.cpp

@@ -2,9 +2,9 @@
 // Everything that is answered over HTTP, on a thread of its own.
 
 #include "admin/api/api_server.hpp"
-#include "admin/api/monitor.hpp"
+#include "admin/operations/monitor.hpp"
 #include "admin/api/static_files.hpp"
-#include "admin/api/troubles.hpp"
+#include "admin/operations/troubles.hpp"
 #include "admin/http/http_server.hpp"
 #include "admin/pages.hpp"
 

@@ -2,7 +2,7 @@
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/api/troubles.hpp"
+#include "admin/operations/troubles.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>

@@ -1,4 +1,4 @@
-#include "admin/api/troubles.hpp"
+#include "admin/operations/troubles.hpp"
 
 #include "actors/operations/operations.hpp"
 #include "server/monitoring/refused_logins.hpp"

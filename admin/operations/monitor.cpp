@@ -1,4 +1,4 @@
-#include "admin/api/monitor.hpp"
+#include "admin/operations/monitor.hpp"
 
 #include "server/monitoring/process_figures.hpp"
 
