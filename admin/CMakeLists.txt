@@ -10,8 +10,18 @@ troupe_batch(troupe_admin api/api_callers.cpp api/api_document.cpp
   http/dashboard_folder.cpp)
 troupe_batch(troupe_admin operations/api_keys.cpp operations/api_scopes.cpp
   operations/audit_log.cpp operations/people.cpp)
-troupe_batch(troupe_admin api/all_nodes.cpp api/api_server.cpp operations/monitor.cpp
-  api/setting_changes.cpp api/trace_plans.cpp operations/troubles.cpp)
+troupe_batch(troupe_admin operations/node_replies.cpp operations/operation_runner.cpp
+  operations/operation_table.cpp operations/peer_protocol.cpp
+  operations/trace_plans.cpp operations/worker_pool.cpp)
+troupe_batch(troupe_admin operations/client_pages.cpp operations/clients.cpp
+  operations/groups.cpp operations/keys.cpp operations/messages.cpp
+  operations/subscriptions.cpp operations/traces.cpp operations/users.cpp)
+troupe_batch(troupe_admin operations/bans.cpp operations/cluster_nodes.cpp
+  operations/listeners.cpp operations/maintenance.cpp operations/monitor.cpp
+  operations/node_reports.cpp operations/rule_status.cpp operations/troubles.cpp)
+troupe_batch(troupe_admin api/all_nodes.cpp api/api_audit.cpp api/api_errors.cpp
+  api/api_server.cpp api/api_services.cpp api/api_workers.cpp api/setting_changes.cpp
+  api/trace_input.cpp)
 troupe_batch(troupe_admin api/device_asker.cpp api/group_consumers.cpp
   api/http_publisher.cpp api/inside_client.cpp api/message_stream.cpp)
 troupe_batch(troupe_admin api/static_files.cpp http/http_connection.cpp
@@ -29,12 +39,11 @@ troupe_batch(troupe_admin api/calls/calls_streams.cpp api/calls/calls_subscripti
   api/calls/calls_trace.cpp api/rules/calls_connectors.cpp
   api/rules/calls_rule_engine.cpp api/rules/calls_schemas.cpp
   api/rules/definition_desk.cpp api/rules/definition_views.cpp)
-troupe_batch(troupe_admin ctl/ctl_alarms.cpp ctl/ctl_api_keys.cpp ctl/ctl_bans.cpp
-  ctl/ctl_cluster.cpp ctl/ctl_hops.cpp ctl/ctl_messages.cpp ctl/ctl_rules.cpp
-  ctl/ctl_server.cpp ctl/ctl_settings.cpp ctl/ctl_status.cpp ctl/ctl_subscribe.cpp
-  ctl/ctl_top.cpp ctl/ctl_workers.cpp)
-troupe_batch(troupe_admin ctl/ctl_answers.cpp ctl/ctl_backlog.cpp
-  ctl/ctl_client_pages.cpp ctl/ctl_clients.cpp ctl/ctl_cluster_changes.cpp
-  ctl/ctl_files.cpp ctl/ctl_leases.cpp ctl/ctl_listeners.cpp ctl/ctl_nodes.cpp
-  ctl/ctl_commands.cpp ctl/ctl_subscriptions.cpp ctl/ctl_users.cpp
-  ctl/password_input.cpp ctl/ctl_trace.cpp ctl/ctl_lists.cpp)
+troupe_batch(troupe_admin ctl/ctl_alarms.cpp ctl/ctl_api_keys.cpp ctl/ctl_backlog.cpp
+  ctl/ctl_bans.cpp ctl/ctl_clients.cpp ctl/ctl_cluster.cpp ctl/ctl_files.cpp
+  ctl/ctl_hops.cpp ctl/ctl_leases.cpp ctl/ctl_listeners.cpp ctl/ctl_lists.cpp
+  ctl/ctl_messages.cpp ctl/ctl_nodes.cpp ctl/ctl_rules.cpp ctl/ctl_settings.cpp
+  ctl/ctl_status.cpp ctl/ctl_subscriptions.cpp ctl/ctl_top.cpp ctl/ctl_trace.cpp
+  ctl/ctl_users.cpp ctl/password_input.cpp)
+troupe_batch(troupe_admin ctl/ctl_answers.cpp ctl/ctl_commands.cpp ctl/ctl_requests.cpp
+  ctl/ctl_server.cpp)

@@ -10,9 +10,11 @@ namespace troupe::admin {
 admin_service::admin_service(server::broker& broker,
                              boost::asio::io_context& control)
   : broker_(broker),
-    answers_(*this, broker, control),
+    services_(broker.settings().node.data_dir),
+    runner_(broker, control, services_),
+    answers_(runner_, control),
     http_(std::make_unique<http_service>(
-      broker.settings(), broker, answers_, control,
+      broker.settings(), broker, runner_, control,
       page_sources{broker.settings().node.name,
                    [this] { return broker_.stopping(); },
                    [this] { return broker_.look(); },
@@ -21,7 +23,9 @@ admin_service::admin_service(server::broker& broker,
          [this](std::string_view request, const std::string& user,
                 const ctl_server::reply& reply) {
            answers_.answer(request, user, reply);
-         }) {}
+         }) {
+  services_.addresses = [this] { return addresses(); };
+}
 
 admin_service::~admin_service() = default;
 
@@ -61,29 +65,30 @@ void admin_service::report_progress(const server::start_wait& wait) {
 
 void admin_service::start() {
   progress_.reset();
-  file_keys_ = std::move(next_file_keys_);
+  services_.file_keys = std::move(next_file_keys_);
   if (broker_.settings().serves_http())
-    http_->start(file_keys_, broker_.node().options().mqtt);
+    http_->start(services_.file_keys, broker_.node().options().mqtt);
   ctl_.start();
 }
 
 void admin_service::apply_reload(const actors::mqtt_options& mqtt,
                                  const tls& https) {
-  file_keys_ = std::move(next_file_keys_);
+  services_.file_keys = std::move(next_file_keys_);
   if (broker_.settings().serves_http())
-    http_->api().change(file_keys_, mqtt);
+    http_->apply_reload(services_.file_keys, mqtt);
   if (https)
     http_->set_tls(https);
 }
 
 void admin_service::answer_peer(const std::string& request,
                                 const std::function<void(std::string)>& reply) {
-  answers_.answer(request, {}, reply);
+  runner_.answer_peer(request, reply);
 }
 
 void admin_service::join() {
-  http_->api().join();
+  http_->join();
   answers_.join();
+  runner_.join();
 }
 
 } // namespace troupe::admin

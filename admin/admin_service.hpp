@@ -3,7 +3,7 @@
 
 #include "admin/ctl/ctl_answers.hpp"
 #include "admin/ctl/ctl_server.hpp"
-#include "admin/operations/api_keys.hpp"
+#include "admin/operations/node_services.hpp"
 #include "server/operator_interfaces.hpp"
 
 #include <memory>
@@ -15,19 +15,15 @@ namespace troupe::admin {
 class http_service;
 class start_desk;
 
-/// Owns the HTTP service and the socket of `troupe ctl`. It belongs to the
-/// thread that runs `control`. The constructor's arguments outlive it.
+/// Owns the operations, the HTTP service and the socket of `troupe ctl`. It
+/// belongs to the thread that runs `control`. The constructor's arguments
+/// outlive it.
 class admin_service final : public server::operator_interfaces {
 public:
   admin_service(server::broker& broker, boost::asio::io_context& control);
   ~admin_service();
   admin_service(const admin_service&) = delete;
   admin_service& operator=(const admin_service&) = delete;
-
-  server::broker& broker() { return broker_; }
-  http_service& http() { return *http_; }
-  /// The API keys of `api_key.bootstrap_file` that are in force.
-  const std::vector<api_key>& file_keys() const { return file_keys_; }
 
   void read_files(const config::settings& settings) override;
   std::vector<std::string> open(const tls& https) override;
@@ -42,8 +38,9 @@ public:
 
 private:
   server::broker& broker_;
+  node_services services_;
+  operation_runner runner_;
   ctl_answers answers_;
-  std::vector<api_key> file_keys_;
   std::vector<api_key> next_file_keys_; ///< read, and not in force yet
   std::unique_ptr<http_service> http_;
   ctl_server ctl_;

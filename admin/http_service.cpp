@@ -1,14 +1,11 @@
 #include "admin/http_service.hpp"
 
-#include "admin/operations/api_keys.hpp"
-#include "admin/operations/audit_log.hpp"
-#include "base/wall_time.hpp"
+#include "admin/api/api_services.hpp"
+#include "admin/operations/node_services.hpp"
 #include "server/broker.hpp"
-#include "server/settings/shared_settings.hpp"
 
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/json.hpp>
 
 #include <sched.h>
 
@@ -30,12 +27,14 @@ void page_handler::answer(const http_request& request, const http_reply& to) {
 }
 
 http_service::http_service(const config::settings& settings, server::broker& of,
-                           ctl_answers& ctl, asio::io_context& control,
+                           operation_runner& runner, asio::io_context& control,
                            page_sources sources)
   : broker_(of),
+    monitor_(runner.services().history),
     pages_(io_, control, std::move(sources)),
     files_(settings.dashboard.root),
-    api_(io_, control, of, ctl, settings),
+    services_(std::make_unique<api_services>(io_, runner, settings)),
+    api_(*services_, settings),
     server_(io_, settings.http.max_connections, *this) {}
 
 http_service::~http_service() {
@@ -46,7 +45,8 @@ http_service::~http_service() {
 
 void http_service::start(const std::vector<api_key>& of_file,
                          const actors::mqtt_options& mqtt) {
-  api_.start(of_file, mqtt);
+  services_->start(mqtt);
+  api_.start(of_file);
   monitor_.emplace(broker_.node());
   sample();
   server_.start();
@@ -89,33 +89,13 @@ void http_service::sample() {
   });
 }
 
-boost::json::array http_service::figures(std::string_view which,
-                                         std::uint64_t latest) {
-  if (which == "audit")
-    return api_.changes().latest(latest);
-  if (which == "troubles")
-    return troubles_.find(broker_.node(), broker_.log().refusals(), latest);
-  if (which == "prometheus")
-    return {
-      boost::json::object{{"text", server::prometheus_text(broker_.look())}}};
-  if (which == "settings")
-    return {broker_.api_settings().state()};
-  if (!monitor_) // nobody asks this node over HTTP
-    return which == "samples" ? boost::json::array{}
-                              : boost::json::array{figures_of(broker_.node())};
-  if (which == "samples")
-    return monitor_->samples(base::wall_ms()
-                             - static_cast<std::int64_t>(latest) * 1'000);
-  if (which == "current")
-    return {monitor_->current(base::wall_ms())};
-  auto all = figures_of(broker_.node());
-  const auto& log = broker_.settings().log.file;
-  std::error_code no_directory;
-  all["log_path"] =
-    std::filesystem::absolute(log, no_directory).parent_path().string();
-  monitor_->add_peaks(all["stats"].as_object());
-  return {std::move(all)};
+void http_service::apply_reload(const std::vector<api_key>& of_file,
+                                const actors::mqtt_options& mqtt) {
+  services_->apply_reload(mqtt);
+  api_.change(of_file);
 }
+
+void http_service::join() { services_->join(); }
 
 http_handler& http_service::handler_for(const http_request& x) {
   const auto path = x.target.substr(0, x.target.find('?'));

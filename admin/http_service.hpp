@@ -2,10 +2,9 @@
 // Everything that is answered over HTTP, on a thread of its own.
 
 #include "admin/api/api_server.hpp"
-#include "admin/operations/monitor.hpp"
 #include "admin/api/static_files.hpp"
-#include "admin/operations/troubles.hpp"
 #include "admin/http/http_server.hpp"
+#include "admin/operations/monitor.hpp"
 #include "admin/pages.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -46,7 +45,7 @@ private:
 class http_service : private http_handler {
 public:
   http_service(const config::settings& settings, server::broker& of,
-               ctl_answers& ctl, boost::asio::io_context& control,
+               operation_runner& runner, boost::asio::io_context& control,
                page_sources sources);
   /// Nothing uses the node any more.
   ~http_service() override;
@@ -57,11 +56,10 @@ public:
   /// Answers from now on: the node has started.
   void start(const std::vector<api_key>& of_file,
              const actors::mqtt_options& mqtt);
-  api_server& api() { return api_; }
-  /// What the API tells of this node: "node", "current", "prometheus",
-  /// "settings", "samples" of the latest seconds, or "audit" or "troubles", so
-  /// many rows.
-  boost::json::array figures(std::string_view which, std::uint64_t latest);
+  void apply_reload(const std::vector<api_key>& of_file,
+                    const actors::mqtt_options& mqtt);
+  /// See `api_services::join`.
+  void join();
 
 private:
   std::variant<std::uint64_t, http_answer>
@@ -77,10 +75,10 @@ private:
   server::broker& broker_;
   boost::asio::io_context io_{1};
   boost::asio::system_timer timer_{io_};
-  std::optional<monitor> monitor_; ///< from `start` on
-  troubles troubles_;
+  std::optional<monitor>& monitor_; ///< from `start` on
   page_handler pages_;
   static_files files_;
+  std::unique_ptr<api_services> services_;
   api_server api_;
   http_server server_;
   std::thread thread_;

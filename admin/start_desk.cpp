@@ -32,8 +32,8 @@ start_desk::start_desk(const config::settings& settings, http_server* http,
             .starting = [this] { return now(); }}),
     http_(io_, settings.http.max_connections, pages_),
     ctl_(io_, settings.ctl.group_access,
-         [this](std::string_view request, const std::string& by,
-                const ctl_server::reply& done) { done(answer(request, by)); }) {
+         [this](std::string_view request, const std::string&,
+                const ctl_server::reply& done) { done(answer(request)); }) {
   if (http != nullptr) {
     http_.share(*http);
     http_.start();
@@ -68,9 +68,8 @@ void start_desk::tell() {
   });
 }
 
-std::string start_desk::answer(std::string_view request,
-                               const std::string& by) const {
-  auto read = read_ctl(request, by);
+std::string start_desk::answer(std::string_view request) const {
+  auto read = read_ctl(request);
   if (auto* why = std::get_if<ctl_failure>(&read))
     return ctl_reply(std::move(*why));
   const auto text = "node " + settings_.node.name + " is starting: it " + now();

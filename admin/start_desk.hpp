@@ -37,7 +37,7 @@ public:
 private:
   /// In the log: when it changes, and every ten seconds.
   void tell();
-  std::string answer(std::string_view request, const std::string& by) const;
+  std::string answer(std::string_view request) const;
   std::string now() const;
 
   const config::settings& settings_;

@@ -2,6 +2,7 @@
 
 #include "admin/ctl/ctl_settings.hpp"
 #include "admin/operations/api_keys.hpp"
+#include "admin/operations/maintenance.hpp"
 #include "net/tls_context.hpp"
 #include "server/process/exit_codes.hpp"
 #include "server/process/user_eyes.hpp"
@@ -106,7 +107,7 @@ int diff_config(const config::sources& from, const std::string& a,
   if (!problems.empty())
     return print_problems(problems);
   const auto answer =
-    admin::diff_answer(config::diff(both[0].values, both[1].values));
+    admin::ops::diff_answer(config::diff(both[0].values, both[1].values));
   const auto text =
     as_json ? server::printable_json(boost::json::serialize(answer)) + '\n'
             : admin::print_diff(answer);

@@ -245,11 +245,12 @@ int ctl_client::carry_out(const std::filesystem::path& at,
     if (const auto wrong = command.prepare(with))
       return tell_failure(*wrong);
   connection broker;
-  if (const int error = broker.open(at, command.takes_long); error != 0)
+  if (const int error = broker.open(at, command.info().takes_long); error != 0)
     return tell_failure(unavailable(why_not(at, error)));
   const auto ask = [&](const json::object& what) {
-    return exchange(broker, at, command.name, what, whom,
-                    [&] { return broker.open(at, command.takes_long) == 0; });
+    return exchange(broker, at, command.name, what, whom, [&] {
+      return broker.open(at, command.info().takes_long) == 0;
+    });
   };
   if (command.converse != nullptr)
     return command.converse(ask, with, as_json);

@@ -3,6 +3,7 @@
 #include "actors/clients/connection.hpp"
 #include "actors/operations/outside_messages.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "shard/state/retained_scan.hpp"
 
 #include <algorithm>
 #include <condition_variable>
@@ -105,26 +106,49 @@ std::optional<client_event> operations::ask(
   return std::nullopt;
 }
 
+bool operations::may_have_clients(std::uint32_t node_number) const {
+  std::atomic<bool> found{false};
+  on_all([&](reactor& on) {
+    for (const auto& its : shared_.shard_actors) {
+      if (&its->here() != &on)
+        continue;
+      // An incarnation that has proposed nothing has claimed no session.
+      for (const auto& proposer : its->state().proposers())
+        if (shard::node_of(proposer.life) == node_number
+            && (proposer.number != 0 || proposer.ending))
+          found = true;
+    }
+  });
+  return found;
+}
+
 // ---- retained messages -----------------------------------------------------
 
 operations::retained_found operations::retained(const std::string& filter,
-                                                std::size_t most) {
+                                                std::size_t most,
+                                                std::size_t skip,
+                                                const std::string& after) {
   constexpr std::size_t page_size = 200;
   retained_found all;
   std::vector<std::uint16_t> shards;
   shard::for_each_shard_of(filter, shared_.options.actors.shards,
                            [&](std::uint16_t x) { shards.push_back(x); });
+  const auto first =
+    after.empty() ? 0 : shard::shard_of(after, shared_.options.actors.shards);
   for (const auto shard : shards) {
-    std::string after;
+    if (shard < first)
+      continue;
+    auto key = shard == first ? shard::retained_key(after) : std::string{};
     do {
       if (all.rows.size() > most)
         break;
-      const auto limit = std::min(page_size, most + 1 - all.rows.size());
+      const auto limit =
+        std::min(page_size, skip - all.skipped + most + 1 - all.rows.size());
       auto said = ask(0, [=](reactor& on, client_ref who) {
         shard::retained_read what;
         what.filter = filter;
         what.who = who;
-        what.after = after;
+        what.after = key;
         what.limit = limit;
         on.to_shard(shard, std::move(what));
       });
@@ -134,9 +158,12 @@ operations::retained_found operations::retained(const std::string& filter,
         return all;
       }
       for (auto& x : (*page)->rows)
-        all.rows.push_back(std::move(x.message));
-      after = (*page)->next;
-    } while (!after.empty());
+        if (all.skipped < skip)
+          ++all.skipped;
+        else
+          all.rows.push_back(std::move(x.message));
+      key = (*page)->next;
+    } while (!key.empty());
   }
   all.more = all.rows.size() > most;
   if (all.more)

@@ -75,6 +75,10 @@ public:
                                   std::chrono::milliseconds blocked,
                                   std::size_t most);
 
+  /// Whether the node with this number may have clients. It has none once every
+  /// shard has applied the end of its last incarnation.
+  bool may_have_clients(std::uint32_t node_number) const;
+
   /// Ends the connection; with `discard` its session, too.
   /// @returns false: it is not connected.
   bool disconnect(const std::string& client_id, bool discard);
@@ -163,8 +167,13 @@ public:
     std::vector<protocol::message_ptr> rows;
     bool more = false;
     bool late = false; ///< no answer in time
+    std::size_t skipped = 0;
   };
-  retained_found retained(const std::string& filter, std::size_t most);
+  /// Lists the messages shard by shard, and within a shard by topic.
+  /// @param skip  rows are read and dropped first.
+  /// @param after  a topic; the list begins behind it without reading up to it.
+  retained_found retained(const std::string& filter, std::size_t most,
+                          std::size_t skip = 0, const std::string& after = {});
   outcome remove_retained(const std::string& topic);
 
   struct publication {

@@ -1,61 +1,74 @@
 #include "admin/api/all_nodes.hpp"
 
-#include "admin/ctl/ctl_nodes.hpp"
-#include "server/broker.hpp"
+#include "actors/node.hpp"
+#include "admin/operations/errors.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>
-
-#include <algorithm>
 
 namespace troupe::admin {
 
 namespace json = boost::json;
 
 std::vector<std::string> node_names(api_server& api) {
-  if (!api.node().shared().clustered())
-    return {api.node().options().name};
-  auto all = api.on_control([](server::broker& of) {
-    auto names = of.cluster().others();
-    names.push_back(of.settings().node.name);
-    return names;
-  });
-  std::sort(all.begin(), all.end());
+  return api.runner().node_names();
+}
+
+namespace {
+
+void add_rows(node_rows& to, json::value&& reply, const std::string& node) {
+  if (reply.is_object() && reply.get_object().contains("data"))
+    to.rows = std::move(reply.get_object()["data"].as_array());
+  else if (reply.is_array())
+    to.rows = std::move(reply.get_array());
+  else
+    to.rows.push_back(std::move(reply));
+  for (auto& row : to.rows)
+    if (auto* fields = row.if_object())
+      fields->emplace("node", node);
+}
+
+} // namespace
+
+node_rows ask_all(api_server& api, const api_request& by,
+                  const operation& what) {
+  node_rows all;
+  auto replies = api.runner().gather(what, caller_of(by));
+  for (const auto& reply : replies) {
+    if (reply.is_inconclusive())
+      all.inconclusive = reply.node;
+    if (reply.is_inconclusive() || reply.status == node_reply::state::dead)
+      all.missing.push_back(json::object{
+        {"node", reply.node}, {"reason", reply.result.error().message}});
+  }
+  auto merged = replies.size() == 1
+                  ? std::move(replies.front().result)
+                  : merge_replies(what.info().scope, std::move(replies));
+  if (merged)
+    add_rows(all, std::move(*merged), api.node().options().name);
+  else
+    all.failure = merged.error();
   return all;
 }
 
-node_rows ask_all(api_server& api, const api_request& by,
-                  std::string_view command, json::object with) {
-  return ask_node_or_all(api, by, command, std::move(with), {});
+node_rows ask_node_or_all(api_server& api, const api_request& by,
+                          const operation& what, const std::string& node) {
+  if (node.empty())
+    return ask_all(api, by, what);
+  node_rows one;
+  if (auto reply = api.run_on(node, by, what))
+    add_rows(one, std::move(*reply), node);
+  else
+    one.failure = reply.error();
+  return one;
 }
 
-node_rows ask_node_or_all(api_server& api, const api_request& by,
-                          std::string_view command, json::object with,
-                          const std::string& node) {
-  node_rows made;
-  const bool several = node.empty() && node_names(api).size() > 1;
-  auto said = api.ask(by, command, std::move(with), node, several);
-  if (auto* why = std::get_if<ctl_failure>(&said)) {
-    made.failure = std::move(*why);
-    return made;
-  }
-  auto& x = std::get<json::value>(said);
-  if (has_nodes(x))
-    for (const auto& one : x.at("nodes").as_array())
-      if (const auto& its = one.as_object(); !its.at("answered").as_bool())
-        made.missing.push_back(
-          json::object{{"node", its.at("node")},
-                       {"reason", server::text_in(its, "reason")}});
-  if (x.is_object() && x.get_object().contains("data"))
-    made.rows = std::move(x.get_object()["data"].as_array());
-  else if (x.is_array())
-    made.rows = std::move(x.get_array());
-  else
-    made.rows.push_back(std::move(x));
-  for (auto& row : made.rows)
-    if (auto* one = row.if_object(); one != nullptr && !one->contains("node"))
-      one->emplace("node", node.empty() ? api.node().options().name : node);
-  return made;
+base::error absent_from(const node_rows& rows, std::string message) {
+  if (rows.inconclusive.empty())
+    return ops::not_found(std::move(message));
+  return ops::unavailable(
+    "node " + rows.inconclusive
+    + " did not answer, so the result is not known; try again later");
 }
 
 api_result naming_missing(api_result answer, const node_rows& of) {
@@ -70,7 +83,7 @@ api_result naming_missing(api_result answer, const node_rows& of) {
 
 api_result page_of_all(node_rows&& all, const api_request& request) {
   if (all.failure)
-    return from_ctl(std::move(*all.failure));
+    return to_api(*all.failure);
   auto made = api_page(std::move(all.rows), request);
   if (!all.missing.empty())
     made.as_object()["meta"].as_object()["missing"] = std::move(all.missing);

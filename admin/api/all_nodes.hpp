@@ -18,15 +18,21 @@ struct node_rows {
   /// `{"node":"b","reason":"…"}` for each one that did not answer.
   boost::json::array missing{};
   /// If nobody did.
-  std::optional<ctl_failure> failure{};
+  std::optional<base::error> failure{};
+  /// A node that may have further rows did not answer, and was not declared
+  /// dead. Empty if there is none.
+  std::string inconclusive{};
 };
-/// @param command  one that answers rows, objects or lists
+/// @param what  has the scope `list`, `rows` or `objects`.
 node_rows ask_all(api_server& api, const api_request& by,
-                  std::string_view command, boost::json::object with = {});
-/// Likewise of one node; empty: of all.
+                  const operation& what);
+/// Asks the named node, or all nodes if the name is empty.
 node_rows ask_node_or_all(api_server& api, const api_request& by,
-                          std::string_view command, boost::json::object with,
-                          const std::string& node);
+                          const operation& what, const std::string& node);
+
+/// The error for an object that is in none of the rows: `not_found`, or
+/// `unavailable` if a node that did not answer may have it.
+base::error absent_from(const node_rows& rows, std::string message);
 
 /// For answers without `meta`: a header names the nodes that are missing.
 api_result naming_missing(api_result answer, const node_rows& of);

@@ -201,6 +201,7 @@ json::object components() {
     {"properties", json::object{{"page", typed("integer")},
                                 {"limit", typed("integer")},
                                 {"count", typed("integer")},
+                                {"cursor", typed("string")},
                                 {"hasnext", typed("boolean")}}}};
   json::object error{
     {"type", "object"},

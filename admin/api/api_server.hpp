@@ -2,10 +2,10 @@
 // The HTTP API: who may ask, what is asked, and who answers.
 
 #include "admin/api/api_call.hpp"
-#include "admin/ctl/ctl_commands.hpp"
+#include "admin/api/api_errors.hpp"
+#include "admin/operations/operation_runner.hpp"
 
 #include <functional>
-#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,7 +19,6 @@ class io_context;
 
 namespace troupe::actors {
 class inside_door;
-struct mqtt_options;
 } // namespace troupe::actors
 
 namespace troupe::config {
@@ -29,7 +28,7 @@ struct settings;
 namespace troupe::admin {
 
 struct api_key;
-class ctl_answers;
+struct api_services;
 class audit_log;
 class caller_rate_limit;
 class device_asker;
@@ -43,14 +42,13 @@ inline constexpr std::string_view api_base = "/api/v5";
 /// All calls there are.
 std::span<const api_subject> api_subjects();
 
-/// Answers requests below `api_base`. On the thread that runs `io`, unless said
-/// otherwise.
+/// Routes the requests below `api_base`, checks the caller and the input, and
+/// calls the handler. It gives handlers access to `api_services`, which it does
+/// not own. It belongs to the HTTP thread, unless said otherwise.
 class api_server : public http_handler {
 public:
-  /// @param control  where the broker and `ctl` are. All outlive this.
-  api_server(boost::asio::io_context& io, boost::asio::io_context& control,
-             server::broker& of, ctl_answers& ctl,
-             const config::settings& settings);
+  /// @param services  outlive this.
+  api_server(api_services& services, const config::settings& settings);
   ~api_server() override;
   api_server(const api_server&) = delete;
   api_server& operator=(const api_server&) = delete;
@@ -61,12 +59,9 @@ public:
   void turn_ends() override;
 
   /// Begins with the node that has started; before `io` runs.
-  void start(std::vector<api_key> of_file, const actors::mqtt_options& mqtt);
+  void start(std::vector<api_key> of_file);
   /// After a reload. Any thread.
-  void change(std::vector<api_key> of_file, const actors::mqtt_options& mqtt);
-  /// Waits for patient calls; none is begun from then on. Any thread but
-  /// theirs and that of `control`, which has to run.
-  void join();
+  void change(std::vector<api_key> of_file);
 
   // For quick calls:
 
@@ -89,57 +84,38 @@ public:
 
   actors::node& node();
   login_tokens& tokens();
-  audit_log& changes();
+  operation_runner& runner();
+  audit_log& audit();
   /// Runs `f` on the thread that replies are for.
   void later(std::function<void()> f);
 
-  // For patient calls:
+  // For blocking handlers:
 
-  /// Asks as `troupe ctl` does: here, or where the command says.
-  /// @param node  the one to ask; empty: as the command has it
-  ctl_answer ask(const api_request& by, std::string_view command,
-                 boost::json::object with = {}, const std::string& node = {},
-                 bool all_nodes = false);
-
-  /// For use within `on_control` only.
-  admin_service& service();
-  /// `f(broker&)` on the thread of `control`; waits for it.
+  /// Runs an operation on the nodes that its traits call for.
+  operation_result run(const api_request& by, const operation& what);
+  operation_result run_on(const std::string& node_name, const api_request& by,
+                          const operation& what);
+  /// Runs `f(broker&)` on the control thread and returns its result.
   template <class F>
   auto on_control(F f) -> std::invoke_result_t<F, server::broker&> {
-    using result = std::invoke_result_t<F, server::broker&>;
-    std::promise<result> done;
-    run_on_control([&](server::broker& of) {
-      try {
-        if constexpr (std::is_void_v<result>) {
-          f(of);
-          done.set_value();
-        } else {
-          done.set_value(f(of));
-        }
-      } catch (...) {
-        done.set_exception(std::current_exception());
-      }
-    });
-    return done.get_future().get();
+    return runner().on_control(std::move(f));
   }
 
 private:
   struct state;
 
-  void run_on_control(std::function<void(server::broker&)> f);
   using next = std::function<void()>;
   /// Runs `f`, which may wait, and then what it returns, as `later` does.
-  void wait(const api_call& of, const http_reply& to, std::function<next()> f);
-  static next answering(const http_reply& to, api_result&& x);
-  void run(api_patient what, api_request&& request, const http_reply& to);
-  /// Carries out a change, and keeps who made it.
-  api_result note(api_patient what, const api_request& request);
+  void wait(const api_call& route, const http_reply& to,
+            std::function<next()> f);
+  next answering(const http_reply& to, api_result&& x);
+  void dispatch(api_patient what, api_request&& request, const http_reply& to);
 
+  api_services& services_;
   std::unique_ptr<state> state_;
 };
 
-/// What a failure of a command is in HTTP.
-/// @param missing  the code if there is no such thing, e.g. CLIENTID_NOT_FOUND.
-api_result from_ctl(ctl_answer&& said, std::string_view missing = "NOT_FOUND");
+/// The caller of a request as operations name it: `key billing at 192.0.2.7`.
+std::string caller_of(const api_request& request);
 
 } // namespace troupe::admin

@@ -1,6 +1,7 @@
 #include "admin/api/setting_changes.hpp"
 
 #include "admin/api/all_nodes.hpp"
+#include "admin/operations/node_reports.hpp"
 #include "server/broker.hpp"
 #include "server/settings/shared_settings.hpp"
 #include "server/text/json_fields.hpp"
@@ -45,7 +46,7 @@ refusal wait_for_others(api_server& api, const api_request& by,
   };
   json::array nodes;
   for (;; std::this_thread::sleep_for(20ms)) {
-    nodes = ask_all(api, by, "metrics", {{"figures", "settings"}}).rows;
+    nodes = ask_all(api, by, ops::node_report{ops::report_kind::settings}).rows;
     if (std::all_of(nodes.begin(), nodes.end(), has_it)
         || std::chrono::steady_clock::now() > until)
       break;

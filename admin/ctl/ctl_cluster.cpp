@@ -1,129 +1,19 @@
 #include "admin/ctl/ctl_cluster.hpp"
 
-#include "base/wall_time.hpp"
-#include "server/broker.hpp"
-#include "server/monitoring/cluster_rules.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"
 
 #include <fmt/format.h>
 
-#include <algorithm>
+#include <chrono>
+#include <cstdio>
 #include <map>
+#include <thread>
 
 namespace troupe::admin {
 
 namespace json = boost::json;
-
-namespace {
-
-using view = cluster::members::cluster_view;
-
-std::uint64_t number_of(cluster::links::node_id x) {
-  return static_cast<std::uint64_t>(x);
-}
-
-json::value name_or_null(const view& now, cluster::links::node_id x) {
-  const auto* its = now.find(x);
-  return its == nullptr ? json::value(nullptr) : json::value(its->name);
-}
-
-json::object cluster_object_of(const view::node& x, std::int64_t wall_ms) {
-  json::object made{{"node", x.name},
-                    {"number", number_of(x.number)},
-                    {"address", x.address},
-                    {"here", x.here},
-                    {"up", x.up},
-                    {"starts", x.starts},
-                    {"version", x.says.version},
-                    {"since", nullptr},
-                    {"uptime", nullptr}};
-  if (x.says.started_ms != 0) {
-    made["since"] = base::print_time(x.says.started_ms);
-    if (x.up)
-      made["uptime"] = std::max<std::int64_t>(
-        0, (wall_ms + x.clock_ahead.count() - x.says.started_ms) / 1'000);
-  }
-  if (x.here)
-    return made;
-  made["clock_ahead_ms"] =
-    x.up ? json::value(x.clock_ahead.count()) : json::value(nullptr);
-  json::object lanes;
-  for (std::size_t i = 0; i < cluster::links::lanes; ++i) {
-    const auto& one = x.link.of[i];
-    lanes[cluster::links::name_of(static_cast<cluster::links::lane>(i))] = {
-      {"up", one.up},
-      {"round_trip_us", one.round_trip.count()},
-      {"waiting_bytes", one.waiting},
-      {"connections", one.connections},
-      {"last_end", one.last_end.text.empty() ? json::value(nullptr)
-                                             : json::value(one.last_end.text)}};
-  }
-  made["links"] = std::move(lanes);
-  return made;
-}
-
-json::object cluster_object_of(const view& now, const view::shard& x) {
-  json::array replicas;
-  for (const auto& one : x.replicas)
-    replicas.push_back(json::object{{"node", name_or_null(now, one.on)},
-                                    {"up", one.up},
-                                    {"voter", one.votes},
-                                    {"follows", one.follows},
-                                    {"applied", one.applied},
-                                    {"behind", one.behind},
-                                    {"late_ms", one.late.count()}});
-  return {{"shard", x.number},      {"leader", name_or_null(now, x.leader)},
-          {"term", x.term},         {"applied", x.applied},
-          {"majority", x.majority}, {"replicas", std::move(replicas)}};
-}
-
-std::string summary_of(const view& now) {
-  const auto up = std::count_if(now.nodes.begin(), now.nodes.end(),
-                                [](const auto& x) { return x.up; });
-  const auto good = static_cast<std::size_t>(
-    std::count_if(now.shards.begin(), now.shards.end(),
-                  [](const auto& x) { return x.majority; }));
-  return fmt::format(
-    "{} of {} nodes; {}", up, now.nodes.size(),
-    good == now.shards.size()
-      ? std::string{"every shard has a leader and a majority"}
-      : fmt::format("{} of {} shards have a leader and a majority", good,
-                    now.shards.size()));
-}
-
-} // namespace
-
-json::object describe(const view& now, std::int64_t wall_ms,
-                      std::chrono::milliseconds clock_differs) {
-  json::array nodes;
-  for (const auto& x : now.nodes)
-    nodes.push_back(cluster_object_of(x, wall_ms));
-  json::array shards;
-  for (const auto& x : now.shards)
-    shards.push_back(cluster_object_of(now, x));
-  json::array problems;
-  for (const auto& x : server::faults_of(now, clock_differs))
-    problems.push_back(json::object{{"name", x.name}, {"message", x.message}});
-  return {{"node", name_or_null(now, now.here)},
-          {"summary", summary_of(now)},
-          {"problems", std::move(problems)},
-          {"nodes", std::move(nodes)},
-          {"shards", std::move(shards)}};
-}
-
-ctl_answer cluster_status(server::broker& of, const json::object&) {
-  const auto now = of.cluster().view();
-  if (!now)
-    return ctl_failure{server::exit_failure,
-                       "this node is alone: cluster.enable is false"};
-  auto made = describe(*now, base::wall_ms(), of.settings().alarms.clock_jump);
-  made["cluster"] = of.settings().cluster.name;
-  return made;
-}
-
-// ---- for people ------------------------------------------------------------
 
 namespace {
 
@@ -201,6 +91,33 @@ std::string print_cluster_status(const json::value& answer) {
                 print_lag(shard)});
   }
   return text + '\n' + nodes.text() + '\n' + shards.text();
+}
+
+int see_to_end(const ctl_exchange& ask, const json::object& with,
+               bool as_json) {
+  constexpr std::chrono::seconds patience{20};
+  const auto until = std::chrono::steady_clock::now() + patience;
+  while (true) {
+    const auto answer = ask(with);
+    if (const auto* why = std::get_if<ctl_failure>(&answer))
+      return tell_failure(*why);
+    const auto& got = std::get<json::value>(answer);
+    const auto* its = got.if_object();
+    const auto* done = its == nullptr ? nullptr : its->if_contains("done");
+    const bool ended = done != nullptr && *done == true;
+    if (!ended && std::chrono::steady_clock::now() < until) {
+      std::this_thread::sleep_for(std::chrono::milliseconds{250});
+      continue;
+    }
+    const auto text =
+      as_json ? json::serialize(got) + '\n' : print_cluster_change(got);
+    std::fputs(text.c_str(), stdout);
+    return ended ? server::exit_success : server::exit_unavailable;
+  }
+}
+
+std::string print_cluster_change(const json::value& answer) {
+  return server::text_in(answer.as_object(), "text") + '\n';
 }
 
 } // namespace troupe::admin

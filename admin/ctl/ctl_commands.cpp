@@ -14,19 +14,21 @@
 #include "admin/ctl/ctl_rules.hpp"
 #include "admin/ctl/ctl_settings.hpp"
 #include "admin/ctl/ctl_status.hpp"
-#include "admin/ctl/ctl_subscribe.hpp"
 #include "admin/ctl/ctl_top.hpp"
 #include "admin/ctl/ctl_trace.hpp"
 #include "admin/ctl/ctl_users.hpp"
-#include "server/text/json_fields.hpp"
-#include "server/text/text.hpp"
-
-#include <algorithm>
-#include <cstdio>
+#include "admin/operations/clients.hpp"
+#include "admin/operations/cluster_nodes.hpp"
+#include "admin/operations/keys.hpp"
+#include "admin/operations/listeners.hpp"
+#include "admin/operations/maintenance.hpp"
+#include "admin/operations/messages.hpp"
+#include "admin/operations/node_reports.hpp"
+#include "admin/operations/rule_status.hpp"
+#include "admin/operations/subscriptions.hpp"
+#include "admin/operations/users.hpp"
 
 namespace troupe::admin {
-
-namespace json = boost::json;
 
 namespace {
 
@@ -178,200 +180,171 @@ constexpr ctl_argument directory_place[] = {
 
 // ---- the table -------------------------------------------------------------
 
-constexpr ctl_command changing(ctl_command x) {
-  x.changes = true;
-  return x;
+/// For commands whose `invalid` errors are errors in a file.
+constexpr ctl_command checks_file(ctl_command command) {
+  command.exit_if_invalid = server::exit_configuration;
+  return command;
 }
-
-/// With `--all-nodes`.
-constexpr ctl_command spread(ctl_spread how, ctl_command x) {
-  x.spread = how;
-  return x;
-}
-
-/// Answers for the cluster in any case: nobody knows on which node a client is.
-constexpr ctl_command everywhere(ctl_spread how, ctl_command x) {
-  x.spread = how;
-  x.everywhere = true;
-  return x;
-}
-
-using enum ctl_spread;
 
 constexpr ctl_command commands[] = {
-  spread(objects, {"status",
-                   "Whether the broker is well, and how much it holds",
-                   {},
-                   status,
-                   print_status}),
-  spread(same,
-         {"cluster status",
-          "Which nodes are there, who leads the shards, and what is wrong",
-          {},
-          cluster_status,
-          print_cluster_status}),
-  changing({"cluster join", "Let a new node join, which then gets all data",
-            join_places, cluster_join, print_cluster_change}),
-  changing({"cluster remove",
-            "Take a node out for good, whether it runs or is lost", node_place,
-            cluster_remove, print_cluster_change, nullptr, see_to_end}),
-  changing({"cluster transfer",
-            "Have other nodes lead the shards of a node, before it is stopped",
-            transfer_places, cluster_transfer, print_cluster_change, nullptr,
-            see_to_end}),
-  everywhere(lists, {"clients list", "List the clients that are connected",
-                     list_clients, clients_list, print_clients}),
-  everywhere(finds, {"clients show",
-                     "Show a client, connected or not, and its subscriptions",
-                     client_place, clients_show, print_client}),
-  everywhere(
-    finds, changing({"clients kick", "Disconnect a client and keep its session",
-                     client_place, clients_kick, print_disconnected})),
-  everywhere(finds, changing({"clients disconnect",
-                              "Disconnect a client; --discard ends its session",
-                              disconnect_client, clients_disconnect,
-                              print_disconnected})),
-  everywhere(
-    finds,
-    changing({"clients subscribe", "Subscribe for a client that is connected",
-              subscribe_client, clients_subscribe, print_subscribed})),
-  everywhere(
-    finds,
-    changing({"clients unsubscribe", "End a subscription of a client",
-              unsubscribe_client, clients_unsubscribe, print_subscribed})),
-  everywhere(lists, {"subscriptions",
-                     "List subscriptions, also of clients that are away",
-                     list_subscriptions, subscriptions, print_subscriptions}),
-  everywhere(lists,
-             {"topics", "List topic filters and how many subscribers each has",
-              list_topics, topics, print_topics}),
-  spread(same, {"retained list", "List retained messages", list_retained,
-                retained_list, print_retained_list}),
-  spread(same, {"retained show", "Show a retained message and its payload",
-                topic_place, retained_show, print_retained}),
-  changing({"retained delete", "Remove a retained message", topic_place,
-            retained_delete, print_retained_deleted}),
-  changing({"publish", "Publish a message and wait until it is accepted",
-            publish_message, publish, print_published, prepare_publish}),
-  spread(same, {"ban list", "List the bans that are in force", list_bans,
-                ban_list, print_bans}),
-  changing({"ban add", "Ban clients; those that are connected are dropped",
-            add_ban, ban_add, print_banned}),
-  changing(
-    {"ban delete", "Lift a ban", delete_ban, ban_delete, print_unbanned}),
-  changing({"ban import", "Add all bans of a file, or none if it has a mistake",
-            bans_place, ban_import, print_imported_bans, prepare_ban_import}),
-  changing({"ban unlock",
-            "Let an address or a user log in again after too many wrong "
-            "passwords (login.locked in the log)",
-            unlock_places, ban_unlock, print_unlocked}),
-  spread(rows, {"listeners list",
-                "List the listeners and how many clients each has",
-                {},
-                listeners_list,
-                print_listeners}),
-  changing({"listeners start", "Open a listener that was stopped",
-            listener_place, listeners_start, print_listener}),
-  changing({"listeners stop", "Close a listener and end its connections",
-            listener_place, listeners_stop, print_listener}),
-  spread(rows, {"metrics", "Show all counters and gauges", filter_option,
-                metrics, print_metrics}),
-  spread(objects,
-         changing({"reload",
-                   "Read configuration, users, rules and certificates again",
-                   {},
-                   reload,
-                   print_reload})),
-  {"config diff", "Show what a configuration file would change", file_place,
-   config_diff, print_diff, prepare_diff},
-  spread(objects,
-         changing({"log level",
-                   "Show the level of the log, or set it until the next reload",
-                   level_place, log_level, print_log_level})),
-  spread(objects, {"log reopen",
-                   "Go on in a new file after log.file was renamed",
-                   {},
-                   log_reopen,
-                   print_log_reopened}),
+  {"status",
+   "Show whether the broker is running, and how much it holds",
+   {},
+   runs<ops::node_status>,
+   print_status},
+  {"cluster status",
+   "Show the nodes, the leaders of the shards, and any problems",
+   {},
+   runs<ops::cluster_status>,
+   print_cluster_status},
+  {"cluster join", "Let a new node join, which then gets all data", join_places,
+   runs<ops::join_node>, print_cluster_change},
+  {"cluster remove", "Remove a node permanently, whether it runs or is lost",
+   node_place, runs<ops::remove_node>, print_cluster_change, nullptr,
+   see_to_end},
+  {"cluster transfer",
+   "Have other nodes lead the shards of a node, before it is stopped",
+   transfer_places, runs<ops::transfer_leadership>, print_cluster_change,
+   nullptr, see_to_end},
+  {"clients list", "List the clients that are connected", list_clients,
+   runs<ops::list_clients>, print_clients},
+  {"clients show", "Show a client, connected or not, and its subscriptions",
+   client_place, runs<ops::show_client>, print_client},
+  {"clients kick", "Disconnect a client and keep its session", client_place,
+   runs<ops::kick_client>, print_disconnected},
+  {"clients disconnect", "Disconnect a client; --discard ends its session",
+   disconnect_client, runs<ops::disconnect_client>, print_disconnected},
+  {"clients subscribe", "Subscribe on behalf of a connected client",
+   subscribe_client, runs<ops::subscribe_client>, print_subscribed},
+  {"clients unsubscribe", "End a subscription of a client", unsubscribe_client,
+   runs<ops::unsubscribe_client>, print_subscribed},
+  {"subscriptions", "List subscriptions, including those of offline clients",
+   list_subscriptions, runs<ops::list_subscriptions>, print_subscriptions},
+  {"topics", "List topic filters and how many subscribers each has",
+   list_topics, runs<ops::list_topics>, print_topics},
+  {"retained list", "List retained messages", list_retained,
+   runs<ops::list_retained>, print_retained_list},
+  {"retained show", "Show a retained message and its payload", topic_place,
+   runs<ops::show_retained>, print_retained},
+  {"retained delete", "Remove a retained message", topic_place,
+   runs<ops::delete_retained>, print_retained_deleted},
+  {"publish", "Publish a message and wait until it is accepted",
+   publish_message, runs<ops::publish_message>, print_published,
+   prepare_publish},
+  {"ban list", "List the bans that are in force", list_bans,
+   runs<ops::list_bans>, print_bans},
+  {"ban add", "Ban clients, and disconnect those that are connected", add_ban,
+   reads<read_ban>, print_banned},
+  {"ban delete", "Lift a ban", delete_ban, runs<ops::delete_ban>,
+   print_unbanned},
+  checks_file({"ban import",
+               "Add all bans of a file, or none if it has an error", bans_place,
+               runs<ops::import_bans>, print_imported_bans,
+               prepare_ban_import}),
+  {"ban unlock",
+   "Let an address or a user log in again after too many wrong "
+   "passwords (login.locked in the log)",
+   unlock_places, runs<ops::unlock_address>, print_unlocked},
+  {"listeners list",
+   "List the listeners and how many clients each has",
+   {},
+   runs<ops::list_listeners>,
+   print_listeners},
+  {"listeners start", "Open a listener that was stopped", listener_place,
+   runs<ops::start_listener>, print_listener},
+  {"listeners stop", "Close a listener and end its connections", listener_place,
+   runs<ops::stop_listener>, print_listener},
+  {"metrics", "Show all counters and gauges", filter_option,
+   runs<ops::list_metrics>, print_metrics},
+  checks_file({"reload",
+               "Read configuration, users, rules and certificates again",
+               {},
+               runs<ops::reload_settings>,
+               print_reload}),
+  checks_file({"config diff", "Show what a configuration file would change",
+               file_place, runs<ops::diff_settings>, print_diff, prepare_diff}),
+  {"log level", "Show the level of the log, or set it until the next reload",
+   level_place, runs<ops::set_log_level>, print_log_level},
+  {"log reopen",
+   "Reopen log.file after it was renamed",
+   {},
+   runs<ops::reopen_log>,
+   print_log_reopened},
   {"top", "Show the busiest clients and topics, every two seconds", top_options,
-   top, print_top, nullptr, watch_top},
-  spread(rows, {"hops",
-                "Show how long messages take from hop to hop",
-                {},
-                hops,
-                print_hops}),
-  spread(rows, {"slow",
-                "List the slowest subscribers of late (slow_subs.enable)",
-                {},
-                slow,
-                print_slow}),
-  spread(rows, {"rules list",
-                "Show how rules, actions, sources and connectors are doing",
-                {},
-                rules_list,
-                print_rules}),
-  spread(objects,
-         changing({"rules reset", "Set the counters of one of them to 0",
-                   rules_reset_places, rules_reset, print_rules_reset})),
-  spread(rows, {"alarms", "List what is wrong with the broker now",
-                alarms_arguments, alarms, print_alarms}),
-  changing({"trace start",
-            "Write what a client does, or what becomes of messages, to a file",
-            trace_start_arguments, trace_start, print_trace_started}),
-  changing({"trace stop", "End a trace and keep its file", trace_place,
-            trace_stop, print_trace_stopped}),
-  spread(rows, {"trace list",
-                "List the traces and their files",
-                {},
-                trace_list,
-                print_traces}),
+   runs<ops::show_top>, print_top, nullptr, watch_top},
+  {"hops",
+   "Show how long messages take from hop to hop",
+   {},
+   runs<ops::list_hops>,
+   print_hops},
+  {"slow",
+   "List the recently slowest subscribers (slow_subs.enable)",
+   {},
+   runs<ops::list_slow_subscribers>,
+   print_slow},
+  {"rules list",
+   "Show the status of rules, actions, sources and connectors",
+   {},
+   runs<ops::list_rules>,
+   print_rules},
+  {"rules reset", "Reset the counters of a rule, an action or a source",
+   rules_reset_places, runs<ops::reset_rule_metrics>, print_rules_reset},
+  {"alarms", "List the active alarms", alarms_arguments, runs<ops::list_alarms>,
+   print_alarms},
+  {"trace start", "Record the events of a client, a topic or a rule in a file",
+   trace_start_arguments, reads<read_trace>, print_trace_started},
+  {"trace stop", "End a trace and keep its file", trace_place,
+   runs<ops::stop_trace>, print_trace_stopped},
+  {"trace list",
+   "List the traces and their files",
+   {},
+   runs<ops::list_traces>,
+   print_traces},
   {"trace show", "Print the lines of a trace, a JSON object each",
-   trace_show_arguments, trace_show, print_trace, nullptr, show_trace},
-  changing({"trace delete", "End a trace and delete its file", trace_place,
-            trace_delete, print_trace_deleted}),
+   trace_show_arguments, runs<ops::show_trace>, print_trace, nullptr,
+   show_trace},
+  {"trace delete", "End a trace and delete its file", trace_place,
+   runs<ops::delete_trace>, print_trace_deleted},
   {"backlog",
-   "List the sessions that most stored messages are kept for, as of the last "
+   "List the sessions with the most stored messages, as of the last "
    "sweep (storage.sweep_interval)",
    {},
-   backlog,
+   runs<ops::list_backlog>,
    print_backlog},
-  spread(same, {"groups list",
-                "List shared groups that messages are kept for",
-                {},
-                groups_list,
-                print_groups}),
-  changing({"groups create",
-            "Keep messages for a shared group that has no members yet",
-            group_places, groups_create, print_group}),
-  changing({"groups delete",
-            "Keep messages for a shared group only while it has members",
-            group_places, groups_delete, print_group}),
-  everywhere(
-    objects,
-    changing({"groups settle",
-              "Say what became of messages that were fetched over HTTP",
-              lease_places, groups_settle, print_settled})),
-  changing({"api-key create",
-            "Make a key for the HTTP API; prints key:secret, this once",
-            api_key_places, api_key_create, print_created_api_key}),
-  spread(same, {"api-key list",
-                "List the keys of the HTTP API",
-                {},
-                api_key_list,
-                print_api_keys}),
-  changing({"api-key delete", "Refuse a key from now on", api_key_place,
-            api_key_delete, print_deleted_api_key}),
-  changing({"user create", "Let somebody log in to the dashboard", user_places,
-            user_create, print_created_user, prepare_user}),
-  spread(same, {"user list",
-                "List who may log in to the dashboard",
-                {},
-                user_list,
-                print_users}),
-  changing({"user delete", "Log somebody out of the dashboard for good",
-            user_place, user_delete, print_deleted_user}),
-  changing({"backup", "Copy the data of the running broker to a directory",
-            directory_place, backup, print_backup, nullptr, nullptr, true}),
+  {"groups list",
+   "List shared groups that messages are kept for",
+   {},
+   runs<ops::list_groups>,
+   print_groups},
+  {"groups create", "Keep messages for a shared group that has no members yet",
+   group_places, runs<ops::declare_group>, print_group},
+  {"groups delete",
+   "Keep messages for a shared group only while it has members", group_places,
+   runs<ops::undeclare_group>, print_group},
+  {"groups settle",
+   "Acknowledge, return or extend messages that were fetched over HTTP",
+   lease_places, reads<read_settlement>, print_settled},
+  {"api-key create",
+   "Create a key for the HTTP API and print key:secret, only this once",
+   api_key_places, runs<ops::create_key>, print_created_api_key},
+  {"api-key list",
+   "List the keys of the HTTP API",
+   {},
+   runs<ops::list_keys>,
+   print_api_keys},
+  {"api-key delete", "Delete a key of the HTTP API", api_key_place,
+   runs<ops::delete_key>, print_deleted_api_key},
+  {"user create", "Create a user of the dashboard", user_places,
+   runs<ops::create_user>, print_created_user, prepare_user},
+  {"user list",
+   "List the users of the dashboard",
+   {},
+   runs<ops::list_users>,
+   print_users},
+  {"user delete", "Delete a user of the dashboard and end their logins",
+   user_place, runs<ops::delete_user>, print_deleted_user},
+  {"backup", "Copy the data of the running broker to a directory",
+   directory_place, runs<ops::back_up>, print_backup},
 };
 
 constexpr ctl_group groups[] = {
@@ -389,89 +362,10 @@ constexpr ctl_group groups[] = {
   {"trace", "Follow clients, addresses and topics in files"},
 };
 
-bool is_required(const ctl_argument& x) {
-  return !x.name.starts_with("--") && !x.name.starts_with("[");
-}
-
 } // namespace
 
 std::span<const ctl_command> ctl_commands() { return commands; }
 
 std::span<const ctl_group> ctl_groups() { return groups; }
-
-std::variant<ctl_request, ctl_failure> read_ctl(std::string_view request,
-                                                const std::string& by) {
-  boost::system::error_code error;
-  const auto parsed = json::parse(request, error);
-  if (error || !parsed.is_object())
-    return ctl_failure{server::exit_usage, "the request is no JSON object"};
-  const auto& asked = parsed.get_object();
-  const auto name = server::text_in(asked, "command");
-  const auto* found =
-    std::find_if(std::begin(commands), std::end(commands),
-                 [&](const ctl_command& x) { return x.name == name; });
-  if (found == std::end(commands))
-    return ctl_failure{server::exit_usage, "the broker knows no command \""
-                                             + server::printable(name)
-                                             + "\": is it of another version?"};
-  json::object with;
-  if (const auto* x = asked.if_contains("with"); x != nullptr && x->is_object())
-    with = x->get_object();
-  for (const auto& x : found->arguments)
-    if (is_required(x) && server::text_in(with, x.key).empty())
-      return ctl_failure{server::exit_usage,
-                         std::string{x.name} + " is missing"};
-  with["by"] = by;
-  return ctl_request{found, std::move(with), server::text_in(asked, "node"),
-                     !server::text_in(asked, "all_nodes").empty()};
-}
-
-std::string account_of(const ctl_request& asked, const ctl_answer& answer) {
-  const auto& what = *asked.command;
-  if (!what.changes)
-    return {};
-  constexpr std::size_t longest = 256;
-  std::string said;
-  for (const auto& x : what.arguments) {
-    if (!asked.with.contains(x.key) || x.as == ctl_argument::kind::content)
-      continue;
-    if (x.name.starts_with("--"))
-      said += ' ' + std::string{x.name};
-    if (x.as != flag)
-      said += ' '
-              + server::one_word(
-                server::shortened(server::text_in(asked.with, x.key), longest));
-  }
-  // What may be left out, such as the level of the log, is what it changes.
-  if (said.empty() && !what.arguments.empty())
-    return {};
-  auto text =
-    server::text_in(asked.with, "by") + ": " + std::string{what.name} + said;
-  if (const auto* why = std::get_if<ctl_failure>(&answer))
-    text += "; it failed: " + server::shortened(why->text, longest);
-  return text;
-}
-
-std::string ctl_reply(ctl_answer&& answer) {
-  json::object made;
-  if (const auto* why = std::get_if<ctl_failure>(&answer))
-    made["error"] = {{"code", static_cast<int>(why->code)},
-                     {"text", why->text}};
-  else
-    made["answer"] = std::move(std::get<json::value>(answer));
-  return json::serialize(made);
-}
-
-int tell_failure(const ctl_failure& why) {
-  // Problems stand on lines of their own.
-  std::string text = "troupe: ";
-  for (std::string_view rest = why.text; !rest.empty();) {
-    const auto end = std::min(rest.find('\n'), rest.size());
-    text += server::printable(rest.substr(0, end)) + '\n';
-    rest.remove_prefix(std::min(end + 1, rest.size()));
-  }
-  std::fputs(text.c_str(), stderr);
-  return why.code;
-}
 
 } // namespace troupe::admin

@@ -1,6 +1,7 @@
 #pragma once
 // The table of all commands of `troupe ctl`.
 
+#include "admin/operations/operation.hpp"
 #include "server/process/exit_codes.hpp"
 
 #include <boost/json.hpp>
@@ -12,17 +13,7 @@
 #include <string_view>
 #include <variant>
 
-namespace troupe::actors {
-class node;
-} // namespace troupe::actors
-
-namespace troupe::server {
-class broker;
-} // namespace troupe::server
-
 namespace troupe::admin {
-
-class admin_service;
 
 /// Why there is no answer.
 struct ctl_failure {
@@ -47,33 +38,47 @@ struct ctl_argument {
   kind as = kind::text; ///< a flag is "true" or missing
 };
 
-/// Answers a command in the broker. `with` has strings only: arguments, and
-/// `by`, the user who asks. Places are there, others may be missing.
-///
-/// A question waits for reactors, shards or the disk, on a thread of its own;
-/// an action does not wait for long and is on the control thread.
-using ctl_question = ctl_answer (*)(actors::node& of,
-                                    const boost::json::object& with);
-using ctl_action = ctl_answer (*)(server::broker& of,
-                                  const boost::json::object& with);
-/// An action that also needs the HTTP service or the keys of the API.
-using ctl_admin_action = ctl_answer (*)(admin_service& service,
-                                        const boost::json::object& with);
-using ctl_handler = std::variant<ctl_question, ctl_action, ctl_admin_action>;
+/// Translates the arguments of a command into its operation, in the broker.
+/// `with` has strings only. Required arguments are there, others may be
+/// missing.
+struct ctl_handler {
+  const operation_traits* traits;
+  base::result<operation> (*translate)(const boost::json::object& with);
+};
+
+/// The error for an argument that does not fit the type of its field.
+base::error invalid_argument(const boost::json::object& with,
+                             std::string_view key);
+
+/// Fills the fields of `Op` that are named like the keys of the arguments.
+template <class Op>
+base::result<Op> read_fields(const boost::json::object& with) {
+  Op request;
+  const auto decoded = field_codec::decode_fields(with, request);
+  if (!decoded.invalid.empty())
+    return invalid_argument(with, decoded.invalid);
+  return request;
+}
+
+template <auto Read>
+base::result<operation> translate_with(const boost::json::object& with) {
+  auto request = Read(with);
+  if (!request)
+    return request.error();
+  return operation{std::move(*request)};
+}
+
+/// The handler of a command whose arguments `Read` turns into an operation.
+template <auto Read>
+inline constexpr ctl_handler reads{
+  &std::remove_cvref_t<decltype(*Read(boost::json::object{}))>::traits,
+  &translate_with<Read>};
+/// The handler of a command whose arguments are the fields of `Op`.
+template <class Op>
+inline constexpr ctl_handler runs = reads<&read_fields<Op>>;
 
 /// Sends the command with these arguments, in `troupe ctl`.
 using ctl_exchange = std::function<ctl_answer(const boost::json::object& with)>;
-
-/// What a command is in a cluster. Any of them can be asked of one node.
-enum class ctl_spread : std::uint8_t {
-  one,     ///< about one node
-  same,    ///< each node has the whole answer
-  lists,   ///< of `list_answer`: rows of all nodes are one list
-  rows,    ///< an array for each node
-  objects, ///< an object for each
-  finds,   ///< one node has what it is about, or none: others are asked with
-           ///< `live`, for what is connected there, and then this one
-};
 
 /// One command. `answer` runs in the broker, the others in `troupe ctl`.
 struct ctl_command {
@@ -89,11 +94,10 @@ struct ctl_command {
   /// @returns the exit code; a failure is told already
   int (*converse)(const ctl_exchange& ask, const boost::json::object& with,
                   bool as_json) = nullptr;
-  /// The answer may take any time.
-  bool takes_long = false;
-  bool changes = false; ///< the broker, so that the log names the user
-  ctl_spread spread = ctl_spread::one;
-  bool everywhere = false; ///< asks all nodes though nobody has said so
+  /// The exit code for `error_kind::invalid` from the operation.
+  server::exit_code exit_if_invalid = server::exit_usage;
+
+  const operation_traits& info() const { return *answer.traits; }
 };
 
 /// Every command, in the order of the help. A new one is a row here.
@@ -113,12 +117,13 @@ struct ctl_request {
   std::string node{};     ///< the one that is asked; empty: not said
   bool all_nodes = false; ///< all are
 };
-/// @param by  the user who asks
-std::variant<ctl_request, ctl_failure> read_ctl(std::string_view request,
-                                                const std::string& by);
+std::variant<ctl_request, ctl_failure> read_ctl(std::string_view request);
 
-/// For the log: the user, the command and its result; empty for a question.
-std::string account_of(const ctl_request& asked, const ctl_answer& answer);
+/// Checks the arguments of a request, and returns its operation.
+base::result<operation> operation_of(const ctl_request& asked);
+
+ctl_failure to_failure(const base::error& error,
+                       server::exit_code exit_if_invalid = server::exit_usage);
 
 /// `{"answer":…}` or `{"error":{"code":1,"text":"…"}}`, the code being that of
 /// the process `troupe ctl`.

@@ -1,6 +1,5 @@
 #include "admin/ctl/ctl_hops.hpp"
 
-#include "actors/node.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"
 
@@ -9,26 +8,6 @@
 namespace troupe::admin {
 
 namespace json = boost::json;
-
-ctl_answer hops(actors::node& of, const json::object&) {
-  const auto all = of.hops();
-  json::array rows;
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    const auto& x = all.at(i);
-    const auto us = [&](double part) { return x.percentile(part).count(); };
-    rows.push_back(json::object{
-      {"hop", actors::hop_names.at(i)},
-      {"count", x.count()},
-      {"mean_us", x.count() == 0
-                    ? 0
-                    : static_cast<std::uint64_t>(x.sum().count()) / x.count()},
-      {"p50_us", us(0.5)},
-      {"p99_us", us(0.99)},
-      {"p999_us", us(0.999)},
-      {"max_us", us(1)}});
-  }
-  return rows;
-}
 
 std::string print_hops(const json::value& answer) {
   server::table rows(
@@ -44,19 +23,6 @@ std::string print_hops(const json::value& answer) {
               ms("max_us")});
   }
   return rows.text();
-}
-
-ctl_answer slow(actors::node& of, const json::object&) {
-  if (!of.slow_subs().enable)
-    return ctl_failure{server::exit_failure,
-                       "slow subscribers are not recorded: set "
-                       "slow_subs.enable = true and reload"};
-  json::array rows;
-  for (const auto& x : of.slow_subscribers())
-    rows.push_back(json::object{{"clientid", x.client_id},
-                                {"topic", x.topic},
-                                {"timespan", x.took.count()}});
-  return rows;
 }
 
 std::string print_slow(const json::value& answer) {

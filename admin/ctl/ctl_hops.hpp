@@ -5,9 +5,7 @@
 
 namespace troupe::admin {
 
-ctl_answer hops(actors::node& of, const boost::json::object& with);
 std::string print_hops(const boost::json::value& answer);
-ctl_answer slow(actors::node& of, const boost::json::object& with);
 std::string print_slow(const boost::json::value& answer);
 
 } // namespace troupe::admin

@@ -10,9 +10,7 @@ inline constexpr ctl_argument rules_reset_places[] = {
   {"ID", "id", "As rules list shows it"},
 };
 
-ctl_answer rules_list(server::broker& of, const boost::json::object& with);
 std::string print_rules(const boost::json::value& answer);
-ctl_answer rules_reset(server::broker& of, const boost::json::object& with);
 std::string print_rules_reset(const boost::json::value& answer);
 
 } // namespace troupe::admin

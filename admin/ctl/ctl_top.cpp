@@ -1,14 +1,11 @@
 #include "admin/ctl/ctl_top.hpp"
 
-#include "actors/operations/operations.hpp"
-#include "admin/ctl/ctl_lists.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"
 
 #include <fmt/format.h>
 
-#include <cmath>
 #include <csignal>
 #include <cstdio>
 #include <poll.h>
@@ -20,56 +17,6 @@
 namespace troupe::admin {
 
 namespace json = boost::json;
-
-namespace {
-
-constexpr std::size_t default_rows = 10;
-constexpr std::size_t most_rows = 1'000;
-
-/// One digit behind the point.
-json::value rate_of(double x) {
-  return server::number_of(std::round(x * 10) / 10);
-}
-
-json::array
-busy_client_rows(const std::vector<actors::operations::busy_client>& all) {
-  json::array rows;
-  for (const auto& x : all)
-    rows.push_back(json::object{{"clientid", x.client_id},
-                                {"listener", x.listener},
-                                {"messages_per_second", rate_of(x.messages)},
-                                {"bytes_per_second", rate_of(x.bytes)},
-                                {"mqueue_len", x.queued},
-                                {"blocked_ms", x.blocked_for.count()}});
-  return rows;
-}
-
-} // namespace
-
-ctl_answer top(actors::node& of, const json::object& with) {
-  auto asked = with;
-  if (!asked.contains("limit"))
-    asked["limit"] = std::to_string(default_rows);
-  std::size_t limit = 0;
-  if (auto wrong = read_limit(asked, limit))
-    return *wrong;
-  const auto x = actors::operations(of).look(std::min(limit, most_rows));
-  json::array topics;
-  for (const auto& one : x.topics)
-    topics.push_back(
-      json::object{{"topic", one.name},
-                   {"messages_per_second", rate_of(one.messages)},
-                   {"bytes_per_second", rate_of(one.bytes)}});
-  return json::object{{"interval_ms", x.over.count()},
-                      {"clients_by_messages", busy_client_rows(x.busiest)},
-                      {"clients_by_bytes", busy_client_rows(x.largest)},
-                      {"longest_queues", busy_client_rows(x.longest)},
-                      {"slowest_subscribers", busy_client_rows(x.slowest)},
-                      {"topics", std::move(topics)},
-                      {"topics_are_lower_bounds", x.topics_are_lower_bounds}};
-}
-
-// ---- for people ------------------------------------------------------------
 
 namespace {
 

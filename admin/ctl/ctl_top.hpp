@@ -5,8 +5,6 @@
 
 namespace troupe::admin {
 
-/// Rates since the question before it, if that is not long ago.
-ctl_answer top(actors::node& of, const boost::json::object& with);
 std::string print_top(const boost::json::value& answer);
 /// Asks again and again, until the user ends it.
 int watch_top(const ctl_exchange& ask, const boost::json::object& with,

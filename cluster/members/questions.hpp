@@ -19,7 +19,8 @@ struct question_limits {
   std::size_t question_max = std::size_t{1} << 20; ///< bytes
   std::size_t answer_max = std::size_t{8} << 20;   ///< bytes
   /// Questions of one node that are being answered here; more are refused.
-  std::size_t at_once = 16;
+  /// It exceeds the number of threads with which a node asks.
+  std::size_t at_once = 256;
 };
 
 struct node_answer {

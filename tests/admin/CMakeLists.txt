@@ -1,8 +1,9 @@
 troupe_test_program(admin TIER quick LABELS admin DEPENDS troupe::admin)
-troupe_suites(admin api_test.cpp ctl_nodes_test.cpp pages_test.cpp)
+troupe_suites(admin api_test.cpp node_replies_test.cpp operations_test.cpp
+  pages_test.cpp)
 
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_accounts api_consumers
-  api_devices api_people api_publish api_reading api_settings api_trace ctl_commands ctl
+  api_cost api_devices api_people api_publish api_reading api_settings api_trace ctl_commands ctl
   http https)
 troupe_test(admin_api_server TIER standard LABELS admin
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/api_test.py)

@@ -1,5 +1,6 @@
 // What operators are told of a cluster.
 #include "admin/ctl/ctl_cluster.hpp"
+#include "admin/operations/cluster_nodes.hpp"
 #include "server/monitoring/cluster_rules.hpp"
 #include "tests/cluster/members/view_support.hpp"
 
@@ -33,7 +34,8 @@ BOOST_AUTO_TEST_CASE(a_cluster_that_is_well_has_no_faults) {
   x.pass();
   BOOST_TEST(faults(x.view()).empty());
   BOOST_TEST(brokers_of(x.view()) == "a,b,c");
-  const auto text = print_cluster_status(describe(x.view(), x.wall, 2s));
+  const auto text =
+    print_cluster_status(troupe::admin::ops::describe(x.view(), x.wall, 2s));
   BOOST_TEST(text.starts_with("3 of 3 nodes; every shard has a leader and a "
                               "majority\n\n"),
              text);
@@ -47,7 +49,8 @@ BOOST_AUTO_TEST_CASE(a_missing_node_is_named_with_what_to_do) {
   std::replace(x.leaders.begin(), x.leaders.end(), 3, 1);
   x.pass();
   BOOST_TEST(faults(x.view()) == "node_missing:c ");
-  const auto text = print_cluster_status(describe(x.view(), x.wall, 2s));
+  const auto text =
+    print_cluster_status(troupe::admin::ops::describe(x.view(), x.wall, 2s));
   BOOST_TEST(text.starts_with("2 of 3 nodes; every shard has a leader and a "
                               "majority\n! node 3 \"c\" is missing"),
              text);

@@ -4,6 +4,7 @@
 A folder may include itself and the folders in the rows below its own. `config`
 is for the folders that assemble the program: all others receive a struct of options.
 Within a folder, the subfolders of LAYERS may include only those listed before them.
+The API and ctl share only the operations, and include neither each other nor their owner.
 """
 
 import pathlib
@@ -21,6 +22,9 @@ ROWS = [["cli"],
 ROW_OF = {folder: number for number, row in enumerate(ROWS) for folder in row}
 WITH_CONFIG = ["cli", "admin", "server"]
 LAYERS = {"cluster": ["links", "raft", "members"], "rules": ["sql", "connectors", "sinks"]}
+# What a subfolder of admin/ may include of admin/, besides itself.
+ADMIN_PARTS = {"http": [], "operations": [], "ctl": ["operations", "http"],
+               "api": ["operations", "http"]}
 NOT_THE_PROGRAM = {"tests", "bench", "build", "packaging"}
 SUFFIXES = {".hpp", ".cpp", ".h", ".c"}
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')
@@ -38,6 +42,8 @@ def problem_with(path: tuple[str, ...], included: str) -> str | None:
         layers, own, other = LAYERS.get(folder, []), path[1], rest.split("/")[0]
         if own in layers and other in layers[layers.index(own) + 1:]:
             return f"reaches upwards, from {folder}/{own}/ to {folder}/{other}/"
+        if folder == "admin" and own in ADMIN_PARTS and other not in [own, *ADMIN_PARTS[own]]:
+            return f"reaches admin/{other}, which admin/{own}/ may not use"
     elif target == "config" and folder not in WITH_CONFIG:
         return f"reaches config/, which is for {', '.join(WITH_CONFIG)} alone"
     elif ROW_OF[target] < ROW_OF[folder]:

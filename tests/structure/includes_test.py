@@ -65,6 +65,17 @@ class Includes(unittest.TestCase):
         self.assertEqual(1, len(wrong))
         self.assertIn("upwards, from rules/sql/ to rules/sinks/", wrong[0])
 
+    def test_keeps_the_api_and_ctl_apart_and_above_the_operations(self):
+        wrong = self.problems(
+            admin__api__calls__a='#include "admin/ctl/ctl_commands.hpp"\n'
+                                 '#include "admin/operations/clients.hpp"\n',
+            admin__ctl__a='#include "admin/api/api_server.hpp"\n'
+                          '#include "admin/admin_service.hpp"\n',
+            admin__operations__a='#include "admin/api/api_request.hpp"\n',
+            admin__owner='#include "admin/api/api_server.hpp"\n')
+        self.assertEqual(["admin/api/calls/a.hpp:1", "admin/ctl/a.hpp:1", "admin/ctl/a.hpp:2",
+                          "admin/operations/a.hpp:1"], [x.split(": ")[0] for x in wrong])
+
     def test_refuses_a_folder_that_is_in_no_row(self):
         (self.root / "misc").mkdir()
         (self.root / "misc" / "CMakeLists.txt").touch()

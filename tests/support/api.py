@@ -1,6 +1,7 @@
 """Asks the HTTP API of a broker, as programs written for EMQX do."""
 
 import base64
+import contextlib
 import http.client
 import json
 
@@ -75,3 +76,16 @@ def administrator(broker, name="tests"):
     made = broker.ctl("api-key", "create", name)
     assert made.returncode == 0, made.stderr
     return made.stdout.strip()
+
+
+def get_at_once(broker, key, path, callers):
+    """Sends one GET on each of many connections before it reads any answer.
+
+    @returns the statuses"""
+    with contextlib.ExitStack() as stack:
+        apis = [stack.enter_context(Api(broker, key)) for _ in range(callers)]
+        for api in apis:
+            api.connection.connect()
+        for api in apis:
+            api.connection.request("GET", "/api/v5" + path, headers=api.headers)
+        return [api.connection.getresponse().status for api in apis]

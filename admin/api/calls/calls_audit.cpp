@@ -2,6 +2,7 @@
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/operations/node_reports.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>
@@ -29,9 +30,9 @@ constexpr api_field change_fields[] = {
 constexpr api_field parameters[] = {page_parameter, limit_parameter};
 
 api_result list_changes(api_server& api, const api_request& request) {
-  const auto most = std::to_string(request.page() * request.limit() + 1);
+  const auto most = request.page() * request.limit() + 1;
   auto all =
-    ask_all(api, request, "metrics", {{"figures", "audit"}, {"latest", most}});
+    ask_all(api, request, ops::node_report{ops::report_kind::audit, most});
   std::stable_sort(all.rows.begin(), all.rows.end(),
                    [](const json::value& a, const json::value& b) {
                      return server::text_in(a.as_object(), "at")

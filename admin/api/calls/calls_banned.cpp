@@ -2,6 +2,8 @@
 
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/operations/bans.hpp"
+#include "admin/operations/errors.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
@@ -22,22 +24,22 @@ constexpr std::string_view kinds =
   "clientid|username|peerhost|peerhost_net|clientid_re|username_re";
 
 constexpr api_field ban_fields[] = {
-  text("as", "What it is about").one_of(kinds).must(),
+  text("as", "The kind of ban").one_of(kinds).must(),
   text("who", "Name, address, network or regular expression").must(),
-  text("by", "Who made it"),
-  text("reason", "For people"),
-  text("at", "Since when"),
-  text("until", "Until when, or infinity"),
-  text("username", "Only with this user name"),
-  text("peerhost", "Only from there"),
+  text("by", "The caller that created the ban"),
+  text("reason", "The reason for the ban"),
+  text("at", "When the ban began"),
+  text("until", "When the ban ends, or infinity"),
+  text("username", "The ban applies only to this user name"),
+  text("peerhost", "The ban applies only to this address"),
 };
 constexpr api_field new_fields[] = {
-  text("as", "What it is about").one_of(kinds).must(),
+  text("as", "The kind of ban").one_of(kinds).must(),
   text("who", "Name, address, network or regular expression").must(),
-  text("reason", "For people"),
+  text("reason", "The reason for the ban"),
   any("until", "When it ends: RFC 3339, seconds since 1970 or infinity"),
-  text("by", "Passed over: who asks is noted").outdated(),
-  any("at", "Passed over: it is in force at once").outdated(),
+  text("by", "Ignored; the caller is recorded instead").outdated(),
+  any("at", "Ignored; the ban begins at once").outdated(),
 };
 constexpr api_field new_ban = object(new_fields);
 constexpr api_field parameters[] = {
@@ -72,41 +74,41 @@ bool passes(const json::object& x, const api_request& request) {
   return fits || !asked;
 }
 
-ctl_answer all_bans(api_server& api, const api_request& request) {
-  return api.ask(request, "ban list", {{"limit", "1000000"}});
+operation_result all_bans(api_server& api, const api_request& request) {
+  return api.run(request, ops::list_bans{list_rows_max});
 }
 
 api_result list_bans(api_server& api, const api_request& request) {
   auto said = all_bans(api, request);
-  if (std::holds_alternative<ctl_failure>(said))
-    return from_ctl(std::move(said));
+  if (!said)
+    return to_api(said.error());
   json::array rows;
-  for (auto& x : std::get<json::value>(said).at("data").as_array())
+  for (auto& x : said->at("data").as_array())
     if (passes(x.as_object(), request))
       rows.push_back(std::move(x));
   return api_page(std::move(rows), request);
 }
 
-/// As `troupe ctl` takes it.
-/// @returns nullopt: it is no time
-std::optional<std::string> end_of(const json::object& from) {
-  const auto text = server::text_in(from, "until");
-  if (text.empty() || text == "infinity" || base::read_time(text))
-    return text;
-  if (!from.at("until").is_int64() || from.at("until").get_int64() <= 0)
-    return std::nullopt;
-  const auto number = from.at("until").get_int64();
-  return base::print_time(number < 100'000'000'000 ? number * 1'000 : number);
+/// @returns milliseconds since 1970, or nullopt for a ban without an end.
+base::result<std::optional<std::int64_t>> end_of(const json::object& body) {
+  const auto text = server::text_in(body, "until");
+  if (text.empty() || text == "infinity")
+    return std::optional<std::int64_t>{};
+  if (const auto time = base::read_time(text))
+    return std::optional<std::int64_t>{*time};
+  const auto* number = body.at("until").if_int64();
+  constexpr std::int64_t year_10000_ms = 253'402'300'800'000;
+  if (number == nullptr || *number <= 0 || *number >= year_10000_ms)
+    return ops::invalid("until has to be a time such as 2027-07-01T12:00:00Z, "
+                        "seconds since 1970 or infinity");
+  return std::optional{*number < 100'000'000'000 ? *number * 1'000 : *number};
 }
 
 api_result add_ban(api_server& api, const api_request& request) {
   const auto& body = request.body.as_object();
   const auto until = end_of(body);
   if (!until)
-    return api_result::failure(400, "BAD_REQUEST",
-                               "until has to be a time such as "
-                               "2027-07-01T12:00:00Z, seconds since 1970 or "
-                               "infinity");
+    return to_api(until.error());
   const auto as = server::text_in(body, "as");
   const auto who = server::text_in(body, "who");
   const bool there = api.on_control([&](server::broker& of) {
@@ -120,40 +122,35 @@ api_result add_ban(api_server& api, const api_request& request) {
     return api_result::failure(400, "ALREADY_EXISTS",
                                as + ' ' + server::printable(who)
                                  + " is banned already: delete that ban first");
-  json::object with{{"as", as}, {"who", who}};
-  if (body.contains("reason"))
-    with["reason"] = server::text_in(body, "reason");
-  if (!until->empty())
-    with["until"] = *until;
-  return from_ctl(api.ask(request, "ban add", std::move(with)));
+  return to_api(api.run(
+    request, ops::add_ban{as, who, server::text_in(body, "reason"), *until}));
 }
 
 api_result delete_ban(api_server& api, const api_request& request) {
-  auto said = api.ask(
-    request, "ban delete",
-    {{"as", request.parameter("as")}, {"who", request.parameter("who")}});
-  if (std::holds_alternative<json::value>(said))
-    return api_result::nothing();
-  return from_ctl(std::move(said));
+  return no_content(
+    api.run(request, ops::delete_ban{request.parameter("as"),
+                                     request.parameter("who")}));
 }
 
 api_result delete_all(api_server& api, const api_request& request) {
-  auto said = all_bans(api, request);
-  if (std::holds_alternative<ctl_failure>(said))
-    return from_ctl(std::move(said));
-  for (const auto& one : std::get<json::value>(said).at("data").as_array())
-    if (auto done = api.ask(request, "ban delete",
-                            {{"as", one.at("as")}, {"who", one.at("who")}});
-        std::holds_alternative<ctl_failure>(done)
-        && std::get<ctl_failure>(done).code != server::exit_failure)
-      return from_ctl(std::move(done));
+  const auto bans = all_bans(api, request);
+  if (!bans)
+    return to_api(bans.error());
+  for (const auto& row : bans->at("data").as_array()) {
+    const auto& ban = row.as_object();
+    const auto deleted =
+      api.run(request, ops::delete_ban{server::text_in(ban, "as"),
+                                       server::text_in(ban, "who")});
+    if (!deleted && deleted.error().kind != base::error_kind::not_found)
+      return to_api(deleted.error());
+  }
   return api_result::nothing();
 }
 
 constexpr api_outcome page[] = {{200, "Bans", page_of(ban_fields)}};
 constexpr api_outcome added[] = {{200, "The ban", object(ban_fields)},
-                                 {400, "ALREADY_EXISTS: there is one"}};
-constexpr api_outcome deleted[] = {{204, "They may connect again"},
+                                 {400, "ALREADY_EXISTS: this ban exists"}};
+constexpr api_outcome deleted[] = {{204, "The ban was lifted"},
                                    {404, "There is no such ban"}};
 constexpr api_outcome deleted_all[] = {{204, "Nobody is banned any more"}};
 
@@ -167,7 +164,7 @@ constexpr api_call calls[] = {
    .outcomes = page},
   {.method = api_method::post,
    .path = "/banned",
-   .summary = "Ban clients; those that are connected are dropped",
+   .summary = "Ban clients, and disconnect those that are connected",
    .access = api_access::change,
    .answer = &add_ban,
    .outcomes = added,

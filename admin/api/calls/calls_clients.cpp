@@ -4,7 +4,9 @@
 #include "admin/api/api_time.hpp"
 #include "admin/api/caller_rate_limit.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/ctl/ctl_client_pages.hpp"
+#include "admin/operations/client_pages.hpp"
+#include "admin/operations/clients.hpp"
+#include "admin/operations/errors.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
@@ -47,52 +49,52 @@ constexpr api_field client_parameters[] = {
 
 constexpr api_field client_fields[] = {
   text("clientid", "Client Identifier").must(),
-  boolean("connected", "Whether it is there; else it has a session").must(),
+  boolean("connected",
+          "Whether the client is connected; if not, only its session exists")
+    .must(),
   text("username", "User name").or_null(),
   text("node", "Where it is connected"),
-  text("connected_at", "Since when"),
-  text("created_at", "Likewise"),
+  text("connected_at", "When the client connected"),
+  text("created_at", "The same as connected_at"),
   text("disconnected_at", "When it left; null if its session never expires")
     .or_null(),
-  text("listener", "That it came through"),
-  text("ip_address", "Where it came from"),
-  integer("port", "Likewise"),
-  integer("peerport", "Likewise"),
-  text("proto_name", "Of CONNECT"),
+  text("listener", "The listener that accepted the client"),
+  text("ip_address", "The client's address"),
+  integer("port", "The client's port"),
+  integer("peerport", "The same as port"),
+  text("proto_name", "The protocol name in CONNECT"),
   integer("proto_ver", "3: MQTT 3.1, 4: 3.1.1, 5: 5.0"),
   text("protocol", "Version of MQTT"),
   integer("keepalive", "Seconds"),
   boolean("clean_start", "As CONNECT had it"),
   integer("expiry_interval", "Of the session, in seconds"),
   boolean("is_persistent", "Whether the session outlasts its connection"),
-  boolean("durable", "Likewise"),
+  boolean("durable", "The same as is_persistent"),
   integer("expires_in", "Seconds until a session without client ends")
     .or_null(),
-  boolean("has_will", "Of a session without client"),
+  boolean("has_will", "Whether an offline session has a Will"),
   integer("connected_for", "Seconds"),
-  text("mountpoint", "Before its topics").or_null(),
-  boolean("is_superuser", "Whether access rules do not concern it"),
-  boolean("paced", "It sent more than it may, and waits"),
-  text("cert_common_name", "Of its certificate").or_null(),
-  text("cert_subject", "Of its certificate").or_null(),
-  text("tls_version", "Of its connection").or_null(),
-  text("tls_cipher", "Of its connection").or_null(),
+  text("mountpoint", "The prefix of the client's topics").or_null(),
+  boolean("is_superuser", "Whether the client bypasses the ACL"),
+  boolean("paced", "Whether a rate limit is delaying the client"),
+  text("cert_common_name", "The common name of the client's certificate")
+    .or_null(),
+  text("cert_subject", "The subject of the client's certificate").or_null(),
+  text("tls_version", "The TLS version of the connection").or_null(),
+  text("tls_cipher", "The TLS cipher of the connection").or_null(),
   integer("subscriptions_cnt", "Subscriptions"),
   integer("inflight_cnt", "Messages sent to it and not acknowledged"),
   integer("mqueue_len", "Messages that wait for it"),
-  boolean("mqueue_len_is_least", "There are more"),
+  boolean("mqueue_len_is_least",
+          "Whether more messages wait than mqueue_len has counted"),
   integer("awaiting_rel_cnt", "Messages of it at QoS 2 that wait for PUBREL"),
   integer("recv_msg", "Messages from it"),
   integer("send_msg", "Messages to it"),
   integer("recv_oct", "Bytes from it"),
   integer("send_oct", "Bytes to it"),
-  integer("blocked_ms", "For so long it has taken nothing"),
-  any("subscriptions", "Of one client: all of them"),
+  integer("blocked_ms", "For how long the client has not read from its socket"),
+  any("subscriptions", "The subscriptions; only when a single client is shown"),
 };
-
-json::array texts(const std::vector<std::string>& from) {
-  return json::array(from.begin(), from.end());
-}
 
 /// Seconds that a client connected at `moment` is there now.
 /// @returns nullopt: it is no time
@@ -103,34 +105,31 @@ std::optional<std::int64_t> age_at(const std::string& moment) {
   return (base::wall_ms() - *at) / 1'000;
 }
 
-/// What the nodes are asked.
-/// @returns what is wrong, or nothing.
-std::string query_of(const api_request& from, json::object& to) {
-  for (const auto name : {"clientid", "username"})
-    if (from.has(name))
-      to[name] = texts(from.all(name));
-  for (const auto name :
-       {"like_clientid", "like_username", "ip_address", "listener"})
-    if (from.has(name))
-      to[name] = from.parameter(name);
-  if (from.has("clean_start"))
-    to["clean_start"] = from.parameter("clean_start") == "true";
-  if (from.has("proto_ver"))
-    to["proto_ver"] = from.number("proto_ver", 0);
-  for (const auto& [name, key] :
-       {std::pair{"gte_connected_at", "connected_most"},
-        std::pair{"lte_connected_at", "connected_least"},
-        std::pair{"gte_created_at", "connected_most"},
-        std::pair{"lte_created_at", "connected_least"}})
-    if (from.has(name)) {
-      const auto age = age_at(from.parameter(name));
-      if (!age)
-        return std::string{name}
-               + " has to be a time such as 2026-07-01T12:00:00Z, or "
-                 "milliseconds since 1970";
-      to[key] = *age;
+base::result<ops::query_clients> query_of(const api_request& request) {
+  ops::query_clients query{.client_ids = request.all("clientid"),
+                           .user_names = request.all("username"),
+                           .like_client_id = request.parameter("like_clientid"),
+                           .like_user_name = request.parameter("like_username"),
+                           .address = request.parameter("ip_address"),
+                           .listener = request.parameter("listener")};
+  if (request.has("clean_start"))
+    query.clean_start = request.parameter("clean_start") == "true";
+  if (request.has("proto_ver"))
+    query.version = static_cast<int>(request.number("proto_ver", 0));
+  for (const auto& [name, age] :
+       {std::pair{"gte_connected_at", &query.connected_max_s},
+        std::pair{"lte_connected_at", &query.connected_min_s},
+        std::pair{"gte_created_at", &query.connected_max_s},
+        std::pair{"lte_created_at", &query.connected_min_s}})
+    if (request.has(name)) {
+      *age = age_at(request.parameter(name));
+      if (!*age)
+        return ops::invalid(
+          std::string{name}
+          + " has to be a time such as 2026-07-01T12:00:00Z, or "
+            "milliseconds since 1970");
     }
-  return {};
+  return query;
 }
 
 /// @param wanted  names with commas
@@ -150,7 +149,7 @@ json::object some_fields(const json::object& row, std::string_view wanted) {
 class gathered_clients {
 public:
   gathered_clients(api_server& api, const api_request& request,
-                   json::object&& query)
+                   ops::query_clients&& query)
     : api_(api),
       request_(request),
       query_(std::move(query)),
@@ -160,23 +159,20 @@ public:
   void add(const std::string& node, bool is_here, bool away) {
     if (!counts_ && more_)
       return; // nothing is missing
-    auto query = query_;
-    query["skip"] = skip_;
-    query["most"] = request_.limit() - rows_;
-    if (counts_)
-      query["count"] = true;
-    if (away)
-      query["away"] = true;
+    query_.skip = skip_;
+    query_.limit = request_.limit() - rows_;
+    query_.count = counts_;
+    query_.offline = away;
     if (is_here)
-      return note(clients_page(api_.node(), query,
-                               [this](const json::object& x) { take(x); }));
-    const auto said = api_.ask(request_, "clients list",
-                               {{"query", json::serialize(query)}}, node);
-    if (const auto* why = std::get_if<ctl_failure>(&said)) {
-      missing_.push_back(json::object{{"node", node}, {"reason", why->text}});
+      return note(
+        query_.stream(api_.node(), [this](const json::object& x) { take(x); }));
+    const auto said = api_.run_on(node, request_, query_);
+    if (!said) {
+      missing_.push_back(
+        json::object{{"node", node}, {"reason", said.error().message}});
       return;
     }
-    const auto& x = std::get<json::value>(said).as_object();
+    const auto& x = said->as_object();
     for (const auto& row : x.at("data").as_array())
       take(row.as_object());
     note(x);
@@ -219,7 +215,7 @@ private:
 
   api_server& api_;
   const api_request& request_;
-  json::object query_;
+  ops::query_clients query_;
   std::size_t skip_;
   bool counts_;
   json::serializer writer_;
@@ -232,9 +228,9 @@ private:
 
 std::optional<api_result> gather_clients(api_server& api,
                                          api_request& request) {
-  json::object query;
-  if (auto wrong = query_of(request, query); !wrong.empty())
-    return api_result::failure(400, "BAD_REQUEST", wrong);
+  auto query = query_of(request);
+  if (!query)
+    return to_api(query.error());
   const auto& wanted = request.parameter("node");
   const auto& state = request.parameter("conn_state");
   auto nodes = node_names(api);
@@ -243,7 +239,7 @@ std::optional<api_result> gather_clients(api_server& api,
   if (nodes.empty())
     return api_result::failure(400, "BAD_REQUEST",
                                "there is no node " + server::printable(wanted));
-  gathered_clients all(api, request, std::move(query));
+  gathered_clients all(api, request, std::move(*query));
   const auto& here = api.node().options().name;
   if (state.empty() || state == "connected")
     for (const auto& node : nodes)
@@ -287,51 +283,48 @@ void list_clients(api_server& api, api_request&& request,
 }
 
 api_result show_client(api_server& api, const api_request& request) {
-  return from_ctl(
-    api.ask(request, "clients show", {{"id", request.parameter("clientid")}}),
+  return to_api(
+    api.run(request, ops::show_client{request.parameter("clientid")}),
     no_client);
 }
 
 api_result open_messages(api_server& api, const api_request& request,
-                         std::string_view which) {
-  const auto& form = request.parameter("payload");
-  return from_ctl(
-    api.ask(request, "clients show",
-            {{"id", request.parameter("clientid")},
-             {"messages", which},
-             {"position", std::to_string(request.number("position", 0))},
-             {"limit", std::to_string(request.limit())},
-             {"payload", form.empty() ? "base64" : form},
-             {"max_payload_bytes",
-              std::to_string(request.number("max_payload_bytes", 1'048'576))}}),
-    no_client);
+                         bool in_flight) {
+  const auto& format = request.parameter("payload");
+  const ops::list_client_messages query{
+    .id = request.parameter("clientid"),
+    .in_flight = in_flight,
+    .position = request.number("position", 0),
+    .limit = request.limit(),
+    .format = format == "none"    ? ops::payload_format::none
+              : format == "plain" ? ops::payload_format::plain
+                                  : ops::payload_format::base64,
+    .payload_bytes_max = request.number("max_payload_bytes", 1'048'576)};
+  return to_api(api.run(request, query), no_client);
 }
 api_result queued_messages(api_server& api, const api_request& request) {
-  return open_messages(api, request, "mqueue_messages");
+  return open_messages(api, request, false);
 }
 api_result sent_messages(api_server& api, const api_request& request) {
-  return open_messages(api, request, "inflight_messages");
+  return open_messages(api, request, true);
 }
 
-ctl_answer end_client(api_server& api, const api_request& request,
-                      const std::string& id) {
-  return api.ask(request, "clients disconnect",
-                 {{"id", id}, {"discard", "true"}});
+operation_result end_client(api_server& api, const api_request& request,
+                            const std::string& id) {
+  return api.run(request, ops::disconnect_client{.id = id, .discard = true});
 }
 
 api_result kick_client(api_server& api, const api_request& request) {
-  auto said = end_client(api, request, request.parameter("clientid"));
-  if (std::holds_alternative<json::value>(said))
-    return api_result::nothing();
-  return from_ctl(std::move(said), no_client);
+  return no_content(end_client(api, request, request.parameter("clientid")),
+                    no_client);
 }
 
 api_result kick_clients(api_server& api, const api_request& request) {
   for (const auto& id : request.body.as_array())
-    if (auto said = end_client(api, request, std::string{id.as_string()});
-        !std::holds_alternative<json::value>(said)
-        && std::get<ctl_failure>(said).code != server::exit_failure)
-      return from_ctl(std::move(said));
+    if (const auto ended =
+          end_client(api, request, std::string{id.as_string()});
+        !ended && ended.error().kind != base::error_kind::not_found)
+      return to_api(ended.error());
   return api_result::nothing();
 }
 
@@ -346,12 +339,12 @@ constexpr api_field message_parameters[] = {
   integer("max_payload_bytes", "Of each payload").in(0, 1'048'576),
 };
 constexpr api_field message_fields[] = {
-  text("msgid", "Its place").must(),
+  text("msgid", "The position of the message in the list").must(),
   text("topic", "Topic name").must(),
   integer("qos", "As it goes to the client").must(),
   integer("publish_at", "Milliseconds since 1970").must(),
-  text("from_clientid", "Not kept with the message"),
-  text("from_username", "Not kept with the message"),
+  text("from_clientid", "Always empty, because it is not stored"),
+  text("from_username", "Always empty, because it is not stored"),
   text("payload", "In base64 where it is no text"),
 };
 constexpr api_field message_meta[] = {
@@ -365,7 +358,7 @@ constexpr api_field message_page[] = {
 constexpr api_outcome open_of_client[] = {
   {200, "Messages; of a client that is away the oldest 1000",
    object(message_page)},
-  {404, "Neither the client nor a session of it is there"}};
+  {404, "The client is not connected and has no session"}};
 
 constexpr api_outcome page[] = {
   {200, "Connected clients, then sessions whose client is away",
@@ -374,10 +367,12 @@ constexpr api_outcome page[] = {
         "Retry-After has the seconds to wait"}};
 constexpr api_outcome one[] = {
   {200, "The client", object(client_fields)},
-  {404, "Neither it nor a session of it is there"}};
+  {404, "The client is not connected and has no session"},
+  {503, "This node has no quorum, or a node that may have the client is "
+        "silent and not yet declared dead"}};
 constexpr api_outcome kicked[] = {
   {204, "It is not connected any more, and its session has ended"},
-  {404, "Neither it nor a session of it is there"}};
+  {404, "The client is not connected and has no session"}};
 constexpr api_outcome kicked_all[] = {
   {204, "None of them is connected or has a session any more"}};
 
@@ -417,7 +412,7 @@ constexpr api_call calls[] = {
    .outcomes = kicked},
   {.method = api_method::post,
    .path = "/clients/kickout/bulk",
-   .summary = "Likewise several",
+   .summary = "Disconnect several clients and end their sessions",
    .access = api_access::change,
    .answer = &kick_clients,
    .outcomes = kicked_all,

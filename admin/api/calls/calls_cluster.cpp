@@ -2,6 +2,7 @@
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/operations/cluster_nodes.hpp"
 #include "server/broker.hpp"
 #include "server/text/text.hpp"
 
@@ -20,9 +21,8 @@ api_result show_cluster(api_server& api, const api_request& request) {
   json::object made{{"name", "troupe"},
                     {"self", api.node().options().name},
                     {"nodes", json::array(names.begin(), names.end())}};
-  if (auto said = api.ask(request, "cluster status");
-      std::holds_alternative<json::value>(said))
-    made["status"] = std::move(std::get<json::value>(said));
+  if (auto said = api.run(request, ops::cluster_status{}))
+    made["status"] = std::move(*said);
   return json::value(std::move(made));
 }
 
@@ -34,12 +34,11 @@ api_result show_topology(api_server& api, const api_request&) {
   return json::value(std::move(all));
 }
 
-/// A change that the cluster refuses is a wrong request, not a missing thing.
-api_result from_change(ctl_answer&& said) {
-  if (auto* why = std::get_if<ctl_failure>(&said);
-      why != nullptr && why->code == server::exit_failure)
-    why->code = server::exit_usage;
-  return from_ctl(std::move(said));
+/// As in EMQX, a change that the cluster refuses is a bad request.
+api_result from_change(operation_result&& result) {
+  if (!result && result.error().kind == base::error_kind::conflict)
+    return api_result::failure(400, "BAD_REQUEST", result.error().message);
+  return to_api(std::move(result));
 }
 
 std::uint64_t next_number(server::broker& of) {
@@ -63,10 +62,9 @@ api_result invite_node(api_server& api, const api_request& request) {
                                "the parameter address is missing: it is where "
                                "the others reach the node, HOST:PORT");
   const auto number = request.number("number", api.on_control(next_number));
-  return from_change(api.ask(request, "cluster join",
-                             {{"number", std::to_string(number)},
-                              {"name", name},
-                              {"address", address}}));
+  return from_change(
+    api.run(request,
+            ops::join_node{static_cast<std::uint32_t>(number), name, address}));
 }
 
 api_result remove_node(api_server& api, const api_request& request) {
@@ -80,8 +78,7 @@ api_result remove_node(api_server& api, const api_request& request) {
   const auto until = std::chrono::steady_clock::now()
                      + (name == api.node().options().name ? 0s : 20s);
   for (;; std::this_thread::sleep_for(250ms)) {
-    auto said =
-      from_change(api.ask(request, "cluster remove", {{"name", name}}));
+    auto said = from_change(api.run(request, ops::remove_node{name}));
     if (said.status != 200)
       return said;
     if (said.body->at("done").as_bool())
@@ -146,7 +143,7 @@ constexpr api_call calls[] = {
    .outcomes = invited},
   {.method = api_method::del,
    .path = "/cluster/{node}/force_leave",
-   .summary = "Take a node out for good, whether it runs or is lost",
+   .summary = "Remove a node permanently, whether it runs or is lost",
    .access = api_access::change,
    .answer = &remove_node,
    .outcomes = removed},

@@ -1,10 +1,10 @@
 // Consuming from durable shared groups without an MQTT client.
 
 #include "actors/node.hpp"
-#include "admin/api/api_server.hpp"
+#include "admin/api/all_nodes.hpp"
+#include "admin/api/api_services.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/group_consumers.hpp"
-#include "admin/ctl/ctl_leases.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -85,10 +85,10 @@ group_consumers::group group_of(const api_request& request) {
 /// Messages are kept for the group from now on, whoever is there.
 std::optional<api_result> create_group(api_server& api, api_request& request) {
   const auto group = group_of(request);
-  auto said = api.ask(request, "groups create",
-                      {{"name", group.name}, {"filter", group.filter}});
-  if (std::holds_alternative<ctl_failure>(said))
-    return from_ctl(std::move(said));
+  const auto declared =
+    api.run(request, ops::declare_group{group.name, group.filter});
+  if (!declared)
+    return to_api(declared.error());
   return std::nullopt;
 }
 
@@ -121,54 +121,51 @@ void fetch_messages(api_server& api, api_request&& request,
             });
 }
 
-/// What this node did not lend, another one may have.
+/// Another node may have leased the messages that this one has not.
 std::optional<api_result> settle_elsewhere(api_server& api,
                                            api_request& request) {
-  auto said =
-    api.ask(request, "groups settle", request.body.as_object(), {}, true);
-  if (std::holds_alternative<ctl_failure>(said))
-    return from_ctl(std::move(said));
+  ops::settle_leases rest;
+  field_codec::decode_fields(request.body.as_object(), rest);
+  const auto all = ask_all(api, request, rest);
+  if (all.failure)
+    return to_api(*all.failure);
   std::map<std::string, std::size_t> missing;
-  const auto& parts = std::get<json::value>(said).at("data").as_array();
-  for (const auto& part : parts)
+  for (const auto& part : all.rows)
     for (const auto& id : part.at("unknown").as_array())
       ++missing[std::string{id.as_string()}];
   std::vector<std::string> nowhere;
   for (const auto& [id, nodes] : missing)
-    if (nodes == parts.size())
+    if (nodes == all.rows.size())
       nowhere.push_back(id);
+  if (!nowhere.empty() && !all.inconclusive.empty())
+    return to_api(absent_from(all, {}));
   return unknown(std::move(nowhere));
 }
 
-void settle(api_server& api, api_request&& request, lease_change&& x,
+void settle(api_server& api, api_request&& request, ops::settle_leases&& x,
             const http_reply& to) {
-  auto& here = api.consumers();
-  x.ids = x.extended
-            ? here.extend(x.ids, *x.extended)
-            : here.end(x.ids, x.returned ? group_consumers::ending::returned
-                                         : group_consumers::ending::done);
+  x.ids = settle_here(api.consumers(), x);
   if (x.ids.empty() || !api.node().shared().clustered()) {
     to(to_http(unknown(std::move(x.ids))));
     return;
   }
-  request.body = to_arguments(x);
+  request.body = field_codec::encode_fields(x);
   api.after(settle_elsewhere, std::move(request), to, [](api_request&&) {});
 }
 
 void acknowledge(api_server& api, api_request&& request, const http_reply& to) {
-  lease_change x{ids_in(request.body.as_object())};
+  ops::settle_leases x{ids_in(request.body.as_object())};
   settle(api, std::move(request), std::move(x), to);
 }
 
 void give_back(api_server& api, api_request&& request, const http_reply& to) {
-  lease_change x{ids_in(request.body.as_object()), true};
+  ops::settle_leases x{ids_in(request.body.as_object()), true};
   settle(api, std::move(request), std::move(x), to);
 }
 
 void keep_longer(api_server& api, api_request&& request, const http_reply& to) {
   const auto& body = request.body.as_object();
-  lease_change x{ids_in(body), false,
-                 std::chrono::seconds{body.at("lease").as_int64()}};
+  ops::settle_leases x{ids_in(body), false, body.at("lease").as_int64()};
   settle(api, std::move(request), std::move(x), to);
 }
 

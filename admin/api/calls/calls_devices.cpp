@@ -3,6 +3,7 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/device_asker.hpp"
+#include "admin/operations/clients.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>
@@ -50,11 +51,11 @@ constexpr api_field answer_fields[] = {
 
 /// Whether the client can be told where to answer.
 std::optional<api_result> look_for(api_server& api, api_request& request) {
-  auto said =
-    api.ask(request, "clients show", {{"id", request.parameter("clientid")}});
-  if (std::holds_alternative<ctl_failure>(said))
-    return from_ctl(std::move(said), "CLIENTID_NOT_FOUND");
-  const auto& its = std::get<json::value>(said).as_object();
+  const auto said =
+    api.run(request, ops::show_client{request.parameter("clientid")});
+  if (!said)
+    return to_api(said.error(), "CLIENTID_NOT_FOUND");
+  const auto& its = said->as_object();
   if (const auto* on = its.if_contains("connected");
       on != nullptr && on->is_bool() && !on->get_bool())
     return api_result::failure(404, "CLIENTID_NOT_FOUND",

@@ -2,6 +2,9 @@
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/operations/groups.hpp"
+#include "admin/operations/node_reports.hpp"
+#include "admin/operations/subscriptions.hpp"
 #include "admin/operations/troubles.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -69,18 +72,18 @@ api_result list_groups(api_server& api, const api_request& request) {
     }
     return x;
   };
-  auto kept = api.ask(request, "groups list");
-  if (std::holds_alternative<ctl_failure>(kept))
-    return from_ctl(std::move(kept));
-  for (const auto& one : std::get<json::value>(kept).as_array()) {
+  const auto kept = api.run(request, ops::list_groups{});
+  if (!kept)
+    return to_api(kept.error());
+  for (const auto& one : kept->as_array()) {
     auto& x = entry(server::text_in(one.as_object(), "group"));
     x["members"] = one.at("members");
     x["declared"] = one.at("declared");
     x["backlog"] = one.at("backlog");
   }
   // Those that are connected, durable or not.
-  const auto live = ask_all(api, request, "topics",
-                            {{"limit", "1000000"}, {"like", "$share/"}});
+  const auto live =
+    ask_all(api, request, ops::list_topics{"$share/", list_rows_max});
   for (const auto& one : live.rows) {
     const auto name = server::text_in(one.as_object(), "topic");
     if (!name.starts_with("$share/"))
@@ -94,7 +97,7 @@ api_result list_groups(api_server& api, const api_request& request) {
   json::array rows;
   for (auto& [name, x] : all)
     rows.push_back(std::move(x));
-  return api_page(std::move(rows), request);
+  return naming_missing(api_page(std::move(rows), request), live);
 }
 
 /// Every replica tells of the messages that wait for a client, and the node
@@ -125,11 +128,11 @@ json::array each_once(json::array&& rows) {
 }
 
 api_result list_troubles(api_server& api, const api_request& request) {
-  auto all = ask_all(
-    api, request, "metrics",
-    {{"figures", "troubles"}, {"latest", std::to_string(request.limit())}});
+  auto all =
+    ask_all(api, request,
+            ops::node_report{ops::report_kind::troubles, request.limit()});
   if (all.failure)
-    return from_ctl(std::move(*all.failure));
+    return to_api(*all.failure);
   all.rows = each_once(std::move(all.rows));
   std::stable_sort(all.rows.begin(), all.rows.end(),
                    [](const json::value& a, const json::value& b) {

@@ -3,7 +3,7 @@
 #include "admin/api/api_input.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/ctl/ctl_api_keys.hpp"
+#include "admin/operations/keys.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
@@ -70,9 +70,9 @@ constexpr api_field new_key = object(new_key_fields);
 constexpr api_field changed_key = object(changed_fields);
 
 json::array all_keys(api_server& api) {
-  auto said = api.on_control(
-    [&](server::broker&) { return api_key_list(api.service(), {}); });
-  return std::move(std::get<json::value>(said).as_array());
+  return api.on_control([&](server::broker&) {
+    return ops::key_rows(api.node(), api.runner().services());
+  });
 }
 
 std::optional<json::object> find_key(api_server& api, const std::string& name) {
@@ -147,16 +147,17 @@ api_result create_key(api_server& api, const api_request& request) {
   std::string expires;
   if (const auto wrong = read_end(body, expires); !wrong.empty())
     return api_result::failure(400, "BAD_REQUEST", wrong);
-  json::object with{{"name", server::text_in(body, "name")},
-                    {"role", server::text_in(body, "role")},
-                    {"note", server::text_in(body, "desc")},
-                    {"enable", server::text_in(body, "enable")},
-                    {"scopes", print_scopes(only)},
-                    {"expires", expires}};
+  const ops::create_key key{.name = server::text_in(body, "name"),
+                            .role = server::text_in(body, "role"),
+                            .scopes = print_scopes(only),
+                            .expires = expires,
+                            .note = server::text_in(body, "desc"),
+                            .enable =
+                              server::text_in(body, "enable") != "false"};
   if (find_key(api, server::text_in(body, "name")))
     return api_result::failure(400, "BAD_REQUEST",
                                "there is a key of this name already");
-  return from_ctl(api.ask(request, "api-key create", std::move(with)));
+  return to_api(api.run(request, key));
 }
 
 api_result show_key(api_server& api, const api_request& request) {
@@ -178,7 +179,7 @@ api_result change_key(api_server& api, const api_request& request) {
     return api_result::failure(400, "BAD_REQUEST", wrong);
   if (auto no = refuse_change(api, name))
     return std::move(*no);
-  return from_ctl(change_api_key(api.node(), name, [&](api_key& x) {
+  return to_api(ops::change_api_key(api.node(), name, [&](api_key& x) {
     if (body.contains("role"))
       x.role = *api_role_from(server::text_in(body, "role"));
     if (body.contains("scopes"))
@@ -196,10 +197,7 @@ api_result delete_key(api_server& api, const api_request& request) {
   const auto& name = request.parameter("name");
   if (auto no = refuse_change(api, name))
     return std::move(*no);
-  auto said = api.ask(request, "api-key delete", {{"name", name}});
-  if (std::holds_alternative<json::value>(said))
-    return api_result::nothing();
-  return from_ctl(std::move(said));
+  return no_content(api.run(request, ops::delete_key{name}));
 }
 
 constexpr api_field scope_fields[] = {text("name", "As keys have it").must(),

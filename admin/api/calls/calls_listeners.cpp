@@ -3,6 +3,7 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/setting_changes.hpp"
+#include "admin/operations/listeners.hpp"
 #include "config/schema.hpp"
 #include "server/broker.hpp"
 #include "server/settings/shared_settings.hpp"
@@ -118,7 +119,7 @@ json::array disabled_listeners(server::broker& of) {
 }
 
 node_rows all_listeners(api_server& api, const api_request& request) {
-  auto said = ask_all(api, request, "listeners list");
+  auto said = ask_all(api, request, ops::list_listeners{});
   for (auto& x : api.on_control(disabled_listeners))
     said.rows.push_back(std::move(x));
   return said;
@@ -127,7 +128,7 @@ node_rows all_listeners(api_server& api, const api_request& request) {
 api_result list_listeners(api_server& api, const api_request& request) {
   auto said = all_listeners(api, request);
   if (said.failure)
-    return from_ctl(std::move(*said.failure));
+    return to_api(*said.failure);
   json::array rows;
   for (const auto& [id, its] : grouped(said.rows, "id"))
     if (!request.has("type") || id.starts_with(request.parameter("type") + ':'))
@@ -138,7 +139,7 @@ api_result list_listeners(api_server& api, const api_request& request) {
 api_result list_types(api_server& api, const api_request& request) {
   auto said = all_listeners(api, request);
   if (said.failure)
-    return from_ctl(std::move(*said.failure));
+    return to_api(*said.failure);
   json::array rows;
   for (const auto& [type, its] : grouped(said.rows, "type")) {
     auto row = summary_of(its, {"type"});
@@ -169,7 +170,7 @@ api_result describe(api_server& api, const api_request& request,
                     const std::string& id) {
   auto said = all_listeners(api, request);
   if (said.failure)
-    return from_ctl(std::move(*said.failure));
+    return to_api(*said.failure);
   const auto rows = grouped(said.rows, "id")[id];
   if (rows.empty())
     return no_such_listener();
@@ -280,52 +281,59 @@ api_result delete_listener(api_server& api, const api_request& request) {
 /// Node after node, so that a restart leaves the others open, and a node that
 /// fails keeps none from its turn.
 api_result carry_out(api_server& api, const api_request& request,
-                     std::initializer_list<std::string_view> commands) {
+                     std::initializer_list<operation> steps) {
   const auto& id = request.parameter("id");
   if (grouped(api.on_control(disabled_listeners), "id").contains(id))
     return api_result::failure(
       400, "BAD_REQUEST", R"(it is disabled: PUT {"enable":true} opens it)");
-  std::optional<ctl_failure> failed;
+  std::optional<base::error> failed;
   for (const auto& node : node_names(api))
-    for (const auto command : commands) {
+    for (const auto& step : steps) {
       // Also after a stop without an answer, which may be carried out late.
-      const auto said = api.ask(request, command, {{"id", id}}, node);
-      if (const auto* why = std::get_if<ctl_failure>(&said))
-        failed = {why->code, (failed ? failed->text + '\n' : "")
-                               + std::string{command} + " on " + node + ": "
-                               + why->text};
+      const auto said = api.run_on(node, request, step);
+      if (said)
+        continue;
+      // The listener is missing only if no node has failed in another way.
+      const bool keeps_kind =
+        failed && said.error().kind == base::error_kind::not_found;
+      failed = base::error{keeps_kind ? failed->kind : said.error().kind,
+                           (failed ? failed->message + '\n' : "")
+                             + std::string{step.info().name} + " on " + node
+                             + ": " + said.error().message};
     }
-  return failed ? from_ctl(std::move(*failed), no_listener)
-                : api_result{200, std::nullopt};
+  return failed ? to_api(*failed, no_listener) : api_result{200, std::nullopt};
 }
 api_result start_listener(api_server& api, const api_request& request) {
-  return carry_out(api, request, {"listeners start"});
+  return carry_out(api, request,
+                   {ops::start_listener{request.parameter("id")}});
 }
 api_result stop_listener(api_server& api, const api_request& request) {
-  return carry_out(api, request, {"listeners stop"});
+  return carry_out(api, request, {ops::stop_listener{request.parameter("id")}});
 }
 api_result restart_listener(api_server& api, const api_request& request) {
-  return carry_out(api, request, {"listeners stop", "listeners start"});
+  return carry_out(api, request,
+                   {ops::stop_listener{request.parameter("id")},
+                    ops::start_listener{request.parameter("id")}});
 }
 
 constexpr api_outcome all[] = {
   {200, "All listeners", object(listener_fields).many()}};
 constexpr api_outcome one[] = {{200, "The listener", settings},
-                               {404, "There is none"}};
+                               {404, "The listener does not exist"}};
 constexpr api_outcome types[] = {
   {200, "Each type that has listeners", object(type_fields).many()}};
 constexpr api_outcome changed[] = {
   {200, "The listener as it is now", settings},
   {400, "It cannot be so; nothing was changed"},
-  {404, "There is none"},
+  {404, "The listener does not exist"},
   {500, "It is kept, but another node cannot have it so"}};
 constexpr api_outcome deleted[] = {{204, "Its connections have ended"},
-                                   {404, "There is none"}};
+                                   {404, "The listener does not exist"}};
 constexpr api_field of_type[] = {text("type", "Only those of this type")};
 constexpr api_outcome done[] = {{200, "Done on all nodes"},
                                 {400, "It is disabled"},
                                 {503, "Done but on the nodes that are named"},
-                                {404, "There is none"}};
+                                {404, "The listener does not exist"}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,

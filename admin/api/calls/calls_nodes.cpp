@@ -3,6 +3,8 @@
 #include "actors/node.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/operations/errors.hpp"
+#include "admin/operations/node_reports.hpp"
 #include "base/wall_time.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
@@ -24,7 +26,7 @@ constexpr api_field node_fields[] = {
   text("node_status", "running or stopped").must(),
   text("version", "Of the program"),
   text("edition", "For programs that look at it"),
-  text("role", "Likewise"),
+  text("role", "Present for compatibility with EMQX"),
   integer("uptime", "Milliseconds"),
   integer("connections", "Sessions, those without a client included"),
   integer("live_connections", "Clients that are connected"),
@@ -42,14 +44,14 @@ constexpr api_field node_fields[] = {
 
 /// What each node says of itself; those that are silent have `reason`.
 node_rows ask_figures(api_server& api, const api_request& request,
-                      std::string_view what = "node") {
-  return ask_all(api, request, "metrics", {{"figures", what}});
+                      ops::report_kind kind = ops::report_kind::node) {
+  return ask_all(api, request, ops::node_report{kind});
 }
 
 api_result list_nodes(api_server& api, const api_request& request) {
   auto all = ask_figures(api, request);
   if (all.failure)
-    return from_ctl(std::move(*all.failure));
+    return to_api(*all.failure);
   for (auto& row : all.rows) {
     row.as_object().erase("counters");
     row.as_object().erase("stats");
@@ -66,25 +68,22 @@ api_result list_nodes(api_server& api, const api_request& request) {
   return json::value(std::move(all.rows));
 }
 
-std::optional<json::object> find_node(api_server& api,
-                                      const api_request& request) {
-  for (auto& x : ask_figures(api, request).rows)
-    if (server::text_in(x.as_object(), "node") == request.parameter("node"))
-      return std::move(x.as_object());
-  return std::nullopt;
-}
-
-api_result no_such_node(const api_request& request) {
-  return api_result::failure(404, "NOT_FOUND",
-                             "node "
-                               + server::printable(request.parameter("node"))
-                               + " is not there, or does not answer");
+base::result<json::object> find_node(api_server& api,
+                                     const api_request& request) {
+  const auto& name = request.parameter("node");
+  if (std::ranges::count(node_names(api), name) == 0)
+    return ops::not_found("there is no node " + server::printable(name)
+                          + "; GET /nodes lists all");
+  auto one = ask_node_or_all(api, request, ops::node_report{}, name);
+  if (one.failure)
+    return *one.failure;
+  return std::move(one.rows.at(0).as_object());
 }
 
 api_result show_node(api_server& api, const api_request& request) {
   auto x = find_node(api, request);
   if (!x)
-    return no_such_node(request);
+    return to_api(x.error());
   x->erase("counters");
   x->erase("stats");
   return json::value(std::move(*x));
@@ -92,11 +91,11 @@ api_result show_node(api_server& api, const api_request& request) {
 
 api_result node_metrics(api_server& api, const api_request& request) {
   auto x = find_node(api, request);
-  return x ? api_result{std::move(x->at("counters"))} : no_such_node(request);
+  return x ? api_result{std::move(x->at("counters"))} : to_api(x.error());
 }
 api_result node_stats(api_server& api, const api_request& request) {
   auto x = find_node(api, request);
-  return x ? api_result{std::move(x->at("stats"))} : no_such_node(request);
+  return x ? api_result{std::move(x->at("stats"))} : to_api(x.error());
 }
 
 /// Adds the figures of a node to those of others. Each has a replica of what is
@@ -128,7 +127,7 @@ api_result part_of_all(api_server& api, const api_request& request,
                        std::string_view part) {
   auto all = ask_figures(api, request);
   if (all.failure)
-    return from_ctl(std::move(*all.failure));
+    return to_api(*all.failure);
   const bool sums = request.parameter("aggregate") == "true";
   json::array rows;
   json::object sum;
@@ -152,9 +151,9 @@ api_result all_stats(api_server& api, const api_request& request) {
 }
 
 api_result monitor_current(api_server& api, const api_request& request) {
-  const auto all = ask_figures(api, request, "current");
+  const auto all = ask_figures(api, request, ops::report_kind::current);
   if (all.failure)
-    return from_ctl(ctl_failure{*all.failure});
+    return to_api(*all.failure);
   json::object sum;
   for (const auto& x : all.rows)
     add_numbers(sum, x.as_object());
@@ -164,10 +163,9 @@ api_result monitor_current(api_server& api, const api_request& request) {
 api_result monitor_samples(api_server& api, const api_request& request) {
   const auto seconds = request.number("latest", 3'600);
   const auto all =
-    ask_all(api, request, "metrics",
-            {{"figures", "samples"}, {"latest", std::to_string(seconds)}});
+    ask_all(api, request, ops::node_report{ops::report_kind::samples, seconds});
   if (all.failure)
-    return from_ctl(ctl_failure{*all.failure});
+    return to_api(*all.failure);
   // All nodes take theirs at full ten seconds.
   std::map<std::int64_t, json::object> by_time;
   for (const auto& x : all.rows) {
@@ -190,10 +188,8 @@ api_result sessions_count(api_server& api, const api_request& request) {
 }
 
 api_result list_alarms(api_server& api, const api_request& request) {
-  json::object with;
-  if (request.parameter("activated") == "false")
-    with["history"] = "true";
-  auto all = ask_all(api, request, "alarms", std::move(with));
+  auto all = ask_all(
+    api, request, ops::list_alarms{request.parameter("activated") == "false"});
   for (auto& row : all.rows) {
     auto& x = row.as_object();
     const auto from = base::read_time(server::text_in(x, "activate_at"));
@@ -205,24 +201,23 @@ api_result list_alarms(api_server& api, const api_request& request) {
 }
 
 api_result forget_alarms(api_server& api, const api_request& request) {
-  auto said = ask_all(api, request, "alarms", {{"forget", true}});
-  return said.failure ? from_ctl(std::move(*said.failure))
-                      : api_result::nothing();
+  auto said = ask_all(api, request, ops::clear_alarm_history{});
+  return said.failure ? to_api(*said.failure)
+                      : naming_missing(api_result::nothing(), said);
 }
 
 api_result end_alarm(api_server& api, const api_request& request) {
   const auto name = server::text_in(request.body.as_object(), "name");
-  const auto said = ask_all(api, request, "alarms", {{"end", name}});
+  const auto said = ask_all(api, request, ops::end_alarm{name});
   if (said.failure)
-    return from_ctl(ctl_failure{*said.failure});
+    return to_api(*said.failure);
   const bool ended =
     std::any_of(said.rows.begin(), said.rows.end(),
                 [](const auto& x) { return x.at("ended").as_bool(); });
-  return ended
-           ? api_result::nothing()
-           : api_result::failure(404, "NOT_FOUND",
-                                 "there is no alarm " + server::printable(name)
-                                   + " now; GET /alarms has all");
+  return ended ? api_result::nothing()
+               : to_api(absent_from(said, "there is no alarm "
+                                            + server::printable(name)
+                                            + " now; GET /alarms has all"));
 }
 
 /// For balancers, as /status is; without words.
@@ -278,10 +273,13 @@ constexpr api_field alarm_parameters[] = {
 constexpr api_outcome nodes[] = {
   {200, "All nodes", object(node_fields).many()}};
 constexpr api_outcome node[] = {{200, "The node", object(node_fields)},
-                                {404, "It does not answer"}};
+                                {404, "The cluster has no such node"},
+                                {503, "The node does not answer"}};
 constexpr api_outcome numbers[] = {{200, "Numbers by name", any({}, "")}};
 constexpr api_outcome numbers_or_none[] = {
-  {200, "Numbers by name", any({}, "")}, {404, "It does not answer"}};
+  {200, "Numbers by name", any({}, "")},
+  {404, "The cluster has no such node"},
+  {503, "The node does not answer"}};
 constexpr api_outcome samples[] = {
   {200, "One for each ten seconds", object(sample_fields).many()}};
 constexpr api_outcome current[] = {

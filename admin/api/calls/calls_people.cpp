@@ -2,7 +2,7 @@
 
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/ctl/ctl_users.hpp"
+#include "admin/operations/users.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
@@ -101,7 +101,7 @@ api_result log_in(api_server& api, const api_request& request) {
   const auto name = server::text_in(body, "username");
   if (auto no = has_to_wait(name, request.from))
     return std::move(*no);
-  const auto who = find_user(api.node(), name);
+  const auto who = ops::find_user(api.node(), name);
   const bool right = is_right(who, server::text_in(body, "password"));
   note(right, name, request.from);
   if (!right) {
@@ -135,26 +135,26 @@ api_result log_out(api_server& api, const api_request& request) {
 }
 
 api_result list_users(api_server& api, const api_request& request) {
-  return from_ctl(api.ask(request, "user list"));
+  return to_api(api.run(request, ops::list_users{}));
 }
 
 api_result create_user(api_server& api, const api_request& request) {
   const auto& body = request.body.as_object();
   const auto name = server::text_in(body, "username");
-  if (find_user(api.node(), name))
+  if (ops::find_user(api.node(), name))
     return api_result::failure(400, "ALREADY_EXISTS",
                                "there is a user " + server::printable(name));
-  return from_ctl(api.ask(request, "user create",
-                          {{"name", name},
-                           {"role", server::text_in(body, "role")},
-                           {"note", server::text_in(body, "description")},
-                           {"password", server::text_in(body, "password")}}));
+  return to_api(api.run(
+    request, ops::create_user{.name = name,
+                              .role = server::text_in(body, "role"),
+                              .note = server::text_in(body, "description"),
+                              .password = server::text_in(body, "password")}));
 }
 
 api_result change_one(api_server& api, const api_request& request) {
   const auto& body = request.body.as_object();
-  return from_ctl(
-    change_user(api.node(), request.parameter("username"), [&](person& x) {
+  return to_api(
+    ops::change_user(api.node(), request.parameter("username"), [&](person& x) {
       if (body.contains("role")) {
         x.role = *api_role_from(server::text_in(body, "role"));
         x.version += '+'; // who is logged in has the old one
@@ -175,18 +175,16 @@ api_result change_password(api_server& api, const api_request& request) {
                                "a viewer changes no password but their own");
   if (auto no = has_to_wait(name, request.from))
     return std::move(*no);
-  const auto who = find_user(api.node(), name);
+  const auto who = ops::find_user(api.node(), name);
   const bool right = is_right(who, server::text_in(body, "old_pwd"));
   note(right, name, request.from);
   if (!right)
     return api_result::failure(400, "ERROR_PWD_NOT_MATCH",
                                "the old password is another one");
-  auto said = change_user(api.node(), name, [&](person& x) {
+  auto said = ops::change_user(api.node(), name, [&](person& x) {
     return set_password(x, server::text_in(body, "new_pwd"));
   });
-  if (std::holds_alternative<json::value>(said))
-    return api_result::nothing();
-  return from_ctl(std::move(said));
+  return no_content(said);
 }
 
 api_result delete_one(api_server& api, const api_request& request) {
@@ -195,10 +193,8 @@ api_result delete_one(api_server& api, const api_request& request) {
     return api_result::failure(400, "NOT_ALLOWED",
                                "nobody can delete the user that they are: ask "
                                "another one, or use troupe ctl user delete");
-  auto said = api.ask(request, "user delete", {{"name", name}});
-  if (std::holds_alternative<json::value>(said))
-    return api_result::nothing();
-  return from_ctl(std::move(said));
+  auto said = api.run(request, ops::delete_user{name});
+  return no_content(said);
 }
 
 constexpr api_outcome logged_in[] = {

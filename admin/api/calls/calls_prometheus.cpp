@@ -1,8 +1,10 @@
 // Metrics for Prometheus, on the pages that EMQX has them on.
 
+#include "actors/node.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/prometheus_page.hpp"
+#include "admin/operations/node_reports.hpp"
 #include "server/monitoring/metrics.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -64,11 +66,11 @@ json::value as_json(const prometheus_page& page, const json::array& missing) {
 
 api_result show_metrics(api_server& api, const api_request& request) {
   const auto how = mode_of(request);
-  auto said =
-    ask_node_or_all(api, request, "metrics", {{"figures", "prometheus"}},
-                    how == mode::one_node ? api.node().options().name : "");
+  auto said = ask_node_or_all(
+    api, request, ops::node_report{ops::report_kind::prometheus},
+    how == mode::one_node ? api.node().options().name : "");
   if (said.failure)
-    return from_ctl(std::move(*said.failure));
+    return to_api(*said.failure);
   prometheus_page page{how, prefixes_of(request.call->path)};
   for (const auto& x : said.rows)
     page.add(server::text_in(x.as_object(), "node"),

@@ -5,6 +5,8 @@
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/setting_changes.hpp"
 #include "admin/operations/audit_log.hpp"
+#include "admin/operations/clients.hpp"
+#include "admin/operations/node_reports.hpp"
 #include "config/text.hpp"
 #include "server/broker.hpp"
 #include "server/settings/shared_settings.hpp"
@@ -60,7 +62,8 @@ api_result list_changes(api_server& api, const api_request& request) {
     api.node().shared().records.find(server::shared_settings::record_key);
   const auto all = record ? server::changed_settings{record->value}
                           : server::changed_settings{};
-  auto nodes = ask_all(api, request, "metrics", {{"figures", "settings"}});
+  auto nodes =
+    ask_all(api, request, ops::node_report{ops::report_kind::settings});
   return json::value(json::object{{"sections", without_secrets(all.sections())},
                                   {"nodes", std::move(nodes.rows)},
                                   {"missing", std::move(nodes.missing)}});
@@ -122,11 +125,9 @@ api_result forget_decisions(api_server&, const api_request&) {
   return api_result::nothing();
 }
 api_result forget_decisions_of(api_server& api, const api_request& request) {
-  auto said =
-    api.ask(request, "clients show", {{"id", request.parameter("clientid")}});
-  return std::holds_alternative<json::value>(said)
-           ? api_result::nothing()
-           : from_ctl(std::move(said), "CLIENTID_NOT_FOUND");
+  return no_content(
+    api.run(request, ops::show_client{request.parameter("clientid")}),
+    "CLIENTID_NOT_FOUND");
 }
 
 // ---- declarations ----------------------------------------------------------

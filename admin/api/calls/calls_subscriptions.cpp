@@ -2,6 +2,8 @@
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/operations/clients.hpp"
+#include "admin/operations/subscriptions.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
@@ -15,8 +17,6 @@ namespace json = boost::json;
 
 namespace {
 namespace subscriptions_routes {
-
-constexpr std::string_view most_rows = "1000000"; ///< that a node may answer
 
 constexpr api_field subscription_fields[] = {
   text("clientid", "Who subscribed").must(),
@@ -62,14 +62,13 @@ void complete(json::array& rows) {
 }
 
 api_result list_subscriptions(api_server& api, const api_request& request) {
-  json::object with{{"limit", most_rows}};
-  for (const auto& [name, key] :
-       {std::pair{"clientid", "client"}, std::pair{"topic", "topic"},
-        std::pair{"match_topic", "match"}})
-    if (request.has(name))
-      with[key] = request.parameter(name);
-  auto all = ask_all(api, request, "subscriptions", std::move(with));
-  if (all.failure && all.failure->code == server::exit_failure)
+  auto all =
+    ask_all(api, request,
+            ops::list_subscriptions{.client = request.parameter("clientid"),
+                                    .topic = request.parameter("topic"),
+                                    .match = request.parameter("match_topic"),
+                                    .limit = list_rows_max});
+  if (all.failure && all.failure->kind == base::error_kind::not_found)
     all.failure.reset(); // no such client: it has none
   complete(all.rows);
   const auto drop = [&](auto&& wrong) {
@@ -93,11 +92,10 @@ api_result list_subscriptions(api_server& api, const api_request& request) {
 }
 
 api_result list_of_client(api_server& api, const api_request& request) {
-  auto said =
-    api.ask(request, "clients show", {{"id", request.parameter("clientid")}});
-  if (std::holds_alternative<ctl_failure>(said))
-    return from_ctl(std::move(said), "CLIENTID_NOT_FOUND");
-  auto& client = std::get<json::value>(said).as_object();
+  auto said = api.run(request, ops::show_client{request.parameter("clientid")});
+  if (!said)
+    return to_api(said.error(), "CLIENTID_NOT_FOUND");
+  auto& client = said->as_object();
   auto rows = std::move(client.at("subscriptions").as_array());
   const auto node = server::text_in(client, "node");
   for (auto& row : rows)
@@ -109,10 +107,7 @@ api_result list_of_client(api_server& api, const api_request& request) {
 
 node_rows all_topics(api_server& api, const api_request& request,
                      const std::string& filter) {
-  json::object with{{"limit", most_rows}};
-  if (!filter.empty())
-    with["like"] = filter;
-  auto all = ask_all(api, request, "topics", std::move(with));
+  auto all = ask_all(api, request, ops::list_topics{filter, list_rows_max});
   if (!filter.empty())
     all.rows.erase(
       std::remove_if(all.rows.begin(), all.rows.end(),
@@ -138,51 +133,53 @@ api_result list_topics(api_server& api, const api_request& request) {
 api_result show_topic(api_server& api, const api_request& request) {
   auto all = all_topics(api, request, request.parameter("topic"));
   if (all.failure)
-    return from_ctl(std::move(*all.failure));
+    return to_api(*all.failure);
   if (all.rows.empty())
-    return api_result::failure(
-      404, "TOPIC_NOT_FOUND",
-      "nobody has subscribed to "
-        + server::printable(request.parameter("topic")));
-  return json::value(std::move(all.rows));
+    return to_api(
+      absent_from(all, "nobody has subscribed to "
+                         + server::printable(request.parameter("topic"))),
+      "TOPIC_NOT_FOUND");
+  return naming_missing(json::value(std::move(all.rows)), all);
 }
 
-json::object subscription_in(const json::object& from, const std::string& id) {
-  json::object with{{"id", id}};
-  for (const auto name : {"topic", "qos", "nl", "rap", "rh"})
-    if (from.contains(name))
-      with[name] = server::text_in(from, name);
-  return with;
+ops::subscribe_client subscription_in(const json::object& from,
+                                      const std::string& id) {
+  const auto option = [&](std::string_view name) {
+    return static_cast<unsigned>(server::number_in(from, name));
+  };
+  return {.id = id,
+          .topic = server::text_in(from, "topic"),
+          .qos = option("qos"),
+          .nl = option("nl"),
+          .rap = option("rap"),
+          .rh = option("rh")};
 }
 
 api_result subscribe(api_server& api, const api_request& request) {
-  return from_ctl(api.ask(request, "clients subscribe",
-                          subscription_in(request.body.as_object(),
-                                          request.parameter("clientid"))),
-                  "CLIENTID_NOT_FOUND");
+  return to_api(
+    api.run(request, subscription_in(request.body.as_object(),
+                                     request.parameter("clientid"))),
+    "CLIENTID_NOT_FOUND");
 }
 
 api_result subscribe_all(api_server& api, const api_request& request) {
   json::array rows;
   for (const auto& one : request.body.as_array()) {
-    auto said =
-      api.ask(request, "clients subscribe",
-              subscription_in(one.as_object(), request.parameter("clientid")));
-    if (std::holds_alternative<ctl_failure>(said))
-      return from_ctl(std::move(said), "CLIENTID_NOT_FOUND");
-    rows.push_back(std::move(std::get<json::value>(said)));
+    auto said = api.run(
+      request, subscription_in(one.as_object(), request.parameter("clientid")));
+    if (!said)
+      return to_api(said.error(), "CLIENTID_NOT_FOUND");
+    rows.push_back(std::move(*said));
   }
   return json::value(std::move(rows));
 }
 
 api_result end_subscription(api_server& api, const api_request& request,
                             const json::object& which) {
-  auto said = api.ask(
-    request, "clients unsubscribe",
-    {{"id", request.parameter("clientid")}, {"topic", which.at("topic")}});
-  if (std::holds_alternative<json::value>(said))
-    return api_result::nothing();
-  return from_ctl(std::move(said), "CLIENTID_NOT_FOUND");
+  return no_content(
+    api.run(request, ops::unsubscribe_client{request.parameter("clientid"),
+                                             server::text_in(which, "topic")}),
+    "CLIENTID_NOT_FOUND");
 }
 
 api_result unsubscribe(api_server& api, const api_request& request) {
@@ -211,14 +208,14 @@ constexpr api_field one_old = object(old_fields);
 constexpr api_field many_old = object(old_fields).many();
 
 constexpr api_outcome subscribed[] = {
-  {200, "The client has it", object(subscription_fields)},
+  {200, "The new subscription", object(subscription_fields)},
   {400, "The filter is wrong, or not allowed"},
   {404, "The client is not connected"}};
 constexpr api_outcome all_subscribed[] = {
-  {200, "The client has them", object(subscription_fields).many()},
+  {200, "The new subscriptions", object(subscription_fields).many()},
   {404, "The client is not connected"}};
-constexpr api_outcome ended[] = {{204, "The client has it no more"},
-                                 {400, "It did not have it"},
+constexpr api_outcome ended[] = {{204, "The subscription has ended"},
+                                 {400, "The client has no such subscription"},
                                  {404, "The client is not connected"}};
 
 constexpr api_outcome page[] = {
@@ -241,14 +238,14 @@ constexpr api_call calls[] = {
    .outcomes = of_client},
   {.method = api_method::post,
    .path = "/clients/{clientid}/subscribe",
-   .summary = "Subscribe for a client that is connected",
+   .summary = "Subscribe on behalf of a connected client",
    .access = api_access::change,
    .answer = &subscribe,
    .outcomes = subscribed,
    .body = &one_new},
   {.method = api_method::post,
    .path = "/clients/{clientid}/subscribe/bulk",
-   .summary = "Likewise to several filters",
+   .summary = "Subscribe a connected client to several topic filters",
    .access = api_access::change,
    .answer = &subscribe_all,
    .outcomes = all_subscribed,
@@ -262,7 +259,7 @@ constexpr api_call calls[] = {
    .body = &one_old},
   {.method = api_method::post,
    .path = "/clients/{clientid}/unsubscribe/bulk",
-   .summary = "Likewise several",
+   .summary = "End several subscriptions of a client",
    .access = api_access::change,
    .answer = &unsubscribe_all,
    .outcomes = ended,

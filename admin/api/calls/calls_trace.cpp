@@ -1,9 +1,10 @@
 // Traces: what a client does, and what becomes of messages.
 
+#include "actors/node.hpp"
 #include "actors/observation/trace_rules.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/api/trace_plans.hpp"
+#include "admin/api/trace_input.hpp"
 #include "admin/api/zip_archive.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -20,38 +21,39 @@ namespace {
 namespace trace_routes {
 
 constexpr api_field new_fields[] = {
-  text("name", "Of the trace and its file").must().in(1, 256),
+  text("name", "The name of the trace and of its file").must().in(1, 256),
   text("type", "What is followed")
     .one_of("clientid|topic|ip_address|ruleid")
     .must(),
-  text("clientid", "With this type: whom"),
-  text("topic", "With this type: which filter"),
-  text("ip_address", "With this type: where from"),
-  text("ruleid", "With this type: which data rule"),
+  text("clientid", "The client to follow, if the type is clientid"),
+  text("topic", "The topic filter to follow, if the type is topic"),
+  text("ip_address", "The address to follow, if the type is ip_address"),
+  text("ruleid", "The rule to follow, if the type is ruleid"),
   any("start_at", "When it begins, RFC 3339 or since 1970; now by default"),
   any("end_at", "When it ends; after ten minutes unless said otherwise"),
   text("payload_encode", "How payloads are written").one_of("text|hex|hidden"),
   integer("payload_limit", "Bytes of each").in(0, 1'048'576),
-  text("formatter", "Passed over: lines are JSON").outdated(),
+  text("formatter", "Ignored; the lines are always JSON").outdated(),
 };
 constexpr api_field new_trace = object(new_fields);
 constexpr api_field trace_fields[] = {
-  text("name", "Of the trace and its file").must(),
+  text("name", "The name of the trace and of its file").must(),
   text("type", "What is followed").must(),
-  text("follows", "Whom or what"),
-  text("clientid", "Likewise, with this type"),
-  text("topic", "Likewise"),
-  text("ip_address", "Likewise"),
-  text("user", "Likewise"),
-  text("ruleid", "Likewise"),
+  text("follows", "The client, topic filter, address, user or rule"),
+  text("clientid", "The client, if the type is clientid"),
+  text("topic", "The topic filter, if the type is topic"),
+  text("ip_address", "The address, if the type is ip_address"),
+  text("user", "The user name, if the type is user"),
+  text("ruleid", "The rule, if the type is ruleid"),
   text("status", "waiting, running or stopped").must(),
-  text("start_at", "Unless it has stopped"),
-  text("end_at", "Likewise"),
-  integer("bytes", "Of its files"),
-  any("log_size", "Likewise, by node"),
-  integer("lines_lost", "Which came faster than the disk takes them"),
-  integer("seconds_left", "Until it ends by itself"),
-  text("ended", "Why, if it has"),
+  text("start_at", "When the trace begins; missing once it has stopped"),
+  text("end_at", "When the trace ends; missing once it has stopped"),
+  integer("bytes", "The total size of its files"),
+  any("log_size", "The size of its file on each node"),
+  integer("lines_lost",
+          "Lines that were dropped because the disk was too slow"),
+  integer("seconds_left", "Seconds until the trace ends"),
+  text("ended", "The reason why the trace ended"),
 };
 constexpr api_field log_fields[] = {
   text("items", "Lines, a JSON object each").must(),
@@ -73,8 +75,8 @@ constexpr api_field log_parameters[] = {
 /// The files of the traces that a request is about: each node has its own.
 node_rows files_of(api_server& api, const api_request& request,
                    const std::string& name = {}) {
-  auto all =
-    ask_node_or_all(api, request, "trace list", {}, request.parameter("node"));
+  auto all = ask_node_or_all(api, request, ops::list_traces{},
+                             request.parameter("node"));
   if (name.empty() || all.failure)
     return all;
   all.rows.erase(std::remove_if(all.rows.begin(), all.rows.end(),
@@ -84,26 +86,22 @@ node_rows files_of(api_server& api, const api_request& request,
                                 }),
                  all.rows.end());
   if (all.rows.empty())
-    all.failure = {server::exit_failure,
-                   "there is no such trace; GET /trace has all"};
+    all.failure =
+      absent_from(all, "there is no such trace; GET /trace has all");
   return all;
 }
 
-ctl_answer ask_about(api_server& api, const api_request& request,
-                     const json::value& file, std::string_view command,
-                     json::object with = {}) {
-  with["name"] = file.at("name");
-  return api.ask(request, command, std::move(with),
-                 server::text_in(file.as_object(), "node"));
+std::string node_of(const json::value& file) {
+  return server::text_in(file.as_object(), "node");
 }
 
 /// Traces that wait. @param name  empty: all.
 std::vector<trace_plan> plans_of(api_server& api, const api_request& request,
                                  const std::string& name = {}) {
   const auto& node = request.parameter("node");
-  auto all = trace_plans(api);
+  auto all = trace_plans(api.node());
   std::erase_if(all, [&](const trace_plan& x) {
-    return (!name.empty() && x.name != name)
+    return (!name.empty() && x.trace.name != name)
            || (!node.empty() && !x.node.empty() && x.node != node);
   });
   return all;
@@ -112,7 +110,7 @@ std::vector<trace_plan> plans_of(api_server& api, const api_request& request,
 api_result list_traces(api_server& api, const api_request& request) {
   auto files = files_of(api, request);
   if (files.failure)
-    return from_ctl(std::move(*files.failure));
+    return to_api(*files.failure);
   std::map<std::string, json::object> all;
   for (const auto& file : files.rows) {
     const auto& x = file.as_object();
@@ -135,7 +133,7 @@ api_result list_traces(api_server& api, const api_request& request) {
     to["log_size"].as_object()[server::text_in(x, "node")] = x.at("bytes");
   }
   for (const auto& x : plans_of(api, request))
-    all.try_emplace(x.name, object_of(x, "waiting"));
+    all.try_emplace(x.trace.name, plan_object(x, "waiting"));
   json::array rows;
   for (auto& [name, x] : all)
     rows.push_back(std::move(x));
@@ -143,91 +141,90 @@ api_result list_traces(api_server& api, const api_request& request) {
 }
 
 api_result start_trace(api_server& api, const api_request& request) {
-  const auto& body = request.body.as_object();
-  trace_plan plan{.name = server::text_in(body, "name"),
-                  .node = request.parameter("node")};
-  if (const auto wrong = read_plan(body, plan); !wrong.empty())
-    return api_result::failure(400, "BAD_REQUEST", wrong);
+  auto read = read_plan(request.body.as_object());
+  if (!read)
+    return to_api(read.error());
+  auto& plan = *read;
+  plan.node = request.parameter("node");
   auto known = list_traces(api, request);
   if (known.status != 200)
     return known;
   for (const auto& x : known.body->as_array())
-    if (server::text_in(x.as_object(), "name") == plan.name)
+    if (server::text_in(x.as_object(), "name") == plan.trace.name)
       return api_result::failure(409, "ALREADY_EXISTS",
                                  "there is a trace of this name");
   if (known.body->as_array().size() >= actors::trace_set::most)
     return api_result::failure(400, "EXCEED_LIMIT",
                                "there is no room for more traces: DELETE one");
   if (!plan.is_due()) {
-    if (auto why = keep_plan(api, plan))
-      return from_ctl(std::move(*why));
-    return json::value(object_of(plan, "waiting"));
+    if (const auto kept = keep_plan(api.node(), plan); !kept)
+      return to_api(kept.error());
+    return json::value(plan_object(plan, "waiting"));
   }
-  auto said = start_on_nodes(api, request, plan);
-  if (auto* x = std::get_if<json::value>(&said))
-    for (const auto& field : object_of(plan, "running"))
-      x->as_object()[field.key()] = field.value();
-  return from_ctl(std::move(said));
+  auto said = start_on_nodes(api.runner(), plan, caller_of(request));
+  if (said)
+    for (const auto& field : plan_object(plan, "running"))
+      said->as_object()[field.key()] = field.value();
+  return to_api(std::move(said));
 }
 
 /// Of the trace in the path; of all if there is none.
+template <class Op>
 api_result for_each_file(api_server& api, const api_request& request,
-                         std::string_view command, api_result done) {
+                         api_result done) {
   const auto& name = request.parameter("name");
   const auto plans = plans_of(api, request, name);
   for (const auto& x : plans)
-    if (auto why = drop_plan(api, x))
-      return from_ctl(std::move(*why));
+    if (const auto dropped = drop_plan(api.node(), x); !dropped)
+      return to_api(dropped.error());
   if (!name.empty() && !plans.empty())
     return done;
   auto files = files_of(api, request, name);
   for (const auto& x : files.rows) {
-    auto said = ask_about(api, request, x, command);
-    if (auto* why = std::get_if<ctl_failure>(&said);
-        why != nullptr
-        && why->code != server::exit_failure) // that one: it had ended
-      files.failure = std::move(*why);
+    const auto said = api.run_on(node_of(x), request,
+                                 Op{server::text_in(x.as_object(), "name")});
+    // A trace that has ended on its own is not found.
+    if (!said && said.error().kind != base::error_kind::not_found)
+      files.failure = said.error();
   }
-  return files.failure ? from_ctl(std::move(*files.failure))
+  return files.failure ? to_api(*files.failure)
                        : naming_missing(std::move(done), files);
 }
 
 api_result stop_trace(api_server& api, const api_request& request) {
-  return for_each_file(
-    api, request, "trace stop",
+  return for_each_file<ops::stop_trace>(
+    api, request,
     json::value{{"enable", false}, {"name", request.parameter("name")}});
 }
 
 api_result delete_trace(api_server& api, const api_request& request) {
-  return for_each_file(api, request, "trace delete", api_result::nothing());
+  return for_each_file<ops::delete_trace>(api, request, api_result::nothing());
 }
 
 api_result list_files(api_server& api, const api_request& request) {
   auto files = files_of(api, request, request.parameter("name"));
   if (files.failure)
-    return from_ctl(std::move(*files.failure));
+    return to_api(*files.failure);
   for (auto& x : files.rows)
     x = json::object{{"node", x.at("node")}, {"size", x.at("bytes")}};
   return naming_missing(json::value(files.rows), files);
 }
 
 /// As far as the file went when it was listed.
-std::optional<ctl_failure> read_file(api_server& api,
-                                     const api_request& request,
-                                     const json::value& file,
-                                     std::string& into) {
+base::result<void> read_file(api_server& api, const api_request& request,
+                             const json::value& file, std::string& into) {
   while (into.size() < server::number_in(file.as_object(), "bytes")) {
-    auto said = ask_about(api, request, file, "trace show",
-                          {{"from", std::to_string(into.size())}});
-    if (auto* why = std::get_if<ctl_failure>(&said))
-      return std::move(*why);
-    const auto part =
-      server::text_in(std::get<json::value>(said).as_object(), "text");
+    const auto said = api.run_on(
+      node_of(file), request,
+      ops::show_trace{server::text_in(file.as_object(), "name"), into.size()});
+    if (!said)
+      return said.error();
+    const auto part = server::text_in(said->as_object(), "text");
     if (part.empty())
       break;
     into += part;
   }
-  return std::nullopt;
+  return {};
 }
 
 api_result download_trace(api_server& api, const api_request& request) {
@@ -235,7 +232,7 @@ api_result download_trace(api_server& api, const api_request& request) {
   const auto& name = request.parameter("name");
   auto files = files_of(api, request, name);
   if (files.failure)
-    return from_ctl(std::move(*files.failure));
+    return to_api(*files.failure);
   zip_archive archive;
   for (const auto& x : files.rows) {
     if (archive.size() + server::number_in(x.as_object(), "bytes") > size_max)
@@ -243,8 +240,8 @@ api_result download_trace(api_server& api, const api_request& request) {
                                  "the trace has more than 64MB: GET "
                                  "/trace/{name}/log reads it in parts");
     std::string content;
-    if (auto why = read_file(api, request, x, content))
-      return from_ctl(std::move(*why));
+    if (const auto read = read_file(api, request, x, content); !read)
+      return to_api(read.error());
     archive.add(server::text_in(x.as_object(), "node") + '-' + name + ".log",
                 content);
   }
@@ -262,15 +259,14 @@ api_result read_trace(api_server& api, const api_request& request) {
       {"items", ""},
       {"meta",
        json::object{{"position", from}, {"bytes", 0}, {"running", true}}}};
-  auto said = api.ask(request, "trace show",
-                      {{"name", request.parameter("name")},
-                       {"from", std::to_string(from)},
-                       {"bytes", request.number("bytes", 1U << 31)}},
-                      request.parameter("node"));
-  auto* x = std::get_if<json::value>(&said);
-  if (x == nullptr)
-    return from_ctl(std::move(said));
-  const auto& got = x->as_object();
+  const auto& node = request.parameter("node");
+  const auto said =
+    api.run_on(node.empty() ? api.node().options().name : node, request,
+               ops::show_trace{request.parameter("name"), from,
+                               request.number("bytes", 1U << 31)});
+  if (!said)
+    return to_api(said.error());
+  const auto& got = said->as_object();
   const auto text = server::text_in(got, "text");
   return json::value{{"items", text},
                      {"meta", json::object{{"position", got.at("next")},
@@ -283,19 +279,19 @@ constexpr api_outcome all[] = {
 constexpr api_outcome started[] = {{200, "It runs, or waits", any({}, "")},
                                    {409, "There is one of this name"}};
 constexpr api_outcome stopped[] = {{200, "Its file is kept", any({}, "")},
-                                   {404, "There is none"}};
+                                   {404, "The trace does not exist"}};
 constexpr api_outcome deleted[] = {{204, "It and its file are gone"},
-                                   {404, "There is none"}};
+                                   {404, "The trace does not exist"}};
 constexpr api_outcome none_left[] = {{204, "They and their files are gone"}};
 constexpr api_outcome sizes[] = {
   {200, "A file for each node", object(file_fields).many()},
-  {404, "There is none"}};
+  {404, "The trace does not exist"}};
 constexpr api_outcome zipped[] = {
   {200, "A ZIP archive with a file for each node"},
   {400, "It has more than 64MB"},
-  {404, "There is none"}};
+  {404, "The trace does not exist"}};
 constexpr api_outcome lines[] = {{200, "The next lines", object(log_fields)},
-                                 {404, "There is none"}};
+                                 {404, "The trace does not exist"}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,
@@ -307,7 +303,7 @@ constexpr api_call calls[] = {
    .outcomes = all},
   {.method = api_method::post,
    .path = "/trace",
-   .summary = "Write what a client does, or what becomes of messages",
+   .summary = "Start a trace of a client, a topic, an address or a rule",
    .access = api_access::change,
    .answer = &start_trace,
    .parameters = {&node_parameter, 1},

@@ -1,6 +1,7 @@
 #include "admin/api/rules/definition_desk.hpp"
 
 #include "admin/api/rules/definition_views.hpp"
+#include "admin/operations/rule_status.hpp"
 #include "protocol/topic.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/rule_service.hpp"
@@ -230,10 +231,11 @@ api_result definition_desk::metrics() {
 }
 
 api_result definition_desk::reset_metrics() {
-  auto said = ask_all(api_, request_, "rules reset",
-                      {{"kind", name_of(of_)}, {"id", named().id}});
-  return said.failure ? from_ctl(std::move(*said.failure))
-                      : api_result::nothing();
+  auto said =
+    ask_all(api_, request_,
+            ops::reset_rule_metrics{std::string{name_of(of_)}, named().id});
+  return said.failure ? to_api(*said.failure)
+                      : naming_missing(api_result::nothing(), said);
 }
 
 } // namespace troupe::admin

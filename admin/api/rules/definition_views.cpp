@@ -1,5 +1,6 @@
 #include "admin/api/rules/definition_views.hpp"
 
+#include "admin/operations/rule_status.hpp"
 #include "base/wall_time.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/figures.hpp"
@@ -27,7 +28,7 @@ json::value first_text(const std::vector<json::object>& rows,
 definition_views::definition_views(api_server& api, const api_request& by,
                                    const rules::sinks::catalog& of)
   : catalog_(of) {
-  auto said = ask_all(api, by, "rules list");
+  auto said = ask_all(api, by, ops::list_rules{});
   missing_ = std::move(said.missing);
   for (auto& row : said.rows) {
     auto& x = row.as_object();

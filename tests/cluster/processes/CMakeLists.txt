@@ -1,6 +1,6 @@
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS
-  accounts api_reading balancer cluster consumers discovery grow lives operators presence
-  settings tool)
+  accounts api_outage api_reading balancer cluster consumers discovery grow lives operators
+  presence settings tool)
 set_tests_properties(cluster_processes_balancer PROPERTIES SKIP_RETURN_CODE 77)
 # It measures how long a silent node is waited for.
 set_tests_properties(cluster_processes_lives PROPERTIES RUN_SERIAL TRUE)

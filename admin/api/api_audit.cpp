@@ -1,0 +1,72 @@
+#include "admin/api/api_audit.hpp"
+
+#include "actors/observation/trace_event.hpp"
+#include "admin/api/api_server.hpp"
+#include "admin/operations/audit_log.hpp"
+#include "base/wall_time.hpp"
+#include "server/text/text.hpp"
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+
+/// Whether it is for the audit log.
+bool is_noted(const api_call& x) {
+  return x.method != api_method::get && x.path != "/rule_test"
+         && x.path != "/rule_check"
+         && (x.access == api_access::change || x.access == api_access::people);
+}
+
+/// What a call has made: its answer, or if it has none what it was given.
+json::value made_by(const api_request& request, const api_result& result) {
+  // A probe makes nothing, and only answers hide the secrets of a connector.
+  if (result.status >= 300 || request.call->path.ends_with("_probe"))
+    return nullptr;
+  if (result.body)
+    return without_secrets(*result.body);
+  return request.body.is_structured() ? without_secrets(request.body) : nullptr;
+}
+
+} // namespace
+
+std::string caller_name(const api_caller& x) {
+  return x.as == api_caller::kind::nobody
+           ? std::string{"somebody"}
+           : (x.as == api_caller::kind::key ? "key " : "user ")
+               + server::one_word(x.name);
+}
+
+api_result run_audited(api_server& api, const api_router& router,
+                       api_patient handler, const api_request& request) {
+  if (!is_noted(*request.call))
+    return handler(api, request);
+  // What there is at the path now is for its GET to say.
+  std::optional<json::value> before;
+  const auto shown = router.find("GET", request.path);
+  if (const auto* found = std::get_if<api_router::found>(&shown);
+      found != nullptr
+      && (!found->places.empty() || request.call->method == api_method::put)) {
+    auto asked = request;
+    asked.call = found->call;
+    if (const auto* show = std::get_if<api_patient>(&found->call->answer))
+      if (auto said = (*show)(api, asked); said.status == 200)
+        before = std::move(said.body);
+  }
+  auto result = handler(api, request);
+  json::object change{
+    {"at", actors::utc_of(base::wall_ms())},
+    {"who", caller_name(request.who)},
+    {"from", request.from},
+    {"method", to_string(request.call->method)},
+    {"path", request.path},
+    {"before", before ? without_secrets(*before) : json::value(nullptr)},
+    {"after", made_by(request, result)},
+    {"status", result.status}};
+  if (const auto why = api.audit().add(std::move(change)); !why.empty())
+    api.runner().log_error("audit", "a change is not in the audit log: " + why);
+  return result;
+}
+
+} // namespace troupe::admin

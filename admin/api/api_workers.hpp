@@ -1,0 +1,32 @@
+#pragma once
+// The threads for handlers that block.
+
+#include "admin/api/api_call.hpp"
+#include "admin/operations/worker_pool.hpp"
+
+namespace troupe::admin {
+
+/// Has a pool for each kind of route, so that slow requests of one kind never
+/// delay another kind. Thread-safe.
+class api_workers {
+public:
+  /// Runs the task in the route's pool, at a lower priority than MQTT.
+  base::result<void> submit(const api_call& route, std::function<void()> task);
+  /// Waits for the accepted tasks, and refuses further ones.
+  void join();
+
+private:
+  worker_pool& pool_for(const api_call& route);
+
+  /// Reads of one object. They cost little, but may wait for other nodes.
+  worker_pool lookups_{64, 4'096};
+  /// Lists and downloads. Few run at once, because they take memory and CPU.
+  worker_pool lists_{4, 1'024};
+  worker_pool changes_{16, 1'024};
+  /// Tests of connectors, actions and sources, which wait for other servers.
+  worker_pool probes_{8, 64};
+  /// Logins, which anybody can send, and which hash a password.
+  worker_pool logins_{2, 64};
+};
+
+} // namespace troupe::admin

@@ -1,0 +1,193 @@
+#include "admin/operations/bans.hpp"
+
+#include "admin/operations/errors.hpp"
+#include "admin/operations/node_replies.hpp"
+#include "auth/ban_file.hpp"
+#include "base/wall_time.hpp"
+#include "net/tcp.hpp"
+#include "server/broker.hpp"
+
+#include <algorithm>
+
+namespace troupe::admin::ops {
+
+namespace json = boost::json;
+
+namespace {
+
+/// EMQX's names.
+json::object ban_object(const auth::ban& x) {
+  json::object made{{"as", auth::to_string(x.as)},
+                    {"who", x.who},
+                    {"by", x.by},
+                    {"reason", x.reason},
+                    {"at", base::print_time(x.at_ms)},
+                    {"until", x.until_ms == auth::ban::never
+                                ? std::string{"infinity"}
+                                : base::print_time(x.until_ms)}};
+  if (!x.user_name.empty())
+    made["username"] = x.user_name;
+  if (!x.peerhost.empty())
+    made["peerhost"] = x.peerhost;
+  return made;
+}
+
+base::result<auth::ban_kind> ban_kind_of(const std::string& text) {
+  if (const auto kind = auth::ban_kind_from(text))
+    return *kind;
+  std::string names;
+  for (const auto name : auth::ban_kind_names)
+    names += (names.empty() ? "" : ", ") + std::string{name};
+  return invalid(in_quotes(text) + " is nothing to ban by: KIND is one of "
+                 + names);
+}
+
+base::result<void> save_bans(server::broker& broker) {
+  const auto why = broker.banned().write();
+  if (why.empty())
+    return {};
+  if (broker.settings().cluster.enable)
+    return unavailable(why);
+  return base::error{base::error_kind::internal,
+                     "it is in force, but would not outlive a restart: " + why};
+}
+
+} // namespace
+
+operation_result list_bans::run(const control_context& context) const {
+  const auto now = base::wall_ms();
+  std::vector<const auth::ban*> all;
+  const auto bans = context.broker.banned().table().bans();
+  bans->for_each([&](const auth::ban& ban) {
+    if (ban.in_force(now))
+      all.push_back(&ban);
+  });
+  const auto by_name = [](const auth::ban* a, const auth::ban* b) {
+    return std::tie(a->as, a->who, a->user_name, a->peerhost)
+           < std::tie(b->as, b->who, b->user_name, b->peerhost);
+  };
+  const auto shown = std::min(limit, all.size());
+  std::partial_sort(all.begin(),
+                    all.begin() + static_cast<std::ptrdiff_t>(shown), all.end(),
+                    by_name);
+  json::array rows;
+  for (std::size_t i = 0; i < shown; ++i)
+    rows.push_back(ban_object(*all[i]));
+  return list_reply(std::move(rows), all.size(), limit);
+}
+
+operation_result add_ban::run(const control_context& context) const {
+  const auto kind = ban_kind_of(as);
+  if (!kind)
+    return kind.error();
+  auth::ban ban;
+  ban.as = *kind;
+  ban.who = who;
+  ban.by = context.caller;
+  ban.reason = reason;
+  ban.at_ms = base::wall_ms();
+  ban.until_ms = until_ms.value_or(auth::ban::never);
+  if (ban.until_ms <= ban.at_ms)
+    return invalid("the end of the ban, " + base::print_time(ban.until_ms)
+                   + ", is over already");
+  if (const auto wrong = context.broker.banned().add(ban); !wrong.empty())
+    return invalid(in_quotes(who) + ": " + wrong);
+  if (const auto saved = save_bans(context.broker); !saved)
+    return saved.error();
+  return json::value(ban_object(ban));
+}
+
+std::string add_ban::log_text() const {
+  return log_word(as) + ' ' + log_word(who)
+         + (until_ms ? " --until " + base::print_time(*until_ms) : "")
+         + (reason.empty() ? "" : " --reason " + log_word(reason));
+}
+
+operation_result delete_ban::run(const control_context& context) const {
+  const auto kind = ban_kind_of(as);
+  if (!kind)
+    return kind.error();
+  if (!context.broker.banned().remove(*kind, who))
+    return not_found(std::string{auth::to_string(*kind)} + ' ' + in_quotes(who)
+                     + " is not banned; troupe ctl ban list shows who is");
+  if (const auto saved = save_bans(context.broker); !saved)
+    return saved.error();
+  return json::value{
+    {"as", auth::to_string(*kind)}, {"who", who}, {"deleted", true}};
+}
+
+std::string delete_ban::log_text() const {
+  return log_word(as) + ' ' + log_word(who);
+}
+
+operation_result import_bans::run(const control_context& context) const {
+  auto& broker = context.broker;
+  const auto now = base::wall_ms();
+  auth::ban_table read{{}};
+  const auto found = auth::read_bans(text, file, now, read);
+  std::string wrong;
+  constexpr std::size_t problems_max = 100;
+  for (std::size_t i = 0; i != std::min(problems_max, found.problems.size());
+       ++i)
+    wrong +=
+      server::printable(found.problems[i].where + ": " + found.problems[i].text)
+      + '\n';
+  if (found.cut_off)
+    wrong += "the last line is not complete\n";
+  if (!wrong.empty())
+    return invalid(wrong + "nobody was banned");
+  std::size_t count = 0;
+  const auto import_all = [&](auto& to) {
+    // A ban that the file adds again after lifting it is in the snapshot.
+    for (const auto& ban : found.lifted)
+      to.remove(ban);
+    read.snapshot()->for_each([&](auth::ban ban) {
+      if (ban.by.empty())
+        ban.by = context.caller;
+      if (ban.at_ms == 0)
+        ban.at_ms = now;
+      if (wrong.empty())
+        wrong = to.add(std::move(ban));
+      count += wrong.empty() ? 1 : 0;
+    });
+  };
+  if (broker.settings().cluster.enable)
+    import_all(broker.banned());
+  else // at once, however many there are
+    broker.banned().table().load(import_all);
+  if (const auto saved = save_bans(broker); !saved)
+    return saved.error();
+  if (!wrong.empty())
+    return conflict(std::to_string(count) + " were banned, and then: " + wrong);
+  return json::value{
+    {"imported", count}, {"lifted", found.lifted.size()}, {"over", found.over}};
+}
+
+operation_result unlock_address::run(const control_context& context) const {
+  const bool v6 = address.find(':') != std::string::npos;
+  const auto at =
+    net::endpoint::parse(v6 ? '[' + address + "]:0" : address + ":0");
+  if (!at && address != "unix")
+    return invalid(in_quotes(address)
+                   + " is no address, such as 192.0.2.7; clients of "
+                     "Unix sockets have the address unix");
+  const auto named =
+    user.empty() ? std::nullopt : std::optional<std::string_view>{user};
+  if (!context.broker.banned().unlock(at, named))
+    return not_found(
+      user.empty() ? server::printable(address)
+                       + " is not locked as a whole; a user of it may be: name "
+                         "it with --user"
+                   : "user " + in_quotes(user) + " is not locked at "
+                       + server::printable(address)
+                       + "; the whole address may be: leave --user out");
+  if (context.broker.settings().cluster.enable)
+    if (const auto saved = save_bans(context.broker); !saved)
+      return saved.error();
+  json::object reply{{"address", address}, {"unlocked", true}};
+  if (!user.empty())
+    reply["user"] = user;
+  return json::value(std::move(reply));
+}
+
+} // namespace troupe::admin::ops

@@ -1,0 +1,167 @@
+#include "admin/operations/clients.hpp"
+
+#include "actors/operations/operations.hpp"
+#include "admin/operations/client_pages.hpp"
+#include "admin/operations/errors.hpp"
+#include "admin/operations/node_replies.hpp"
+#include "admin/operations/subscriptions.hpp"
+#include "base/secrets.hpp"
+#include "base/wall_time.hpp"
+#include "protocol/topic.hpp"
+
+#include <algorithm>
+
+namespace troupe::admin::ops {
+
+namespace json = boost::json;
+
+namespace {
+
+base::error no_such_client(std::string_view id) {
+  return not_found(
+    "no client " + in_quotes(id)
+    + " is connected; troupe ctl clients list shows those that are");
+}
+
+json::object
+offline_details(actors::operations& ask,
+                const actors::operations::offline_session& session) {
+  constexpr std::size_t counted_max = 1'000;
+  const auto waiting = ask.waiting_for(session, counted_max);
+  auto row = client_row(session);
+  row["mqueue_len"] =
+    waiting.count
+    + (session.kept > session.in_flight ? session.kept - session.in_flight : 0);
+  row["mqueue_len_is_least"] = waiting.more;
+  return row;
+}
+
+base::result<std::vector<actors::open_message>>
+find_messages(const operation_context& context,
+              const list_client_messages& request) {
+  // The messages before a page of an offline session have to be read too.
+  constexpr std::size_t offline_max = 1'000;
+  const auto which = request.in_flight ? actors::open_messages::in_flight
+                                       : actors::open_messages::queued;
+  if (auto found = actors::messages_of(context.node, request.id, which,
+                                       request.position, request.limit))
+    return std::move(*found);
+  actors::operations ask(context.node);
+  const auto session =
+    context.connected_only ? std::nullopt : ask.offline(request.id);
+  if (!session)
+    return no_such_session(request.id);
+  auto found = ask.messages_for(
+    *session, which, std::min(request.position + request.limit, offline_max));
+  if (!found)
+    return unavailable("a shard has not answered in time");
+  const auto skipped = std::min(request.position, found->size());
+  found->erase(found->begin(),
+               found->begin() + static_cast<std::ptrdiff_t>(skipped));
+  return std::move(*found);
+}
+
+} // namespace
+
+base::error no_such_session(std::string_view id) {
+  return not_found("no client " + in_quotes(id)
+                   + " is connected, and no session of it is kept");
+}
+
+operation_result list_clients::run(const operation_context& context) const {
+  const auto found =
+    actors::operations(context.node).clients({like, user, listener}, limit);
+  json::array rows;
+  rows.reserve(found.rows.size());
+  for (const auto& client : found.rows)
+    rows.push_back(client_row(client, context.node.options().name));
+  return list_reply(std::move(rows), found.all, limit);
+}
+
+operation_result show_client::run(const operation_context& context) const {
+  actors::operations ask(context.node);
+  json::object row;
+  if (const auto client = ask.client(id))
+    row = client_row(*client, context.node.options().name);
+  else if (context.connected_only)
+    return no_such_client(id);
+  else if (const auto session = ask.offline(id))
+    row = offline_details(ask, *session);
+  else
+    return no_such_session(id);
+  row["subscriptions"] = subscriptions_of(context.node, id);
+  return json::value(std::move(row));
+}
+
+operation_result
+list_client_messages::run(const operation_context& context) const {
+  const auto messages = find_messages(context, *this);
+  if (!messages)
+    return messages.error();
+  const auto now = std::chrono::steady_clock::now();
+  json::array rows;
+  for (const auto& message : *messages) {
+    const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(
+      now - message.what->received_at());
+    json::object row{{"msgid", std::to_string(position + rows.size())},
+                     {"topic", message.what->topic()},
+                     {"qos", static_cast<int>(message.qos)},
+                     {"publish_at", base::wall_ms() - age.count()},
+                     {"from_clientid", ""},
+                     {"from_username", ""}};
+    if (format != payload_format::none) {
+      const auto bytes = message.what->payload();
+      const std::string_view text{
+        reinterpret_cast<const char*>(bytes.data()),
+        std::min<std::size_t>(bytes.size(), payload_bytes_max)};
+      row["payload"] =
+        format == payload_format::plain && protocol::is_valid_utf8(text)
+          ? std::string{text}
+          : base::to_base64(text, base::base64::padded);
+    }
+    rows.push_back(std::move(row));
+  }
+  json::object page;
+  page["meta"] =
+    json::object{{"start", position}, {"position", position + rows.size()}};
+  page["data"] = std::move(rows);
+  return json::value(std::move(page));
+}
+
+operation_result kick_client::run(const operation_context& context) const {
+  if (!actors::operations(context.node).disconnect(id, false))
+    return no_such_client(id);
+  return json::value{{"clientid", id}, {"kicked", true}};
+}
+
+operation_result
+disconnect_client::run(const operation_context& context) const {
+  using outcome = actors::operations::outcome;
+  actors::operations ask(context.node);
+  if (ask.disconnect(id, discard))
+    return json::value{
+      {"clientid", id}, {"kicked", true}, {"discarded", discard}};
+  if (context.connected_only)
+    return no_such_client(id);
+  if (!discard)
+    return ask.offline(id)
+             ? not_found("client " + in_quotes(id)
+                         + " is away, its session is kept: --discard ends it")
+             : no_such_client(id);
+  switch (ask.end_session(id)) {
+  case outcome::none:
+    return no_such_session(id);
+  case outcome::late:
+    return unavailable("the client's shard has not answered in ten seconds; "
+                       "check troupe ctl clients show before you try again");
+  case outcome::done:
+    break;
+  }
+  return json::value{{"clientid", id}, {"kicked", false}, {"discarded", true}};
+}
+
+std::string disconnect_client::log_text() const {
+  return log_word(id) + (discard ? " --discard" : "");
+}
+
+} // namespace troupe::admin::ops

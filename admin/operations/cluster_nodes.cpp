@@ -1,0 +1,191 @@
+#include "admin/operations/cluster_nodes.hpp"
+
+#include "admin/operations/errors.hpp"
+#include "base/wall_time.hpp"
+#include "config/cluster_nodes.hpp"
+#include "server/broker.hpp"
+#include "server/monitoring/cluster_rules.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace troupe::admin::ops {
+
+namespace json = boost::json;
+
+namespace {
+
+using view = cluster::members::cluster_view;
+
+std::uint64_t number_of(cluster::links::node_id x) {
+  return static_cast<std::uint64_t>(x);
+}
+
+json::value name_or_null(const view& now, cluster::links::node_id x) {
+  const auto* its = now.find(x);
+  return its == nullptr ? json::value(nullptr) : json::value(its->name);
+}
+
+json::object cluster_object_of(const view::node& x, std::int64_t wall_ms) {
+  json::object made{{"node", x.name},
+                    {"number", number_of(x.number)},
+                    {"address", x.address},
+                    {"here", x.here},
+                    {"up", x.up},
+                    {"starts", x.starts},
+                    {"version", x.says.version},
+                    {"since", nullptr},
+                    {"uptime", nullptr}};
+  if (x.says.started_ms != 0) {
+    made["since"] = base::print_time(x.says.started_ms);
+    if (x.up)
+      made["uptime"] = std::max<std::int64_t>(
+        0, (wall_ms + x.clock_ahead.count() - x.says.started_ms) / 1'000);
+  }
+  if (x.here)
+    return made;
+  made["clock_ahead_ms"] =
+    x.up ? json::value(x.clock_ahead.count()) : json::value(nullptr);
+  json::object lanes;
+  for (std::size_t i = 0; i < cluster::links::lanes; ++i) {
+    const auto& one = x.link.of[i];
+    lanes[cluster::links::name_of(static_cast<cluster::links::lane>(i))] = {
+      {"up", one.up},
+      {"round_trip_us", one.round_trip.count()},
+      {"waiting_bytes", one.waiting},
+      {"connections", one.connections},
+      {"last_end", one.last_end.text.empty() ? json::value(nullptr)
+                                             : json::value(one.last_end.text)}};
+  }
+  made["links"] = std::move(lanes);
+  return made;
+}
+
+json::object cluster_object_of(const view& now, const view::shard& x) {
+  json::array replicas;
+  for (const auto& one : x.replicas)
+    replicas.push_back(json::object{{"node", name_or_null(now, one.on)},
+                                    {"up", one.up},
+                                    {"voter", one.votes},
+                                    {"follows", one.follows},
+                                    {"applied", one.applied},
+                                    {"behind", one.behind},
+                                    {"late_ms", one.late.count()}});
+  return {{"shard", x.number},      {"leader", name_or_null(now, x.leader)},
+          {"term", x.term},         {"applied", x.applied},
+          {"majority", x.majority}, {"replicas", std::move(replicas)}};
+}
+
+std::string summary_of(const view& now) {
+  const auto up = std::count_if(now.nodes.begin(), now.nodes.end(),
+                                [](const auto& x) { return x.up; });
+  const auto good = static_cast<std::size_t>(
+    std::count_if(now.shards.begin(), now.shards.end(),
+                  [](const auto& x) { return x.majority; }));
+  return fmt::format(
+    "{} of {} nodes; {}", up, now.nodes.size(),
+    good == now.shards.size()
+      ? std::string{"every shard has a leader and a majority"}
+      : fmt::format("{} of {} shards have a leader and a majority", good,
+                    now.shards.size()));
+}
+
+/// The membership reports a refusal by an exception.
+template <class F>
+operation_result change_members(const control_context& context, F change) {
+  try {
+    return change();
+  } catch (const std::exception& refusal) {
+    return context.node.shared().cut_off.load() ? unavailable(refusal.what())
+                                                : conflict(refusal.what());
+  }
+}
+
+json::value progress(bool done, const std::string& text) {
+  return json::object{{"done", done}, {"text", text}};
+}
+
+} // namespace
+
+json::object describe(const view& now, std::int64_t wall_ms,
+                      std::chrono::milliseconds clock_differs) {
+  json::array nodes;
+  for (const auto& x : now.nodes)
+    nodes.push_back(cluster_object_of(x, wall_ms));
+  json::array shards;
+  for (const auto& x : now.shards)
+    shards.push_back(cluster_object_of(now, x));
+  json::array problems;
+  for (const auto& x : server::faults_of(now, clock_differs))
+    problems.push_back(json::object{{"name", x.name}, {"message", x.message}});
+  return {{"node", name_or_null(now, now.here)},
+          {"summary", summary_of(now)},
+          {"problems", std::move(problems)},
+          {"nodes", std::move(nodes)},
+          {"shards", std::move(shards)}};
+}
+
+operation_result cluster_status::run(const control_context& context) const {
+  const auto now = context.broker.cluster().view();
+  if (!now)
+    return conflict("this node is alone: cluster.enable is false");
+  const auto& settings = context.broker.settings();
+  auto status = describe(*now, base::wall_ms(), settings.alarms.clock_jump);
+  status["cluster"] = settings.cluster.name;
+  return json::value(std::move(status));
+}
+
+operation_result join_node::run(const control_context& context) const {
+  const auto text = std::to_string(number) + ' ' + name + ' ' + address;
+  const auto member = config::read_cluster_node(text);
+  if (!member)
+    return invalid(server::printable(text)
+                   + " is no node: give its number (1 to 4095), its "
+                     "name and its address, such as 4 d 192.0.2.4:7883");
+  return change_members(context, [&] {
+    context.broker.cluster().join_node(*member);
+    return progress(
+      true, "node " + member->name
+              + " may join. Start it with an empty data directory, and with "
+                "cluster.nodes that names the others first and then "
+              + text + "; troupe ctl cluster status shows how far it is");
+  });
+}
+
+std::string join_node::log_text() const {
+  return std::to_string(number) + ' ' + log_word(name) + ' '
+         + log_word(address);
+}
+
+operation_result remove_node::run(const control_context& context) const {
+  return change_members(context, [&] {
+    const bool done = context.broker.cluster().remove_node(name);
+    return progress(done,
+                    "node " + server::printable(name)
+                      + (done ? " is removed: its process ends, and the "
+                                "others refuse it from now on"
+                              : " is leaving: troupe ctl cluster status "
+                                "lists it until no shard has a replica there"));
+  });
+}
+
+std::string remove_node::log_text() const { return log_word(name); }
+
+operation_result
+transfer_leadership::run(const control_context& context) const {
+  return change_members(context, [&] {
+    const bool done = context.broker.cluster().let_lead(name, back);
+    if (back)
+      return progress(true, "node " + server::printable(name)
+                              + " may lead shards again");
+    return progress(
+      done, "node " + server::printable(name)
+              + (done ? " leads no shard, and will not until it has started "
+                        "again: it can be stopped"
+                      : " still leads shards, until another node has all that "
+                        "it has: see troupe ctl cluster status"));
+  });
+}
+
+} // namespace troupe::admin::ops

@@ -1,0 +1,50 @@
+#pragma once
+// Operations on the keys of the HTTP API.
+
+#include "admin/operations/api_keys.hpp"
+#include "admin/operations/operation.hpp"
+
+#include <functional>
+
+namespace troupe::admin::ops {
+
+/// The reply has `api_secret`, which is shown only this once.
+struct create_key {
+  static constexpr operation_traits traits{.name = "api-key create",
+                                           .changes = true};
+  std::string name{};
+  std::string role{};                  ///< empty means administrator
+  std::optional<std::string> scopes{}; ///< as `read_scopes` takes them
+  std::string expires{};               ///< as `read_expiry` takes it
+  std::string note{};
+  bool enable = true;
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(create_key, (),
+                      (name, role, scopes, expires, note, enable))
+
+/// Includes the keys of `api_key.bootstrap_file`.
+struct list_keys {
+  static constexpr operation_traits traits{.name = "api-key list",
+                                           .scope = operation_scope::shared};
+  operation_result run(const control_context& context) const;
+};
+
+struct delete_key {
+  static constexpr operation_traits traits{
+    .name = "api-key delete", .changes = true, .replicated = true};
+  std::string name{};
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(delete_key, (), (name))
+
+/// The reply of `list_keys`. For the control thread only.
+boost::json::array key_rows(actors::node& node, const node_services& services);
+
+/// Changes a key with `change`, and waits until that is committed.
+operation_result change_api_key(actors::node& node, const std::string& name,
+                                const std::function<void(api_key&)>& change);
+
+} // namespace troupe::admin::ops

@@ -1,0 +1,223 @@
+#include "admin/operations/messages.hpp"
+
+#include "actors/operations/operations.hpp"
+#include "admin/operations/errors.hpp"
+#include "admin/operations/node_replies.hpp"
+#include "base/secrets.hpp"
+#include "base/wall_time.hpp"
+#include "protocol/topic.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <future>
+
+namespace troupe::admin::ops {
+
+namespace json = boost::json;
+
+namespace {
+
+base::error shards_timed_out() {
+  return unavailable("the shards have not answered in ten seconds; they may "
+                     "still carry out the command");
+}
+
+/// Retained messages are read through the shards' logs, which needs a quorum.
+base::result<void> check_quorum(actors::node& node) {
+  if (node.shared().cut_off.load())
+    return unavailable(
+      "no majority of the cluster's nodes answers, so retained messages "
+      "cannot be read or changed; try again later or ask another node");
+  return {};
+}
+
+base::result<void> check_topic(const std::string& topic) {
+  if (protocol::is_valid_topic_name(topic))
+    return {};
+  return invalid(in_quotes(topic)
+                 + " is no topic name: it may have no + and no #, "
+                   "is not empty, and has at most 65535 bytes of UTF-8");
+}
+
+base::error no_retained_message(const std::string& topic) {
+  return not_found(in_quotes(topic) + " has no retained message");
+}
+
+/// A cursor is the topic of the last row. Its shard follows from the topic.
+std::string cursor_after(std::string_view topic) {
+  return base::to_base64(topic, base::base64::adapted);
+}
+
+base::result<std::string> topic_of_cursor(const std::string& cursor) {
+  auto topic = base::from_base64(cursor, base::base64::adapted);
+  if (topic && (cursor.empty() || protocol::is_valid_topic_name(*topic)))
+    return std::move(*topic);
+  return invalid(
+    "the cursor " + in_quotes(server::shortened(cursor, 64))
+    + " is not valid; pass meta.cursor of the previous page unchanged");
+}
+
+std::string_view text_of(protocol::bytes_view x) {
+  return {reinterpret_cast<const char*>(x.data()), x.size()};
+}
+
+/// The names are EMQX's.
+json::object message_object(const protocol::message& x, bool with_payload) {
+  const auto now = std::chrono::steady_clock::now();
+  const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(
+    now - x.received_at());
+  json::object made{
+    {"topic", x.topic()},
+    {"qos", static_cast<int>(x.qos())},
+    {"payload_size", x.payload().size()},
+    {"publish_at", base::print_time(base::wall_ms() - age.count())},
+    {"expires_in", x.has_expiry() ? json::value(x.remaining_expiry(now))
+                                  : json::value(nullptr)}};
+  if (with_payload)
+    made["payload"] =
+      base::to_base64(text_of(x.payload()), base::base64::padded);
+  return made;
+}
+
+} // namespace
+
+operation_result list_retained::run(const operation_context& context) const {
+  const auto wanted = filter.empty() ? std::string{"#"} : filter;
+  if (!protocol::is_valid_topic_filter(wanted))
+    return invalid(in_quotes(wanted) + " is no topic filter");
+  const auto after = topic_of_cursor(cursor.value_or(""));
+  if (!after)
+    return after.error();
+  if (const auto quorum = check_quorum(context.node); !quorum)
+    return quorum.error();
+  const auto found =
+    actors::operations(context.node).retained(wanted, limit, skip, *after);
+  if (found.late)
+    return shards_timed_out();
+  json::array rows;
+  rows.reserve(found.rows.size());
+  for (const auto& message : found.rows)
+    rows.push_back(message_object(*message, false));
+  json::object meta{{"limit", limit}, {"hasnext", found.more}};
+  if (!found.more && after->empty())
+    meta["count"] = found.skipped + rows.size();
+  if (found.more && cursor && !found.rows.empty())
+    meta["cursor"] = cursor_after(found.rows.back()->topic());
+  json::object page;
+  page["data"] = std::move(rows);
+  page["meta"] = std::move(meta);
+  return json::value(std::move(page));
+}
+
+operation_result show_retained::run(const operation_context& context) const {
+  if (const auto valid = check_topic(topic); !valid)
+    return valid.error();
+  if (const auto quorum = check_quorum(context.node); !quorum)
+    return quorum.error();
+  const auto found = actors::operations(context.node).retained(topic, 1);
+  if (found.late)
+    return shards_timed_out();
+  if (found.rows.empty())
+    return no_retained_message(topic);
+  return json::value(message_object(*found.rows.front(), true));
+}
+
+operation_result delete_retained::run(const operation_context& context) const {
+  using outcome = actors::operations::outcome;
+  if (const auto valid = check_topic(topic); !valid)
+    return valid.error();
+  if (const auto quorum = check_quorum(context.node); !quorum)
+    return quorum.error();
+  switch (actors::operations(context.node).remove_retained(topic)) {
+  case outcome::none:
+    return no_retained_message(topic);
+  case outcome::late:
+    return shards_timed_out();
+  case outcome::done:
+    break;
+  }
+  return json::value{{"topic", topic}, {"deleted", true}};
+}
+
+std::string delete_retained::log_text() const { return log_word(topic); }
+
+/// Each deletion is committed on its own, so several threads wait for them.
+operation_result
+delete_all_retained::run(const operation_context& context) const {
+  constexpr std::size_t at_once = 10'000;
+  constexpr std::size_t threads = 16;
+  using outcome = actors::operations::outcome;
+  if (const auto quorum = check_quorum(context.node); !quorum)
+    return quorum.error();
+  std::atomic<bool> late{false};
+  for (bool more = true; more && !late;) {
+    const auto found = actors::operations(context.node).retained("#", at_once);
+    late = found.late;
+    more = found.more;
+    std::atomic<std::size_t> next{0};
+    const auto work = [&] {
+      actors::operations ask(context.node);
+      for (auto i = next++; i < found.rows.size() && !late; i = next++)
+        if (ask.remove_retained(std::string{found.rows[i]->topic()})
+            == outcome::late)
+          late = true;
+    };
+    std::vector<std::future<void>> all;
+    for (std::size_t i = 0; i < std::min(threads, found.rows.size()); ++i)
+      all.push_back(std::async(std::launch::async, work));
+    for (auto& one : all)
+      one.get();
+  }
+  if (late)
+    return unavailable(
+      "the shards have not answered in time: some messages may be left");
+  return json::value(json::object{{"deleted", true}});
+}
+
+operation_result publish_message::run(const operation_context& context) const {
+  if (const auto valid = check_topic(topic); !valid)
+    return valid.error();
+  actors::operations::publication what;
+  what.topic = topic;
+  if (topic.starts_with("$delayed/")) {
+    const auto delayed = protocol::parse_delayed_topic(topic);
+    if (!delayed || !delayed.value())
+      return invalid(in_quotes(topic)
+                     + ": a delayed topic is $delayed/SECONDS/TOPIC");
+    what.delay_seconds = delayed.value()->delay_seconds;
+    what.topic = std::string{delayed.value()->topic};
+  }
+  if (what.topic.starts_with("$SYS/"))
+    return invalid("topics below $SYS/ are for the broker's own messages");
+  if (qos > 2)
+    return invalid("the QoS has to be 0, 1 or 2");
+  auto bytes = base::from_base64(payload, base::base64::padded);
+  if (!bytes)
+    return invalid("the payload is not valid Base64");
+  what.payload = std::move(*bytes);
+  what.qos = static_cast<protocol::qos>(qos);
+  what.retain = retain;
+  const auto done = actors::operations(context.node).publish(what);
+  if (done.late)
+    return unavailable(
+      "the message was not accepted in ten seconds; it may still "
+      "be, so publishing it again may duplicate it");
+  if (done.reason == protocol::reason_code::packet_too_large)
+    return invalid("the payload has " + std::to_string(what.payload.size())
+                   + " bytes, mqtt.max_packet_size is "
+                   + std::to_string(done.payload_max));
+  if (done.reason == protocol::reason_code::quota_exceeded)
+    return base::error{base::error_kind::exhausted,
+                       "the message was refused: the disk is full, or "
+                       "there are too many delayed messages"};
+  if (static_cast<unsigned>(done.reason) >= 0x80)
+    return conflict("the message was refused with Reason Code "
+                    + std::to_string(static_cast<int>(done.reason)));
+  return json::value{
+    {"topic", what.topic},
+    {"matched", done.reason != protocol::reason_code::no_matching_subscribers},
+    {"matching_filters", done.filters},
+    {"committed", done.committed}};
+}
+
+} // namespace troupe::admin::ops

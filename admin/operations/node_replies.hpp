@@ -1,0 +1,54 @@
+#pragma once
+// Merges the replies of several nodes into one. No I/O.
+
+#include "admin/operations/operation.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace troupe::admin {
+
+/// The most rows that one node returns of a list.
+inline constexpr std::size_t list_rows_max = 1'000'000;
+
+/// EMQX's shape: `{"data":[…],"meta":{"count":7,"limit":100,"hasnext":false}}`.
+/// @param count  of all rows; nullopt if there are more, and nobody counted.
+boost::json::value list_reply(boost::json::array&& rows,
+                              std::optional<std::size_t> count,
+                              std::size_t limit);
+
+struct node_reply {
+  enum class state : std::uint8_t {
+    answered,
+    silent, ///< It did not answer, and it may have clients.
+    dead,   ///< It did not answer, and the cluster has released its clients.
+  };
+  std::string node;
+  operation_result result; ///< without an answer, an error with the reason
+  state status = state::answered;
+
+  /// Whether the node may have something that is not in this reply.
+  bool is_inconclusive() const;
+};
+
+/// Returns `{"data":[…],"nodes":[…]}`. Each row or object in `data` names its
+/// node, and `nodes` says which nodes answered and why the others did not.
+/// @param replies  begin with this node's, whose error is returned if no node
+///                 succeeded.
+operation_result merge_replies(operation_scope scope,
+                               std::vector<node_reply>&& replies);
+
+/// Returns the reply of the node that has the client. `not_found` is returned
+/// only if every node that may have clients has said so.
+/// @param replies  end with this node's.
+operation_result owner_reply(std::vector<node_reply>&& replies);
+
+/// Adds the key `node` to a reply that is an object without one.
+operation_result with_node_name(operation_result&& result,
+                                const std::string& node);
+
+/// Whether a reply was made by `merge_replies`.
+bool has_nodes(const boost::json::value& reply);
+
+} // namespace troupe::admin

@@ -1,0 +1,40 @@
+#pragma once
+// The state that operations use besides the broker.
+
+#include "admin/operations/api_keys.hpp"
+#include "admin/operations/audit_log.hpp"
+#include "admin/operations/monitor.hpp"
+#include "admin/operations/troubles.hpp"
+#include "server/operator_interfaces.hpp"
+
+#include <filesystem>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace troupe::admin {
+
+namespace ops {
+struct settle_leases;
+} // namespace ops
+
+/// Owned by `admin_service`, which fills it in before the first operation runs.
+struct node_services {
+  explicit node_services(const std::filesystem::path& data_dir)
+    : audit(data_dir / "audit.jsonl") {}
+
+  audit_log audit;
+  troubles troubled_clients;
+  /// Empty on a node that does not serve HTTP.
+  std::optional<monitor> history;
+  /// The keys of `api_key.bootstrap_file`. For the control thread only.
+  std::vector<api_key> file_keys;
+  /// The addresses of the HTTP listeners. For the control thread only.
+  std::function<std::vector<server::operator_interfaces::address>()> addresses;
+  /// Settles leases of HTTP consumers and returns the ids that name none. It
+  /// blocks. Empty on a node that does not serve HTTP.
+  std::function<std::vector<std::string>(const ops::settle_leases&)> settle;
+};
+
+} // namespace troupe::admin

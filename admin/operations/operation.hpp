@@ -1,0 +1,113 @@
+#pragma once
+// What an operation is: a request of an operator, independent of whether it
+// came from `troupe ctl`, from the HTTP API or from another node.
+
+#include "admin/operations/field_codec.hpp"
+#include "base/result.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace troupe::actors {
+class node;
+} // namespace troupe::actors
+
+namespace troupe::server {
+class broker;
+} // namespace troupe::server
+
+namespace troupe::admin {
+
+struct node_services;
+
+/// The reply is the document that both `troupe ctl --json` and the API show.
+using operation_result = base::result<boost::json::value>;
+
+/// How the nodes of a cluster share an operation. Any operation can also be
+/// sent to one node by name.
+enum class operation_scope : std::uint8_t {
+  node,    ///< It runs on exactly one node.
+  shared,  ///< Every node has the whole reply.
+  list,    ///< Each node returns a `list_reply`, and the lists are merged.
+  rows,    ///< Each node returns an array.
+  objects, ///< Each node returns an object.
+  owner,   ///< The node that the client is connected to replies.
+};
+
+struct operation_traits {
+  /// Identifies the operation in the log and in peer messages. An operation
+  /// whose fields change their meaning needs a new name.
+  std::string_view name;
+  operation_scope scope = operation_scope::node;
+  /// It changes the broker, so it is logged and has a longer timeout.
+  bool changes = false;
+  /// It runs on all nodes unless the caller names one.
+  bool everywhere = false;
+  /// It looks for its object in replicated state. A node without a quorum may
+  /// have missed the object's creation, so it cannot report `not_found`.
+  bool replicated = false;
+  /// It has no time limit, so it cannot be sent to another node.
+  bool takes_long = false;
+};
+
+/// The argument of an operation that runs on a worker thread and may block.
+struct operation_context {
+  actors::node& node;
+  node_services& services;
+  const std::string& caller; ///< for example `uid 1000`
+  /// Whether to leave out sessions without a connection. Every node has a
+  /// replica of those, and only one node reports them.
+  bool connected_only;
+};
+
+/// The argument of an operation that runs on the control thread.
+struct control_context : operation_context {
+  server::broker& broker;
+};
+
+/// Holds any struct of `ops`: one with `traits`, described fields, a method
+/// `run` that takes one of the contexts, and optionally `log_text`.
+class operation {
+public:
+  template <class Op>
+  requires std::is_same_v<decltype(Op::traits), const operation_traits>
+  operation(Op request) // NOLINT: every struct of `ops` is an operation
+    : traits_(&Op::traits),
+      needs_control_(!std::is_invocable_v<decltype(&Op::run), const Op&,
+                                          const operation_context&>),
+      run_([](const void* self, const control_context& context) {
+        return static_cast<const Op*>(self)->run(context);
+      }),
+      encode_([](const void* self) {
+        return field_codec::encode_fields(*static_cast<const Op*>(self));
+      }) {
+    if (Op::traits.changes)
+      log_line_ = Op::traits.name;
+    if constexpr (requires { request.log_text(); })
+      log_line_ += ' ' + request.log_text();
+    request_ = std::make_shared<const Op>(std::move(request));
+  }
+
+  const operation_traits& info() const { return *traits_; }
+  bool needs_control_thread() const { return needs_control_; }
+  operation_result run(const control_context& context) const {
+    return run_(request_.get(), context);
+  }
+  boost::json::object fields() const { return encode_(request_.get()); }
+
+  /// What the log says after the caller's name. Empty means no log line.
+  const std::string& log_line() const { return log_line_; }
+  void set_log_line(std::string line) { log_line_ = std::move(line); }
+
+private:
+  const operation_traits* traits_;
+  bool needs_control_;
+  operation_result (*run_)(const void*, const control_context&);
+  boost::json::object (*encode_)(const void*);
+  std::shared_ptr<const void> request_;
+  std::string log_line_;
+};
+
+} // namespace troupe::admin

@@ -1,0 +1,37 @@
+#pragma once
+// The messages in which one node has another node run an operation.
+//
+//     {"command":"clients show","with":{"id":"x","live":true},"by":"…"}
+//     {"answer":{…}}   or   {"error":{"kind":"not_found","code":1,"text":"…"}}
+
+#include "admin/operations/operation.hpp"
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+namespace troupe::admin {
+
+struct peer_request {
+  operation what;
+  std::string caller;
+  bool connected_only = false;
+};
+
+std::string encode_request(const peer_request& request);
+base::result<peer_request> decode_request(std::string_view message);
+
+std::string encode_reply(operation_result&& result);
+/// @returns nullopt if the message is not a reply.
+std::optional<operation_result> decode_reply(std::string_view message);
+
+struct operation_entry {
+  std::string_view name;
+  /// @returns nullopt if a field is unknown or has a value of another type.
+  std::optional<operation> (*decode)(const boost::json::object& fields);
+};
+/// Every operation. A new one is a row in `operation_table.cpp`.
+std::span<const operation_entry> operation_table();
+
+} // namespace troupe::admin

@@ -1,0 +1,46 @@
+#include "admin/operations/rule_status.hpp"
+
+#include "admin/operations/errors.hpp"
+#include "rules/sinks/rule_service.hpp"
+#include "server/broker.hpp"
+#include "server/text/json_fields.hpp"
+
+namespace troupe::admin::ops {
+
+namespace json = boost::json;
+
+operation_result list_rules::run(const control_context& context) const {
+  json::array rows;
+  const auto now = context.broker.rules().engine().look();
+  for (const auto& x : now->rows) {
+    json::object numbers;
+    for (const auto& [name, value] : x.numbers)
+      numbers[name] = server::number_of(value);
+    rows.push_back(
+      json::object{{"kind", name_of(x.of)},
+                   {"id", x.id},
+                   {"revision", x.revision},
+                   {"status", x.status},
+                   {"reason", server::printable(x.reason)},
+                   {"last_failure", server::printable(x.last_failure)},
+                   {"metrics", std::move(numbers)}});
+  }
+  return json::value(std::move(rows));
+}
+
+operation_result reset_rule_metrics::run(const control_context& context) const {
+  auto& service = context.broker.rules();
+  for (const auto subject : rules::sinks::all_subjects)
+    if (name_of(subject) == kind && service.catalog().find(subject, id)) {
+      service.engine().reset(subject, id);
+      return json::value{{"kind", kind}, {"id", id}};
+    }
+  return not_found("there is no " + server::printable(kind + ' ' + id)
+                   + ": see troupe ctl rules list");
+}
+
+std::string reset_rule_metrics::log_text() const {
+  return log_word(kind) + ' ' + log_word(id);
+}
+
+} // namespace troupe::admin::ops

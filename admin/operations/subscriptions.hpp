@@ -1,0 +1,65 @@
+#pragma once
+// Operations on subscriptions and topic filters.
+
+#include "admin/operations/operation.hpp"
+
+namespace troupe::admin::ops {
+
+/// An empty filter matches every subscription.
+struct list_subscriptions {
+  static constexpr operation_traits traits{.name = "subscriptions",
+                                           .scope = operation_scope::list,
+                                           .everywhere = true,
+                                           .replicated = true};
+  std::string client{};
+  std::string topic{}; ///< exactly this topic filter
+  std::string match{}; ///< a topic name that the filter matches
+  std::size_t limit = 100;
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(list_subscriptions, (), (client, topic, match, limit))
+
+/// Lists topic filters with their numbers of subscribers.
+struct list_topics {
+  static constexpr operation_traits traits{
+    .name = "topics", .scope = operation_scope::list, .everywhere = true};
+  std::string like{};
+  std::size_t limit = 100;
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(list_topics, (), (like, limit))
+
+/// Subscribes on behalf of a connected client.
+struct subscribe_client {
+  static constexpr operation_traits traits{.name = "clients subscribe",
+                                           .scope = operation_scope::owner,
+                                           .changes = true,
+                                           .replicated = true};
+  std::string id{};
+  std::string topic{};
+  unsigned qos = 0;
+  unsigned nl = 0;  ///< No Local
+  unsigned rap = 0; ///< Retain As Published
+  unsigned rh = 0;  ///< Retain Handling
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(subscribe_client, (), (id, topic, qos, nl, rap, rh))
+
+struct unsubscribe_client {
+  static constexpr operation_traits traits{.name = "clients unsubscribe",
+                                           .scope = operation_scope::owner,
+                                           .changes = true,
+                                           .replicated = true};
+  std::string id{};
+  std::string topic{};
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(unsubscribe_client, (), (id, topic))
+
+/// The subscriptions of one client, connected or not.
+boost::json::array subscriptions_of(actors::node& node,
+                                    const std::string& client_id);
+
+} // namespace troupe::admin::ops
