@@ -233,7 +233,6 @@ class Link:
         if end is self.near:
             # Nobody hears a connection that begins while either way is cut.
             if not (self.proxy.there.cut or self.proxy.back.cut):
-                end.transport.pause_reading()  # type: ignore[union-attr]
                 self.connecting = asyncio.ensure_future(self.connect())
             return
         far = end.transport
@@ -246,6 +245,10 @@ class Link:
         near.resume_reading()
 
     async def connect(self) -> None:
+        # This runs before the first read. In `connection_made` it would have no
+        # effect with Python before 3.11.4, and the first bytes would be lost.
+        if self.near.transport is not None:
+            self.near.transport.pause_reading()
         try:
             await asyncio.get_running_loop().create_connection(
                 lambda: self.far, *self.proxy.next_target())
