@@ -20,13 +20,6 @@ class Outage(ClusterCase):
         api.post("/clients/far/unsubscribe", {"topic": "never"}, 400)
         api.post("/clients/far/subscribe", {"topic": "a/#/b"}, 400)
 
-    def test_a_silent_node_may_have_what_the_others_lack(self) -> None:
-        api = self.apis()[0]
-        self.client(2, "far").subscribe("only/there")
-        self.nodes[2].process.send_signal(signal.SIGSTOP)
-        api.get("/topics/only%2Fthere", 503)
-        api.get("/clients/far", 503)
-
     def test_a_dead_node_has_no_clients_and_a_lone_node_knows_nothing(self) -> None:
         api = self.apis()[0]
         self.client(0, "sensor").publish_acked("kept", b"x", retain=True)
@@ -56,6 +49,17 @@ class Outage(ClusterCase):
         for words in (("retained", "show", "kept"), ("clients", "show", "nobody"),
                       ("user", "delete", "nobody"), ("cluster", "remove", "c")):
             self.assertEqual(4, self.ctl(0, *words).returncode, words)
+
+
+class Silence(ClusterCase):
+    settings = ("cluster.node_timeout=5m",)  # The node is not declared dead during the test.
+
+    def test_a_silent_node_may_have_what_the_others_lack(self) -> None:
+        api = self.apis()[0]
+        self.client(2, "far").subscribe("only/there")
+        self.nodes[2].process.send_signal(signal.SIGSTOP)
+        api.get("/topics/only%2Fthere", 503)
+        api.get("/clients/far", 503)
 
 
 if __name__ == "__main__":
