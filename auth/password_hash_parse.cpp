@@ -145,14 +145,21 @@ private:
     if (parts_.size() != 5)
       return "a PBKDF2 hash is $" + std::string{parts_[1]}
              + "$iterations$salt$hash";
-    const auto n = base::to_number(parts_[2]);
+    // A hash of another length than the digest's says so: `101,l=32`.
+    const auto words = split(parts_[2], ',');
+    const std::uint32_t digest_size =
+      with == hash_algorithm::pbkdf2_sha256 ? 32 : 64;
+    const auto length = words.size() == 2 && form == base::base64::adapted
+                          ? parameter(words[1], "l=")
+                          : std::nullopt;
+    const auto n = base::to_number(length ? words[0] : parts_[2]);
     if (!n || *n < 1 || *n > hash_cost::iterations_max)
       return range_problem("PBKDF2's iterations", 1, hash_cost::iterations_max);
     made_.algorithm_ = with;
     made_.rounds_ = *n;
     if (auto x = salt_and_hash(parts_[3], parts_[4], form, 1); !x.empty())
       return x;
-    return sized(with == hash_algorithm::pbkdf2_sha256 ? 32 : 64);
+    return sized(length.value_or(digest_size));
   }
 
   std::string mosquitto_sha512() {
@@ -307,14 +314,20 @@ std::string password_hash::text() const {
            + base::to_base64(hash_, form);
   };
   const auto rounds = std::to_string(rounds_);
+  const auto length_unless = [&](std::size_t digest_size) {
+    return hash_.size() == digest_size ? std::string{}
+                                       : ",l=" + std::to_string(hash_.size());
+  };
   const std::string_view place = salt_first_ ? "prefix" : "suffix";
   switch (algorithm_) {
   case hash_algorithm::argon2id:
     return joined("$argon2id$v=19$" + cost_text(), base::base64::unpadded);
   case hash_algorithm::pbkdf2_sha256:
-    return joined("$pbkdf2-sha256$" + rounds, base::base64::adapted);
+    return joined("$pbkdf2-sha256$" + rounds + length_unless(32),
+                  base::base64::adapted);
   case hash_algorithm::pbkdf2_sha512:
-    return joined("$pbkdf2-sha512$" + rounds, base::base64::adapted);
+    return joined("$pbkdf2-sha512$" + rounds + length_unless(64),
+                  base::base64::adapted);
   case hash_algorithm::mosquitto_pbkdf2:
     return joined("$7$" + rounds, base::base64::padded);
   case hash_algorithm::mosquitto_sha512:

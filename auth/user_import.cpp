@@ -2,6 +2,7 @@
 
 #include "auth/user_import_json.hpp"
 #include "base/csv.hpp"
+#include "base/text_file.hpp"
 
 #include <algorithm>
 #include <unordered_map>
@@ -12,11 +13,12 @@ namespace troupe::auth {
 namespace {
 
 std::string_view next_line(std::string_view& rest) {
-  const auto end = rest.find('\n');
-  auto line = rest.substr(0, end);
-  rest.remove_prefix(end == rest.npos ? rest.size() : end + 1);
-  if (line.ends_with('\r'))
-    line.remove_suffix(1);
+  const auto line = rest.substr(0, rest.find_first_of("\r\n"));
+  rest.remove_prefix(line.size());
+  if (rest.starts_with('\r'))
+    rest.remove_prefix(1);
+  if (rest.starts_with('\n'))
+    rest.remove_prefix(1);
   return line;
 }
 
@@ -44,6 +46,13 @@ bool is_rounded_number(std::string_view text) {
 
 bool has_outer_space(std::string_view text) {
   return text.starts_with(' ') || text.ends_with(' ');
+}
+
+/// Clients send UTF-8, so they would never match the bytes of another encoding.
+std::string not_utf8_message(const std::string& field) {
+  return "the " + field
+         + " is not UTF-8: save the file as UTF-8, or convert it, e.g. with "
+           "iconv -f GBK -t UTF-8 or iconv -f WINDOWS-1252 -t UTF-8";
 }
 
 class importer {
@@ -130,12 +139,13 @@ private:
     const auto has = [&](std::string_view x) {
       return std::count(columns_.begin(), columns_.end(), x);
     };
-    for (const auto& x : columns_)
-      if (!import_row{}.field(x))
-        add("the column '" + x + "' is unknown (" + std::string{import_fields}
-            + "): remove it");
-      else if (has(x) > 1)
-        add("the column '" + x + "' is there twice: remove one");
+    for (std::size_t i = 0; i != columns_.size(); ++i)
+      if (!import_row{}.field(columns_[i]))
+        add("column " + std::to_string(i + 1)
+            + " has an unknown heading (known are " + std::string{import_fields}
+            + "): remove that column");
+      else if (has(columns_[i]) > 1)
+        add("the column '" + columns_[i] + "' is there twice: remove one");
     if (has("password") + has("password_hash") != 1)
       add("there must be a column password or a column password_hash");
     return made_.problems.count == 0;
@@ -143,6 +153,11 @@ private:
 
   void read_cells(std::string_view line) {
     auto cells = base::csv_row(line, separator_);
+    // The rest of a field with a line break must not become another user.
+    if (std::count(line.begin(), line.end(), '"') % 2 != 0
+        && std::exchange(in_open_quote_, !cells && !in_open_quote_))
+      return add("a quoted field of an earlier line ends here: remove the line "
+                 "break from it");
     if (!cells)
       return add("a quote that does not end, or does not end a field: write "
                  "\"\" for a quote in a field");
@@ -163,8 +178,9 @@ private:
                    "put the password in quotes if the space belongs to it");
       if ((secret || columns_[i] == "user_id") && !cell.quoted
           && is_rounded_number(cell.text))
-        return add("a spreadsheet has rounded the number " + cell.text
-                   + ": give the column the format text there, and enter the "
+        return add("a spreadsheet has rounded the number in the column "
+                   + columns_[i]
+                   + ": format that column as text, and enter the "
                      "number again");
       *row.field(columns_[i]) = cell.trimmed();
     }
@@ -180,7 +196,14 @@ private:
     const auto flag = lower_case(row.superuser);
     made.who.superuser = flag == "true" || flag == "1";
     if (!made.who.superuser && flag != "false" && flag != "0" && !flag.empty())
-      return add("is_superuser must be true or false, not " + row.superuser);
+      return add("is_superuser must be true or false");
+    if (!row.tenant.empty())
+      return add("the user belongs to a namespace, and this broker has none: "
+                 "clear the field to make it a global user");
+    if (!made.password && row.hash.empty())
+      return add("the user has no password: set password or password_hash");
+    if (!base::is_utf8(row.salt))
+      return add(not_utf8_message("salt"));
     if (made.password && !row.hash.empty())
       return add("there is a password and a hash: remove one of them");
     if (!made.password) {
@@ -200,7 +223,9 @@ private:
     if (!bytes || bytes->empty())
       return std::string{"the hash is neither hexadecimal nor one that begins "
                          "with $: give this user a new password"};
-    if (bytes->size() < 32)
+    // The length of a PBKDF2 hash is a setting of EMQX, `dk_length`.
+    const bool derived = options_.hashes && options_.hashes->iterations != 0;
+    if (bytes->size() < (derived ? 16U : 32U))
       return std::string{"the hash is too short to be safe (MD5, SHA-1): give "
                          "this user a new password"};
     if (!options_.hashes)
@@ -223,8 +248,8 @@ private:
     default:
       return password_hash::parse(
         "$" + std::string{to_string(how.algorithm)} + "$"
-        + std::to_string(how.iterations) + "$"
-        + base::to_base64(salt, base::base64::adapted) + "$"
+        + std::to_string(how.iterations) + ",l=" + std::to_string(bytes->size())
+        + "$" + base::to_base64(salt, base::base64::adapted) + "$"
         + base::to_base64(*bytes, base::base64::adapted));
     }
   }
@@ -261,6 +286,8 @@ private:
       return add(std::move(problem));
     if (x.password && x.password->empty())
       return add("the password is empty: write one");
+    if (x.password && !base::is_utf8(*x.password))
+      return add(not_utf8_message("password"));
     const auto [at, is_new] = lines_.emplace(x.who.name, line_);
     if (!is_new)
       return add("the user is in line " + std::to_string(at->second)
@@ -275,6 +302,7 @@ private:
   std::size_t line_ = 0;
   char separator_ = '\0'; ///< of a table's cells; none: lines `user:hash`
   bool full_ = false;
+  bool in_open_quote_ = false;
 };
 
 } // namespace

@@ -17,6 +17,7 @@ struct import_row {
   std::string hash;
   std::string salt;
   std::string superuser; ///< "true", "0", ...; empty: no
+  std::string tenant;    ///< the `namespace` of EMQX 6; empty for global users
 
   /// The member that a column or key is for, or null.
   std::string* field(std::string_view key) {
@@ -28,11 +29,16 @@ struct import_row {
       return &hash;
     if (key == "salt")
       return &salt;
+    if (key == "namespace")
+      return &tenant;
     return key == "is_superuser" ? &superuser : nullptr;
   }
 };
 
 inline constexpr std::string_view import_fields =
   "user_id, password or password_hash, salt, is_superuser";
+
+// No message about a file of users repeats a cell or a value: if columns are
+// shifted or the heading is missing, any of them can be a password.
 
 } // namespace troupe::auth

@@ -67,10 +67,9 @@ std::string foreign_format(std::string_view text, std::size_t line) {
   const bool is_text = value.find_first_not_of("0123456789+-_") != value.npos
                        && value != "true" && value != "false"
                        && value.find_first_of("\"'[{") == value.npos;
-  if (is_text)
-    return "a value that is no number, true or false stands in quotes: "
-           + std::string{trimmed(wrong.substr(0, equals))} + " = \""
-           + std::string{trimmed(value.substr(0, value.find(" #")))} + '"';
+  if (is_text) // The line is not repeated, because it may hold a password.
+    return "a value that is no number, true or false stands in quotes, as in "
+           "key = \"text\"";
   return {};
 }
 

@@ -91,6 +91,8 @@ std::string without_mark(std::string bytes) {
 
 std::string text_of_lines(std::string bytes) {
   auto text = without_mark(std::move(bytes));
+  if (text.find('\n') == text.npos) // lines may end as on classic Mac OS
+    std::replace(text.begin(), text.end(), '\r', '\n');
   auto to = text.find("\r\n");
   if (to == text.npos)
     return text;

@@ -50,6 +50,12 @@ std::string key_of_variable(std::string_view name) {
   return key;
 }
 
+/// The start of a malformed `--set` argument. The rest may be a password.
+std::string without_value(const std::string& argument) {
+  const auto end = argument.find_first_of(" :=");
+  return end == argument.npos ? argument : argument.substr(0, end + 1) + "...";
+}
+
 /// What `*` stands for in a key that matches a pattern.
 struct matched {
   std::string_view instance; ///< empty if the pattern has no `*`
@@ -245,7 +251,9 @@ void loader::read_overrides(const std::vector<std::string>& overrides) {
   for (const auto& text : overrides) {
     const auto equals = text.find('=');
     if (equals == text.npos || equals == 0) {
-      report(where, "", "expected key=value, found " + config::quoted(text));
+      report(where, "",
+             "expected key=value, found "
+               + config::quoted(without_value(text)));
       continue;
     }
     take_untyped(text.substr(0, equals), text.substr(equals + 1), where);

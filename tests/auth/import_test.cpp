@@ -169,7 +169,7 @@ BOOST_AUTO_TEST_CASE(what_of_a_csv_cannot_be_taken_is_told_by_line) {
      "8: a quote that does not end", "9: a user without a name",
      "10: the hash has not the size", "12: the user is in line 11 already"});
   expect_starts(problems("user_id,password_hash,color\na,b,c\n"),
-                {"1: the column 'color' is unknown"});
+                {"1: column 3 has an unknown heading"});
   expect_starts(problems("user_id,salt\na,b\n"),
                 {"1: there must be a column password"});
   expect_starts(problems("user_id,password,password\na,b,c\n"),
@@ -199,7 +199,7 @@ BOOST_AUTO_TEST_CASE(json_of_emqx_is_taken) {
              "{\"user_id\": \"a\", \"password\": \"x\", \"color\": \"x\"},\n"
              "{\"user_id\": \"a\"},\n 7]"),
     {"1: user_id is a text", "2: the field \"color\" is unknown",
-     "3: the hash is neither", "3: there is something in the list"});
+     "3: the user has no password", "3: there is something in the list"});
   expect_starts(problems("[{\"user_id\": \"a\",\n}]"),
                 {"2: the JSON cannot be read on"});
   expect_starts(problems("{\"user_id\": \"a\"}"),
@@ -223,16 +223,17 @@ BOOST_AUTO_TEST_CASE(tables_are_taken_as_spreadsheets_save_them) {
       BOOST_TEST(found[0].who.superuser
                  == (flag == "TRUE" || flag == "true" || flag == "1"));
     }
-    BOOST_TEST(problems(text).at(0).find("must be true or false, not WRONG")
+    BOOST_TEST(problems(text).at(0).find("is_superuser must be true or false")
                != std::string::npos);
   }
 }
 
 BOOST_AUTO_TEST_CASE(what_is_ambiguous_in_a_table_is_refused) {
-  expect_starts(problems("user_id,password\na, x\nb,\" x\"\n"
-                         "4.91571E+12,x\nc,\"1E+5\"\n"),
-                {"2: the password begins or ends with a space",
-                 "4: a spreadsheet has rounded the number 4.91571E+12"});
+  expect_starts(
+    problems("user_id,password\na, x\nb,\" x\"\n"
+             "4.91571E+12,x\nc,\"1E+5\"\n"),
+    {"2: the password begins or ends with a space",
+     "4: a spreadsheet has rounded the number in the column user_id"});
   const auto said = problems("alice,secret\n");
   BOOST_REQUIRE(said.size() == 1U);
   BOOST_TEST(said[0].find("the first row has to name the columns")

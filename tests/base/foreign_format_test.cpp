@@ -35,8 +35,10 @@ BOOST_AUTO_TEST_CASE(files_of_other_programs_are_recognised) {
   says("0\x82\x03\xE9\x30\x82", "binary");
 }
 
-BOOST_AUTO_TEST_CASE(a_text_without_quotes_is_shown_with_them) {
-  says("bind = 0.0.0.0:1883 # all\n", "bind = \"0.0.0.0:1883\"");
+BOOST_AUTO_TEST_CASE(a_text_without_quotes_is_explained_and_not_repeated) {
+  says("bind = 0.0.0.0:1883 # all\n", "stands in quotes");
+  BOOST_TEST(mistake_in("password = hunter2\n").find("hunter2")
+             == std::string::npos);
 }
 
 BOOST_AUTO_TEST_CASE(mistakes_of_toml_keep_their_own_text) {
