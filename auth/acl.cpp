@@ -23,6 +23,13 @@ bool any_matches(const std::vector<std::string>& patterns,
     [name](const auto& pattern) { return glob_matches(pattern, name); });
 }
 
+bool any_is_found(const std::vector<name_regex>& regexes,
+                  std::string_view name) {
+  return std::any_of(regexes.begin(), regexes.end(), [name](const auto& regex) {
+    return regex.is_found_in(name);
+  });
+}
+
 void make_set(std::vector<std::string>& names) {
   std::sort(names.begin(), names.end());
   names.erase(std::unique(names.begin(), names.end()), names.end());
@@ -43,10 +50,7 @@ public:
       action_{
         static_cast<std::uint8_t>(what.what == action::publish ? 0b01 : 0b10)},
       qos_{static_cast<std::uint8_t>(1U << static_cast<unsigned>(what.qos))},
-      retain_{static_cast<std::uint8_t>(what.retain ? 0b10 : 0b01)} {
-    if (who.peer)
-      peer_ = address::of(*who.peer);
-  }
+      retain_{static_cast<std::uint8_t>(what.retain ? 0b10 : 0b01)} {}
 
   bool applies(std::uint32_t rule) const override {
     const auto& b = of_.briefs_[rule];
@@ -57,6 +61,8 @@ public:
 
 private:
   bool in_network_of(const brief& b) const {
+    if (!peer_ && who_.peer)
+      peer_ = address::of(*who_.peer);
     const auto* const first = of_.networks_.data() + b.first_network;
     return peer_
            && std::any_of(first, first + b.networks, [this](const auto& net) {
@@ -74,6 +80,12 @@ private:
     if (!r.client_patterns.empty()
         && !any_matches(r.client_patterns, who_.client_id))
       return false;
+    if (!r.user_regexes.empty()
+        && !(who_.user_name && any_is_found(r.user_regexes, *who_.user_name)))
+      return false;
+    if (!r.client_regexes.empty()
+        && !any_is_found(r.client_regexes, who_.client_id))
+      return false;
     return r.listeners.empty() || has(r.listeners, who_.listener);
   }
 
@@ -82,7 +94,7 @@ private:
   std::uint8_t action_;
   std::uint8_t qos_;
   std::uint8_t retain_;
-  std::optional<address> peer_;
+  mutable std::optional<address> peer_; ///< converted when a rule needs it
 };
 
 acl::acl(std::vector<acl_rule> rules, std::optional<decision> no_match)
@@ -102,6 +114,7 @@ acl::acl(std::vector<acl_rule> rules, std::optional<decision> no_match)
       static_cast<std::uint8_t>(!r.retain ? 0b11 : (*r.retain ? 0b10 : 0b01));
     b.more = (!r.users.empty() && !r.clients.empty())
              || !r.user_patterns.empty() || !r.client_patterns.empty()
+             || !r.user_regexes.empty() || !r.client_regexes.empty()
              || !r.listeners.empty();
     b.first_network = static_cast<std::uint32_t>(networks_.size());
     b.networks = static_cast<std::uint32_t>(r.addresses.size());
@@ -127,6 +140,13 @@ void acl::index(std::uint32_t rule) {
 
 void acl::put(trees& into, std::uint32_t rule) {
   const auto& r = rules_[rule];
+  if (r.all_topics) {
+    static const auto hash =
+      std::get<rule_filter>(rule_filter::parse("#", false));
+    if (into.all_topics == none)
+      into.all_topics = forest_.plant();
+    forest_.add(into.all_topics, hash, rule);
+  }
   for (const auto& filter : r.topics) {
     auto& root = filter.literal
                    ? (r.allow ? into.allow_literal : into.deny_literal)
@@ -147,6 +167,8 @@ std::uint32_t acl::search(const trees& in, const filter_forest::question& q,
     best = forest_.equal(in.allow_literal, q, false, best);
   if (in.deny_literal != none)
     best = forest_.equal(in.deny_literal, q, true, best);
+  if (in.all_topics != none) // this tree has only `#`, whatever the topic is
+    best = forest_.covering(in.all_topics, {"#", q.values, q.test}, best);
   return best;
 }
 

@@ -5,6 +5,7 @@
 #include "auth/address.hpp"
 #include "auth/authorizer.hpp"
 #include "auth/filter_forest.hpp"
+#include "auth/name_regex.hpp"
 #include "auth/problem.hpp"
 #include "auth/rule_filter.hpp"
 
@@ -31,9 +32,13 @@ struct acl_rule {
   std::vector<std::string> clients;
   std::vector<std::string> user_patterns; ///< `glob_matches`
   std::vector<std::string> client_patterns;
+  std::vector<name_regex> user_regexes;
+  std::vector<name_regex> client_regexes;
   std::vector<network> addresses;
   std::vector<std::string> listeners;
-  std::vector<rule_filter> topics; ///< at least one
+  std::vector<rule_filter> topics; ///< at least one, or `all_topics`
+  /// The rule fits every topic, including those that begin with `$`.
+  bool all_topics = false;
 };
 
 /// The rules of one file. Immutable, thread-safe.
@@ -78,6 +83,7 @@ private:
     std::uint32_t deny = filter_forest::none;
     std::uint32_t allow_literal = filter_forest::none;
     std::uint32_t deny_literal = filter_forest::none;
+    std::uint32_t all_topics = filter_forest::none;
   };
   struct text_hash {
     using is_transparent = void;

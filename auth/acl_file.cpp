@@ -84,10 +84,10 @@ private:
     std::string text;
   };
 
-  static constexpr std::array<std::string_view, 11> rule_keys{
-    "permission",     "action",   "qos",     "retain",
-    "user",           "client",   "address", "user_pattern",
-    "client_pattern", "listener", "topics"};
+  static constexpr std::array<std::string_view, 14> rule_keys{
+    "permission",   "action",   "qos",          "retain",         "user",
+    "client",       "address",  "user_pattern", "client_pattern", "user_regex",
+    "client_regex", "listener", "topics",       "all_topics"};
 
   static bool is_rule_key(std::string_view key) {
     return std::find(rule_keys.begin(), rule_keys.end(), key)
@@ -105,8 +105,8 @@ private:
               {"ipaddr", "address"},
               {"ipaddress", "address"},
               {"peerhost", "address"},
-              {"username_re", "user_pattern"},
-              {"clientid_re", "client_pattern"},
+              {"username_re", "user_regex"},
+              {"clientid_re", "client_regex"},
               {"topic", "topics"},
               {"permit", "permission"},
               {"access", "action"},
@@ -155,7 +155,9 @@ private:
     if (!table.contains("permission"))
       wrong(at, "this rule does not say what it does: add permission = "
                 "\"allow\" or \"deny\"");
-    if (!table.contains("topics"))
+    if (rule.all_topics && table.contains("topics"))
+      wrong(at, "this rule has both topics and all_topics: remove one of them");
+    if (!rule.all_topics && !table.contains("topics"))
       wrong(at, "this rule names no topics: add topics = [\"…\"], or [\"#\"] "
                 "for all");
     if (rule.retain && rule.subscribe)
@@ -164,7 +166,7 @@ private:
             "this rule");
     const auto names = std::max<std::size_t>(
       1, rule.users.empty() ? rule.clients.size() : rule.users.size());
-    filters_ += names * rule.topics.size();
+    filters_ += names * (rule.all_topics ? 1 : rule.topics.size());
     if (filters_ > acl::filters_max && !too_many_) {
       too_many_ = true;
       wrong(at, "the rules up to here have more than "
@@ -195,6 +197,12 @@ private:
       patterns(name, node, rule.user_patterns);
     else if (name == "client_pattern")
       patterns(name, node, rule.client_patterns);
+    else if (name == "user_regex")
+      regexes(name, node, rule.user_regexes);
+    else if (name == "client_regex")
+      regexes(name, node, rule.client_regexes);
+    else if (name == "all_topics")
+      read_all_topics(node, rule);
     else if (name == "address")
       read_addresses(node, rule);
     else if (name == "topics")
@@ -204,8 +212,8 @@ private:
             quoted(name) + " is not known in a rule" + meant(name)
               + (meant(name).empty()
                    ? ": there are permission, action, qos, retain, user, "
-                     "client, user_pattern, client_pattern, address, "
-                     "listener, topics"
+                     "client, user_pattern, client_pattern, user_regex, "
+                     "client_regex, address, listener, topics, all_topics"
                    : ""));
   }
 
@@ -306,6 +314,27 @@ private:
         return "is longer than " + std::to_string(glob_size_max) + " bytes";
       return {};
     });
+  }
+
+  void regexes(std::string_view name, const toml::node& node,
+               std::vector<name_regex>& into) {
+    std::vector<std::string> expressions;
+    texts_with(name, node, expressions,
+               [&](std::string_view text) -> std::string {
+                 auto compiled = name_regex::compile(text);
+                 if (!compiled)
+                   return compiled.error().message;
+                 into.push_back(std::move(*compiled));
+                 return {};
+               });
+  }
+
+  void read_all_topics(const toml::node& node, acl_rule& rule) {
+    if (const auto* const flag = node.as_boolean())
+      rule.all_topics = flag->get();
+    else
+      wrong(node.source().begin,
+            "all_topics is true or false, not " + describe(node));
   }
 
   void read_addresses(const toml::node& node, acl_rule& rule) {

@@ -251,14 +251,13 @@ std::string to_text(const ban_list& bans) {
 }
 
 ban_changes changes_between(const ban_list& before, const ban_list& now) {
-  const auto all_of = [](const ban_list& from) {
+  const auto unshared = [](const ban_list& list, const ban_list& other) {
     std::vector<const ban*> all;
-    all.reserve(from.size());
-    from.for_each([&all](const ban& x) { all.push_back(&x); });
+    list.for_each_unshared(other, [&all](const ban& x) { all.push_back(&x); });
     return all;
   };
-  auto old = all_of(before);
-  auto fresh = all_of(now);
+  auto old = unshared(before, now);
+  auto fresh = unshared(now, before);
   // A list has the bans that it shares with the other in the same order, so
   // that after one change there is next to nothing left to compare.
   const auto front =

@@ -190,9 +190,35 @@ const ban* ban_list::find(const identity& who, std::int64_t now_ms) const {
 }
 
 void ban_list::for_each(const std::function<void(const ban&)>& use) const {
-  for (const auto& shard : shards_)
-    if (shard)
-      for (const auto& one : shard->items)
+  static const ban_list no_bans;
+  for_each_unshared(no_bans, use);
+}
+
+void ban_list::for_each_named(
+  ban_kind as, std::string_view who,
+  const std::function<void(const ban&)>& use) const {
+  const auto name = canonical(as, who);
+  const auto visit = [&](const ban& candidate) {
+    if (candidate.as == as && candidate.who == name)
+      use(candidate);
+    return false;
+  };
+  if (!is_pattern(as)) {
+    const auto hash = hash_of(as, name);
+    find_in(shards_[hash % detail::ban_shards].get(), hash, visit);
+  } else if (const auto& patterns = as == ban_kind::clientid_re
+                                      ? client_patterns_
+                                      : user_patterns_) {
+    for (const auto& one : patterns->bans())
+      visit(*one);
+  }
+}
+
+void ban_list::for_each_unshared(
+  const ban_list& other, const std::function<void(const ban&)>& use) const {
+  for (std::size_t i = 0; i != shards_.size(); ++i)
+    if (shards_[i] && shards_[i] != other.shards_[i])
+      for (const auto& one : shards_[i]->items)
         use(*one.what);
   for (const auto* const patterns :
        {client_patterns_.get(), user_patterns_.get()})

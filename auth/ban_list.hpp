@@ -56,6 +56,13 @@ public:
   const ban* find(const identity& who, std::int64_t now_ms) const;
   /// Calls `use` with each, in no order, those out of force included.
   void for_each(const std::function<void(const ban&)>& use) const;
+  /// Calls `use` with each ban of this kind and name, in force or not, without
+  /// visiting the others. An address may be in any of its forms.
+  void for_each_named(ban_kind as, std::string_view who,
+                      const std::function<void(const ban&)>& use) const;
+  /// As `for_each`, but skips the shards that this list shares with `other`.
+  void for_each_unshared(const ban_list& other,
+                         const std::function<void(const ban&)>& use) const;
   std::size_t size() const noexcept { return size_; }
 
 private:

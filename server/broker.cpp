@@ -277,8 +277,9 @@ void broker::start_anew() {
 }
 
 void broker::say_who_may_come() const {
-  const bool knows =
-    !settings_.auth_users.file.empty() || settings_.auth_certificate.enable;
+  const bool knows = !settings_.auth_users.file.empty()
+                     || settings_.auth_certificate.enable
+                     || access_.shared_users();
   if (!knows && !settings_.root_keys.allow_anonymous)
     log_.info("access",
               "there are no users (auth.users.file): any program on this "

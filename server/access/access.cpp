@@ -5,6 +5,7 @@
 #include "auth/certificate_authenticator.hpp"
 #include "auth/file_authenticator.hpp"
 #include "auth/scram.hpp"
+#include "auth/subject_acl.hpp"
 #include "auth/user_file.hpp"
 #include "base/text_file.hpp"
 #include "server/access/access_warnings.hpp"
@@ -118,10 +119,7 @@ access::access(const config::settings& at_start)
       auth::acl_authorizer::options{true})),
     by_rules_first_(std::make_shared<auth::acl_authorizer>(
       std::make_shared<const auth::acl>(),
-      auth::acl_authorizer::options{false})),
-    by_shared_rules_(std::make_shared<auth::acl_authorizer>(
-      std::make_shared<const auth::acl>(),
-      auth::acl_authorizer::options{false, "database"})) {
+      auth::acl_authorizer::options{false})) {
   const auto& x = at_start.auth_users;
   auth::hash_pool_options pool;
   pool.threads = x.hash_threads;
@@ -265,8 +263,7 @@ void access::set_rules(actors::access_control& of) {
       by_rules_first_->replace(files_.rules);
       links.push_back(by_rules_first_);
     }
-    by_shared_rules_->replace(shared_.rules);
-    links.push_back(by_shared_rules_);
+    links.push_back(shared_.rules);
     options.no_match =
       files_.rules ? files_.rules->no_match() : auth::decision::allow;
   } else if (files_.rules) {

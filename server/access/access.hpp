@@ -17,6 +17,7 @@ class user_source;
 class user_table;
 class acl;
 class acl_authorizer;
+class subject_acl;
 } // namespace troupe::auth
 
 namespace troupe::server {
@@ -44,8 +45,10 @@ public:
   };
   /// Beside the files: what was made over the API, and all nodes share.
   struct shared_part {
-    std::shared_ptr<const auth::user_table> users; ///< null: there are none
-    std::shared_ptr<const auth::acl> rules;        ///< likewise
+    /// Null if the API's users are not in use. An empty table still makes
+    /// clients log in.
+    std::shared_ptr<const auth::user_table> users;
+    std::shared_ptr<auth::subject_acl> rules; ///< null if there are none
   };
   /// @throws std::runtime_error with every mistake of the files, a line each
   static prepared read(const config::settings& from);
@@ -59,7 +62,7 @@ public:
   /// Only adds users to those that are shared, of which there are some: nobody
   /// has to be looked at again.
   void add_users(std::shared_ptr<const auth::user_table> all);
-  /// Null: there are none.
+  /// As `shared_part::users`.
   std::shared_ptr<const auth::user_table> shared_users() const {
     return shared_.users;
   }
@@ -84,7 +87,6 @@ private:
   std::shared_ptr<auth::file_authenticator> by_password_;
   std::shared_ptr<auth::acl_authorizer> by_rules_; ///< if there are no others
   std::shared_ptr<auth::acl_authorizer> by_rules_first_;
-  std::shared_ptr<auth::acl_authorizer> by_shared_rules_; ///< asked then
   std::shared_ptr<auth::method> scram_;
   std::shared_ptr<auth::authenticator> by_certificate_;
   config::auth_certificate certificate_; ///< of `by_certificate_`

@@ -20,6 +20,7 @@ bool trusts_user_names(const auth::acl_rule& rule) {
       });
   };
   return !rule.users.empty() || !rule.user_patterns.empty()
+         || !rule.user_regexes.empty()
          || std::any_of(rule.topics.begin(), rule.topics.end(), names_user);
 }
 

@@ -18,6 +18,8 @@ constexpr auto any = shard::put_record_command::any;
 // Keys of the records; a name follows.
 constexpr std::string_view users_prefix = "user/";
 constexpr std::string_view rules_prefix = "rules/";
+/// Exists from the first user on, and outlives the last one.
+constexpr std::string_view login_key = "access/login-required";
 
 std::string prefix_of(rule_subject of) {
   return std::string{rules_prefix}
@@ -63,7 +65,7 @@ shared_access::shared_access(actors::record_board& records, access& of,
     change_(std::move(change)) {}
 
 void shared_access::watch() {
-  for (const auto prefix : {users_prefix, rules_prefix})
+  for (const auto prefix : {users_prefix, rules_prefix, login_key})
     records_.watch(
       std::string{prefix},
       [this](const std::string& key, const actors::record_board::record* now) {
@@ -75,10 +77,11 @@ void shared_access::watch() {
 void shared_access::changed(const std::string& key,
                             const actors::record_board::record* now) {
   const std::lock_guard lock(mutex_);
-  if (key.starts_with(users_prefix))
-    due_.users[key] = now == nullptr ? std::nullopt : std::optional{now->value};
+  if (key.starts_with(login_key))
+    due_.login = true;
   else
-    due_.rules = true;
+    (key.starts_with(users_prefix) ? due_.users : due_.rules)[key] =
+      now == nullptr ? std::nullopt : std::optional{now->value};
   if (!std::exchange(due_.awaited,
                      true)) // what follows until then goes with it
     boost::asio::post(control_, [this] { apply(); });
@@ -89,11 +92,14 @@ void shared_access::begin() {
     const std::lock_guard lock(mutex_);
     due_ = {}; // all of it is on the board
   }
-  std::map<std::string, std::optional<std::string>> all;
-  for (auto& [key, x] : records_.all(users_prefix))
-    all.emplace(std::move(key), std::move(x.value));
-  change_users(all);
-  rules_ = rules();
+  const auto stored = [this](std::string_view prefix) {
+    changed_records all;
+    for (auto& [key, x] : records_.all(prefix))
+      all.emplace_hint(all.end(), std::move(key), std::move(x.value));
+    return all;
+  };
+  change_users(stored(users_prefix));
+  change_rules(stored(rules_prefix));
   if (users_ || rules_)
     change_({users_, rules_});
 }
@@ -104,19 +110,19 @@ void shared_access::apply() {
     const std::lock_guard lock(mutex_);
     now = std::exchange(due_, {});
   }
-  if (now.users.empty() && !now.rules)
+  if (now.users.empty() && now.rules.empty() && !now.login)
     return;
-  const bool only_new = change_users(now.users);
-  if (now.rules)
-    rules_ = rules();
-  if (only_new && !now.rules && access_.shared_users())
+  const bool only_new =
+    (now.users.empty() && !now.login) || change_users(now.users);
+  change_rules(now.rules);
+  if (only_new && now.rules.empty() && users_ && access_.shared_users())
     access_.add_users(users_);
   else
     change_({users_, rules_});
 }
 
-bool shared_access::change_users(
-  const std::map<std::string, std::optional<std::string>>& what) {
+bool shared_access::change_users(const changed_records& what) {
+  const bool had_users = users_ && users_->size() != 0;
   bool only_new = true;
   std::map<std::size_t, std::map<std::string_view, const std::string*>> by_part;
   for (const auto& [key, line] : what) {
@@ -139,8 +145,15 @@ bool shared_access::change_users(
     part = text.empty() ? nullptr : part_of(std::move(text));
   }
   users_ = auth::user_table::joined({parts_.begin(), parts_.end()});
-  if (users_->size() == 0)
+  if (users_->size() != 0)
+    return only_new;
+  if (!records_.find(login_key))
     users_ = nullptr;
+  else if (had_users)
+    log_.info("access",
+              "the last user of the HTTP API was deleted, and clients still "
+              "have to log in; DELETE /api/v5/authentication/"
+              "password_based:built_in_database turns that off");
   return only_new;
 }
 
@@ -165,22 +178,33 @@ shared_access::part_of(std::string&& text) const {
   return auth::user_table::parse(std::move(good)).value();
 }
 
-std::shared_ptr<const auth::acl> shared_access::rules() const {
-  std::vector<auth::acl_rule> all;
+void shared_access::change_rules(const changed_records& what) {
+  if (what.empty())
+    return;
+  auth::subject_acl::changes parsed;
   for (const auto of :
-       {rule_subject::client, rule_subject::user, rule_subject::all})
-    for (const auto& x : all_rules(of)) {
-      auto read = rules_of_json(x.rules, of, x.who);
+       {rule_subject::client, rule_subject::user, rule_subject::all}) {
+    const auto prefix = prefix_of(of);
+    for (auto at = what.lower_bound(prefix);
+         at != what.end() && at->first.starts_with(prefix); ++at) {
+      const auto name = at->first.substr(prefix.size());
+      auto read = rules_of_json(array_in(at->second.value_or("[]")), of, name);
       if (!read.problem.empty())
         log_.warning("access",
-                     "rules of " + printable(x.who)
+                     "rules of " + printable(name)
                        + " that were made over the API: " + read.problem);
-      all.insert(all.end(), std::make_move_iterator(read.rules.begin()),
-                 std::make_move_iterator(read.rules.end()));
+      if (of == rule_subject::all)
+        parsed.everybody = std::move(read.rules);
+      else
+        (of == rule_subject::user ? parsed.users : parsed.clients)[name] =
+          std::move(read.rules);
     }
-  return all.empty() ? nullptr
-                     : std::make_shared<const auth::acl>(
-                       std::move(all), auth::decision::ignore);
+  }
+  if (!rules_)
+    rules_ = std::make_shared<auth::subject_acl>();
+  rules_ = std::make_shared<auth::subject_acl>(rules_->with(std::move(parsed)));
+  if (rules_->empty())
+    rules_ = nullptr;
 }
 
 // ---- for the API ------------------------------------------------------------
@@ -193,11 +217,36 @@ shared_access::find_user(std::string_view name) const {
 }
 
 shared_access::answer shared_access::put(const auth::user& x, bool is_new) {
+  if (!require_login())
+    return {};
   return records_.put_and_wait(key_of(x.name), x.line(), is_new ? 0 : any);
 }
 
 shared_access::answer shared_access::remove_user(const std::string& name) {
+  // Users that an earlier release stored have no such record yet.
+  if (!require_login())
+    return {};
   return records_.put_and_wait(key_of(name), std::nullopt, any);
+}
+
+bool shared_access::require_login() {
+  return records_.find(login_key)
+         || records_.put_and_wait(std::string{login_key}, "true", any).what
+              == actors::record_board::outcome::done;
+}
+
+base::result<void> shared_access::stop_requiring_login() {
+  if (const auto count = records_.all(users_prefix).size(); count != 0)
+    return base::error{
+      base::error_kind::conflict,
+      "the built-in database still has " + std::to_string(count)
+        + (count == 1 ? " user" : " users") + ": delete all users first"};
+  if (records_.put_and_wait(std::string{login_key}, std::nullopt, any).what
+      == actors::record_board::outcome::no_majority)
+    return base::error{base::error_kind::unavailable,
+                       "no majority of the cluster's nodes answers; the change "
+                       "may take effect when there is one"};
+  return {};
 }
 
 std::vector<shared_access::subject_rules>
@@ -228,6 +277,8 @@ shared_access::answer shared_access::put(rule_subject of,
 }
 
 shared_access::answer shared_access::put(const std::vector<auth::user>& all) {
+  if (!require_login())
+    return {};
   std::vector<std::pair<std::string, std::string>> records;
   records.reserve(all.size());
   for (const auto& x : all)

@@ -3,7 +3,9 @@
 // beside those of each node's files.
 
 #include "actors/shards/record_board.hpp"
+#include "auth/subject_acl.hpp"
 #include "auth/user_table.hpp"
+#include "base/result.hpp"
 #include "server/access/access.hpp"
 #include "server/access/shared_rules.hpp"
 #include "server/monitoring/log.hpp"
@@ -53,7 +55,11 @@ public:
   answer put(const auth::user& x, bool is_new);
   /// In one go; those who are there are replaced.
   answer put(const std::vector<auth::user>& all);
+  /// Clients still have to log in after the last user is removed.
   answer remove_user(const std::string& name);
+  /// Lets clients connect as they did before the first user was created.
+  /// Fails with `conflict` while users exist. Takes effect with `apply`.
+  base::result<void> stop_requiring_login();
 
   struct subject_rules {
     std::string who;
@@ -73,16 +79,20 @@ public:
   static constexpr std::size_t name_max = 400;
 
 private:
+  /// The new value of each changed record by its key; nullopt if it is gone.
+  using changed_records = std::map<std::string, std::optional<std::string>>;
+
+  /// Stores that clients have to log in, unless that is stored already.
+  /// @returns whether a majority of the nodes has stored it.
+  bool require_login();
   /// Keys and values. @returns the answer that is worst for the caller.
   answer put_all(const std::vector<std::pair<std::string, std::string>>& all,
                  bool are_new);
   void changed(const std::string& key, const actors::record_board::record* now);
-  /// @param what  keys of records, and what they are now; nullopt: gone.
   /// @returns whether all of them are new users.
-  bool
-  change_users(const std::map<std::string, std::optional<std::string>>& what);
+  bool change_users(const changed_records& what);
   std::shared_ptr<const auth::user_table> part_of(std::string&& text) const;
-  std::shared_ptr<const auth::acl> rules() const;
+  void change_rules(const changed_records& what);
 
   actors::record_board& records_;
   access& access_;
@@ -92,12 +102,13 @@ private:
 
   /// In force. A change reads the users of its part again, and no others.
   std::array<std::shared_ptr<const auth::user_table>, 1'024> parts_;
-  std::shared_ptr<const auth::user_table> users_; ///< all; null: there are none
-  std::shared_ptr<const auth::acl> rules_;        ///< likewise
+  std::shared_ptr<const auth::user_table> users_; ///< see `shared_part`
+  std::shared_ptr<auth::subject_acl> rules_;      ///< see `shared_part`
 
   struct changes {
-    std::map<std::string, std::optional<std::string>> users; ///< by key
-    bool rules = false;
+    changed_records users;
+    changed_records rules;
+    bool login = false;   ///< the record of `require_login` has changed
     bool awaited = false; ///< `apply` will be called
   };
   std::mutex mutex_;

@@ -163,15 +163,8 @@ void shared_bans::remove(const auth::ban& like) {
 }
 
 bool shared_bans::remove(auth::ban_kind as, const std::string& who) {
-  std::string wrong;
-  auth::ban like;
-  like.as = as;
-  like.who = who;
-  const auto asked = canonical(like, wrong).value_or(like);
   bool any_there = false;
-  table_.bans()->for_each([&](const auth::ban& x) {
-    if (x.as != as || x.who != asked.who)
-      return;
+  table_.bans()->for_each_named(as, who, [&](const auth::ban& x) {
     any_there = true;
     last_ = {refusals::key_of(x), std::nullopt};
     records_.put(last_->key, std::nullopt, any, {});

@@ -92,6 +92,25 @@ BOOST_AUTO_TEST_CASE(a_ban_ends_with_its_time) {
   BOOST_TEST(found(*table.snapshot(), client("c", "u"), 1'000'000) == "u");
 }
 
+BOOST_AUTO_TEST_CASE(bans_are_found_by_kind_and_any_form_of_their_name) {
+  ban_table table{{}};
+  for (const auto& one :
+       {make(ban_kind::clientid, "a"), make(ban_kind::username, "a"),
+        make(ban_kind::clientid_re, "a"), make(ban_kind::clientid_re, "b"),
+        make(ban_kind::peerhost, "fd00::1")})
+    BOOST_REQUIRE(table.add(one).empty());
+  const auto count = [&](ban_kind as, std::string_view who) {
+    int found = 0;
+    table.snapshot()->for_each_named(as, who, [&](const ban&) { ++found; });
+    return found;
+  };
+  BOOST_TEST(count(ban_kind::clientid, "a") == 1);
+  BOOST_TEST(count(ban_kind::clientid, "b") == 0);
+  BOOST_TEST(count(ban_kind::clientid_re, "b") == 1);
+  BOOST_TEST(count(ban_kind::username_re, "a") == 0);
+  BOOST_TEST(count(ban_kind::peerhost, "fd00:0::1") == 1);
+}
+
 BOOST_AUTO_TEST_CASE(a_second_ban_of_the_same_takes_the_place_of_the_first) {
   ban_table table{{}};
   BOOST_TEST(table.add(make(ban_kind::clientid, "c", 100)) == "");

@@ -50,6 +50,21 @@ class Accounts(unittest.TestCase):
         self.assertEqual(DISCONNECT, clients[2].receive()[0])
         clients[0].ping()
 
+    def test_no_node_lets_clients_in_after_the_last_user_is_deleted(self) -> None:
+        for name in ("ann", "bob"):
+            self.api.post(USERS, {"user_id": name, "password": "x"}, 201)
+        client = self.connect(1, "ann")
+        self.cluster.nodes[2].kill()
+        for name in ("bob", "ann"):
+            wait_until(lambda: self.api.ask("DELETE", f"{USERS}/{name}")[0] in (204, 404),
+                       f"{name} is not deleted")
+        self.assertEqual(DISCONNECT, client.receive()[0])
+        self.cluster.start(self.cluster.nodes[2])
+        for node in self.cluster.nodes:
+            with Client(node.port) as anonymous, Client(node.port) as named:
+                anonymous.connect("anonymous", code=0x87)
+                named.connect("ann", user="ann", password="wrong", code=0x86)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -1,0 +1,101 @@
+// ACL rules that change by name, and the conditions that imports need.
+
+#include "auth/subject_acl.hpp"
+#include "tests/auth/acl_support.hpp"
+
+#include <random>
+
+BOOST_AUTO_TEST_SUITE(subject_acl_test)
+
+using namespace troupe;
+using namespace troupe::test;
+
+namespace {
+
+auth::acl_rule rule_about(std::string_view filter, bool allow) {
+  auth::acl_rule rule;
+  rule.allow = allow;
+  rule.topics = {
+    std::get<auth::rule_filter>(auth::rule_filter::parse(filter, false))};
+  return rule;
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(changed_rules_decide_like_one_list_of_all_rules) {
+  constexpr unsigned names = 3'000; // enough for partitions with several
+  std::mt19937 random{7};
+  const auto topic = [&] { return "t" + std::to_string(random() % 3); };
+  auth::subject_acl table;
+  auth::subject_acl::changes all;
+  for (int round = 0; round != 6; ++round) {
+    auth::subject_acl::changes changed;
+    for (unsigned i = 0; i != names; ++i) {
+      const bool of_user = random() % 2 == 0;
+      const auto name = std::to_string(random() % names);
+      std::vector<auth::acl_rule> own;
+      for (auto count = random() % 3; count != 0; --count) {
+        auto& rule = own.emplace_back(rule_about(topic(), random() % 2 == 0));
+        (of_user ? rule.users : rule.clients) = {name};
+      }
+      (of_user ? changed.users : changed.clients)[name] = own;
+      (of_user ? all.users : all.clients)[name] = own;
+    }
+    all.everybody = changed.everybody = {rule_about(topic(), round % 2 == 0)};
+    table = table.with(std::move(changed));
+
+    std::vector<auth::acl_rule> list;
+    for (const auto* const by_name : {&all.clients, &all.users})
+      for (const auto& entry : *by_name)
+        list.insert(list.end(), entry.second.begin(), entry.second.end());
+    list.push_back(all.everybody->front());
+    const auth::acl expected{std::move(list), auth::decision::ignore};
+    for (unsigned i = 0; i != names; ++i) {
+      const auto who =
+        client(std::to_string(i), std::to_string(random() % names));
+      const auto name = topic();
+      BOOST_REQUIRE(to_text(table.authorize(who.view(), publish(name), {}))
+                    == answer(expected, who, publish(name)));
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_change_leaves_the_earlier_rules_as_they_were) {
+  auto rule = rule_about("a", false);
+  rule.users = {"ann"};
+  auth::subject_acl::changes added;
+  added.users["ann"] = {rule};
+  auto before = auth::subject_acl{}.with(std::move(added));
+  auth::subject_acl::changes removed;
+  removed.users["ann"].clear();
+  BOOST_TEST(before.with(std::move(removed)).empty());
+  const auto ann = client("c", "ann");
+  BOOST_TEST(to_text(before.authorize(ann.view(), publish("a"), {})) == "deny");
+}
+
+BOOST_AUTO_TEST_CASE(all_topics_includes_dollar_topics_and_keeps_the_order) {
+  const auto acl = rules(R"(rule = [
+    {permission = "deny", topics = "$SYS/secret"},
+    {permission = "allow", user_regex = "^(ann|bob)$", all_topics = true},
+    {permission = "deny", client_regex = "\\d", all_topics = true},
+    {permission = "allow", topics = "$x/#"}])");
+  BOOST_TEST(answer(acl, client("1", "ann"), publish("$x/a")) == "allow");
+  BOOST_TEST(answer(acl, client("1", "bob"), subscribe("#")) == "allow");
+  BOOST_TEST(answer(acl, client("1", "bob"), subscribe("$SYS/#")) == "deny");
+  BOOST_TEST(answer(acl, client("c1", "anna"), publish("$x/a")) == "deny");
+  BOOST_TEST(answer(acl, client("c"), publish("$x/a")) == "allow");
+  BOOST_TEST(answer(acl, client("c"), publish("a")) == "ignore");
+}
+
+BOOST_AUTO_TEST_CASE(wrong_expressions_and_two_kinds_of_topics_are_refused) {
+  const auto said = problems_of(R"rules(rule = [
+    {permission = "deny", user_regex = "(?!a)", topics = "a"},
+    {permission = "deny", all_topics = true, topics = "a"},
+    {permission = "deny", all_topics = false}])rules");
+  for (const auto* const part :
+       {"user_regex is not a regular expression", "both topics and all_topics",
+        "names no topics"})
+    BOOST_TEST(said.find(part) != std::string::npos, part << " in " << said);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
