@@ -1,61 +1,94 @@
 #include "cli/import/emqx_import.hpp"
 
-#include "cli/import/emqx_listeners.hpp"
-#include "cli/import/emqx_rules.hpp"
-#include "cli/import/hocon.hpp"
+#include "cli/import/emqx_authentication.hpp"
+#include "cli/import/emqx_authorization.hpp"
+#include "cli/import/emqx_definitions.hpp"
+#include "cli/import/emqx_values.hpp"
 
 #include <algorithm>
 #include <array>
-#include <deque>
+#include <filesystem>
+#include <set>
 #include <stdexcept>
 
 namespace troupe::cli {
 
 namespace {
 
-using cli::hocon_value;
-using kind = hocon_value::kind;
-
-struct reason {
-  std::string_view root;
-  std::string_view why;
-};
-
-constexpr std::string_view no_rules =
-  "rules and connections to other systems are not taken over: the same "
-  "sections work when they are written as TOML, see docs/concepts/rules.md";
-
-/// Sections without a counterpart of the same name; others are told so.
-constexpr auto not_carried = std::to_array<reason>(
-  {{"cluster", "nodes find and trust each other in another way: see "
-               "docs/operating/cluster.md"},
-   {"dashboard", "people and addresses of EMQX's dashboard are not taken over; "
-                 "http.bind is where this broker answers HTTP, its API among "
-                 "it: for this machine alone until you change it"},
-   {"force_gc", "is not needed"},
-   {"force_shutdown", "overload has limits for what waits for one client"},
-   {"overload_protection", "overload is on by default"},
-   {"prometheus", "metrics are at /metrics of http.bind"},
-   {"psk_authentication", "ssl_options.psk_file of a listener names pre-shared "
-                          "keys, in hexadecimal"},
-   {"zones", "listeners have these settings themselves"}});
-
-/// Whose members are things with a name, told one by one.
-constexpr auto by_name = std::to_array<std::string_view>(
-  {"actions", "bridges", "connectors", "rule_engine", "sources"});
+/// Sections that the other files of this folder import.
+constexpr auto sections_read_elsewhere = std::to_array<std::string_view>(
+  {"actions", "authentication", "authorization", "connectors", "listeners",
+   "rule_engine", "schema_registry", "sources", "zones"});
 
 /// Sections whose settings have the same names here.
-constexpr auto alike =
+constexpr auto sections_with_same_names =
   std::to_array<std::string_view>({"delayed", "flapping_detect", "mqtt",
                                    "retainer", "slow_subs", "sys_topics"});
 
-bool is_true(const hocon_value* x, bool otherwise) {
-  return x == nullptr ? otherwise : x->text == "true";
-}
+/// Sections that restrict no MQTT client. Any section that this file does not
+/// know may do so, and closes the listeners.
+constexpr auto harmless_sections =
+  std::to_array<std::string_view>({"a2a_registry",
+                                   "ai",
+                                   "alarm",
+                                   "authentication_settings",
+                                   "auto_subscribe",
+                                   "banned",
+                                   "broker",
+                                   "config_backup_interval",
+                                   "conn_congestion",
+                                   "crl_cache",
+                                   "durable_sessions",
+                                   "durable_storage",
+                                   "durable_timers",
+                                   "file_transfer",
+                                   "force_gc",
+                                   "gateway",
+                                   "license",
+                                   "limiter",
+                                   "mq",
+                                   "opentelemetry",
+                                   "persistent_session_store",
+                                   "rpc",
+                                   "session_persistence",
+                                   "stats",
+                                   "statsd",
+                                   "streams",
+                                   "sysmon",
+                                   "telemetry",
+                                   "topic_metrics",
+                                   "trace"});
 
-std::string text_of(const hocon_value* x, std::string_view otherwise) {
-  return x == nullptr ? std::string{otherwise} : x->text;
-}
+struct section_advice {
+  std::string_view section;
+  std::string_view text;
+};
+
+/// More harmless sections, with what replaces them.
+constexpr auto advice_for_sections = std::to_array<section_advice>(
+  {{"bridges", "create a connector and an action for each bridge, see "
+               "docs/reference/connectors.md"},
+   {"cluster", "see docs/operating/cluster.md for how nodes find each other"},
+   {"dashboard", "create dashboard users with troupe ctl user create, and set "
+                 "http.bind to reach the dashboard from other machines"},
+   {"force_shutdown", "the sections overload and mqtt limit each client"},
+   {"overload_protection", "overload protection is on by default"},
+   {"prometheus", "metrics are served at /metrics of http.bind"},
+   {"psk_authentication", "set ssl_options.psk_file of a listener, with the "
+                          "keys in hexadecimal"}});
+
+/// Features that can refuse or redirect clients and messages, with the member
+/// that turns them on.
+constexpr auto restricting_features =
+  std::to_array<std::pair<std::string_view, std::string_view>>(
+    {{"exhook", "servers"},
+     {"message_transformation", "transformations"},
+     {"multi_tenancy", "allow_only_managed_namespaces"},
+     {"plugins", "states"},
+     {"rewrite", ""},
+     {"schema_validation", "validations"}});
+
+constexpr std::size_t include_depth_max = 8;
 
 /// The first line that says something, comments of all formats left out.
 std::string_view first_line(std::string_view text) {
@@ -63,7 +96,8 @@ std::string_view first_line(std::string_view text) {
     auto line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(line.size() + 1, text.size()));
     line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
-    if (!line.empty() && line.front() != '%' && line.front() != '#')
+    if (!line.empty() && line.front() != '%' && line.front() != '#'
+        && !line.starts_with("//"))
       return line;
   }
   return {};
@@ -74,13 +108,15 @@ bool is_acl(std::string_view text) {
   if (!line.starts_with('{'))
     return false;
   line.remove_prefix(1);
-  line.remove_prefix(std::min(line.find_first_not_of(' '), line.size()));
+  line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
   return line.starts_with("allow") || line.starts_with("deny");
 }
 
 bool is_users(std::string_view text) {
   const auto line = first_line(text);
-  if (line.starts_with('[') || line.starts_with('{'))
+  if (line.starts_with('{'))
+    return text.find("\"user_id\"") != text.npos;
+  if (line.starts_with('['))
     return text.find("\"user_id\"") != text.npos
            || text.find("\"username\"") != text.npos;
   return line.starts_with("sep=")
@@ -97,9 +133,9 @@ int rank_of(const std::string& name) {
                                : 3;
 }
 
-class importer {
+class emqx_importer {
 public:
-  importer(import_draft& into, const import_files& from)
+  emqx_importer(import_draft& into, const import_files& from)
     : into_(into),
       from_(from) {}
 
@@ -107,79 +143,144 @@ public:
     read_files();
     for (const auto& [name, value] : conf_.members)
       carry_root(name, value);
-    if (!settings_.empty())
-      import_emqx_listeners(into_, from_, conf_, settings_.back());
-    carry_people();
-    carry_rules();
+    const bool has_settings = conf_.file != nullptr;
+    std::vector<emqx_listener> listeners;
+    if (has_settings)
+      listeners = import_emqx_listeners(into_, from_, conf_, *conf_.file);
+    import_emqx_authentication(into_, from_, conf_, listeners, users_);
+    import_emqx_authorization(into_, from_, has_settings ? &conf_ : nullptr,
+                              listeners, acl_);
+    import_emqx_definitions(into_, from_, conf_);
   }
 
 private:
-  static import_place place(const hocon_value& x) { return {*x.file, x.line}; }
-
   void read_files() {
-    std::vector<const import_file*> all;
-    for (const auto& x : from_.named())
-      if (is_acl(x.text))
-        rules_.push_back(&x);
-      else if (is_users(x.text))
-        users_.push_back(&x);
+    std::vector<import_file> settings;
+    for (const auto& file : from_.named())
+      if (!is_acl(file.text))
+        (is_users(file.text) ? users_ : settings).push_back(file);
+      else if (acl_ == nullptr)
+        acl_ = &file;
       else
-        all.push_back(&x);
-    std::stable_sort(all.begin(), all.end(), [](const auto* a, const auto* b) {
-      return rank_of(a->name) < rank_of(b->name);
-    });
-    conf_.what = kind::object;
-    for (const auto* x : all) {
-      auto read = cli::parse_hocon(x->text, x->name);
-      if (const auto* const why = std::get_if<cli::hocon_mistake>(&read))
-        throw std::runtime_error(x->name + ':' + std::to_string(why->line)
-                                 + ": " + why->text);
-      settings_.push_back(x->name);
-      for (auto& [name, value] : std::get<hocon_value>(read).members)
-        conf_.merge(std::move(name), std::move(value));
+        throw std::runtime_error(
+          file.name + ": " + acl_->name
+          + " is an ACL file too; name only the one that EMQX uses, which is "
+            "data/authz/acl.conf if that exists");
+    merge_files(settings);
+    if (add_files_beside(settings))
+      merge_files(settings);
+  }
+
+  void merge_files(std::vector<import_file>& files) {
+    std::stable_sort(files.begin(), files.end(),
+                     [](const auto& a, const auto& b) {
+                       return rank_of(a.name) < rank_of(b.name);
+                     });
+    conf_ = {};
+    conf_.what = hocon_value::kind::object;
+    for (const auto& file : files) {
+      if (included_.contains(file.name))
+        continue;
+      auto content = parse(file, 0);
+      conf_.file = content.file;
+      for (auto& member : content.members)
+        conf_.merge(std::move(member.key), std::move(member.value));
     }
+  }
+
+  /// Adds the files that EMQX reads with emqx.conf. What was set up in the
+  /// dashboard, such as authentication, is in cluster.hocon alone.
+  /// @returns whether one was added.
+  bool add_files_beside(std::vector<import_file>& files) {
+    const auto has = [&files](std::string_view name) {
+      return std::any_of(files.begin(), files.end(), [name](const auto& file) {
+        return file.name.ends_with(name);
+      });
+    };
+    if (!has("emqx.conf"))
+      return false;
+    const auto count = files.size();
+    const auto data = text_or(conf_.find("node", "data_dir"), "data");
+    const auto main = *conf_.file;
+    for (const auto& path :
+         {std::string{"./base.hocon"}, "../" + data + "/configs/cluster.hocon",
+          data + "/configs/cluster.hocon"})
+      if (!has(std::filesystem::path{path}.filename().string()))
+        if (auto file = from_.find(path, main)) {
+          into_.leave_out({file->name}, "this file is imported too, because "
+                                        "EMQX reads it with emqx.conf");
+          files.push_back(std::move(*file));
+        }
+    return files.size() != count;
+  }
+
+  hocon_value parse(const import_file& file, std::size_t depth) {
+    const auto include = [&](const std::string& path,
+                             std::size_t line) -> std::optional<hocon_value> {
+      const import_place at{file.name, line};
+      if (depth == include_depth_max)
+        throw std::runtime_error(at.text()
+                                 + ": files include each other more "
+                                   "than 8 levels deep");
+      if (const auto found = from_.find(path, file.name)) {
+        included_.insert(found->name);
+        return parse(*found, depth + 1);
+      }
+      if (missing_includes_.insert(at.text()).second)
+        into_.close_all(at, "the included file " + path
+                              + " is missing; add it to the command, and "
+                                "import again");
+      return std::nullopt;
+    };
+    auto parsed = parse_hocon(file.text, file.name, include);
+    if (const auto* const why = std::get_if<hocon_mistake>(&parsed))
+      throw std::runtime_error(file.name + ':' + std::to_string(why->line)
+                               + ": " + why->text);
+    return std::get<hocon_value>(std::move(parsed));
   }
 
   void carry_root(const std::string& name, const hocon_value& value) {
-    if (name == "listeners" || name == "authentication"
-        || name == "authorization")
-      return;
-    if (name == "include")
-      return into_.leave_out(place(value),
-                             "include " + value.text + ": name that file, too");
-    if (name == "log")
-      return carry_log(value);
-    if (name == "node")
-      return carry_node(value);
-    if (name == "api_key")
-      return carry_keys(value);
-    if (std::find(by_name.begin(), by_name.end(), name) != by_name.end())
-      return tell_each(name, value, 2);
-    if (std::find(alike.begin(), alike.end(), name) != alike.end())
-      return carry_alike(name, value);
-    const auto* const why =
-      std::find_if(not_carried.begin(), not_carried.end(),
-                   [&](const auto& x) { return x.root == name; });
-    into_.leave_out(place(value), name + ": "
-                                    + std::string{why == not_carried.end()
-                                                    ? "has no counterpart here"
-                                                    : why->why});
+    if (is_among(sections_read_elsewhere, name)
+        || is_among(sections_with_same_names, name)) {
+      if (value.what != hocon_value::kind::object && name != "authentication"
+          && is_in_use(&value))
+        into_.close_all(place_of(value),
+                        name + " is not an object; write its content out");
+      else if (is_among(sections_with_same_names, name))
+        carry_alike(name, value);
+    } else if (name == "log") {
+      carry_log(value);
+    } else if (name == "node") {
+      carry_node(value);
+    } else if (name == "api_key") {
+      carry_keys(value);
+    } else {
+      leave_section_out(name, value);
+    }
   }
 
-  /// "connectors.http.erp: …"
-  void tell_each(const std::string& path, const hocon_value& value,
-                 int levels) {
-    if (levels == 0 || value.what != kind::object) {
-      if (value.what == kind::object)
-        into_.leave_out(place(value), path + ": " + std::string{no_rules});
-      return;
-    }
-    for (const auto& [name, x] : value.members)
-      tell_each(path + '.' + name, x, levels - 1);
+  void leave_section_out(const std::string& name, const hocon_value& value) {
+    const auto at = place_of(value);
+    for (const auto& advice : advice_for_sections)
+      if (advice.section == name)
+        return into_.leave_out(at, "the section " + name + " is left out: "
+                                     + std::string{advice.text});
+    if (is_among(harmless_sections, name))
+      return into_.leave_out(at, "the section " + name
+                                   + " is left out: it has no counterpart in "
+                                     "this broker");
+    for (const auto& [section, member] : restricting_features)
+      if (section == name
+          && enabled_entries(member.empty() ? &value : value.find(member))
+               .empty())
+        return;
+    into_.close_all(at, "the section " + name
+                          + " has no counterpart in this broker and may "
+                            "restrict clients");
   }
 
   void carry_alike(const std::string& path, const hocon_value& value) {
-    if (value.what == kind::object) {
+    if (value.what == hocon_value::kind::object) {
       for (const auto& [name, x] : value.members)
         carry_alike(path + '.' + name, x);
       return;
@@ -191,204 +292,85 @@ private:
                 "retainer.max_retained_messages"},
                {"retainer.backend.storage_type", ""},
                {"retainer.backend.type", ""}}};
-    // Those of listeners' certificates; they are asked for there.
-    if (path == "mqtt.peer_cert_as_username"
-        || path == "mqtt.peer_cert_as_clientid")
-      return;
+    auto key = path;
     for (const auto& [theirs, ours] : renamed)
-      if (theirs == path) {
-        if (!ours.empty())
-          into_.set(std::string{ours}, toml_of(value), place(value));
-        return;
-      }
-    into_.set(path, toml_of(value), place(value));
+      if (theirs == path)
+        key = ours;
+    const bool of_mqtt = path.starts_with("mqtt.");
+    if (key.empty() || (of_mqtt && is_mqtt_identity_setting(path.substr(5))))
+      return;
+    into_.set(key, toml_of(value), place_of(value),
+              of_mqtt && !is_mqtt_tuning(path.substr(5)) ? if_refused::close
+                                                         : if_refused::omit);
+  }
+
+  void set_harmless(const std::string& key, const std::string& text,
+                    const hocon_value& origin) {
+    into_.set_text(key, text, place_of(origin), if_refused::omit);
   }
 
   void carry_node(const hocon_value& node) {
-    for (const auto& [name, x] : node.members)
-      if (name == "name")
-        into_.set_text("node.name", x.text, place(x));
-      else if (name == "cookie")
-        into_.leave_out(place(x),
-                        "node.cookie: nodes trust each other by "
-                        "certificates: see docs/operating/cluster.md");
-      else if (name == "data_dir")
-        into_.leave_out(place(x), "node.data_dir: the data of EMQX is not "
-                                  "taken over; node.data_dir is where ours is");
+    if (const auto* const name = node.find("name"))
+      set_harmless("node.name", name->text, *name);
+    if (const auto* const cookie = node.find("cookie"))
+      into_.leave_out(place_of(*cookie),
+                      "node.cookie is left out: nodes authenticate each other "
+                      "with certificates, see docs/operating/cluster.md");
+    if (const auto* const directory = node.find("data_dir"))
+      into_.leave_out(place_of(*directory),
+                      "node.data_dir is left out: sessions, retained messages "
+                      "and bans in EMQX's data directory are not imported");
   }
 
   /// Programs go on with the keys that they have.
   void carry_keys(const hocon_value& keys) {
     const auto* const file = keys.find("bootstrap_file");
     if (file != nullptr && !file->text.empty())
-      into_.set_text("api_key.bootstrap_file",
-                     from_.place_of(file->text, *file->file), place(*file));
+      set_harmless("api_key.bootstrap_file",
+                   from_.place_of(file->text, *file->file), *file);
     else
-      into_.leave_out(place(keys),
-                      "api_key: keys that EMQX's dashboard made are "
-                      "not here: troupe ctl api-key create makes "
-                      "new ones");
+      into_.leave_out(place_of(keys),
+                      "API keys from EMQX's dashboard are not imported; create "
+                      "new ones with troupe ctl api-key create");
   }
 
   void carry_log(const hocon_value& log) {
-    for (const auto* const to : {"file", "console"}) {
-      const auto* const x = log.find(to);
-      if (x == nullptr || !is_true(x->find("enable"), true))
+    for (const std::string_view target : {"file", "console"}) {
+      const auto* const handler = log.find(target);
+      if (handler == nullptr || is_off(handler->find("enable")))
         continue;
-      if (const auto* const level = x->find("level")) {
+      if (const auto* const level = handler->find("level")) {
         const auto& text = level->text;
-        into_.set_text("log.level",
-                       text == "notice" ? "info"
-                       : text == "critical" || text == "alert"
-                           || text == "emergency"
-                         ? "error"
-                         : text,
-                       place(*level));
+        const bool is_severe =
+          text == "critical" || text == "alert" || text == "emergency";
+        set_harmless("log.level",
+                     text == "notice" ? "info"
+                     : is_severe      ? "error"
+                                      : text,
+                     *level);
       }
-      if (const auto* const format = x->find("formatter"))
-        into_.set_text("log.format", format->text, place(*format));
+      if (const auto* const format = handler->find("formatter"))
+        set_harmless("log.format", format->text, *format);
+      if (target == "file")
+        into_.leave_out(place_of(*handler),
+                        "log.file is left out: the log goes to standard error "
+                        "unless you set log.file to a path");
     }
-    if (const auto* const x = log.find("file");
-        x != nullptr && is_true(x->find("enable"), true))
-      into_.leave_out(place(*x), "log.file: the log goes to standard error, "
-                                 "which systemd keeps; log.file names a file");
-  }
-
-  /// The one authenticator that has users of its own.
-  void carry_people() {
-    auth::import_options options;
-    std::string how = "sha256-suffix"; // what EMQX's dashboard sets up
-    std::vector<const hocon_value*> chain;
-    if (const auto* const all = conf_.find("authentication")) {
-      for (const auto& x : all->items)
-        chain.push_back(&x);
-      if (all->what == kind::object && all->find("mechanism") != nullptr)
-        chain.push_back(all);
-    }
-    bool asks = !users_.empty();
-    const hocon_value* users = nullptr;
-    for (const auto* x : chain) {
-      if (!is_true(x->find("enable"), true))
-        continue;
-      asks = true;
-      const auto backend = text_of(x->find("backend"), "");
-      const auto name = text_of(x->find("mechanism"), "")
-                        + (backend.empty() ? "" : ":") + backend;
-      if (name != "password_based:built_in_database")
-        into_.leave_out(place(*x), "authentication " + name
-                                     + ": clients log in with users of a file "
-                                       "or certificates here");
-      else
-        users = x;
-    }
-    into_.set("allow_anonymous", asks ? "false" : "true",
-              {from_.named().front().name, 0});
-    if (!asks)
-      return;
-    into_.ask_for_users();
-    if (users != nullptr) {
-      if (text_of(users->find("user_id_type"), "username") != "username") {
-        into_.leave_out(place(*users), "authentication by client identifier: "
-                                       "users have a user name here, and none "
-                                       "was taken over");
-        return;
-      }
-      how = hashed_with(*users);
-      if (const auto* const file = users->find("bootstrap_file"))
-        if (const auto found = from_.find(file->text, *file->file))
-          users_.push_back(&bootstrap_.emplace_back(*found));
-      if (users_.empty())
-        into_.leave_out(place(*users),
-                        "the users of EMQX's database are not here, and nobody "
-                        "can log in: export them, and name that file, too");
-    }
-    if (auto read = auth::hashed_with::parse(how))
-      options.hashes = read.value();
-    else
-      into_.leave_out(place(*users),
-                      "password_hash_algorithm: " + read.error());
-    for (const auto* x : users_)
-      into_.add_users(x->text, x->name, options);
-  }
-
-  /// As `troupe passwd import --hashed-with` has it.
-  static std::string hashed_with(const hocon_value& of) {
-    const auto* const x = of.find("password_hash_algorithm");
-    if (x == nullptr)
-      return "sha256-prefix";
-    const auto name = text_of(x->find("name"), "sha256");
-    if (name == "pbkdf2")
-      return "pbkdf2-" + text_of(x->find("mac_fun"), "sha256") + ':'
-             + text_of(x->find("iterations"), "4096");
-    if (name != "sha256" && name != "sha512")
-      return "sha256-suffix"; // bcrypt says itself what it is, others are weak
-    return name + '-'
-           + (text_of(x->find("salt_position"), "prefix") == "suffix"
-                ? "suffix"
-                : "prefix");
-  }
-
-  void carry_rules() {
-    const auto* const all = conf_.find("authorization");
-    if (all != nullptr) {
-      if (const auto* const x = all->find("deny_action"))
-        into_.set_text("auth.acl.deny_action", x->text, place(*x));
-      if (const auto* const x = all->find("no_match"))
-        into_.decide_otherwise(x->text == "allow");
-    }
-    const auto* const sources = all == nullptr ? nullptr : all->find("sources");
-    if (sources != nullptr) {
-      for (const auto& x : sources->items)
-        if (is_true(x.find("enable"), true))
-          carry_source(x);
-    } else if (!settings_.empty() && rules_.empty()) {
-      take_rules("acl.conf", {settings_.back(), 0});
-    }
-    for (const auto* x : rules_)
-      import_emqx_rules(into_, x->text, x->name);
-    // EMQX 5 allows what no rule is about, and 6 denies it.
-    if (!rules_.empty() && (all == nullptr || all->find("no_match") == nullptr))
-      into_.decide_otherwise(false);
-  }
-
-  void carry_source(const hocon_value& x) {
-    const auto type = text_of(x.find("type"), "");
-    if (type != "file")
-      into_.leave_out(place(x), "authorization by " + type
-                                  + ": rules are those of a file here");
-    else if (const auto* const rules = x.find("rules"))
-      import_emqx_rules(into_, rules->text, *rules->file);
-    else if (rules_.empty())
-      take_rules(text_of(x.find("path"), "acl.conf"), place(x));
-  }
-
-  /// @param at  that asks for the file
-  void take_rules(const std::string& path, const import_place& at) {
-    if (const auto file = from_.find(path, at.file)) {
-      import_emqx_rules(into_, file->text, file->name);
-      if (!into_.decides_otherwise())
-        into_.decide_otherwise(false);
-      return;
-    }
-    into_.decide_otherwise(false);
-    into_.leave_out(at, "the rules of " + path
-                          + " are not here, and nobody may publish or "
-                            "subscribe: name that file, too");
   }
 
   import_draft& into_;
   const import_files& from_;
-  std::vector<const import_file*> rules_;
-  std::vector<const import_file*> users_;
-  std::deque<import_file> bootstrap_;
-  std::vector<std::string> settings_; ///< names of files, the strongest last
-  hocon_value conf_;
+  const import_file* acl_ = nullptr;
+  std::vector<import_file> users_;
+  std::set<std::string> included_;         ///< names of files
+  std::set<std::string> missing_includes_; ///< places that were reported
+  hocon_value conf_; ///< `file` is the strongest file, or null without any
 };
 
 } // namespace
 
 void import_emqx(import_draft& into, const import_files& from) {
-  importer{into, from}.run();
+  emqx_importer{into, from}.run();
 }
 
 } // namespace troupe::cli

@@ -1,26 +1,29 @@
 #include "cli/import/emqx_listeners.hpp"
 
+#include "cli/import/emqx_values.hpp"
 #include "config/text.hpp"
 
-#include <algorithm>
 #include <array>
+#include <set>
 
 namespace troupe::cli {
 
 namespace {
 
-using cli::hocon_value;
-using kind = hocon_value::kind;
-
-/// Dials of EMQX's own machinery: no client notices that they are gone.
-constexpr auto without_effect =
+/// Settings that no client notices, or that are read with another one.
+constexpr auto skipped_listener_keys =
   std::to_array<std::string_view>({"acceptors",
+                                   "allow_log_packet_data_from",
+                                   "authentication",
                                    "current_connections",
+                                   "enable_authn",
                                    "id",
                                    "name",
                                    "parse_unit",
                                    "running",
+                                   "tcp_backend",
                                    "type",
+                                   "zone",
                                    "tcp_options.active_n",
                                    "tcp_options.buffer",
                                    "tcp_options.keepalive",
@@ -29,244 +32,372 @@ constexpr auto without_effect =
                                    "tcp_options.send_timeout_close",
                                    "tcp_options.sndbuf",
                                    "ssl_options.client_renegotiation",
+                                   "ssl_options.dhfile",
                                    "ssl_options.gc_after_handshake",
                                    "ssl_options.hibernate_after",
                                    "ssl_options.log_level",
+                                   "ssl_options.middlebox_comp_mode",
                                    "ssl_options.reuse_sessions",
                                    "ssl_options.secure_renegotiate",
+                                   "ssl_options.session_tickets",
+                                   "ssl_options.user_lookup_fun",
+                                   "websocket.check_origin_enable",
+                                   "websocket.check_origins",
+                                   "websocket.deflate_opts",
                                    "websocket.idle_timeout",
                                    "websocket.max_frame_size",
                                    "websocket.validate_utf8"});
 
-struct kind_defaults {
-  std::string_view kind;
+/// Settings with the same name here, without which access would be wider.
+constexpr auto restricting_listener_keys = std::to_array<std::string_view>(
+  {"enable", "proxy_protocol", "ssl_options.depth",
+   "ssl_options.fail_if_no_peer_cert", "ssl_options.verify",
+   "websocket.allow_origin_absence", "websocket.fail_if_no_subprotocol"});
+
+/// The same, for values that are texts even if they look like numbers.
+constexpr auto restricting_listener_texts = std::to_array<std::string_view>(
+  {"bind", "mountpoint", "ssl_options.password", "websocket.mqtt_path"});
+
+/// Settings of a zone that a listener has itself here.
+constexpr auto zone_keys_of_listener = std::to_array<std::string_view>(
+  {"max_inflight", "max_packet_size", "max_qos_allowed", "max_subscriptions",
+   "retain_available", "shared_subscription", "wildcard_subscription"});
+
+bool is_listener_tuning(std::string_view key) {
+  constexpr auto others = std::to_array<std::string_view>(
+    {"max_connections", "proxy_protocol_timeout",
+     "ssl_options.handshake_timeout", "ssl_options.honor_cipher_order",
+     "websocket.compress", "websocket.mqtt_piggyback"});
+  return key.ends_with("_rate") || key.ends_with("_burst")
+         || key.starts_with("tcp_options.") || key.starts_with("limiter.")
+         || is_among(others, key);
+}
+
+struct listener_type {
+  std::string_view name;
   std::string_view bind;
   bool encrypted;
 };
 
-/// What EMQX opens if nothing is said.
-constexpr auto kinds =
-  std::to_array<kind_defaults>({{"tcp", "0.0.0.0:1883", false},
+/// EMQX opens a listener `default` of each type unless it is deleted.
+constexpr auto listener_types =
+  std::to_array<listener_type>({{"tcp", "0.0.0.0:1883", false},
                                 {"ssl", "0.0.0.0:8883", true},
                                 {"ws", "0.0.0.0:8083", false},
                                 {"wss", "0.0.0.0:8084", true}});
 
-std::string lower_case(std::string text) {
-  for (auto& c : text)
+/// EMQX's name with the characters that a listener's name may have here.
+std::string valid_listener_name(std::string_view name) {
+  std::string valid;
+  for (const char c : name.substr(0, 56))
     if (c >= 'A' && c <= 'Z')
-      c = static_cast<char>(c - 'A' + 'a');
-  return text;
-}
-
-/// A list, or a text with commas in it.
-std::vector<std::string> texts_of(const hocon_value& x) {
-  std::vector<std::string> all;
-  for (const auto& one : x.items)
-    all.push_back(one.text);
-  if (x.what == kind::text)
-    all = config::read_text_list(x.text).texts;
-  return all;
-}
-
-std::string joined(const std::vector<std::string>& all) {
-  std::string text;
-  for (const auto& x : all)
-    text += (text.empty() ? "" : ":") + x;
-  return text;
+      valid += static_cast<char>(c - 'A' + 'a');
+    else if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9')
+             || (c == '_' && !valid.ends_with('_')))
+      valid += c;
+    else
+      valid += '-';
+  return valid;
 }
 
 class listener_importer {
 public:
   listener_importer(import_draft& into, const import_files& from,
-                    const hocon_value& conf, std::string file)
+                    const hocon_value& conf, const emqx_listener& listener,
+                    const listener_type& type)
     : into_(into),
       from_(from),
       conf_(conf),
-      file_(std::move(file)) {}
+      listener_(listener),
+      type_(type) {}
 
   void run() {
-    const auto* const all = conf_.find("listeners");
-    if (all != nullptr)
-      for (const auto& [name, value] : all->members)
-        if (std::none_of(kinds.begin(), kinds.end(),
-                         [&, its = std::string_view{name}](const auto& x) {
-                           return x.kind == its;
-                         }))
-          for (const auto& [inner, x] : value.members)
-            into_.leave_out(place(x), "listeners." + name + '.' + inner
-                                        + ": there are no listeners of this "
-                                          "kind");
-    for (const auto& x : kinds)
-      carry_kind(x, all == nullptr ? nullptr : all->find(x.kind));
+    into_.set_text(key_of("bind"), std::string{type_.bind}, listener_.at);
+    if (listener_.settings != nullptr) {
+      carry_members("", *listener_.settings);
+      carry_origins(*listener_.settings);
+    }
+    carry_zone();
+    carry_certificate_names();
+    for (const std::string name :
+         {"use_username_as_clientid", "clientid_override",
+          "namespace_as_mountpoint"})
+      if (const auto* const value = mqtt_setting(name); is_in_use(value))
+        close(*value, "mqtt." + name
+                        + " has no counterpart in this broker, so clients "
+                          "would choose their own identifiers or topics");
+    if (const auto* const value =
+          conf_.find("authorization", "include_mountpoint");
+        is_in_use(value) && is_in_use(listener_.find("mountpoint")))
+      close(*value, "ACL rules see topics without the mountpoint here; remove "
+                    "the mountpoint from the rules in acl.toml");
   }
 
 private:
-  static import_place place(const hocon_value& x) { return {*x.file, x.line}; }
-
-  void carry_kind(const kind_defaults& of, const hocon_value* all) {
-    const std::string name_of_kind{of.kind};
-    if (all != nullptr)
-      for (const auto& [name, value] : all->members)
-        carry(of, name, value);
-    if (all != nullptr && all->find("default") != nullptr)
-      return;
-    const import_place nowhere{file_, 0};
-    if (of.encrypted)
-      into_.leave_out(nowhere, "EMQX opens " + std::string{of.bind}
-                                 + " with certificates for trying things out; "
-                                   "this broker does when listeners."
-                                 + name_of_kind + ".default has some");
-    else
-      into_.set_text("listeners." + name_of_kind + ".default.bind",
-                     std::string{of.bind}, nowhere);
+  std::string key_of(std::string_view key) const {
+    return listener_.section + '.' + std::string{key};
   }
 
-  void carry(const kind_defaults& of, const std::string& name,
-             const hocon_value& listener) {
-    const auto section =
-      "listeners." + std::string{of.kind} + '.' + lower_case(name);
-    into_.set_text(section + ".bind", std::string{of.bind}, place(listener));
-    carry_members(section, "", listener);
-    const auto* const check = listener.find("websocket", "check_origin_enable");
-    const auto* const origins = listener.find("websocket", "check_origins");
-    if (check != nullptr && check->text == "true" && origins != nullptr)
-      into_.set(section + ".websocket.check_origins",
-                config::print(config::text_list{texts_of(*origins)}),
-                place(*origins));
-    if (of.encrypted)
-      carry_names(section, listener);
+  void set(std::string_view key, std::string toml, const hocon_value& origin) {
+    into_.set(key_of(key), std::move(toml), place_of(origin));
   }
 
-  void carry_members(const std::string& section, const std::string& prefix,
-                     const hocon_value& from) {
-    for (const auto& [name, x] : from.members) {
-      const auto key = prefix + name;
-      if (std::find(without_effect.begin(), without_effect.end(), key)
-          != without_effect.end())
+  void close(const hocon_value& origin, const std::string& why) {
+    into_.close(listener_.section, place_of(origin), why);
+  }
+
+  /// A setting of `mqtt` as it applies in the listener's zone.
+  const hocon_value* mqtt_setting(std::string_view name) const {
+    const auto* const own = conf_.find("zones", listener_.zone, "mqtt", name);
+    return own != nullptr ? own : conf_.find("mqtt", name);
+  }
+
+  void carry_members(const std::string& prefix, const hocon_value& object) {
+    for (const auto& member : object.members) {
+      const auto key = prefix + member.key;
+      if (is_among(skipped_listener_keys, key))
         continue;
-      if (x.what == kind::object && key != "ssl_options.ocsp"
-          && key != "websocket.deflate_opts" && key != "authentication")
-        carry_members(section, key + '.', x);
+      if (member.value.what == hocon_value::kind::object
+          && key != "ssl_options.ocsp")
+        carry_members(key + '.', member.value);
       else
-        carry_one(section, key, x);
+        carry_one(key, member.value);
     }
   }
 
-  void carry_one(const std::string& section, const std::string& key,
-                 const hocon_value& x) {
+  void carry_one(const std::string& key, const hocon_value& value) {
     const auto leave_out = [&](std::string_view why) {
-      into_.leave_out(place(x), section + '.' + key + ": " + std::string{why});
+      into_.leave_out(place_of(value),
+                      key_of(key) + " is left out: " + std::string{why});
     };
-    const auto set = [&](std::string_view ours, std::string toml) {
-      into_.set(section + '.' + std::string{ours}, std::move(toml), place(x));
-    };
-    if (key == "enabled")
-      set("enable", toml_of(x));
-    else if (key == "enable_authn")
-      set(key, x.text == "false" ? "false" : "true");
-    else if (key == "access_rules") {
-      if (texts_of(x) != std::vector<std::string>{"allow all"})
-        leave_out("clients of all addresses can connect: keep others out with "
-                  "troupe ctl ban add peerhost_net");
-    } else if (key == "zone") {
-      if (x.text != "default")
-        leave_out("there are no zones: give the listener its settings");
-    } else if (key == "authentication")
-      leave_out("all listeners have the same users");
-    else if (key == "websocket.deflate_opts"
-             || key == "websocket.check_origin_enable"
-             || key == "websocket.check_origins")
-      return; // the last two belong together
-    else if (key == "websocket.proxy_address_header"
-             || key == "websocket.proxy_port_header")
-      leave_out("a balancer tells addresses by the PROXY protocol "
-                "(proxy_protocol)");
-    else if (key == "websocket.supported_subprotocols")
-      set(key, config::print(config::text_list{texts_of(x)}));
-    else if (key == "ssl_options.versions")
-      carry_versions(section, x);
-    else if (key == "ssl_options.ciphers")
-      carry_ciphers(section, x);
-    else if (key == "ssl_options.certfile" || key == "ssl_options.keyfile"
-             || key == "ssl_options.cacertfile")
-      set(key, config::quoted(from_.place_of(x.text, *x.file)));
-    else if (key == "ssl_options.ocsp") {
-      if (const auto* const on = x.find("enable_ocsp_stapling");
-          on != nullptr && on->text == "true")
-        leave_out("set ssl_options.ocsp.responder_url, with the issuer's "
-                  "certificate behind the server's in certfile");
-    } else if (key == "ssl_options.enable_crl_check") {
-      if (x.text == "true")
-        leave_out("revoked certificates are taken until ssl_options.crlfile "
-                  "names lists");
-    } else
-      set(key, toml_of(x));
-  }
-
-  void carry_versions(const std::string& section, const hocon_value& x) {
-    const auto all = texts_of(x);
-    const auto has = [&](std::string_view version) {
-      return std::find(all.begin(), all.end(), version) != all.end();
-    };
-    if (has("tlsv1.3") && !has("tlsv1.2"))
-      into_.set_text(section + ".ssl_options.min_version", "tlsv1.3", place(x));
-    if (has("tlsv1.2") && !has("tlsv1.3"))
-      into_.set_text(section + ".ssl_options.max_version", "tlsv1.2", place(x));
-    if (has("tlsv1.1") || has("tlsv1"))
-      into_.leave_out(place(x), section
-                                  + ".ssl_options.versions: TLS before 1.2 is "
-                                    "not spoken");
-  }
-
-  void carry_ciphers(const std::string& section, const hocon_value& x) {
-    std::vector<std::string> of_1_2;
-    std::vector<std::string> of_1_3;
-    for (auto& one : texts_of(x))
-      (one.starts_with("TLS_") ? of_1_3 : of_1_2).push_back(std::move(one));
-    if (!of_1_2.empty())
-      into_.set_text(section + ".ssl_options.ciphers", joined(of_1_2),
-                     place(x));
-    if (!of_1_3.empty())
-      into_.set_text(section + ".ssl_options.ciphersuites", joined(of_1_3),
-                     place(x));
-  }
-
-  /// EMQX has one setting for the certificates of all listeners.
-  void carry_names(const std::string& section, const hocon_value& listener) {
-    const auto* const verify = listener.find("ssl_options", "verify");
-    if (verify == nullptr || verify->text != "verify_peer")
+    if (is_among(restricting_listener_keys, key) || key == "enabled") {
+      set(key == "enabled" ? "enable" : key, toml_of(value), value);
+    } else if (is_among(restricting_listener_texts, key)) {
+      set(key, config::quoted(value.text), value);
+    } else if (is_listener_tuning(key)) {
+      into_.set(key_of(key), toml_of(value), place_of(value), if_refused::omit);
+    } else if (key == "access_rules") {
+      if (const auto rules = texts_of(value);
+          !rules.empty() && rules.front() != "allow all")
+        close(value, "access_rules cannot be carried over; restrict the "
+                     "addresses with a firewall, with troupe ctl ban add "
+                     "peerhost_net, or with address in acl.toml");
+    } else if (key == "websocket.proxy_address_header"
+               || key == "websocket.proxy_port_header") {
+      leave_out("a load balancer has to pass on client addresses with the "
+                "PROXY protocol (proxy_protocol = true)");
+    } else if (key == "websocket.supported_subprotocols") {
+      set(key, config::print(config::text_list{texts_of(value)}), value);
+    } else if (key == "ssl_options.versions") {
+      carry_versions(value);
+    } else if (key == "ssl_options.ciphers") {
+      carry_ciphers(value);
+    } else if (key == "ssl_options.certfile" || key == "ssl_options.keyfile"
+               || key == "ssl_options.cacertfile") {
+      set(key, config::quoted(from_.place_of(value.text, *value.file)), value);
+    } else if (key == "ssl_options.ocsp") {
+      if (is_on(value.find("enable_ocsp_stapling")))
+        leave_out("set ssl_options.ocsp.responder_url, and append the issuer's "
+                  "certificate to certfile");
+    } else if (!is_in_use(&value)) {
       return;
-    for (const auto* const name :
-         {"peer_cert_as_username", "peer_cert_as_clientid"})
-      if (const auto* const x = conf_.find("mqtt", name);
-          x != nullptr && x->text != "disabled")
-        into_.set_text(section + ".ssl_options." + name, x->text, place(*x));
+    } else if (key == "ssl_options.partial_chain") {
+      leave_out("cacertfile has to contain the root certificate");
+    } else if (key == "ssl_options.enable_crl_check") {
+      close(value, "revoked certificates would be accepted; download the "
+                   "revocation lists and set ssl_options.crlfile");
+    } else {
+      close(value, key
+                     + " has no counterpart in this broker and may restrict "
+                       "access");
+    }
+  }
+
+  void carry_origins(const hocon_value& settings) {
+    const auto* const check = settings.find("websocket", "check_origin_enable");
+    if (!is_in_use(check))
+      return;
+    const auto* const origins = settings.find("websocket", "check_origins");
+    const auto allowed = origins != nullptr
+                           ? texts_of(*origins)
+                           : std::vector<std::string>{"http://localhost:18083",
+                                                      "http://127.0.0.1:18083"};
+    if (allowed.empty())
+      close(*check, "websocket.check_origins is empty, which would accept "
+                    "every origin here");
+    else
+      set("websocket.check_origins", config::print(config::text_list{allowed}),
+          *check);
+  }
+
+  void allow_tls_versions(bool tls_1_2, bool tls_1_3,
+                          const hocon_value& origin) {
+    if (!tls_1_2)
+      set("ssl_options.min_version", R"("tlsv1.3")", origin);
+    if (!tls_1_3)
+      set("ssl_options.max_version", R"("tlsv1.2")", origin);
+  }
+
+  void carry_versions(const hocon_value& value) {
+    const auto versions = texts_of(value);
+    if (versions.empty())
+      return;
+    allow_tls_versions(is_among(versions, "tlsv1.2"),
+                       is_among(versions, "tlsv1.3"), value);
+    if (is_among(versions, "tlsv1.1") || is_among(versions, "tlsv1"))
+      into_.leave_out(place_of(value),
+                      key_of("ssl_options.versions")
+                        + ": this broker does not support TLS before 1.2");
+  }
+
+  /// A TLS version without a cipher in the list is turned off. With OpenSSL's
+  /// defaults it would bypass a list that demands pre-shared keys.
+  void carry_ciphers(const hocon_value& value) {
+    std::string of_1_2;
+    std::string of_1_3;
+    for (const auto& cipher : texts_of(value)) {
+      auto& list = cipher.starts_with("TLS_") ? of_1_3 : of_1_2;
+      list += (list.empty() ? "" : ":") + cipher;
+    }
+    if (of_1_2.empty() && of_1_3.empty())
+      return;
+    allow_tls_versions(!of_1_2.empty(), !of_1_3.empty(), value);
+    if (!of_1_2.empty())
+      set("ssl_options.ciphers", config::quoted(of_1_2), value);
+    if (!of_1_3.empty())
+      set("ssl_options.ciphersuites", config::quoted(of_1_3), value);
+  }
+
+  void carry_zone() {
+    const auto* const mqtt = conf_.find("zones", listener_.zone, "mqtt");
+    if (mqtt == nullptr)
+      return;
+    for (const auto& member : mqtt->members) {
+      const auto& key = member.key;
+      const auto path = "zones." + listener_.zone + ".mqtt." + key;
+      const bool is_tuning = is_mqtt_tuning(key);
+      if (is_among(zone_keys_of_listener, key))
+        into_.set(key_of(key), toml_of(member.value), place_of(member.value),
+                  is_tuning ? if_refused::omit : if_refused::close);
+      else if (is_tuning
+               || (key == "exclusive_subscription"
+                   && (is_on(&member.value)
+                       || !is_on(conf_.find("mqtt", key)))))
+        into_.leave_out(place_of(member.value),
+                        path + " is left out: [" + listener_.section
+                          + "] uses the value of the section mqtt");
+      else if (!is_mqtt_identity_setting(key))
+        close(member.value, path + " cannot be set for one listener here");
+    }
+  }
+
+  void carry_certificate_names() {
+    const auto* const tls = listener_.find("ssl_options");
+    const bool verifies = type_.encrypted && tls != nullptr
+                          && text_or(tls->find("verify"), "") == "verify_peer";
+    for (const std::string name :
+         {"peer_cert_as_username", "peer_cert_as_clientid"}) {
+      const auto* const value = mqtt_setting(name);
+      if (!is_in_use(value))
+        continue;
+      if (verifies)
+        set("ssl_options." + name, config::quoted(value->text), *value);
+      else if (is_in_use(listener_.find("proxy_protocol")))
+        close(*value, "mqtt." + name
+                        + " cannot take the name from a PROXY header here; use "
+                          "the section auth.certificate");
+    }
   }
 
   import_draft& into_;
   const import_files& from_;
   const hocon_value& conf_;
-  std::string file_;
+  const emqx_listener& listener_;
+  const listener_type& type_;
 };
+
+/// The listeners of one type that are not deleted.
+std::vector<emqx_listener> listeners_of_type(import_draft& into,
+                                             const listener_type& type,
+                                             const hocon_value* configured,
+                                             const std::string& file) {
+  const std::string type_name{type.name};
+  std::vector<emqx_listener> found;
+  std::set<std::string> names{"default"};
+  const auto add = [&](const std::string& name, const hocon_value* settings) {
+    auto valid = valid_listener_name(name);
+    for (int n = 2; name != "default" && !names.insert(valid).second; ++n)
+      valid = valid_listener_name(name) + '-' + std::to_string(n);
+    emqx_listener listener;
+    listener.emqx_id = type_name + ':' + name;
+    listener.id = type_name + ':' + valid;
+    listener.section = "listeners." + type_name + '.' + valid;
+    listener.settings = settings;
+    listener.zone = text_or(listener.find("zone"), "default");
+    listener.at =
+      settings == nullptr ? import_place{file} : place_of(*settings);
+    found.push_back(std::move(listener));
+  };
+  if (configured != nullptr)
+    for (const auto& member : configured->members) {
+      if (member.value.what == hocon_value::kind::object) {
+        add(member.key, &member.value);
+        continue;
+      }
+      if (member.value.text != "marked_for_deletion")
+        into.leave_out(place_of(member.value),
+                       "listeners." + type_name + '.' + member.key
+                         + " is left out, because it is not an object");
+      if (type.name == "tcp" && member.key == "default")
+        into.set("listeners.tcp.default.enable", "false",
+                 place_of(member.value));
+    }
+  if (configured != nullptr && configured->find("default") != nullptr)
+    return found;
+  if (type.encrypted)
+    into.leave_out({file}, "EMQX's default listener on "
+                             + std::string{type.bind}
+                             + " is left out, because it uses sample "
+                               "certificates; configure [listeners."
+                             + type_name + ".default] with your own");
+  else
+    add("default", nullptr);
+  return found;
+}
 
 } // namespace
 
-std::string toml_of(const hocon_value& x) {
-  if (x.what == kind::list)
-    return config::print(config::text_list{texts_of(x)});
-  if (x.text == "true" || x.text == "false")
-    return x.text;
-  const auto is_number =
-    !x.text.empty() && x.text.size() < 19 && x.text.front() != '.'
-    && x.text.back() != '.'
-    && x.text.find_first_not_of("0123456789.") == x.text.npos
-    && std::count(x.text.begin(), x.text.end(), '.') < 2;
-  return is_number ? x.text : config::quoted(x.text);
+bool is_mqtt_identity_setting(std::string_view key) {
+  return key.starts_with("peer_cert_as_") || key == "use_username_as_clientid"
+         || key == "clientid_override" || key == "namespace_as_mountpoint";
 }
 
-void import_emqx_listeners(import_draft& into, const import_files& from,
-                           const hocon_value& conf, const std::string& file) {
-  listener_importer{into, from, conf, file}.run();
+std::vector<emqx_listener> import_emqx_listeners(import_draft& into,
+                                                 const import_files& from,
+                                                 const hocon_value& conf,
+                                                 const std::string& file) {
+  if (const auto* const configured = conf.find("listeners"))
+    for (const auto& member : configured->members) {
+      const auto is_type = [&member](const auto& type) {
+        return type.name == member.key;
+      };
+      if (member.value.what != hocon_value::kind::object)
+        into.close_all(place_of(member.value),
+                       "listeners." + member.key + " is not an object");
+      else if (std::none_of(listener_types.begin(), listener_types.end(),
+                            is_type))
+        into.leave_out(place_of(member.value),
+                       "listeners." + member.key
+                         + " is left out: this broker has no such listeners");
+    }
+  std::vector<emqx_listener> all;
+  for (const auto& type : listener_types)
+    for (auto& listener : listeners_of_type(
+           into, type, conf.find("listeners", type.name), file)) {
+      listener_importer{into, from, conf, listener, type}.run();
+      all.push_back(std::move(listener));
+    }
+  return all;
 }
 
 } // namespace troupe::cli

@@ -1,322 +1,347 @@
 #include "cli/import/emqx_rules.hpp"
 
+#include "auth/name_regex.hpp"
 #include "cli/import/erlang_terms.hpp"
 
+#include <boost/algorithm/string/replace.hpp>
+
 #include <algorithm>
-#include <optional>
 #include <stdexcept>
 
 namespace troupe::cli {
 
 namespace {
 
-using cli::erlang_term;
-using kind = erlang_term::kind;
+using term_kind = erlang_term::kind;
 
-/// Whom a rule is about: all of these together.
-struct who {
-  std::vector<std::string> users;
-  std::vector<std::string> user_patterns;
-  std::vector<std::string> clients;
-  std::vector<std::string> client_patterns;
-  std::vector<std::string> addresses;
-  std::string inexact; ///< what of the condition is not in it
+/// Conditions about a client that all have to hold.
+struct client_condition {
+  import_rule lists; ///< only its names, addresses and listeners are used
+  /// A part of the condition that `lists` lacks, so that they fit more clients.
+  std::string unsupported;
 };
 
-/// What is wrong with a rule, for its line.
-struct wrong_rule {
+/// A rule that EMQX would not load either.
+struct malformed_rule {
   std::string text;
 };
 
-[[noreturn]] void refuse(std::string text) {
-  throw wrong_rule{std::move(text)};
+constexpr std::size_t alternatives_max = 1'000;
+
+bool is_pair(const erlang_term& term) {
+  return term.what == term_kind::tuple && term.items.size() == 2;
 }
 
-/// Both conditions; a list that both have cannot be said in one rule.
-who both(who a, const who& b) {
-  const auto join = [&](auto& mine, const auto& other, const char* what) {
+const std::vector<erlang_term>& items_of_list(const erlang_term& term) {
+  if (term.what != term_kind::list)
+    throw malformed_rule{"a list in square brackets is expected"};
+  return term.items;
+}
+
+client_condition intersection(client_condition a, const client_condition& b) {
+  for (const auto list : {&import_rule::users, &import_rule::user_regexes,
+                          &import_rule::clients, &import_rule::client_regexes,
+                          &import_rule::addresses, &import_rule::listeners}) {
+    auto& mine = a.lists.*list;
+    const auto& other = b.lists.*list;
     if (mine.empty())
       mine = other;
     else if (!other.empty() && mine != other)
-      a.inexact = std::string{"two conditions about the "} + what;
-  };
-  join(a.users, b.users, "user name");
-  join(a.user_patterns, b.user_patterns, "user name");
-  join(a.clients, b.clients, "client identifier");
-  join(a.client_patterns, b.client_patterns, "client identifier");
-  join(a.addresses, b.addresses, "address");
-  if (a.inexact.empty())
-    a.inexact = b.inexact;
+      a.unsupported = "an 'and' of two conditions of the same kind";
+  }
+  if (a.unsupported.empty())
+    a.unsupported = b.unsupported;
   return a;
 }
 
-who named(const erlang_term& value, bool user) {
-  who made;
-  if (value.what == kind::text || value.what == kind::atom) {
-    (user ? made.users : made.clients) = {value.text};
-    return made;
-  }
-  if (value.what != kind::tuple || value.items.size() != 2
-      || !value.items[0].is_atom("re"))
-    refuse("a name is a text or {re, \"…\"}");
-  auto pattern = glob_of_expression(value.items[1].text);
-  if (!pattern.exact)
-    made.inexact = "the regular expression " + value.items[1].text;
-  if (pattern.glob.find_first_of("*?") == pattern.glob.npos)
-    (user ? made.users : made.clients) = {std::move(pattern.glob)};
-  else
-    (user ? made.user_patterns
-          : made.client_patterns) = {std::move(pattern.glob)};
-  return made;
+/// Whether an expression is `^name$`.
+bool is_plain_name(std::string_view expression) {
+  return expression.size() > 2 && expression.front() == '^'
+         && expression.find_first_of("\\.[]()|*+?{}^$", 1)
+              == expression.size() - 1
+         && expression.back() == '$';
 }
 
-/// @returns conditions of which one has to hold.
-std::vector<who> read_who(const erlang_term& from) {
-  if (from.is_atom("all"))
-    return {{}};
-  if (from.what != kind::tuple || from.items.size() != 2)
-    refuse("there is no such condition about clients");
-  const auto& name = from.items[0].text;
-  const auto& value = from.items[1];
-  if (name == "user" || name == "username")
-    return {named(value, true)};
-  if (name == "client" || name == "clientid")
-    return {named(value, false)};
-  who made;
-  if (name == "ipaddr") {
-    made.addresses = {value.text};
-    return {made};
-  }
-  if (name == "ipaddrs") {
-    for (const auto& x : value.items)
-      made.addresses.push_back(x.text);
-    return {made};
-  }
-  std::vector<who> all;
-  if (name == "or") {
-    for (const auto& x : value.items)
-      for (auto& one : read_who(x))
-        all.push_back(std::move(one));
-    return all;
-  }
-  if (name != "and")
-    refuse("conditions about " + name + " have no counterpart here");
-  all = {{}};
-  for (const auto& x : value.items) {
-    std::vector<who> next;
-    for (const auto& a : all)
-      for (const auto& b : read_who(x))
-        next.push_back(both(a, b));
-    if (next.size() > 1'000)
-      refuse("too many combinations of conditions");
-    all = std::move(next);
-  }
-  return all;
-}
-
-/// The action with its QoS and RETAIN; `all` with RETAIN takes two rules.
-std::vector<import_rule> read_action(const erlang_term& from) {
-  const bool has_options = from.what == kind::tuple && from.items.size() == 2;
-  const auto& name = has_options ? from.items[0].text : from.text;
+/// A rule for each action. `all` with a RETAIN condition needs two.
+std::vector<import_rule> read_action(const erlang_term& term) {
+  const auto& name = is_pair(term) ? term.items[0].text : term.text;
   if (name != "publish" && name != "subscribe" && name != "all"
       && name != "pubsub")
-    refuse("the action " + name + " is none of publish, subscribe and all");
-  import_rule made;
+    throw malformed_rule{"the action must be publish, subscribe or all"};
+  import_rule rule;
   if (name == "publish" || name == "subscribe")
-    made.action = name;
-  if (has_options)
-    for (const auto& option : from.items[1].items) {
-      if (option.items.size() != 2)
-        refuse("an option of an action is {qos, …} or {retain, …}");
+    rule.action = name;
+  bool has_qos = false;
+  if (is_pair(term))
+    for (const auto& option : items_of_list(term.items[1])) {
+      if (!is_pair(option)
+          || !(option.items[0].is_atom("qos")
+               || option.items[0].is_atom("retain")))
+        throw malformed_rule{"an option must be {qos, ...} or {retain, ...}"};
       const auto& value = option.items[1];
       if (option.items[0].is_atom("retain")) {
-        if (value.text != "all")
-          made.retain = value.text;
-      } else {
-        for (const auto& x :
-             value.what == kind::list ? value.items : std::vector{value})
-          if (x.text.size() == 1 && x.text[0] >= '0' && x.text[0] <= '2')
-            made.qos.push_back(x.text[0] - '0');
-          else
-            refuse("there is no QoS " + x.text);
+        if (rule.retain.empty()) // EMQX uses the first one
+          rule.retain = value.text;
+        continue;
+      }
+      has_qos = true;
+      for (const auto& level :
+           value.what == term_kind::list ? value.items : std::vector{value}) {
+        if (level.text != "0" && level.text != "1" && level.text != "2")
+          throw malformed_rule{"a QoS must be 0, 1 or 2"};
+        rule.qos.push_back(level.text[0] - '0');
       }
     }
-  if (made.retain.empty() || made.action == "publish")
-    return {made};
-  auto subscribes = made;
+  if (has_qos && rule.qos.empty())
+    return {};
+  if (rule.retain == "all" || rule.action == "subscribe")
+    rule.retain.clear();
+  if (rule.retain.empty() || rule.action == "publish")
+    return {rule};
+  auto subscribes = rule;
   subscribes.retain.clear();
   subscribes.action = "subscribe";
-  if (made.action == "subscribe")
-    return {subscribes};
-  made.action = "publish";
-  return {made, subscribes};
+  rule.action = "publish";
+  return {rule, subscribes};
 }
 
-import_rule::topic read_topic(const erlang_term& from) {
-  import_rule::topic made{from.text};
-  if (from.what == kind::tuple && from.items.size() == 2
-      && from.items[0].is_atom("eq"))
-    made = {from.items[1].text, true};
-  else if (from.text.starts_with("eq "))
-    made = {from.text.substr(3), true};
-  // As version 4 wrote them.
-  for (const auto& [theirs, ours] :
-       {std::pair{"%u", "${username}"}, {"%c", "${clientid}"}})
-    if (const auto at = made.filter.find(theirs); at != made.filter.npos)
-      made.filter.replace(at, 2, ours);
-  return made;
-}
-
-class acl_importer {
-public:
-  acl_importer(import_draft& into, const std::string& file)
-    : into_(into),
-      file_(file) {}
-
-  void take(const erlang_term& from) {
-    if (from.what != kind::tuple || from.items.size() < 2
-        || (!from.items[0].is_atom("allow") && !from.items[0].is_atom("deny")))
-      refuse("a rule is {allow, WHO, ACTION, TOPICS} or {deny, …}");
-    const bool allow = from.items[0].is_atom("allow");
-    if (from.items.size() == 2 && from.items[1].is_atom("all")) {
-      import_rule rule;
-      rule.allow = allow;
-      rule.topics = {{"#"}};
-      return add(std::move(rule), from);
+import_topic read_topic(const erlang_term& term) {
+  const bool is_eq = is_pair(term) && term.items[0].is_atom("eq");
+  const auto& text = is_eq ? term.items[1] : term;
+  if (text.what != term_kind::text)
+    throw malformed_rule{"a topic must be a text or {eq, \"...\"}"};
+  import_topic topic{text.text, is_eq};
+  if (!is_eq && text.text.starts_with("eq "))
+    topic = {text.text.substr(3), true};
+  const auto& filter = topic.filter;
+  for (auto at = filter.find("${"); at != filter.npos;
+       at = filter.find("${", at + 1)) {
+    const auto end = std::min(filter.find('}', at), filter.size() - 1);
+    const auto placeholder = filter.substr(at, end + 1 - at);
+    // EMQX replaces no placeholder in a literal topic.
+    if (topic.literal
+        || (placeholder != "${username}" && placeholder != "${clientid}"
+            && placeholder != "${cert_common_name}")) {
+      topic.unsupported = placeholder;
+      break;
     }
-    if (from.items.size() != 4)
-      refuse("a rule is {allow, WHO, ACTION, TOPICS} or {deny, …}");
-    std::vector<import_rule::topic> topics;
-    for (const auto& x : from.items[3].items)
-      topics.push_back(read_topic(x));
-    for (const auto& people : read_who(from.items[1]))
-      for (auto rule : read_action(from.items[2])) {
-        rule.allow = allow;
-        rule.topics = topics;
-        put(std::move(rule), people, from);
-      }
+  }
+  return topic;
+}
+
+/// Reads one term of the file.
+class acl_rule_importer {
+public:
+  acl_rule_importer(import_draft& into, const emqx_acl_context& context,
+                    const erlang_term& term, import_place at)
+    : into_(into),
+      context_(context),
+      term_(term),
+      at_(std::move(at)),
+      allow_(!term.items.empty() && term.items[0].is_atom("allow")) {}
+
+  void run() {
+    try {
+      for (auto& rule : read_rules())
+        into_.add(std::move(rule));
+    } catch (const malformed_rule& why) {
+      into_.leave_out(at_,
+                      why.text
+                        + (allow_ ? "; this rule is left out and allows "
+                                    "nothing"
+                                  : "; a rule that denies everything takes "
+                                    "its place"));
+      if (allow_)
+        return;
+      import_rule everything;
+      everything.all_topics = true;
+      everything.from = at_;
+      into_.add(std::move(everything));
+    }
   }
 
 private:
-  void add(import_rule rule, const erlang_term& from) {
-    rule.from = {file_, from.line};
-    into_.add(std::move(rule));
+  std::vector<import_rule> read_rules() {
+    const auto& parts = term_.items;
+    const bool is_short = parts.size() == 2;
+    if (term_.what != term_kind::tuple || (!is_short && parts.size() != 4)
+        || (!allow_ && !parts[0].is_atom("deny"))
+        || (is_short && !parts[1].is_atom("all")
+            && !(is_pair(parts[1])
+                 && parts[1].items[0].is_atom("security_profile"))))
+      throw malformed_rule{
+        "a rule must be {allow | deny, WHO, ACTION, TOPICS} or "
+        "{allow | deny, all}"};
+    const bool all_topics = is_short || parts[3].is_atom("all");
+    const auto topics =
+      all_topics ? std::vector<import_topic>{} : read_topics(parts[3]);
+    const auto actions =
+      is_short ? std::vector<import_rule>(1) : read_action(parts[2]);
+    std::vector<import_rule> rules;
+    for (const auto& condition : read_condition(parts[1])) {
+      if (!condition.unsupported.empty()) {
+        into_.leave_out(at_, condition.unsupported + " cannot be carried over"
+                               + (allow_ ? "; this rule allows nothing to the "
+                                           "clients that it selects"
+                                         : "; this rule denies more clients "
+                                           "than before"));
+        if (allow_)
+          continue;
+      }
+      for (const auto& action : actions) {
+        auto& rule = rules.emplace_back(condition.lists);
+        rule.allow = allow_;
+        rule.action = action.action;
+        rule.qos = action.qos;
+        rule.retain = action.retain;
+        rule.topics = topics;
+        rule.all_topics = all_topics;
+        rule.from = at_;
+      }
+    }
+    return rules;
   }
 
-  void put(import_rule rule, const who& people, const erlang_term& from) {
-    if (!people.inexact.empty()) {
-      const import_place at{file_, from.line};
-      into_.leave_out(
-        at, people.inexact
-              + (rule.allow ? " cannot be said here, and this rule allows "
-                              "nothing: write it with user_pattern or "
-                              "client_pattern"
-                            : " cannot be said here, and this rule denies more "
-                              "clients than before: look at its pattern"));
-      if (rule.allow)
-        return;
+  std::vector<import_topic> read_topics(const erlang_term& term) {
+    std::vector<import_topic> topics;
+    for (const auto& item : items_of_list(term)) {
+      auto topic = read_topic(item);
+      // EMQX 4 had these placeholders. Later versions match them literally.
+      auto replaced = topic;
+      if (!topic.literal) {
+        boost::replace_all(replaced.filter, "%u", "${username}");
+        boost::replace_all(replaced.filter, "%c", "${clientid}");
+      }
+      if (replaced.filter == topic.filter) {
+        topics.push_back(std::move(topic));
+        continue;
+      }
+      const bool may_be_version_4 = context_.listeners == nullptr;
+      if (!may_be_version_4)
+        into_.leave_out(at_, "EMQX 5 and 6 do not replace %u and %c; write "
+                             "${username} and ${clientid} if you mean them");
+      if (!allow_ || !may_be_version_4)
+        topics.push_back(std::move(topic));
+      if (!allow_ || may_be_version_4)
+        topics.push_back(std::move(replaced));
     }
-    rule.users = people.users;
-    rule.user_patterns = people.user_patterns;
-    rule.clients = people.clients;
-    rule.client_patterns = people.client_patterns;
-    rule.addresses = people.addresses;
-    add(std::move(rule), from);
+    return topics;
+  }
+
+  /// @returns alternatives, of which one has to hold.
+  std::vector<client_condition> read_condition(const erlang_term& term) {
+    client_condition condition;
+    if (term.is_atom("all"))
+      return {condition};
+    if (term.what != term_kind::tuple || term.items.size() < 2)
+      throw malformed_rule{"the condition about clients is malformed"};
+    const auto& name = term.items[0].text;
+    const auto& value = term.items[1];
+    auto& lists = condition.lists;
+    if (name == "and" || name == "or")
+      return read_combination(name == "and", items_of_list(value));
+    if (name == "user" || name == "username") {
+      condition.unsupported = read_name(value, lists.users, lists.user_regexes);
+    } else if (name == "client" || name == "clientid") {
+      condition.unsupported =
+        read_name(value, lists.clients, lists.client_regexes);
+    } else if (name == "ipaddr") {
+      lists.addresses = {value.text};
+    } else if (name == "ipaddrs") {
+      for (const auto& address : items_of_list(value))
+        lists.addresses.push_back(address.text);
+      if (lists.addresses.empty())
+        return {};
+    } else if (name == "security_profile") {
+      into_.leave_out(at_, "the import assumes EMQX's default security "
+                           "profile, legacy. If EMQX_SECURITY_PROFILE is "
+                           "hardened, correct this rule in acl.toml");
+      if (!value.is_atom("legacy"))
+        return {};
+    } else {
+      if (name == "listener" || name == "zone")
+        lists.listeners = listeners_with(name == "zone", value.text);
+      if (lists.listeners.empty())
+        condition.unsupported = "the condition " + name;
+    }
+    return {condition};
+  }
+
+  std::vector<client_condition>
+  read_combination(bool is_and, const std::vector<erlang_term>& terms) {
+    std::vector<client_condition> all(is_and ? 1 : 0);
+    for (const auto& term : terms) {
+      const auto alternatives = read_condition(term);
+      if (is_and) {
+        std::vector<client_condition> combined;
+        for (const auto& a : all)
+          for (const auto& b : alternatives)
+            if (combined.size() <= alternatives_max)
+              combined.push_back(intersection(a, b));
+        all = std::move(combined);
+      } else {
+        all.insert(all.end(), alternatives.begin(), alternatives.end());
+      }
+      if (is_and && all.size() > alternatives_max)
+        return {
+          client_condition{{}, "an 'and' with more than 1,000 combinations"}};
+    }
+    return all;
+  }
+
+  /// @returns what cannot be carried over, or an empty text.
+  std::string read_name(const erlang_term& value,
+                        std::vector<std::string>& names,
+                        std::vector<std::string>& regexes) const {
+    if (value.what == term_kind::text || value.what == term_kind::atom) {
+      names = {value.text};
+      return {};
+    }
+    if (!is_pair(value) || !value.items[0].is_atom("re"))
+      throw malformed_rule{"a name must be a text or {re, \"...\"}"};
+    const auto& expression = value.items[1].text;
+    if (!auth::name_regex::compile(expression))
+      return "the regular expression " + expression
+             + ", which RE2 does not support,";
+    // EMQX's `$` also matches before a final line feed. RE2's does with (?m).
+    if (!allow_ && expression.find('$') != expression.npos)
+      regexes = {"(?m)" + expression};
+    else if (is_plain_name(expression))
+      names = {expression.substr(1, expression.size() - 2)};
+    else
+      regexes = {expression};
+    return {};
+  }
+
+  std::vector<std::string> listeners_with(bool by_zone,
+                                          const std::string& name) const {
+    std::vector<std::string> ids;
+    if (context_.listeners != nullptr)
+      for (const auto& listener : *context_.listeners)
+        if ((by_zone ? listener.zone : listener.emqx_id) == name)
+          ids.push_back(listener.id);
+    return ids;
   }
 
   import_draft& into_;
-  const std::string& file_;
+  const emqx_acl_context& context_;
+  const erlang_term& term_;
+  import_place at_;
+  bool allow_;
 };
-
-/// Makes a denial of all of a rule that could not be read, so that what comes
-/// behind it allows nothing that it would have denied.
-void deny_instead(import_draft& into, const import_place& at,
-                  const erlang_term& rule) {
-  if (rule.items.empty() || !rule.items[0].is_atom("deny"))
-    return;
-  import_rule made;
-  made.topics = {};
-  if (rule.items.size() == 4)
-    for (const auto& x : rule.items[3].items)
-      made.topics.push_back(read_topic(x));
-  if (made.topics.empty())
-    made.topics = {{"#"}};
-  made.from = at;
-  into.add(std::move(made));
-}
 
 } // namespace
 
-emqx_pattern glob_of_expression(std::string_view expression) {
-  emqx_pattern made;
-  auto rest = expression;
-  const bool anchored = rest.starts_with('^');
-  if (anchored)
-    rest.remove_prefix(1);
-  else
-    made.glob = "*";
-  bool ended = false;
-  const auto any = [&] {
-    if (!made.glob.ends_with('*'))
-      made.glob += '*';
+void import_emqx_rules(import_draft& into, const import_file& file,
+                       const emqx_acl_context& context) {
+  const auto place = [&](std::size_t line) {
+    return import_place{file.name, context.first_line + line - 1};
   };
-  while (!rest.empty()) {
-    const char c = rest.front();
-    rest.remove_prefix(1);
-    if (c == '$' && rest.empty()) {
-      ended = true;
-      break;
-    }
-    if (c == '.' && rest.starts_with('*')) {
-      rest.remove_prefix(1);
-      any();
-    } else if (c == '.' && !rest.starts_with('+') && !rest.starts_with('?')
-               && !rest.starts_with('{')) {
-      made.glob += '?';
-    } else if (c == '\\' && !rest.empty()
-               && std::string_view{".-_/@:+"}.find(rest.front())
-                    != std::string_view::npos) {
-      made.glob += rest.front();
-      rest.remove_prefix(1);
-    } else if (std::string_view{"\\.[]()|*+?{}^$"}.find(c)
-               == std::string_view::npos) {
-      made.glob += c;
-    } else {
-      made.exact = false;
-      break;
-    }
-    // What may be there several times, or not at all.
-    if (!rest.empty()
-        && std::string_view{"*+?{"}.find(rest.front())
-             != std::string_view::npos) {
-      made.exact = false;
-      made.glob.pop_back();
-      break;
-    }
-  }
-  // An alternative says something else from the start.
-  if (!made.exact && expression.find('|') != expression.npos)
-    made.glob = "*";
-  if (!ended)
-    any();
-  return made;
-}
-
-void import_emqx_rules(import_draft& into, const std::string& text,
-                       const std::string& file) {
-  const auto read = cli::parse_erlang_terms(text);
-  if (const auto* const why = std::get_if<cli::erlang_mistake>(&read))
-    throw std::runtime_error(file + ':' + std::to_string(why->line) + ": "
-                             + why->text);
-  acl_importer made{into, file};
-  for (const auto& rule : std::get<std::vector<erlang_term>>(read))
-    try {
-      made.take(rule);
-    } catch (const wrong_rule& why) {
-      const import_place at{file, rule.line};
-      into.leave_out(at, why.text);
-      deny_instead(into, at, rule);
-    }
+  const auto parsed = parse_erlang_terms(file.text);
+  if (const auto* const why = std::get_if<erlang_mistake>(&parsed))
+    throw std::runtime_error(place(why->line).text() + ": " + why->text);
+  for (const auto& term : std::get<std::vector<erlang_term>>(parsed))
+    acl_rule_importer{into, context, term, place(term.line)}.run();
 }
 
 } // namespace troupe::cli

@@ -1,23 +1,24 @@
 #pragma once
 // EMQX's acl.conf.
 
-#include "cli/import/import_draft.hpp"
+#include "cli/import/emqx_listeners.hpp"
 
-#include <string>
-#include <string_view>
+#include <cstddef>
+#include <vector>
 
 namespace troupe::cli {
 
-/// A regular expression as a pattern of ours.
-struct emqx_pattern {
-  std::string glob;
-  bool exact = true; ///< if not, the pattern fits more names
+struct emqx_acl_context {
+  /// Null if no HOCON file was named. The ACL file may then be of EMQX 4.
+  const std::vector<emqx_listener>* listeners = nullptr;
+  /// The line of the file at which the text begins.
+  std::size_t first_line = 1;
 };
-emqx_pattern glob_of_expression(std::string_view expression);
 
-/// Makes rules that never allow more than those of the file: where ours cannot
-/// say the same, an `allow` is left out, and a `deny` fits more clients.
-void import_emqx_rules(import_draft& into, const std::string& text,
-                       const std::string& file);
+/// Adds rules that never allow more than those of the file. Where acl.toml
+/// cannot say the same, an allow rule is left out and a deny rule is widened.
+/// @throws std::runtime_error  the text has a syntax error
+void import_emqx_rules(import_draft& into, const import_file& file,
+                       const emqx_acl_context& context);
 
 } // namespace troupe::cli

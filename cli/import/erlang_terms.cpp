@@ -23,7 +23,7 @@ public:
       all.push_back(read());
       skip();
       if (peek() != '.')
-        fail("a full stop is missing behind the term of line "
+        fail("a full stop is missing after the term of line "
              + std::to_string(all.back().line));
       ++at_;
     }
@@ -54,8 +54,8 @@ private:
 
   erlang_term read() {
     if (++depth_ > depth_max)
-      fail("brackets inside each other, more than "
-           + std::to_string(depth_max));
+      fail("more than " + std::to_string(depth_max)
+           + " levels of brackets are nested");
     erlang_term made;
     made.line = line_;
     const char c = peek();
@@ -123,14 +123,26 @@ private:
         line_ = begin;
         fail("the quote is not closed");
       }
-      if (peek() == '\\' && at_ + 1 != text_.size())
-        ++at_; // what is escaped in names and topics means itself
+      const bool is_escape = peek() == '\\' && at_ + 1 != text_.size();
+      if (is_escape)
+        ++at_;
       if (peek() == '\n')
         ++line_;
-      made += peek();
+      made += is_escape ? escaped(peek()) : peek();
     }
     ++at_;
     return made;
+  }
+
+  /// The character that a backslash followed by `c` stands for.
+  char escaped(char c) const {
+    constexpr std::string_view letters = "bdefnrstv";
+    constexpr std::string_view meanings = "\b\x7F\x1B\f\n\r \t\v";
+    if (c == 'x' || c == '^' || (c >= '0' && c <= '7'))
+      fail("character codes after a backslash are not supported; write the "
+           "character itself");
+    const auto found = letters.find(c);
+    return found == letters.npos ? c : meanings[found];
   }
 
   std::string_view text_;

@@ -15,10 +15,34 @@ constexpr std::string_view triple = R"(""")";
 /// What ends a text without quotes.
 constexpr std::string_view delimiters = "{}[],:=\"#\n";
 
+/// The key is not named: after a stray comma it is the rest of a password.
+constexpr std::string_view no_value =
+  "a key is not followed by = and a value; put a value that contains a comma "
+  "in quotes";
+
+/// Removes the indentation that all lines with text have in common.
+std::string without_indentation(std::string_view text) {
+  std::vector<std::string_view> lines;
+  auto common = std::string_view::npos;
+  for (std::size_t at = 0; at < text.size(); at += lines.back().size()) {
+    const auto end = std::min(text.find('\n', at), text.size() - 1);
+    const auto line = lines.emplace_back(text.substr(at, end + 1 - at));
+    if (line.find_first_not_of(" \n") != line.npos)
+      common = std::min(common, line.find_first_not_of(' '));
+  }
+  std::string result;
+  for (const auto line : lines)
+    result +=
+      line.substr(std::min({common, line.find_first_not_of(' '), line.size()}));
+  return result;
+}
+
 class parser {
 public:
-  parser(std::string_view text, const std::string& file)
+  parser(std::string_view text, const std::string& file,
+         const hocon_includer& includer)
     : text_(text),
+      includer_(includer),
       file_(std::make_shared<const std::string>(file)) {}
 
   hocon_value run() {
@@ -30,7 +54,7 @@ public:
     read_members(root, braces ? '}' : '\0');
     skip_space(true);
     if (at_ != text_.size())
-      fail("there is more behind the closing brace of the file");
+      fail("there is text after the closing brace of the file");
     return root;
   }
 
@@ -105,7 +129,11 @@ private:
     if (path.size() == 1 && path[0].starts_with("include ")) {
       auto file = value_here(hocon_value::kind::text);
       file.text = path[0].substr(path[0].find_first_not_of(' ', 7));
-      into.merge("include", std::move(file));
+      if (!includer_)
+        into.merge("include", std::move(file));
+      else if (auto content = includer_(file.text, line_))
+        for (auto& member : content->members)
+          into.merge(std::move(member.key), std::move(member.value));
       return;
     }
     skip_space(false);
@@ -116,7 +144,7 @@ private:
     } else if (peek() == '=' || peek() == ':') {
       ++at_;
     } else if (peek() != '{') {
-      fail("behind the key " + path.back() + " there is no = and no value");
+      fail(std::string{no_value});
     }
     auto value = read_value();
     if (adds) {
@@ -160,7 +188,7 @@ private:
                  || delimiters.find(c) != delimiters.npos) {
         break;
       } else if (ended) {
-        fail("behind the key " + path.back() + " there is no = and no value");
+        fail(std::string{no_value});
       } else {
         path.back() += c;
         ++at_;
@@ -168,14 +196,14 @@ private:
     }
     if (std::any_of(path.begin(), path.end(),
                     [](const auto& x) { return x.empty(); }))
-      fail("a key is missing here, or a part of it");
+      fail("a key or a part of it is missing here");
     return path;
   }
 
   hocon_value read_value() {
     if (++depth_ > depth_max)
-      fail("braces and brackets inside each other, more than "
-           + std::to_string(depth_max));
+      fail("more than " + std::to_string(depth_max)
+           + " levels of braces and brackets are nested");
     skip_space(true);
     auto made = read_one();
     // `{ … } { … }` is one object.
@@ -229,7 +257,7 @@ private:
       } else if (starts("${")) {
         const auto end = text_.find_first_of("}\n", at_);
         if (end == text_.npos || text_[end] == '\n')
-          fail("${ without its closing brace");
+          fail("a ${ has no closing brace");
         made.text += text_.substr(at_, end + 1 - at_);
         at_ = end + 1;
         kept = made.text.size();
@@ -282,24 +310,25 @@ private:
     line_ +=
       static_cast<std::size_t>(std::count(inner.begin(), inner.end(), '\n'));
     at_ = end + triple.size();
-    if (inner.starts_with("~\n"))
-      inner.remove_prefix(2);
+    if (!inner.starts_with("~\n"))
+      return std::string{inner};
+    inner.remove_prefix(2);
     if (inner.ends_with('~'))
       inner.remove_suffix(1);
-    return std::string{inner};
+    return without_indentation(inner);
   }
 
   std::string escaped() {
     constexpr std::string_view letters = "\"\\/bfnrt";
     constexpr std::string_view meant = "\"\\/\b\f\n\r\t";
     if (at_ == text_.size())
-      fail("a backslash at the end of the file");
+      fail("the file ends with a backslash");
     const char c = take();
     if (const auto found = letters.find(c); found != letters.npos)
       return {meant[found]};
     if (c != 'u')
-      fail(std::string{"there is no \\"} + c
-           + ": a backslash itself is written \\\\");
+      fail("a quoted text has an unknown escape sequence; write a backslash as "
+           "\\\\");
     unsigned code = 0;
     for (int i = 0; i != 4; ++i) {
       const auto digit =
@@ -324,6 +353,7 @@ private:
   }
 
   std::string_view text_;
+  const hocon_includer& includer_;
   std::shared_ptr<const std::string> file_;
   std::size_t at_ = 0;
   std::size_t line_ = 1;
@@ -339,10 +369,31 @@ const hocon_value* hocon_value::find(std::string_view key) const {
   return nullptr;
 }
 
+bool hocon_value::is_indexed() const {
+  return !members.empty()
+         && std::all_of(members.begin(), members.end(), [](const auto& x) {
+              return x.key.size() < 6 && x.key.front() != '0'
+                     && x.key.find_first_not_of("0123456789") == x.key.npos;
+            });
+}
+
 void hocon_value::merge(std::string key, hocon_value value) {
   for (auto& [name, before] : members) {
     if (name != key)
       continue;
+    if (before.what == kind::list && value.is_indexed()) {
+      hocon_value indexed;
+      indexed.what = kind::object;
+      for (auto& item : before.items)
+        indexed.merge(std::to_string(indexed.members.size() + 1),
+                      std::move(item));
+      for (auto& member : value.members)
+        indexed.merge(std::move(member.key), std::move(member.value));
+      before.items.clear();
+      for (auto& member : indexed.members)
+        before.items.push_back(std::move(member.value));
+      return;
+    }
     if (before.what != kind::object || value.what != kind::object) {
       before = std::move(value);
       return;
@@ -354,10 +405,11 @@ void hocon_value::merge(std::string key, hocon_value value) {
   members.push_back({std::move(key), std::move(value)});
 }
 
-std::variant<hocon_value, hocon_mistake> parse_hocon(std::string_view text,
-                                                     const std::string& file) {
+std::variant<hocon_value, hocon_mistake>
+parse_hocon(std::string_view text, const std::string& file,
+            const hocon_includer& includer) {
   try {
-    return parser{text, file}.run();
+    return parser{text, file, includer}.run();
   } catch (hocon_mistake& mistake) {
     return std::move(mistake);
   }

@@ -4,7 +4,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -38,7 +40,10 @@ struct hocon_value {
     const auto* const inner = find(key);
     return inner == nullptr ? nullptr : inner->find(next, more...);
   }
-  /// Sets a member; objects are merged, other values replaced.
+  /// Whether this is an object with keys 1, 2, ..., which stands for a list.
+  bool is_indexed() const;
+  /// Sets a member. Objects are merged, an indexed object changes the items of
+  /// a list, and other values are replaced.
   void merge(std::string key, hocon_value value);
 };
 
@@ -52,10 +57,16 @@ struct hocon_mistake {
   std::string text;
 };
 
-/// Reads one file. `include` statements become members of that name.
+/// Gives the content of an included file, or nullopt if there is none.
+using hocon_includer = std::function<std::optional<hocon_value>(
+  const std::string& path, std::size_t line)>;
+
+/// Reads one file. Without `includer`, an `include` statement becomes a member
+/// of that name.
 /// @param text  UTF-8 of `text_of_lines`
 /// @param file  its name, for `hocon_value::file`
-std::variant<hocon_value, hocon_mistake> parse_hocon(std::string_view text,
-                                                     const std::string& file);
+std::variant<hocon_value, hocon_mistake>
+parse_hocon(std::string_view text, const std::string& file,
+            const hocon_includer& includer = {});
 
 } // namespace troupe::cli

@@ -34,7 +34,7 @@ void keep_places(import_draft& draft, const fs::path& before) {
     for (const std::string_view section :
          {"cluster.", "ctl.", "http.", "node."})
       if (x.after && x.key.starts_with(section) && !draft.has(x.key))
-        draft.set(x.key, *x.after, {from.file, 0});
+        draft.set(x.key, *x.after, {from.file, 0}, if_refused::omit);
 }
 
 std::string count_of(std::size_t n, const char* what) {
@@ -47,25 +47,26 @@ CLI::App* import_commands::add_broker(const char* name, const char* files) {
   auto* const to = import_->add_subcommand(name, files);
   to->add_option("FILE", files_, "The files, in any order")->required();
   to->add_option("-o,--output", directory_,
-                 "Directory for troupe.toml, users and acl.toml; they have to "
-                 "stay there, or their paths be changed")
+                 "Directory for troupe.toml, users and acl.toml. If you move "
+                 "them later, change the paths in troupe.toml")
     ->type_name("DIR")
     ->required();
   to->add_flag("--replace", replace_,
-               "Also replace files that are there; the sections cluster, ctl, "
-               "http and node of troupe.toml stay");
+               "Replace existing files. The sections cluster, ctl, http and "
+               "node of troupe.toml are kept");
   return to;
 }
 
 void import_commands::add_to(CLI::App& app) {
   import_ = app.add_subcommand(
-    "import", "Make configuration, users and rules from another broker's");
+    "import", "Convert the configuration, users and rules of another broker");
   import_->require_subcommand(1);
   mosquitto_ = add_broker(
-    "mosquitto", "From mosquitto.conf, with the files that it names; password "
-                 "and ACL files that lie elsewhere can be named, too");
-  add_broker("emqx", "From emqx.conf, base.hocon, cluster.hocon, acl.conf, and "
-                     "users exported as CSV or JSON");
+    "mosquitto", "Import mosquitto.conf and the files that it names. Add "
+                 "password and ACL files as arguments if they have moved");
+  add_broker("emqx",
+             "Import emqx.conf, base.hocon, cluster.hocon, acl.conf, and "
+             "users exported as CSV or JSON");
 }
 
 int import_commands::run() const try {
@@ -89,6 +90,7 @@ int import_commands::make() const {
     import_mosquitto(draft, from);
   else
     import_emqx(draft, from);
+  from.refuse_unused_empty_files();
   std::vector<output> all;
   std::string title = "# Made by troupe import from";
   for (const auto& x : from.named())
@@ -105,12 +107,13 @@ int import_commands::make() const {
   if (replace_ && fs::exists(directory / "troupe.toml"))
     keep_places(draft, directory / "troupe.toml");
   draft.settle();
-  all.push_back({directory / "troupe.toml", draft.settings_text(title)});
+  all.push_back({directory / "troupe.toml",
+                 draft.settings_text(title) + draft.definitions_text()});
   for (const auto& x : all)
     if (!replace_ && fs::exists(x.file)) {
       std::fprintf(stderr,
-                   "troupe: %s is there already: --replace replaces it; "
-                   "nothing is written\n",
+                   "troupe: %s exists already; nothing is written. Use "
+                   "--replace to overwrite it\n",
                    server::printable(x.file.string()).c_str());
       return server::exit_failure;
     }
@@ -124,18 +127,20 @@ int import_commands::make() const {
 }
 
 void import_commands::tell(const import_draft& made) const {
-  const auto left_out = made.all_left_out();
-  for (const auto& x : left_out)
+  const auto notes = made.notes();
+  for (const auto& x : notes)
     std::printf("%s: %s\n", x.where.text().c_str(),
                 server::printable(x.text).c_str());
-  std::printf(
-    "%s%s, %s and %s were carried over%s\n", left_out.empty() ? "" : "\n",
-    count_of(made.settings(), "setting").c_str(),
-    count_of(made.users(), "user").c_str(),
-    count_of(made.rules(), "rule").c_str(),
-    left_out.empty()
-      ? ""
-      : ("; " + count_of(left_out.size(), "remark") + " above").c_str());
+  std::printf("%s%s, %s, %s and %s were carried over.\n",
+              notes.empty() ? "" : "\n",
+              count_of(made.settings(), "setting").c_str(),
+              count_of(made.users(), "user").c_str(),
+              count_of(made.rules(), "ACL rule").c_str(),
+              count_of(made.definitions(), "rule engine definition").c_str());
+  if (made.closed_listeners() != 0)
+    std::printf("The import closed %s. Read the notes above before you set "
+                "enable = true.\n",
+                count_of(made.closed_listeners(), "listener").c_str());
 }
 
 } // namespace troupe::cli

@@ -26,125 +26,130 @@ std::string section_of(const std::string& key) {
   return end == key.npos ? std::string{} : key.substr(0, end);
 }
 
-void append_list(std::string& to, const char* key,
-                 const std::vector<std::string>& all) {
-  if (all.empty())
-    return;
-  to += key;
-  to += " = ";
-  if (all.size() == 1) {
-    to += config::quoted(all[0]) + '\n';
-    return;
-  }
-  for (const auto& one : all)
-    to += (&one == &all[0] ? "[" : ", ") + config::quoted(one);
-  to += "]\n";
-}
-
-std::string topic_text(const import_rule::topic& x) {
-  return x.literal ? "{ eq = " + config::quoted(x.filter) + " }"
-                   : config::quoted(x.filter);
-}
+/// A configuration file may have 1 MB; the rest is left for the settings.
+constexpr std::size_t definitions_bytes_max = 900'000;
 
 } // namespace
 
-std::string import_place::text() const {
-  const auto name = server::printable(file);
-  return line == 0 ? name : name + ':' + std::to_string(line);
-}
-
-std::string import_rule::head() const {
-  std::string made =
-    std::string{"permission = "} + (allow ? "\"allow\"\n" : "\"deny\"\n");
-  if (!action.empty())
-    made += "action = " + config::quoted(action) + '\n';
-  if (!qos.empty()) {
-    made += "qos = [";
-    for (const auto x : qos)
-      made += (made.ends_with('[') ? "" : ", ") + std::to_string(x);
-    made += "]\n";
-  }
-  if (!retain.empty())
-    made += "retain = " + retain + '\n';
-  append_list(made, "user", users);
-  append_list(made, "user_pattern", user_patterns);
-  append_list(made, "client", clients);
-  append_list(made, "client_pattern", client_patterns);
-  append_list(made, "address", addresses);
-  append_list(made, "listener", listeners);
-  return made;
-}
-
 void import_draft::set(const std::string& key, std::string toml,
-                       const import_place& from) {
-  if (!base::is_utf8(toml)) {
-    leave_out(from, "the value " + std::string{base::not_utf8});
-    return;
-  }
-  settings_[key] = {std::move(toml), from};
+                       const import_place& from, if_refused refusal) {
+  const bool is_text = base::is_utf8(toml);
+  settings_[key] = {std::move(toml), from, refusal};
+  if (!is_text)
+    refuse(key, "the value " + std::string{base::not_utf8});
 }
 
 void import_draft::set_text(const std::string& key, const std::string& text,
-                            const import_place& from) {
-  set(key, config::quoted(text), from);
+                            const import_place& from, if_refused refusal) {
+  set(key, config::quoted(text), from, refusal);
 }
 
 void import_draft::leave_out(const import_place& where, std::string text) {
-  left_out_.push_back({where, std::move(text)});
+  notes_.push_back({where, std::move(text)});
+}
+
+void import_draft::close(const std::string& section, const import_place& where,
+                         const std::string& why) {
+  closed_.insert(section);
+  leave_out(where, '[' + section + "] is written with enable = false: " + why);
+}
+
+void import_draft::close_all(const import_place& where,
+                             const std::string& why) {
+  closes_all_ = true;
+  leave_out(where, "all listeners are written with enable = false: " + why);
+}
+
+void import_draft::repair_topics(import_rule& rule) {
+  std::vector<import_topic> usable;
+  for (auto& topic : rule.topics) {
+    const auto why = topic.problem();
+    if (why.empty()) {
+      usable.push_back(std::move(topic));
+    } else if (rule.allow || topic.matches_nothing()) {
+      leave_out(rule.from, "the filter " + why + "; the filter is left out");
+    } else if (auto wider = topic.widened()) {
+      leave_out(rule.from, "the filter " + why + "; the rule denies "
+                             + config::quoted(wider->filter) + " instead");
+      usable.push_back(std::move(*wider));
+    } else {
+      leave_out(rule.from,
+                "the filter " + why + "; the rule denies all topics instead");
+      rule.all_topics = true;
+    }
+  }
+  rule.topics = std::move(usable);
 }
 
 void import_draft::add(import_rule rule) {
-  std::erase_if(rule.topics, [&](const auto& x) {
-    const auto read = auth::rule_filter::parse(x.filter, x.literal);
-    const auto* const why = std::get_if<std::string>(&read);
-    if (why != nullptr)
-      leave_out(rule.from, "filter " + *why);
-    return why != nullptr;
-  });
-  if (rule.topics.empty())
+  repair_topics(rule);
+  if (rule.topics.empty() && !rule.all_topics)
     return;
   const auto read = auth::acl::parse(
-    "[[rule]]\n" + rule.head() + "topics = [\"#\"]\n", rule.from.file);
+    "[[rule]]\n" + rule.head() + "all_topics = true\n", rule.from.file);
   if (const auto* const why = std::get_if<std::vector<auth::problem>>(&read)) {
-    leave_out(rule.from, why->front().text
-                           + (rule.allow ? "; this rule allows nothing"
-                                         : "; this rule denies everybody"));
+    leave_out(rule.from,
+              why->front().text
+                + (rule.allow
+                     ? "; this rule is left out and allows nothing"
+                     : "; this rule denies its topics to all clients"));
     if (rule.allow)
       return;
     import_rule everybody;
     everybody.topics = std::move(rule.topics);
+    everybody.all_topics = rule.all_topics;
     everybody.from = std::move(rule.from);
     rule = std::move(everybody);
   }
-  if (!rules_.empty() && rules_.back().head() == rule.head()
-      && rules_.back().from.file == rule.from.file) {
-    auto& all = rules_.back().topics;
-    all.insert(all.end(), rule.topics.begin(), rule.topics.end());
+  auto& list = denies_the_rest_ ? commented_rules_ : rules_;
+  if (!list.empty() && list.back().head() == rule.head()
+      && list.back().from.file == rule.from.file) {
+    auto& last = list.back();
+    last.all_topics = last.all_topics || rule.all_topics;
+    last.topics.insert(last.topics.end(), rule.topics.begin(),
+                       rule.topics.end());
     return;
   }
-  rules_.push_back(std::move(rule));
+  list.push_back(std::move(rule));
 }
 
 void import_draft::decide_otherwise(bool allow) {
-  otherwise_ = allow ? "allow" : "deny";
+  no_match_ = allow && !denies_the_rest_;
+}
+
+void import_draft::deny_the_rest(const import_place& where,
+                                 const std::string& why) {
+  denies_the_rest_ = true;
+  no_match_ = false;
+  leave_out(where, why
+                     + ". Until then nobody may publish or subscribe, except "
+                       "where an earlier ACL rule allows it");
+}
+
+bool import_draft::add_definition(const std::string& toml) {
+  if (definitions_text_.size() + toml.size() > definitions_bytes_max)
+    return false;
+  definitions_text_ += '\n' + toml;
+  ++definitions_;
+  return true;
 }
 
 void import_draft::add_users(const std::string& text, const std::string& file,
                              const auth::import_options& options) {
   auto read = auth::import_users(text, options);
   if (read.users.empty() && read.problems.count == 0)
-    leave_out({file, 0}, "there is no user in it, as after an export that "
-                         "failed");
+    leave_out(
+      {file, 0},
+      "the file contains no users; if it should, export or copy it again");
   server::password_hasher hasher{
     auth::hash_algorithm::argon2id, {}, auth::scram_keys::iterations_default};
   hasher.run_all(read.users, read.problems);
   for (auto& x : read.problems.listed)
     leave_out({file, x.line}, std::move(x.text));
   if (read.problems.count > read.problems.listed.size())
-    leave_out(
-      {file, 0},
-      "and " + std::to_string(read.problems.count - read.problems.listed.size())
-        + " more users with mistakes");
+    leave_out({file, 0},
+              std::to_string(read.problems.count - read.problems.listed.size())
+                + " more users have errors and are left out");
   for (auto& x : read.users) {
     if (x.who.hash.empty())
       continue; // no hash could be made, which is among the problems
@@ -153,49 +158,53 @@ void import_draft::add_users(const std::string& text, const std::string& file,
     if (is_new)
       at->second = {std::move(x.who), from};
     else if (at->second.who.line() != x.who.line())
-      leave_out(from, "the user is at " + at->second.from.text()
-                        + " too, with another password, which counts: all "
-                          "listeners have the same users here");
+      leave_out(from, "this user is left out, because " + at->second.from.text()
+                        + " has a user of the same name with another password");
   }
 }
 
 bool import_draft::refuse(const std::string& key, const std::string& why) {
   const auto section = section_of(key);
-  const auto found = settings_.find(key);
-  const bool was_set = found != settings_.end();
-  setting before;
-  if (was_set) {
-    before = std::move(found->second);
-    settings_.erase(found);
+  const bool of_listener = key.starts_with("listeners.") && !section.empty();
+  const auto removed = settings_.extract(key);
+  if (!removed) {
+    if (!of_listener || closed_.contains(section))
+      return false;
+    close(section, place_of(section), key + ": " + why);
+    return true;
   }
-  // Without this part of it a listener would be another one.
-  const bool closes =
-    key.starts_with("listeners.") && !section.empty()
-    && (!was_set || key.ends_with(".bind") || key.ends_with(".mountpoint")
-        || key.find(".ssl_options.") != key.npos);
-  if (!closes) {
-    if (was_set)
-      leave_out(before.from,
-                key + " = " + before.toml + ": "
-                  + (why.starts_with("no such setting") // the nearest one here
-                       ? "has no counterpart here"      // is none of theirs
-                       : why));
-    return was_set;
-  }
-  const auto enable = settings_.find(section + ".enable");
-  if (enable != settings_.end() && enable->second.toml == "false")
-    return was_set;
-  close(section, why);
+  // The value is not repeated, because it may be a secret. A hint at a similar
+  // setting would mislead, because the key is the other broker's.
+  const auto reason =
+    key
+    + (why.starts_with("no such setting") ? " has no counterpart in this broker"
+                                          : ": " + why);
+  const auto& refused = removed.mapped();
+  if (refused.refusal == if_refused::omit)
+    leave_out(refused.from, reason + "; the setting is left out");
+  else if (of_listener)
+    close(section, refused.from, reason);
+  else
+    close_all(refused.from, reason);
   return true;
 }
 
-void import_draft::close(const std::string& listener, const std::string& why) {
-  import_place from;
-  for (const auto& [key, x] : settings_)
-    if (from.file.empty() && key.starts_with(listener + '.'))
-      from = x.from;
-  settings_[listener + ".enable"] = {"false", from};
-  leave_out(from, "[" + listener + "] is written with enable = false: " + why);
+import_place import_draft::place_of(const std::string& section) const {
+  const auto first = settings_.lower_bound(section + '.');
+  return first != settings_.end() && first->first.starts_with(section + '.')
+           ? first->second.from
+           : import_place{"troupe.toml"};
+}
+
+void import_draft::disable_closed_listeners() {
+  if (closes_all_) {
+    closed_.insert("listeners.tcp.default"); // open unless it is disabled
+    for (const auto& entry : settings_)
+      if (entry.first.starts_with("listeners."))
+        closed_.insert(section_of(entry.first));
+  }
+  for (const auto& section : closed_)
+    set(section + ".enable", "false", place_of(section));
 }
 
 void import_draft::settle_certificates(const config::settings& all) {
@@ -209,7 +218,8 @@ void import_draft::settle_certificates(const config::settings& all) {
     try {
       server::listeners_of(one_by_one, {});
     } catch (const std::runtime_error& why) {
-      close(config::listener_section(kind, name), why.what());
+      const auto section = config::listener_section(kind, name);
+      close(section, place_of(section), why.what());
     }
     of_kind.clear();
   };
@@ -221,6 +231,7 @@ void import_draft::settle_certificates(const config::settings& all) {
 
 void import_draft::settle() {
   for (;;) {
+    disable_closed_listeners();
     config::sources from;
     from.file = "troupe.toml";
     from.text = settings_text({});
@@ -232,6 +243,7 @@ void import_draft::settle() {
       } catch (const std::runtime_error& why) {
         refuse("api_key.bootstrap_file", why.what());
       }
+      disable_closed_listeners();
       return;
     }
     bool progress = false;
@@ -239,9 +251,9 @@ void import_draft::settle() {
     for (const auto& x : problems)
       progress = refuse(x.key, x.text) || progress;
     if (!progress)
-      throw std::runtime_error("what was made of these files is refused by "
-                               "this broker, which is a fault of the import: "
-                               + config::to_string(problems.front()));
+      throw std::runtime_error(
+        "this broker refuses the imported configuration: "
+        + config::to_string(problems.front()));
   }
 }
 
@@ -272,21 +284,34 @@ std::string import_draft::users_text() const {
 
 std::string import_draft::rules_text(const std::string& title) const {
   auto text = title + "no_match = "
-              + config::quoted(otherwise_.empty() ? "deny" : otherwise_) + '\n';
-  for (const auto& x : rules_) {
-    text += "\n[[rule]] # " + x.from.text() + '\n' + x.head() + "topics = [";
-    for (const auto& topic : x.topics)
-      text += (&topic == &x.topics[0] ? "" : ", ") + topic_text(topic);
-    text += "]\n";
+              + config::quoted(no_match_.value_or(false) ? "allow" : "deny")
+              + '\n';
+  for (const auto& rule : rules_)
+    text += '\n' + rule.toml();
+  if (!commented_rules_.empty())
+    text += "\n# The rules below came after rules that could not be imported.\n"
+            "# Add the missing rules here before you uncomment these.\n";
+  for (const auto& rule : commented_rules_) {
+    text += '\n';
+    for (const char c : rule.toml()) {
+      if (text.back() == '\n')
+        text += "# ";
+      text += c;
+    }
   }
   return text;
 }
 
-std::vector<import_draft::left_out> import_draft::all_left_out() const {
-  auto all = left_out_;
+std::vector<import_draft::note> import_draft::notes() const {
+  auto all = notes_;
   std::stable_sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
     return std::pair{a.where.file, a.where.line}
            < std::pair{b.where.file, b.where.line};
+  });
+  // One line of the original can lead to several listeners or rules.
+  std::set<std::string> seen;
+  std::erase_if(all, [&seen](const auto& x) {
+    return !seen.insert(x.where.text() + x.text).second;
   });
   return all;
 }

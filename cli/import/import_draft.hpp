@@ -1,10 +1,14 @@
 #pragma once
-// What comes of another broker's files, before it is written.
+// The result of an import, before it is written.
 
 #include "auth/user_import.hpp"
+#include "cli/import/import_rule.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,104 +18,106 @@ struct settings;
 
 namespace troupe::cli {
 
-/// Where something stands in a file of the other broker.
-struct import_place {
-  std::string file;
-  std::size_t line = 0; ///< from 1; 0: the whole file
-
-  /// "acl.conf:7"
-  std::string text() const;
+/// What happens if this broker does not accept the value of a setting.
+enum class if_refused : std::uint8_t {
+  close, ///< The setting's listener is closed, or all if it belongs to none.
+  omit,  ///< For limits and tuning, which give no client a right.
 };
 
-/// A rule about publishing and subscribing, as our file has it.
-struct import_rule {
-  struct topic {
-    std::string filter;
-    bool literal = false;
-  };
-  bool allow = false;
-  std::string action; ///< "publish", "subscribe"; empty: both
-  std::vector<int> qos;
-  std::string retain; ///< "true", "false"; empty: both
-  std::vector<std::string> users;
-  std::vector<std::string> user_patterns;
-  std::vector<std::string> clients;
-  std::vector<std::string> client_patterns;
-  std::vector<std::string> addresses;
-  std::vector<std::string> listeners;
-  std::vector<topic> topics;
-  import_place from;
-
-  /// The keys that stand before its topics, a line each.
-  std::string head() const;
-};
-
-/// Settings, users and rules, and what could not be carried over. After
-/// `settle` nothing is in it that a broker would refuse.
+/// Settings, users, ACL rules and rule engine definitions, with a note for
+/// everything that could not be carried over. After `settle`, a broker accepts
+/// all of it.
 class import_draft {
 public:
-  struct left_out {
+  struct note {
     import_place where;
-    std::string text; ///< what it is, why it was left out, what to do
+    std::string text; ///< what was left out, why, and what to do
   };
 
-  /// @param toml  the value in TOML notation. The last one of a key counts.
-  void set(const std::string& key, std::string toml, const import_place& from);
+  /// @param toml  the value in TOML notation; it replaces an earlier one.
+  void set(const std::string& key, std::string toml, const import_place& from,
+           if_refused refusal = if_refused::close);
   void set_text(const std::string& key, const std::string& text,
-                const import_place& from);
+                const import_place& from,
+                if_refused refusal = if_refused::close);
   bool has(const std::string& key) const { return settings_.contains(key); }
   void leave_out(const import_place& where, std::string text);
 
-  /// Topics that are no filters are left out, and so is a rule without others.
-  void add(import_rule rule);
-  /// What is decided when no rule fits; makes a file of rules even without any.
-  void decide_otherwise(bool allow);
-  bool decides_otherwise() const { return !otherwise_.empty(); }
-  bool has_rules() const { return !otherwise_.empty() || !rules_.empty(); }
+  /// Writes the listener with `enable = false`, whatever else is set.
+  /// @param section  such as "listeners.tcp.default"
+  void close(const std::string& section, const import_place& where,
+             const std::string& why);
+  void close_all(const import_place& where, const std::string& why);
 
-  /// Takes the users of a text. Each with a mistake is left out; passwords in
-  /// the clear are hashed.
+  /// Where acl.toml cannot express the rule, an allow rule becomes narrower and
+  /// a deny rule wider.
+  void add(import_rule rule);
+  /// Sets `no_match`. An ACL file is then written even without rules.
+  void decide_otherwise(bool allow);
+  /// Rules are missing at this position, so everything that the rules so far do
+  /// not allow is denied. Later rules are written as comments.
+  void deny_the_rest(const import_place& where, const std::string& why);
+  bool has_rules() const { return no_match_ || !rules_.empty(); }
+
+  /// Adds the users of a text and hashes their plain passwords. A user with an
+  /// error is left out.
   void add_users(const std::string& text, const std::string& file,
                  const auth::import_options& options);
-  /// Clients have to log in, even if nobody is known yet.
+  /// Clients have to log in, even if there is no user yet.
   void ask_for_users() { asks_ = true; }
   bool has_users() const { return asks_ || !users_.empty(); }
 
-  /// Takes out settings that this broker refuses, with its own words as the
-  /// reason; a listener that cannot be opened is written with enable = false.
+  /// Appends a checked TOML table, such as `[connectors.http.erp]`.
+  /// @returns false if troupe.toml would become too large.
+  bool add_definition(const std::string& toml);
+
+  /// Removes the settings that this broker refuses, as `if_refused` says, and
+  /// closes the listeners that cannot be opened.
   void settle();
 
   /// @param title  comment lines for the top
   std::string settings_text(const std::string& title) const;
+  const std::string& definitions_text() const { return definitions_text_; }
   std::string users_text() const;
   std::string rules_text(const std::string& title) const;
   std::size_t settings() const { return settings_.size(); }
   std::size_t users() const { return users_.size(); }
   std::size_t rules() const { return rules_.size(); }
+  std::size_t definitions() const { return definitions_; }
+  std::size_t closed_listeners() const { return closed_.size(); }
   /// In the order of files and lines.
-  std::vector<left_out> all_left_out() const;
+  std::vector<note> notes() const;
 
 private:
   struct setting {
     std::string toml;
     import_place from;
+    if_refused refusal = if_refused::close;
   };
   struct known_user {
     auth::user who;
     import_place from;
   };
 
-  /// @returns whether it took something out
+  void repair_topics(import_rule& rule);
+  /// @returns whether the draft has changed.
   bool refuse(const std::string& key, const std::string& why);
-  void close(const std::string& listener, const std::string& why);
+  import_place place_of(const std::string& section) const;
+  void disable_closed_listeners();
   void settle_certificates(const config::settings& all);
 
   std::map<std::string, setting> settings_;
+  std::set<std::string> closed_; ///< sections of listeners
+  bool closes_all_ = false;
   std::vector<import_rule> rules_;
-  std::string otherwise_;
+  std::optional<bool> no_match_; ///< true allows
+  bool denies_the_rest_ = false;
+  std::vector<import_rule> commented_rules_;
   std::map<std::string, known_user> users_;
   bool asks_ = false;
-  std::vector<left_out> left_out_;
+  std::string definitions_text_;
+  std::size_t definitions_ = 0;
+  std::vector<note> notes_;
 };
 
 } // namespace troupe::cli

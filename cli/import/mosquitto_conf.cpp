@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <charconv>
 #include <filesystem>
+#include <utility>
 
 namespace troupe::cli {
 
@@ -33,6 +35,7 @@ constexpr auto of_listener =
                                    "max_qos",
                                    "max_topic_alias",
                                    "max_topic_alias_broker",
+                                   "maximum_qos",
                                    "mount_point",
                                    "protocol",
                                    "proxy_protocol_v2_require_tls",
@@ -79,6 +82,17 @@ std::string_view trimmed(std::string_view text) {
   return text.substr(first, text.find_last_not_of(" \t\r") - first + 1);
 }
 
+/// Mosquitto's order of included files, of which the last has the last word:
+/// A.conf, a.conf, B.conf, b.conf.
+bool comes_before(const std::string& a, const std::string& b) {
+  const auto rank = [](char c) {
+    return std::pair{std::toupper(static_cast<unsigned char>(c)), c};
+  };
+  return std::lexicographical_compare(
+    a.begin(), a.end(), b.begin(), b.end(),
+    [&rank](char x, char y) { return rank(x) < rank(y); });
+}
+
 class reader {
 public:
   reader(import_draft& into, const import_files& from, mosquitto_conf& conf)
@@ -100,7 +114,9 @@ public:
       const auto behind = std::min(text.find_first_of(" \t"), text.size());
       const import_place at{file.name, line};
       const auto word = lower_case(text.substr(0, behind));
-      const std::string value{trimmed(text.substr(behind))};
+      // Mosquitto ignores what follows a value, so people put comments there.
+      const auto comment = std::min(text.find(" #"), text.find("\t#"));
+      const std::string value{trimmed(text.substr(0, comment).substr(behind))};
       if (word == "include_dir")
         include(value, at, included);
       else
@@ -114,7 +130,8 @@ private:
   void include(const std::string& directory, const import_place& at,
                bool included) {
     if (included) {
-      into_.leave_out(at, "include_dir counts in the main file alone");
+      into_.leave_out(
+        at, "include_dir is ignored outside the main file, as in Mosquitto");
       return;
     }
     const auto place = from_.place_of(directory, at.file);
@@ -125,35 +142,42 @@ private:
       if (x->path().extension() == ".conf")
         names.push_back(x->path().string());
     if (error) {
-      into_.leave_out(at, "the directory " + directory + " cannot be read ("
-                            + error.message()
-                            + "): put it beside this file, and import again");
+      into_.close_all(at, "the included directory " + directory
+                            + " cannot be read (" + error.message()
+                            + "); copy it beside this file, and import again");
       return;
     }
-    std::sort(names.begin(), names.end());
+    std::sort(names.begin(), names.end(), comes_before);
+    const auto listener = listener_;
+    const auto bridge = bridge_;
     for (const auto& name : names)
       read(import_files::read(name), true);
+    listener_ = listener;
+    bridge_ = bridge;
   }
 
   void take(const std::string& word, const mosquitto_option& x) {
     if (word == "connection") {
       bridge_ = true;
       into_.leave_out(x.at,
-                      "bridge " + x.value
-                        + ": make a connector of the type mqtt, with an "
-                          "action for what goes out and a source for "
-                          "what comes in, see docs/reference/connectors.md");
+                      "the bridge " + x.value
+                        + " is left out: create an mqtt connector with an "
+                          "action for outgoing and a source for incoming "
+                          "messages, see docs/reference/connectors.md");
     } else if (word == "listener") {
       begin_listener(x);
     } else if (word.starts_with("bridge_") || word.starts_with("local_")
                || word.starts_with("remote_") || is_in(of_bridge, word)) {
       if (!bridge_)
-        into_.leave_out(x.at, word + " is of a bridge, and there is none yet");
+        into_.leave_out(x.at, "this bridge option is ignored, because no "
+                              "connection line precedes it");
     } else if (word == "per_listener_settings") {
-      conf_.per_listener = lower_case(x.value) == "true" || x.value == "1";
+      conf_.per_listener = lower_case(x.value) != "false" && x.value != "0";
     } else if (word == "port" || word == "bind_address") {
       listener_ = default_listener(x.at);
       auto& made = conf_.listeners[listener_];
+      if (!std::exchange(default_is_explicit_, true))
+        made.host.clear();
       if (word == "port")
         made.port = port_of(x.value);
       else
@@ -184,7 +208,10 @@ private:
 
   std::size_t default_listener(const import_place& at) {
     if (default_ == none) {
-      conf_.listeners.emplace_back().at = at;
+      // Without port or bind_address, Mosquitto 2 serves only its own machine.
+      auto& listener = conf_.listeners.emplace_back();
+      listener.host = "localhost";
+      listener.at = at;
       default_ = conf_.listeners.size() - 1;
     }
     return default_;
@@ -203,6 +230,7 @@ private:
   mosquitto_conf& conf_;
   std::size_t listener_ = none; ///< that options are for
   std::size_t default_ = none;  ///< without a line `listener`
+  bool default_is_explicit_ = false;
   bool bridge_ = false;
 };
 
@@ -211,6 +239,11 @@ private:
 bool mosquitto_options::is_true(std::string_view name) const {
   const auto text = lower_case(value(name));
   return text == "true" || text == "1";
+}
+
+bool mosquitto_options::is_not_false(std::string_view name) const {
+  const auto text = lower_case(value(name));
+  return find(name) != nullptr && text != "false" && text != "0";
 }
 
 mosquitto_conf read_mosquitto_conf(import_draft& into, const import_files& from,

@@ -34,6 +34,8 @@ public:
   }
   /// Whether it is there and says yes.
   bool is_true(std::string_view name) const;
+  /// Whether it is there and does not say no; for options that restrict.
+  bool is_not_false(std::string_view name) const;
   const auto& all() const { return all_; }
 
 private:
@@ -53,8 +55,8 @@ struct mosquitto_conf {
   bool per_listener = false; ///< `per_listener_settings`
 };
 
-/// Reads a configuration with the directories that it includes. Options that
-/// are unknown, and bridges, are left out with a reason.
+/// Reads a configuration with the directories that it includes. Bridges are
+/// left out with a note, and a missing directory closes all listeners.
 mosquitto_conf read_mosquitto_conf(import_draft& into, const import_files& from,
                                    const import_file& file);
 

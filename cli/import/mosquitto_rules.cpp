@@ -49,11 +49,21 @@ struct acl_lines {
   std::vector<entry> anonymous;
   std::map<std::string, std::vector<entry>> users;
   std::vector<entry> patterns;
+  bool malformed = false;
 };
 
 acl_lines read_lines(import_draft& into, const import_file& file) {
   acl_lines made;
   auto* current = &made.anonymous;
+  // The line may have been meant to deny, or to begin another user's rules.
+  const auto refuse = [&](std::size_t line, const std::string& why) {
+    made.malformed = true;
+    into.leave_out(
+      {file.name, line},
+      why
+        + ". No rule of this file is carried over, so nobody may "
+          "publish or subscribe; correct the line, and import again");
+  };
   each_line(file.text, [&](std::size_t line, const std::string& word,
                            std::string_view rest) {
     if (word == "user" && !rest.empty()) {
@@ -61,10 +71,8 @@ acl_lines read_lines(import_draft& into, const import_file& file) {
       return;
     }
     if ((word != "topic" && word != "pattern") || rest.empty()) {
-      into.leave_out({file.name, line},
-                     word
-                       + " is no rule: a line is user NAME, topic [ACCESS] "
-                         "FILTER or pattern [ACCESS] FILTER");
+      refuse(line, "a line must be user NAME, topic [ACCESS] FILTER or "
+                   "pattern [ACCESS] FILTER");
       return;
     }
     entry one{std::string{rest}, "readwrite", line};
@@ -73,8 +81,7 @@ acl_lines read_lines(import_draft& into, const import_file& file) {
     if (!behind.empty()) {
       if (first != "read" && first != "write" && first != "readwrite"
           && first != "deny") {
-        into.leave_out({file.name, line},
-                       first + " is none of read, write, readwrite and deny");
+        refuse(line, "the access must be read, write, readwrite or deny");
         return;
       }
       one = {std::string{behind}, first, line};
@@ -93,15 +100,21 @@ std::string replaced(std::string text, std::string_view what,
 }
 
 /// What a filter for whole topics means for what is behind the mount point.
+/// @param denies  a placeholder may then match a level of the mount point
 /// @returns none if it matches nothing there.
-std::optional<std::string> behind(std::string mount, std::string_view filter) {
+std::optional<std::string> behind(std::string mount, std::string_view filter,
+                                  bool denies) {
+  if (mount.starts_with('$')
+      && (filter.starts_with('+') || filter.starts_with('#')))
+    return std::nullopt;
   while (!mount.empty()) {
     const auto end = std::min(mount.find('/'), mount.size());
     const auto level = filter.substr(0, filter.find('/'));
     if (level == "#")
       return "#";
-    if (level.size() == filter.size()
-        || (level != "+" && level != mount.substr(0, end)))
+    const bool matches = level == "+" || level == mount.substr(0, end)
+                         || (denies && level.find('%') != level.npos);
+    if (level.size() == filter.size() || !matches)
       return std::nullopt;
     filter.remove_prefix(level.size() + 1);
     mount.erase(0, std::min(end + 1, mount.size()));
@@ -120,7 +133,7 @@ public:
 
   void run(const acl_lines& from) {
     for (const auto& [name, all] : from.users)
-      write(all, [&, user = name](import_rule& x) { x.users = {user}; });
+      write(all, false, [&, user = name](import_rule& x) { x.users = {user}; });
     const bool nameless = view_.anonymous && !from.anonymous.empty();
     write_patterns(from.patterns, nameless);
     if (!nameless)
@@ -128,12 +141,9 @@ public:
     // What follows is for clients without a user name alone.
     import_rule others;
     others.user_patterns = {"*"};
-    others.topics = {{"#"}};
-    for (const auto& x : from.anonymous)
-      if (x.topic.starts_with('$'))
-        others.topics.push_back({x.topic});
+    others.all_topics = true;
     add(std::move(others), from.anonymous.front().line);
-    write(from.anonymous, [](import_rule&) {});
+    write(from.anonymous, false, [](import_rule&) {});
     std::vector<entry> of_all;
     for (const auto& x : from.patterns)
       if (x.topic.find("%u") == x.topic.npos)
@@ -150,13 +160,17 @@ private:
 
   /// Mosquitto looks at `deny` first, then at the others in their order.
   template <class F>
-  void write(const std::vector<entry>& all, F&& narrow) {
+  void write(const std::vector<entry>& all, bool are_patterns, F&& narrow) {
     for (const bool denies : {true, false})
       for (const auto& x : all) {
         if ((x.access == "deny") != denies)
           continue;
-        auto topic = behind(view_.mount_point, x.topic);
-        if (!topic)
+        auto topic = behind(view_.mount_point, x.topic, denies);
+        // Behind a mount point Mosquitto's wildcards also match a level that
+        // begins with `$`, so an earlier deny rule could miss such a topic.
+        if (!topic
+            || (!denies && !view_.mount_point.empty()
+                && topic->starts_with('$')))
           continue;
         import_rule rule;
         rule.allow = !denies;
@@ -164,22 +178,38 @@ private:
           rule.action = "subscribe";
         else if (x.access == "write")
           rule.action = "publish";
-        rule.topics = {{std::move(*topic)}};
+        import_topic filter{std::move(*topic)};
+        if (filter.filter.find("${") != std::string::npos)
+          filter.unsupported = "${";
+        if (are_patterns)
+          filter.filter = replaced(replaced(filter.filter, "%c", "${clientid}"),
+                                   "%u", "${username}");
+        // A pattern with %u says nothing about clients without a user name.
+        if (are_patterns && x.topic.find("%u") != x.topic.npos)
+          rule.user_patterns = {"*"};
+        rule.topics = {std::move(filter)};
         narrow(rule);
         add(std::move(rule), x.line);
       }
   }
 
-  void write_patterns(std::vector<entry> all, bool of_users) {
-    for (auto& x : all)
-      x.topic =
-        replaced(replaced(x.topic, "%c", "${clientid}"), "%u", "${username}");
-    write(all, [&](import_rule& x) {
-      // It says nothing about clients without a name.
-      const auto& topic = x.topics[0].filter;
-      if (of_users || topic.find("${username}") != topic.npos)
+  void write_patterns(const std::vector<entry>& all, bool of_users) {
+    if (all.empty())
+      return;
+    const auto narrow = [of_users](import_rule& x) {
+      if (of_users)
         x.user_patterns = {"*"};
-    });
+    };
+    // Mosquitto applies no pattern to a client with a wildcard in a name.
+    for (const auto names :
+         {&import_rule::user_regexes, &import_rule::client_regexes}) {
+      import_rule wildcard;
+      wildcard.*names = {"[+#]"};
+      wildcard.all_topics = true;
+      narrow(wildcard);
+      add(std::move(wildcard), all.front().line);
+    }
+    write(all, true, narrow);
   }
 
   import_draft& into_;
@@ -203,26 +233,31 @@ void import_mosquitto_rules(import_draft& into, const import_file& file,
                             const std::vector<mosquitto_view>& views) {
   const auto lines = read_lines(into, file);
   into.decide_otherwise(false);
+  if (lines.malformed)
+    return;
   const bool anonymous = std::any_of(views.begin(), views.end(),
                                      [](const auto& x) { return x.anonymous; });
   if (!lines.anonymous.empty() && !anonymous)
-    into.leave_out({file.name, lines.anonymous.front().line},
-                   "rules in front of the first `user` are for clients without "
-                   "a user name, and these may not connect");
+    into.leave_out(
+      {file.name, lines.anonymous.front().line},
+      "the rules before the first user line are left out: they apply to "
+      "clients without a user name, which may not connect");
   for (const auto& view : views) {
     if (!view.mount_point.empty() && !view.mount_point.ends_with('/')) {
-      into.leave_out({file.name, 0},
-                     "mount_point " + view.mount_point
-                       + " does not end with a slash: clients of that listener "
-                         "may use no topic until there are rules for them");
+      into.leave_out(
+        {file.name, 0},
+        "mount_point " + view.mount_point
+          + " does not end with a slash, so the rules cannot be converted for "
+            "it; its clients may use no topic until you add rules to acl.toml");
       continue;
     }
     writer{into, file, view}.run(lines);
   }
-  into.leave_out({file.name, 0},
-                 "Mosquitto lets everybody subscribe to everything and keeps "
-                 "back what a client may not read; here such a subscription is "
-                 "refused: a client that subscribes to # needs a rule for #");
+  into.leave_out(
+    {file.name, 0},
+    "Mosquitto accepts every subscription and withholds the messages that a "
+    "client may not read. This broker refuses such a subscription, so a client "
+    "that subscribes to # needs a rule for #");
 }
 
 } // namespace troupe::cli

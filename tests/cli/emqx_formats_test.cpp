@@ -75,7 +75,7 @@ BOOST_AUTO_TEST_CASE(later_values_of_hocon_count_and_objects_are_merged) {
 BOOST_AUTO_TEST_CASE(texts_between_three_quotes_mean_themselves) {
   const auto read =
     hocon("sql = \"\"\"~\n  SELECT \"x\" \\n\n~\"\"\"\nnext = 1\n");
-  BOOST_TEST(read.find("sql")->text == "  SELECT \"x\" \\n\n");
+  BOOST_TEST(read.find("sql")->text == "SELECT \"x\" \\n\n");
   BOOST_TEST(read.find("next")->line == 4U);
   BOOST_TEST(hocon("f = \"${EMQX_ETC_DIR}/a\"").find("f")->text
              == "${EMQX_ETC_DIR}/a");
@@ -87,7 +87,8 @@ BOOST_AUTO_TEST_CASE(texts_between_three_quotes_mean_themselves) {
 BOOST_AUTO_TEST_CASE(mistakes_of_hocon_are_told_with_their_line) {
   BOOST_TEST(mistake_in("a {\n b = 1\n").starts_with("3: the brace of line 1"));
   BOOST_TEST(mistake_in("a = \"x\nb = 1").starts_with("1: the quote"));
-  BOOST_TEST(mistake_in("a = 1\nlistener 1883\n").starts_with("2: behind"));
+  BOOST_TEST(mistake_in("a = 1\nlistener 1883\n")
+               .starts_with("2: a key is not followed"));
   BOOST_TEST(mistake_in("a =\n").find("missing") != std::string::npos);
   BOOST_TEST(mistake_in("a = 1 }").find("missing") != std::string::npos);
   BOOST_TEST(mistake_in("a = [1").find("bracket") != std::string::npos);
@@ -126,7 +127,7 @@ BOOST_AUTO_TEST_CASE(erlang_terms_of_all_kinds) {
 
 BOOST_AUTO_TEST_CASE(mistakes_of_erlang_terms_are_told_with_their_line) {
   BOOST_TEST(mistake_in_terms("{allow, all}\n{deny, all}.")
-             == "2: a full stop is missing behind the term of line 1");
+             == "2: a full stop is missing after the term of line 1");
   BOOST_TEST(mistake_in_terms("{a\n b}.").starts_with("2: a comma"));
   BOOST_TEST(mistake_in_terms("{a, \"b}.").starts_with("1: the quote"));
   BOOST_TEST(mistake_in_terms("{a, ").find("ends") != std::string::npos);

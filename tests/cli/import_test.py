@@ -4,14 +4,12 @@
 import pathlib
 import re
 import subprocess
-import tempfile
-import tomllib
 import unittest
 
-from tests.support.broker import Broker, troupe
+from tests.cli.import_case import EXIT_CONFIGURATION, EXIT_FAILURE, InFolder
+from tests.support.broker import troupe
 from tests.support.client import Client
 
-EXIT_FAILURE, EXIT_CONFIGURATION = 1, 3
 BAD_LOGIN = 0x86
 
 MAIN = """\
@@ -27,7 +25,7 @@ max_inflight_messages 0
 max_queued_messages 5000
 persistent_client_expiration 2w
 sys_interval 10
-frobnicate true
+set_tcp_nodelay true
 listener 1883 localhost
 max_connections -1
 listener 8883 # for devices
@@ -102,37 +100,6 @@ CSV = ("user_id,password_hash,salt,is_superuser\n"
        "u2,5f4dcc3b5aa765d61d8327deb882cf99,x,false\n")
 
 
-class InFolder(unittest.TestCase):
-    def setUp(self) -> None:
-        folder = tempfile.TemporaryDirectory(prefix="troupe-test-")
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
-        self.made = self.folder / "made"
-
-    def write(self, name: str, text: str | bytes) -> pathlib.Path:
-        path = self.folder / name
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_bytes(text.encode() if isinstance(text, str) else text)
-        return path
-
-    def bring(self, broker: str, *files: pathlib.Path, code: int = 0,
-              more: tuple[str, ...] = ()) -> str:
-        answer = troupe("import", broker, *files, "--output", self.made, *more)
-        said = answer.stdout + answer.stderr
-        self.assertEqual(code, answer.returncode, said)
-        return said
-
-    def settings(self) -> dict:
-        """What was written, which the program takes."""
-        file = self.made / "troupe.toml"
-        checked = troupe("config", "check", "--config", file)
-        self.assertEqual(0, checked.returncode, checked.stderr)
-        return tomllib.loads(file.read_text())
-
-    def rules(self) -> dict:
-        return tomllib.loads((self.made / "acl.toml").read_text())
-
-
 class Mosquitto(InFolder):
     def copy_of_etc(self) -> pathlib.Path:
         """As somebody has it who copied /etc/mosquitto from elsewhere."""
@@ -157,11 +124,11 @@ class Mosquitto(InFolder):
         self.assertTrue(ssl["ssl_options"]["fail_if_no_peer_cert"])
         for place, text in (
                 (r"mosquitto\.conf:1", "pid_file"),
-                (r"default\.conf:8", "frobnicate is no option"),
+                (r"default\.conf:8", "set_tcp_nodelay is left out"),
                 (r"default\.conf:17", "bridge cloud"),
                 (r"passwd:3", "this is no hash"),
                 (r"acl:2", "without a user name"),
-                (r"acl", "lets everybody subscribe")):
+                (r"acl", "accepts every subscription")):
             self.assertRegex(said, rf"(?m){place}: .*{text}")
         self.assertIn("2 users", said)
 
@@ -169,20 +136,21 @@ class Mosquitto(InFolder):
         self.bring("mosquitto", self.copy_of_etc())
         self.settings()
         rules = [(x["permission"], x.get("action"), x.get("user"),
-                  x.get("user_pattern"), x["topics"])
+                  x.get("user_pattern"), x.get("topics"))
                  for x in self.rules()["rule"]]
         self.assertEqual([
             ("deny", None, "alice", None, ["plant/secret/#"]),
             ("allow", None, "alice", None, ["plant/#"]),
             ("allow", "subscribe", "bob", None, ["plant/+/state"]),
+            ("deny", None, None, None, None),  # user names with wildcards
+            ("deny", None, None, None, None),  # client identifiers with wildcards
             ("deny", None, None, "*", ["devices/${username}/x"]),
             ("allow", "publish", None, None, ["devices/${clientid}/up"])],
             rules)
 
     def test_a_broker_with_the_result_knows_the_users(self) -> None:
         self.bring("mosquitto", self.copy_of_etc())
-        off = "listeners.ssl.default.enable=false"
-        with Broker(off, words=("--config", self.made / "troupe.toml")) as it:
+        with self.serving() as it:
             for name, password, code in (("alice", "secret", 0),
                                          ("bob", "secret", 0),
                                          ("alice", "wrong", BAD_LOGIN),
@@ -201,8 +169,8 @@ class Mosquitto(InFolder):
         self.assertTrue(self.settings()["allow_anonymous"])
         rules = self.rules()["rule"]
         self.assertEqual(["alice", None, None], [x.get("user") for x in rules])
-        self.assertEqual(("deny", "*", ["#"]), tuple(
-            rules[1][x] for x in ("permission", "user_pattern", "topics")))
+        self.assertEqual(("deny", "*", True), tuple(
+            rules[1][x] for x in ("permission", "user_pattern", "all_topics")))
         self.assertEqual(["news/#"], rules[2]["topics"])
 
     def test_rules_see_topics_without_the_mount_point(self) -> None:
@@ -214,9 +182,9 @@ class Mosquitto(InFolder):
         self.settings()
         by_listener: dict[str, list[str]] = {}
         for x in self.rules()["rule"]:
-            by_listener.setdefault(x["listener"], []).extend(x["topics"])
-        self.assertEqual({"tcp:default": ["#", "site/+/a", "other/#", "#"],
-                          "tcp:port-1884": ["#", "a", "#"]}, by_listener)
+            by_listener.setdefault(x["listener"], []).extend(x.get("topics", ["all"]))
+        self.assertEqual({"tcp:default": ["all", "site/+/a", "other/#", "#"],
+                          "tcp:port-1884": ["all", "a", "#"]}, by_listener)
 
     def test_each_listener_keeps_its_own_doors(self) -> None:
         conf = self.write("mosquitto.conf", "per_listener_settings true\n"
@@ -232,7 +200,8 @@ class Mosquitto(InFolder):
         self.assertEqual((False, False),
                          (one["enable_authn"], one["enable_authz"]))
         self.assertNotIn("enable_authn", two)
-        self.assertEqual("tcp:port-1884", self.rules()["rule"][0]["listener"])
+        self.assertEqual(["tcp:port-1884", "tcp:port-1884-ipv6"],
+                         self.rules()["rule"][0]["listener"])
 
     def test_what_is_missing_lets_nobody_in(self) -> None:
         conf = self.write("mosquitto.conf", "listener 1883\n"
@@ -289,6 +258,7 @@ class Emqx(InFolder):
         self.assertFalse(listeners["ssl"]["default"]["enable"])
         self.assertEqual("0.0.0.0:8083", listeners["ws"]["default"]["bind"])
         self.assertEqual("emqx@127.0.0.1", got["node"]["name"])
+        self.assertEqual({"r1": {"sql": 'SELECT * FROM "t/#"\n'}}, got["rule_engine"]["rules"])
         self.assertEqual("disconnect", got["auth"]["acl"]["deny_action"])
         self.assertRegex((self.made / "users").read_text(),
                          r"\Au1:\$sha256\$suffix\$.*:superuser\n\Z")
@@ -296,8 +266,7 @@ class Emqx(InFolder):
                 (r"emqx\.conf:4", "node.cookie"),
                 (r"emqx\.conf:8", "enable = false: .*cannot be read"),
                 (r"emqx\.conf:11", "retry_interval.*no counterpart"),
-                (r"cluster\.hocon:5", "authentication jwt"),
-                (r"cluster\.hocon:11", "rule_engine.rules.r1"),
+                (r"cluster\.hocon:5", "authenticator jwt"),
                 (r"users\.csv:3", "too short to be safe")):
             self.assertRegex(said, rf"(?m){place}: .*{text}")
 
@@ -327,14 +296,13 @@ class Emqx(InFolder):
             {"permission": "deny", "action": "subscribe",
              "topics": ["$SYS/#", {"eq": "#"}]},
             {"permission": "deny", "action": "publish",
-             "user_pattern": "test*", "topics": ["x/#"]},
+             "user_regex": "(?m)^test[0-9]+$", "topics": ["x/#"]},
+            {"permission": "allow", "user_regex": "^[ab]", "topics": ["secret"]},
             {"permission": "allow", "action": "publish", "qos": [0, 1],
-             "retain": False, "client_pattern": "dev-*",
+             "retain": False, "client_regex": "^dev-",
              "address": "127.0.0.0/8", "topics": ["up/${clientid}/#"]},
             {"permission": "deny", "topics": ["zoned"]}], rules["rule"])
-        self.assertRegex(said, r"acl\.conf:4: .*denies more")
-        self.assertRegex(said, r"acl\.conf:5: .*allows nothing")
-        self.assertRegex(said, r"acl\.conf:8: .*zone")
+        self.assertRegex(said, r"acl\.conf:8: .*zone.*denies more")
 
     def test_passwords_in_the_clear_are_hashed(self) -> None:
         users = self.write("users.json", '[{"user_id": "a", "password": "b c", '

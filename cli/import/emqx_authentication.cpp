@@ -1,0 +1,142 @@
+#include "cli/import/emqx_authentication.hpp"
+
+#include "cli/import/emqx_values.hpp"
+
+namespace troupe::cli {
+
+namespace {
+
+using authenticators = std::vector<const hocon_value*>;
+
+constexpr std::string_view built_in = "password_based:built_in_database";
+
+std::string authenticator_id(const hocon_value& authenticator) {
+  const auto backend = text_or(authenticator.find("backend"), "");
+  return text_or(authenticator.find("mechanism"), "without a mechanism")
+         + (backend.empty() ? "" : ":") + backend;
+}
+
+bool has_user_names(const hocon_value& authenticator) {
+  return text_or(authenticator.find("user_id_type"), "username") == "username";
+}
+
+/// The algorithm as `troupe passwd import --hashed-with` names it.
+std::string hash_name(const hocon_value& authenticator) {
+  const auto* const algorithm = authenticator.find("password_hash_algorithm");
+  if (algorithm == nullptr)
+    return "sha256-prefix";
+  const auto name = text_or(algorithm->find("name"), "sha256");
+  if (name == "pbkdf2")
+    return "pbkdf2-" + text_or(algorithm->find("mac_fun"), "sha256") + ':'
+           + text_or(algorithm->find("iterations"), "4096");
+  // A bcrypt hash names its algorithm, and the weak ones are refused by size.
+  if (name != "sha256" && name != "sha512")
+    return "sha256-suffix";
+  return name
+         + (text_or(algorithm->find("salt_position"), "") == "suffix"
+              ? "-suffix"
+              : "-prefix");
+}
+
+/// Why the users of `database` cannot take the place of the first authenticator
+/// of a chain; empty if they can.
+std::string obstacle_of(const hocon_value& first, const hocon_value* database) {
+  if (authenticator_id(first) != built_in)
+    return "the authenticator " + authenticator_id(first)
+           + " cannot be carried over; give the clients passwords (troupe "
+             "passwd) or certificates";
+  if (!has_user_names(first))
+    return "its users are identified by client ID, and this broker identifies "
+           "them by user name";
+  if (has_precondition(first))
+    return "the precondition of its authenticator cannot be carried over";
+  if (&first != database)
+    return "it has its own users in EMQX, and all listeners share one list of "
+           "users here; restrict each user with listener in acl.toml";
+  return {};
+}
+
+/// @param database  null if the configuration has no built-in database
+void carry_users(import_draft& into, const import_files& from,
+                 const hocon_value* database,
+                 std::vector<import_file> exports) {
+  auth::import_options options;
+  // EMQX's dashboard sets up sha256-suffix.
+  const auto hashes = auth::hashed_with::parse(
+    database == nullptr ? "sha256-suffix" : hash_name(*database));
+  if (hashes)
+    options.hashes = hashes.value();
+  if (database != nullptr) {
+    const auto at = place_of(*database);
+    if (!has_user_names(*database))
+      return into.leave_out(at, "no user is carried over, because user_id_type "
+                                "is not username");
+    if (!hashes)
+      into.leave_out(at, "password_hash_algorithm is not supported: "
+                           + hashes.error());
+    if (const auto* const path = database->find("bootstrap_file"))
+      if (auto file = from.find(path->text, *path->file))
+        exports.push_back(std::move(*file));
+    if (exports.empty())
+      into.leave_out(at, "nobody can log in yet: export the users of the "
+                         "built-in database, and add that file to the command");
+  }
+  for (const auto& file : exports)
+    into.add_users(file.text, file.name, options);
+}
+
+} // namespace
+
+void import_emqx_authentication(import_draft& into, const import_files& from,
+                                const hocon_value& conf,
+                                const std::vector<emqx_listener>& listeners,
+                                std::vector<import_file> exports) {
+  const auto global = enabled_entries(conf.find("authentication"));
+  authenticators all = global;
+  for (const auto& listener : listeners)
+    for (const auto* own : enabled_entries(listener.find("authentication")))
+      all.push_back(own);
+  // The exported users belong to the first built-in database.
+  const auto found = std::find_if(all.begin(), all.end(), [](const auto* x) {
+    return authenticator_id(*x) == built_in;
+  });
+  const auto* const database = found == all.end() ? nullptr : *found;
+  const bool requires_login = !all.empty() || !exports.empty();
+
+  for (const auto& listener : listeners) {
+    auto chain = enabled_entries(listener.find("authentication"));
+    if (chain.empty())
+      chain = global;
+    const auto* const enabled = listener.find("enable_authn");
+    if (!is_off(enabled) && !chain.empty()) {
+      if (const auto why = obstacle_of(*chain[0], database); !why.empty())
+        into.close(listener.section, place_of(*chain[0]), why);
+    } else if (!is_off(enabled) && enabled != nullptr && !is_on(enabled)) {
+      into.close(listener.section, place_of(*enabled),
+                 "this broker cannot demand a user name without a password, "
+                 "as enable_authn does here");
+    } else if (is_off(enabled) || !all.empty()) {
+      into.set(listener.section + ".enable_authn", "false", listener.at);
+    }
+  }
+  for (const auto* authenticator : all)
+    if (authenticator_id(*authenticator) != built_in)
+      into.leave_out(place_of(*authenticator),
+                     "the authenticator " + authenticator_id(*authenticator)
+                       + " is left out, so its clients cannot log in");
+
+  const import_place whole_file{from.named().front().name};
+  if (requires_login) {
+    into.set("allow_anonymous", "false", whole_file);
+    into.ask_for_users();
+    carry_users(into, from, database, std::move(exports));
+  } else if (!listeners.empty()) {
+    into.set("allow_anonymous", "true", whole_file);
+    into.leave_out(whole_file,
+                   "these files configure no authentication, so anybody can "
+                   "connect. If EMQX has authentication in cluster.hocon or in "
+                   "environment variables, add it and import again");
+  }
+}
+
+} // namespace troupe::cli

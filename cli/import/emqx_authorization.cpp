@@ -1,0 +1,108 @@
+#include "cli/import/emqx_authorization.hpp"
+
+#include "cli/import/emqx_rules.hpp"
+#include "cli/import/emqx_values.hpp"
+
+#include <utility>
+
+namespace troupe::cli {
+
+namespace {
+
+class authorization_importer {
+public:
+  authorization_importer(import_draft& into, const import_files& from,
+                         const std::vector<emqx_listener>& listeners,
+                         const import_file* acl_file)
+    : into_(into),
+      from_(from),
+      listeners_(listeners),
+      unused_file_(acl_file) {}
+
+  void run(const hocon_value& conf) {
+    const auto* const no_match = conf.find("authorization", "no_match");
+    const auto* const sources = conf.find("authorization", "sources");
+    const import_place whole_file{*conf.file};
+    into_.decide_otherwise(text_or(no_match, "") == "allow");
+    if (no_match == nullptr)
+      into_.leave_out(whole_file,
+                      "authorization.no_match is not set, so acl.toml denies "
+                      "what no rule matches, as EMQX 6 does. EMQX 5 allows it");
+    if (const auto* const action = conf.find("authorization", "deny_action"))
+      into_.set_text("auth.acl.deny_action", action->text, place_of(*action),
+                     if_refused::omit);
+    if (sources == nullptr)
+      carry_file("acl.conf", whole_file);
+    for (const auto* source : enabled_entries(sources))
+      carry_source(*source);
+    if (unused_file_ != nullptr)
+      into_.leave_out({unused_file_->name},
+                      "the file is left out, because no enabled entry of "
+                      "authorization.sources reads a file");
+  }
+
+private:
+  void carry_source(const hocon_value& source) {
+    const auto type = text_or(source.find("type"), "without a type");
+    if (type != "file")
+      return into_.deny_the_rest(
+        place_of(source),
+        "the authorization source " + type
+          + " cannot be carried over: write its rules into acl.toml, or create "
+            "them with the HTTP API");
+    if (has_precondition(source))
+      into_.deny_the_rest(
+        place_of(source),
+        "the precondition of this authorization source cannot "
+        "be carried over: add it to the rules in acl.toml");
+    if (const auto* const rules = source.find("rules"))
+      import_emqx_rules(into_, {*rules->file, rules->text},
+                        {&listeners_, rules->line});
+    else
+      carry_file(text_or(source.find("path"), "acl.conf"), place_of(source));
+  }
+
+  /// @param at  the place that refers to the file
+  void carry_file(const std::string& path, const import_place& at) {
+    auto file = unused_file_ != nullptr ? *std::exchange(unused_file_, nullptr)
+                                        : find_file(path, at);
+    if (file.is_blank())
+      into_.deny_the_rest(at, "the ACL file " + path
+                                + " is missing or empty: add it to the "
+                                  "command, and import again");
+    else
+      import_emqx_rules(into_, file, {&listeners_, 1});
+  }
+
+  /// @returns an empty file if there is none.
+  import_file find_file(const std::string& path, const import_place& at) const {
+    auto file = from_.find(path, at.file).value_or(import_file{});
+    // The dashboard saves its edits in data/authz, and the outdated original
+    // stays beside emqx.conf under the same name.
+    constexpr std::string_view edited = "authz/acl.conf";
+    if (path.ends_with(edited) && !file.name.ends_with(edited))
+      file.text.clear();
+    return file;
+  }
+
+  import_draft& into_;
+  const import_files& from_;
+  const std::vector<emqx_listener>& listeners_;
+  const import_file* unused_file_;
+};
+
+} // namespace
+
+void import_emqx_authorization(import_draft& into, const import_files& from,
+                               const hocon_value* conf,
+                               const std::vector<emqx_listener>& listeners,
+                               const import_file* acl_file) {
+  if (conf != nullptr) {
+    authorization_importer{into, from, listeners, acl_file}.run(*conf);
+  } else if (acl_file != nullptr) {
+    into.decide_otherwise(false);
+    import_emqx_rules(into, *acl_file, {});
+  }
+}
+
+} // namespace troupe::cli

@@ -1,0 +1,193 @@
+#include "cli/import/emqx_definitions.hpp"
+
+#include "base/result.hpp"
+#include "base/toml.hpp"
+#include "cli/import/emqx_values.hpp"
+#include "config/text.hpp"
+#include "rules/sinks/rule_file.hpp"
+
+#include <map>
+#include <set>
+#include <stdexcept>
+
+namespace troupe::cli {
+
+namespace {
+
+using rules::sinks::definition;
+
+/// Writes a definition as a TOML table.
+struct table_writer {
+  const import_files& files;
+  /// HOCON does not say whether `123456` is a number or a password.
+  bool quotes_numbers = false;
+
+  std::string table(const std::string& path, const hocon_value& object) const {
+    auto text = '[' + path + "]\n";
+    for (const auto& member : object.members)
+      if (!is_null(member.value))
+        text += assignment(member) + '\n';
+    return text;
+  }
+
+  static bool is_null(const hocon_value& value) {
+    return !value.quoted && value.text == "null";
+  }
+
+  std::string assignment(const hocon_member& member) const {
+    const auto& value = member.value;
+    const bool is_file = member.key == "cacertfile" || member.key == "certfile"
+                         || member.key == "keyfile";
+    return config::dotted(&member.key, 1) + " = "
+           + (is_file && !value.text.empty()
+                ? config::quoted(files.place_of(value.text, *value.file))
+                : inline_value(value));
+  }
+
+  std::string inline_value(const hocon_value& value) const {
+    std::string parts;
+    for (const auto& item : value.items)
+      parts += (parts.empty() ? "" : ", ") + inline_value(item);
+    for (const auto& member : value.members)
+      if (!is_null(member.value))
+        parts += (parts.empty() ? "" : ", ") + assignment(member);
+    if (value.what == hocon_value::kind::list)
+      return '[' + parts + ']';
+    if (value.what == hocon_value::kind::object)
+      return parts.empty() ? "{}" : "{ " + parts + " }";
+    const auto& text = value.text;
+    const bool is_integer =
+      !quotes_numbers && text.size() < 19 && config::read_integer(text)
+      && config::print(*config::read_integer(text)) == text;
+    return !value.quoted && (is_integer || text == "true" || text == "false")
+             ? text
+             : config::quoted(text);
+  }
+};
+
+class definition_importer {
+public:
+  definition_importer(import_draft& into, const import_files& from)
+    : into_(into),
+      from_(from) {}
+
+  void carry_section(const hocon_value& conf, const std::string& section) {
+    const auto* const groups = conf.find(section);
+    if (groups == nullptr)
+      return;
+    for (const auto& group : groups->members) {
+      const auto prefix = section + '.' + config::dotted(&group.key, 1);
+      if (group.value.what != hocon_value::kind::object)
+        into_.leave_out(place_of(group.value),
+                        prefix
+                          + " has no counterpart in this broker; the "
+                            "setting is left out");
+      for (const auto& member : group.value.members) {
+        if (member.value.what != hocon_value::kind::object)
+          continue; // deleted
+        const auto connector = text_or(member.value.find("connector"), "");
+        carry(prefix + '.' + config::dotted(&member.key, 1), member.value,
+              connector.empty() ? std::string{}
+                                : "connectors." + config::dotted(&group.key, 1)
+                                    + '.' + config::dotted(&connector, 1));
+      }
+    }
+  }
+
+private:
+  /// @param connector  the path of the connector that it uses, if any
+  void carry(const std::string& path, hocon_value settings,
+             const std::string& connector) {
+    const auto at = place_of(settings);
+    const auto skip = [&](const std::string& why) {
+      into_.leave_out(at, path + " is left out: " + why);
+    };
+    const auto used = tables_.find(connector);
+    if (!connector.empty() && used == tables_.end())
+      return skip("its connector " + connector + " was not carried over");
+    const auto context = connector.empty() ? schemas_ : used->second;
+    table_writer writer{from_};
+    auto checked = check(context, writer.table(path, settings));
+    if (!checked) {
+      writer.quotes_numbers = true;
+      checked = check(context, writer.table(path, settings));
+    }
+    if (!checked)
+      return skip(reason_in(checked.error().message, path));
+    if (const auto missing = first_missing(*checked); !missing.empty()) {
+      into_.leave_out(at, path + " is written with enable = false, because the "
+                            + missing + " was not carried over");
+      hocon_value off;
+      off.text = "false";
+      settings.merge("enable", std::move(off));
+    }
+    auto table = writer.table(path, settings);
+    if (!into_.add_definition(table))
+      return skip("troupe.toml would exceed 1 MB; create it with the HTTP API");
+    titles_.insert(checked->title());
+    if (checked->of == rules::sinks::subject::schema)
+      schemas_ += table;
+    tables_.emplace(path, std::move(table));
+  }
+
+  /// Checks a table as the broker does at its start.
+  /// @param context  the tables that it refers to
+  static base::result<definition> check(const std::string& context,
+                                        const std::string& table) {
+    const auto text = context + table;
+    const auto parsed = base::parse_toml(text, "");
+    if (const auto* const why = std::get_if<base::toml_mistake>(&parsed))
+      return base::error{base::error_kind::invalid, why->text};
+    try {
+      const auto before = rules::sinks::rules_of_file(context, "");
+      for (auto& one : rules::sinks::rules_of_file(text, ""))
+        if (std::none_of(before.begin(), before.end(), [&one](const auto& x) {
+              return x.title() == one.title();
+            }))
+          return std::move(one);
+      return base::error{base::error_kind::invalid, "it defines nothing"};
+    } catch (const std::runtime_error& why) {
+      return base::error{base::error_kind::invalid, why.what()};
+    }
+  }
+
+  /// Removes the position in the generated text from a message.
+  static std::string reason_in(const std::string& message,
+                               const std::string& path) {
+    const auto found = message.find(path + ": ");
+    return found == message.npos ? message
+                                 : message.substr(found + path.size() + 2);
+  }
+
+  /// The title of a definition that a rule needs and that is not there.
+  std::string first_missing(const definition& rule) const {
+    if (rule.of != rules::sinks::subject::rule)
+      return {};
+    auto needed = rule.needs;
+    for (const auto& action : rule.actions())
+      if (const auto* const id = action.if_string())
+        needed.push_back("action " + std::string{id->data(), id->size()});
+    for (const auto& title : needed)
+      if (!titles_.contains(title))
+        return title;
+    return {};
+  }
+
+  import_draft& into_;
+  const import_files& from_;
+  std::map<std::string, std::string> tables_; ///< by path
+  std::set<std::string> titles_;
+  std::string schemas_; ///< the tables of all schemas
+};
+
+} // namespace
+
+void import_emqx_definitions(import_draft& into, const import_files& from,
+                             const hocon_value& conf) {
+  definition_importer importer{into, from};
+  for (const auto* const section :
+       {"schema_registry", "connectors", "actions", "sources", "rule_engine"})
+    importer.carry_section(conf, section);
+}
+
+} // namespace troupe::cli
