@@ -4,6 +4,7 @@
 #include "base/toml.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "config/text.hpp"
+#include "rules/sinks/catalog.hpp"
 #include "rules/sinks/rule_file.hpp"
 
 #include <map>
@@ -114,6 +115,10 @@ private:
     }
     if (!checked)
       return skip(reason_in(checked.error().message, path));
+    if (constexpr auto most = rules::sinks::catalog::most;
+        ++counts_[checked->of] > most)
+      return skip("this broker takes at most " + std::to_string(most)
+                  + " definitions of each kind");
     if (const auto missing = first_missing(*checked); !missing.empty()) {
       into_.leave_out(at, path + " is written with enable = false, because the "
                             + missing + " was not carried over");
@@ -177,6 +182,7 @@ private:
   const import_files& from_;
   std::map<std::string, std::string> tables_; ///< by path
   std::set<std::string> titles_;
+  std::map<rules::sinks::subject, std::size_t> counts_;
   std::string schemas_; ///< the tables of all schemas
 };
 

@@ -145,8 +145,12 @@ public:
       carry_root(name, value);
     const bool has_settings = conf_.file != nullptr;
     std::vector<emqx_listener> listeners;
-    if (has_settings)
+    if (has_settings) {
       listeners = import_emqx_listeners(into_, from_, conf_, *conf_.file);
+      // Programs written for EMQX parse memory sizes as text.
+      into_.set("http.emqx_memory_format", "true", {*conf_.file},
+                if_refused::omit);
+    }
     import_emqx_authentication(into_, from_, conf_, listeners, users_);
     import_emqx_authorization(into_, from_, has_settings ? &conf_ : nullptr,
                               listeners, acl_);
