@@ -53,6 +53,32 @@ class Accounts(unittest.TestCase):
         self.api.delete(USERS + "/ann")
         self.assertTrue(self.is_closed(client))
 
+    def test_deleting_the_last_user_lets_nobody_in(self):
+        broker = self.start()
+        self.api.post(USERS, {"user_id": "ann", "password": "one"}, 201)
+        self.api.delete(USERS + "/ann")
+        self.assertEqual(0, broker.ctl("reload").returncode)
+        for restarts in (True, False):
+            self.login(broker, "ann", "wrong", BAD_LOGIN)
+            self.connect(broker, "anonymous", code=NOT_AUTHORIZED)
+            if restarts:
+                broker.end()
+                broker = self.start(data_dir=broker.data_dir)
+
+    def test_deleting_the_empty_authenticator_turns_logins_off(self):
+        broker = self.start()
+        authenticator = USERS.removesuffix("/users")
+        self.api.post(USERS, {"user_id": "ann", "password": "one"}, 201)
+        self.assertIn("1 user", self.api.delete(authenticator, 409)["message"])
+        self.api.delete(USERS + "/ann")
+        self.api.delete("/authentication/jwt", 404)
+        self.api.delete(authenticator)
+        anonymous = self.connect(broker, "anonymous")
+        self.api.post(USERS, {"user_id": "bob", "password": "two"}, 201)
+        self.assertTrue(self.is_closed(anonymous))
+        self.api.delete(USERS + "/bob")
+        self.connect(broker, "anonymous", code=NOT_AUTHORIZED)
+
     def test_others_stay_connected_while_users_are_made(self):
         broker = self.start()
         self.api.post(USERS, {"user_id": "ann", "password": "one"}, 201)
@@ -203,6 +229,9 @@ class Accounts(unittest.TestCase):
         for topic, code in (("a", None), ("b", NOT_AUTHORIZED), ("c", None),
                             ("d", NOT_AUTHORIZED)):
             client.subscribe(topic, code=code)
+        self.api.delete(RULES + "/all")  # the last entry: no_match still denies
+        self.assertTrue(self.is_closed(client))
+        self.connect(broker, "x").subscribe("c", code=NOT_AUTHORIZED)
 
 
 if __name__ == "__main__":

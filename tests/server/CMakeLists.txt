@@ -9,7 +9,7 @@ troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_n
   dials disk_full faults files limits listeners log long_work overload process proxy
   service session_owner taken_addresses takeover tls trace websocket)
 # Moves gigabytes.
-troupe_scripts(server TIER long LABELS server TIMEOUT 900 SCRIPTS large)
+troupe_scripts(server TIER long LABELS server TIMEOUT 900 SCRIPTS access_scale large)
 # Limits of a listener, retained and live messages, locks: reactors share them.
 also_with_four_reactors(server_access server_faults server_listeners)
 # Which mounts file systems of its own, where that is permitted.

@@ -239,6 +239,18 @@ api_result delete_user(api_server& api, const api_request& request) {
   return api_result::nothing();
 }
 
+/// Undoes what the first user did: clients no longer have to log in.
+api_result delete_authenticator(api_server& api, const api_request& request) {
+  if (auto no = wrong_place(request))
+    return std::move(*no);
+  auto& shared =
+    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
+  if (const auto stopped = shared.stop_requiring_login(); !stopped)
+    return to_api(stopped.error());
+  api.on_control([](server::broker& of) { of.shared_accounts().apply(); });
+  return api_result::nothing();
+}
+
 /// All users of a file or none; those who are there are replaced.
 api_result import_users(api_server& api, const api_request& request) {
   if (auto no = wrong_place(request))
@@ -320,8 +332,19 @@ constexpr api_outcome changed[] = {
 constexpr api_outcome deleted[] = {{204, "Its clients are disconnected"},
                                    {404, "There is none"},
                                    {409, "It stands in the file"}};
+constexpr api_outcome authenticator_deleted[] = {
+  {204, "Clients have to log in only if the configuration file demands it"},
+  {404, "There is no such authenticator"},
+  {409, "The built-in database still has users"}};
 
 constexpr api_call calls[] = {
+  {.method = api_method::del,
+   .path = "/authentication/{id}",
+   .summary = "Stop requiring logins after the last user was deleted",
+   .access = api_access::change,
+   .answer = &delete_authenticator,
+   .parameters = {&authenticator, 1},
+   .outcomes = authenticator_deleted},
   {.method = api_method::get,
    .path = "/authentication/{id}/users",
    .summary = "List users",

@@ -113,9 +113,9 @@ api_result add_ban(api_server& api, const api_request& request) {
   const auto who = server::text_in(body, "who");
   const bool there = api.on_control([&](server::broker& of) {
     bool found = false;
-    of.banned().table().bans()->for_each([&](const auth::ban& x) {
-      found = found || (auth::to_string(x.as) == as && x.who == who);
-    });
+    if (const auto kind = auth::ban_kind_from(as))
+      of.banned().table().bans()->for_each_named(
+        *kind, who, [&found](const auth::ban&) { found = true; });
     return found;
   });
   if (there)
