@@ -24,6 +24,7 @@ admin_service::admin_service(server::broker& broker,
                 const ctl_server::reply& reply) {
            answers_.answer(request, user, reply);
          }) {
+  services_.runner = &runner_;
   services_.addresses = [this] { return addresses(); };
 }
 

@@ -306,6 +306,13 @@ std::string read_body(const api_call& of, std::string_view text,
     return into.body.as_string().empty() ? "the body has to be a file"
                                          : std::string{};
   }
+  // A POST whose fields are all optional needs no body.
+  if (const auto fields = of.body->fields;
+      text.empty() && of.method == api_method::post && !of.body->list
+      && !fields.empty()
+      && std::none_of(fields.begin(), fields.end(),
+                      [](const api_field& x) { return x.required; }))
+    text = "{}";
   boost::system::error_code error;
   json::stream_parser parser;
   // In one piece: thousands of small ones would keep this thread and the

@@ -21,6 +21,7 @@ std::span<const api_subject> api_subjects() {
     {"Connectors", connector_calls()},
     {"Actions", action_calls()},
     {"Sources", source_calls()},
+    {"Dead letters", dead_letter_calls()},
     {"Schemas", schema_calls()},
     {"Clients", client_calls()},
     {"Subscriptions", subscription_calls()},

@@ -6,6 +6,7 @@
 #include "admin/ctl/ctl_bans.hpp"
 #include "admin/ctl/ctl_clients.hpp"
 #include "admin/ctl/ctl_cluster.hpp"
+#include "admin/ctl/ctl_dead_letters.hpp"
 #include "admin/ctl/ctl_hops.hpp"
 #include "admin/ctl/ctl_leases.hpp"
 #include "admin/ctl/ctl_listeners.hpp"
@@ -19,6 +20,7 @@
 #include "admin/ctl/ctl_users.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/cluster_nodes.hpp"
+#include "admin/operations/dead_letters.hpp"
 #include "admin/operations/keys.hpp"
 #include "admin/operations/listeners.hpp"
 #include "admin/operations/maintenance.hpp"
@@ -289,6 +291,21 @@ constexpr ctl_command commands[] = {
    print_rules},
   {"rules reset", "Reset the counters of a rule, an action or a source",
    rules_reset_places, runs<ops::reset_rule_metrics>, print_rules_reset},
+  {"rules skip", "Make a dead letter of the record that blocks an action",
+   skip_arguments, runs<ops::skip_records>, print_skipped},
+  {"dead-letters list",
+   "List the queues of dead letters",
+   {},
+   runs<ops::list_dead_letter_queues>,
+   print_dead_letter_queues},
+  {"dead-letters show", "List the dead letters of a queue, with their reasons",
+   dead_letter_page_arguments, runs<ops::list_dead_letters>,
+   print_dead_letters},
+  {"dead-letters replay", "Deliver the dead letters of a queue again",
+   dead_letter_range_arguments, runs<ops::replay_dead_letters>, print_replayed,
+   nullptr, replay_to_end},
+  {"dead-letters purge", "Delete the dead letters of a queue",
+   dead_letter_range_arguments, runs<ops::purge_dead_letters>, print_purged},
   {"alarms", "List the active alarms", alarms_arguments, runs<ops::list_alarms>,
    print_alarms},
   {"trace start", "Record the events of a client, a topic or a rule in a file",
@@ -357,6 +374,7 @@ constexpr ctl_group groups[] = {
   {"log", "Set the log's level, open its file again"},
   {"groups", "Keep messages for shared groups without members"},
   {"rules", "Rules over messages, and their targets"},
+  {"dead-letters", "List, replay and purge messages that were given up"},
   {"api-key", "Keys of programs that use the HTTP API"},
   {"user", "People who log in to the dashboard; not clients of MQTT"},
   {"trace", "Follow clients, addresses and topics in files"},

@@ -18,7 +18,7 @@ constexpr api_scope scopes[] = {
    " rules rule_test rule_check rule_events connectors connectors_probe "
    "connector_types actions actions_probe actions_summary action_types sources "
    "sources_probe sources_summary source_types schema_registry "
-   "schema_registry_external "},
+   "schema_registry_external dead_letters "},
   {"access_control", "Users of MQTT and access rules",
    " authentication authorization "},
   {"monitoring", "Metrics, alarms, traces and the log",

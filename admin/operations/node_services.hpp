@@ -15,6 +15,8 @@
 
 namespace troupe::admin {
 
+class operation_runner;
+
 namespace ops {
 struct settle_leases;
 } // namespace ops
@@ -24,6 +26,9 @@ struct node_services {
   explicit node_services(const std::filesystem::path& data_dir)
     : audit(data_dir / "audit.jsonl") {}
 
+  /// For an operation that runs other operations, or needs the control thread
+  /// only for a moment.
+  operation_runner* runner = nullptr;
   audit_log audit;
   troubles troubled_clients;
   /// Empty on a node that does not serve HTTP.

@@ -4,6 +4,7 @@
 #include "admin/operations/client_pages.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/cluster_nodes.hpp"
+#include "admin/operations/dead_letters.hpp"
 #include "admin/operations/groups.hpp"
 #include "admin/operations/keys.hpp"
 #include "admin/operations/listeners.hpp"
@@ -82,6 +83,12 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::back_up>,
   entry_of<ops::list_rules>,
   entry_of<ops::reset_rule_metrics>,
+  entry_of<ops::skip_records>,
+  entry_of<ops::skip_local_records>,
+  entry_of<ops::list_dead_letter_queues>,
+  entry_of<ops::list_dead_letters>,
+  entry_of<ops::replay_dead_letters>,
+  entry_of<ops::purge_dead_letters>,
   entry_of<ops::create_key>,
   entry_of<ops::list_keys>,
   entry_of<ops::delete_key>,

@@ -9,6 +9,7 @@ std::span<const api_call> rule_engine_calls();
 std::span<const api_call> connector_calls();
 std::span<const api_call> action_calls();
 std::span<const api_call> source_calls();
+std::span<const api_call> dead_letter_calls();
 std::span<const api_call> schema_calls();
 
 } // namespace troupe::admin

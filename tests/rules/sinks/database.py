@@ -1,5 +1,7 @@
 """What the tests of PostgreSQL and MariaDB share."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 from tests.rules.sinks import suite
 from tests.rules.sinks.sink import Sink
 from tests.support.targets.database import CLIENT_HELLO, Database
@@ -52,6 +54,22 @@ class Suite(suite.Suite):
             sink.publish(b"\xff\xfe", b"good")
             sink.dead_letters(1)
             self.expect_rows(sink, "SELECT t FROM no_text", [["good"]])
+
+    def test_a_replay_whose_answer_is_lost_writes_its_dead_letter_once(self) -> None:
+        self.target.prepare("replayed")
+        statement = "INSERT INTO replayed (n, t) VALUES (${n} + 0, ${text})"
+        network = self.target.network
+        with self.sink("replayed", {"sql": statement}) as sink, ThreadPoolExecutor() as threads:
+            with self.target.rejecting("replayed"):
+                sink.publish({"n": 1, "text": ""})
+                sink.dead_letters(1)
+            lost = network.proxy.back.swallowed
+            network.call(lambda: network.proxy.swallow_answers_to(b"COMMIT"))
+            replay = threads.submit(sink.replay)
+            eventually(lambda: network.proxy.back.swallowed > lost, sink.state)
+            network.heal()
+            self.assertEqual(replay.result()["replayed"], 1)
+            self.assertEqual(self.target.sql("SELECT n FROM replayed"), [["1"]])
 
     def test_an_idle_action_tells_that_its_table_is_missing(self) -> None:
         with self.sink("idle", self.target.prepare("idle")) as sink:

@@ -87,6 +87,10 @@ class Tests(suite.Suite):
             self.assertEqual({x["text"] for x in json.loads(request.body)},
                              {request.headers["text"]})
 
+    def test_messages_wait_while_each_idempotency_key_is_a_conflict(self) -> None:
+        self.loses_nothing_during(
+            "conflicts", lambda x: self.target.answering(x, (409, "the key is in use")))
+
     def test_a_redirect_is_not_followed(self) -> None:
         with self.flow("redirected") as (sink, _):
             with self.target.answering(sink.place, (307, "/in/elsewhere")):

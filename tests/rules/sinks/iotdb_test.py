@@ -53,6 +53,11 @@ class Tests(suite.Suite):
     def test_a_page_of_another_server_is_no_acknowledgement(self) -> None:
         self.stands_still_during("other_server", lambda x: self.target.answering(x, (200, "<p>")))
 
+    def test_a_record_with_a_multiple_error_does_not_block_its_shards(self) -> None:
+        self.target.when_failing = status(302, "MULTIPLE_ERROR")
+        self.addCleanup(delattr, self.target, "when_failing")
+        self.isolates("multiple_error", self.target.failing)
+
     def test_a_code_that_is_no_number_is_no_acknowledgement(self) -> None:
         answer = 200, '{"code": "LOGIN_REQUIRED"}'
         self.stands_still_during("gateway", lambda x: self.target.answering(x, answer))

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import pathlib
+import socket
 import unittest
 from collections.abc import Iterator
 from typing import Any
@@ -107,6 +108,16 @@ class Tests(suite.Suite):
             eventually(lambda: bool(self.target.call("EXISTS", f"hash:{n}")), sink.state)
         self.assertEqual(self.target.call("HGETALL", f"hash:{n}"),
                          {"n": str(n), "text": "two words"})
+
+    def test_a_script_waits_while_the_server_is_a_read_only_replica(self) -> None:
+        script = "return redis.call('RPUSH', KEYS[1], ARGV[1], ARGV[2])"
+        parameters = {"command_template": ["EVAL", script, "1", "replica", "${n}", "${text}"]}
+        with socket.socket() as primary:  # bound, so that it is ours, but never listening
+            primary.bind(("127.0.0.1", 0))
+            follow = f"REPLICAOF 127.0.0.1 {primary.getsockname()[1]}"
+            self.loses_nothing_during(
+                "replica", lambda _: self.target.between(follow, "REPLICAOF NO ONE"), parameters,
+                self.target.connector(username="", password=PASSWORD))
 
     def test_commands_after_one_that_fails_are_not_repeated(self) -> None:
         poison = self.target.rejected_text("not_repeated")

@@ -74,6 +74,15 @@ class Sink:
         return eventually(lambda: reason if saying in (reason := self.trouble()) else "",
                           lambda: f"the action does not complain of {saying!r}: {self.state()}")
 
+    def stored_dead_letters(self) -> list[Json]:
+        if self.id not in (x["queue"] for x in
+                           self.operator.expect(200, "GET", "/dead_letters")["data"]):
+            return []
+        return list(self.operator.expect(200, "GET", f"/dead_letters/{self.id}")["data"])
+
+    def replay(self) -> Json:
+        return dict(self.operator.expect(200, "POST", f"/dead_letters/{self.id}/replay"))
+
     def dead_letter_reader(self) -> Client:
         client = Client(self.operator.broker.port)
         client.connect(f"dead-{self.place}", clean=False, expiry=3600)

@@ -7,6 +7,7 @@ import pathlib
 import signal
 import unittest
 from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager
 
 from tests.rules.sinks.publisher import TOPICS, Publisher, topic_of
 from tests.rules.sinks.sink import Operator, Sink
@@ -26,6 +27,7 @@ class Suite(unittest.TestCase):
     target: Target
     operator: Operator
     table: list[str]
+    replayed: dict[str, set[int]] = {}  # by place: these may arrive out of order
 
     @classmethod
     def setUpClass(cls) -> None:
@@ -44,10 +46,12 @@ class Suite(unittest.TestCase):
 
     @contextlib.contextmanager
     def sink(self, place: str, parameters: Json, connector: Json | None = None,
-             operator: Operator | None = None, fields: str = "") -> Iterator[Sink]:
+             operator: Operator | None = None, fields: str = "",
+             resource_opts: Json | None = None) -> Iterator[Sink]:
         sink = Sink(operator or self.operator, self.target.type, place)
         sink.create(connector or self.target.connector(),
-                    {"parameters": parameters, "resource_opts": self.target.resource_opts},
+                    {"parameters": parameters,
+                     "resource_opts": {**self.target.resource_opts, **(resource_opts or {})}},
                     fields or self.target.fields)
         try:
             yield sink
@@ -56,10 +60,12 @@ class Suite(unittest.TestCase):
 
     @contextlib.contextmanager
     def flow(self, place: str, parameters: Json | None = None, connector: Json | None = None,
-             operator: Operator | None = None) -> Iterator[tuple[Sink, Publisher]]:
+             operator: Operator | None = None,
+             resource_opts: Json | None = None) -> Iterator[tuple[Sink, Publisher]]:
         """Messages flow before, while and after it is entered; then all must have arrived."""
         parameters = {**self.target.prepare(place), **(parameters or {})}
-        with self.sink(place, parameters, connector, operator) as sink:
+        with self.sink(place, parameters, connector, operator,
+                       resource_opts=resource_opts) as sink:
             with Publisher(sink.operator.broker.port, place) as publisher:
                 sink.wait_for("success", TOPICS)
                 yield sink, publisher
@@ -69,7 +75,8 @@ class Suite(unittest.TestCase):
 
     def compare(self, sink: Sink, publisher: Publisher) -> None:
         target = self.target
-        tally = Tally(publisher.texts, set(publisher.acknowledged), [])
+        tally = Tally(publisher.texts, set(publisher.acknowledged), [],
+                      self.replayed.pop(sink.place, set()))
 
         def is_complete() -> bool:
             tally.arrivals = target.arrived(sink.place)
@@ -97,6 +104,29 @@ class Suite(unittest.TestCase):
                          (sink.place, sink.id, topic_of(sink.place, n)))
         self.assertEqual(json.loads(letter["payload"]), {"n": n, "text": text})
         self.assertTrue(letter["reason"])
+        self.assertEqual([x["payload"] for x in sink.stored_dead_letters()], [letter["payload"]])
+
+    def loses_nothing_during(self, place: str, fault: Callable[[str], Fault],
+                             parameters: Json | None = None, connector: Json | None = None) -> None:
+        """The fault rejects every record. The few that are given up first arrive by a replay."""
+        with self.flow(place, parameters, connector) as (sink, publisher):
+            with fault(place):
+                publisher.go_on()
+                sink.wait_for_trouble()
+                publisher.go_on(10)
+            eventually(lambda: not sink.trouble(), sink.state)
+            sink.wait_for("success", TOPICS)
+            given_up = {json.loads(x["payload"])["n"] for x in sink.stored_dead_letters()}
+            self.assertLess(len(given_up), 8, "the action has not stopped")
+            if given_up:
+                self.assertEqual(sink.replay()["replayed"], len(given_up))
+            self.replayed[place] = given_up
+
+    def isolates(self, place: str, fault: Callable[[str], AbstractContextManager[str]]) -> None:
+        with self.flow(place, resource_opts={"dead_letter_after": "500ms"}) as (sink, publisher):
+            with fault(place) as text:
+                sink.wait_for("success", TOPICS)
+                self.rejects(sink, publisher, text)
 
     def refusal_of(self, connector: Json) -> str:
         answer = self.operator.expect(400, "POST", "/connectors_probe", {
@@ -138,6 +168,12 @@ class Suite(unittest.TestCase):
     def test_only_the_rejected_message_is_a_dead_letter(self) -> None:
         with self.flow("one_rejected") as (sink, publisher):
             self.rejects(sink, publisher, self.target.rejected_text(sink.place))
+
+    def test_messages_wait_for_a_target_that_rejects_everything_for_a_while(self) -> None:
+        self.loses_nothing_during("rejects_everything", self.target.rejecting)
+
+    def test_a_record_that_always_fails_does_not_block_its_shards(self) -> None:
+        self.isolates("one_always_fails", self.target.failing)
 
     def test_a_killed_broker_goes_on_where_it_was(self) -> None:
         with self.flow("broker_killed") as (sink, publisher):

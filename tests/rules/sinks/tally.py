@@ -11,6 +11,7 @@ class Tally:
     texts: list[str]  # of all that were sent, by number
     owed: set[int]  # acknowledged; the others may arrive or not
     arrivals: list[Arrival]
+    replayed: set[int] = dataclasses.field(default_factory=set)  # were dead letters
 
     def missing(self) -> list[int]:
         return sorted(self.owed - {x.n for x in self.arrivals})
@@ -26,7 +27,8 @@ class Tally:
         """Those that came first after a later one of their topic."""
         latest = [-1] * TOPICS
         late = []
-        for n in dict.fromkeys(x.n for x in self.arrivals if x.n in self.owed):
+        ordered = self.owed - self.replayed
+        for n in dict.fromkeys(x.n for x in self.arrivals if x.n in ordered):
             if n < latest[n % TOPICS]:
                 late.append(n)
             latest[n % TOPICS] = max(n, latest[n % TOPICS])
