@@ -19,7 +19,7 @@ troupe_batch(troupe_sql functions/maps.cpp functions/math.cpp functions/regex.cp
   functions/schemas.cpp functions/search.cpp functions/sparkplug_schema.cpp
   functions/sparkplug.cpp functions/sprintf.cpp functions/text.cpp functions/time.cpp
   functions/types.cpp json_read.cpp json_write.cpp lexer.cpp json_outline.cpp
-  parse_checks.cpp parse_clauses.cpp)
+  long_numbers.cpp parse_checks.cpp parse_clauses.cpp)
 troupe_batch(troupe_sql parse_expressions.cpp path.cpp schemas/avro_compile.cpp
   schemas/avro_read.cpp schemas/avro_write.cpp schemas/json_compile.cpp
   schemas/json_validate.cpp schemas/places.cpp schemas/schema.cpp schemas/schema_use.cpp
@@ -41,5 +41,6 @@ if(TROUPE_JQ)
   troupe_require(JQ JQ_LIBRARY libjq-dev)
   target_link_libraries(troupe_sql PRIVATE ${JQ_LIBRARY})
   target_compile_definitions(troupe_sql PRIVATE TROUPE_WITH_JQ)
-  troupe_batch(troupe_sql jq/channel.cpp jq/child.cpp jq/function.cpp jq/process.cpp)
+  troupe_batch(troupe_sql jq/channel.cpp jq/child.cpp jq/exact_integers.cpp
+    jq/function.cpp jq/process.cpp)
 endif()

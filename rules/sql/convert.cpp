@@ -2,6 +2,7 @@
 
 #include "protocol/topic.hpp"
 #include "rules/sql/json.hpp"
+#include "rules/sql/long_numbers.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -22,6 +23,7 @@ int rank_of(value x) {
   switch (x.kind()) {
   case value_kind::integer:
   case value_kind::floating:
+  case value_kind::big_integer:
     return 0;
   case value_kind::boolean:
     return x.as_boolean() ? 3 : 1;
@@ -45,6 +47,21 @@ long double exactly(value number) {
                              : number.as_floating();
 }
 
+/// Requires that one of the two numbers is a big integer.
+[[gnu::cold]] std::partial_ordering order_with_big_integer(value a, value b) {
+  if (a.is_floating() || b.is_floating())
+    return a.as_floating() <=> b.as_floating();
+  if (a.is_integer())
+    return 0.0 <=> b.as_floating();
+  return b.is_integer() ? a.as_floating() <=> 0.0 : order_big_integers(a, b);
+}
+
+std::partial_ordering order_numbers(value a, value b) {
+  if (a.is_big_integer() || b.is_big_integer()) [[unlikely]]
+    return order_with_big_integer(a, b);
+  return exactly(a) <=> exactly(b);
+}
+
 std::partial_ordering order_at(value a, value b, budget& limits,
                                std::size_t depth) {
   check_depth(depth);
@@ -52,7 +69,7 @@ std::partial_ordering order_at(value a, value b, budget& limits,
   if (rank_of(a) != rank_of(b))
     return rank_of(a) <=> rank_of(b);
   if (a.is_number())
-    return exactly(a) <=> exactly(b);
+    return order_numbers(a, b);
   if (a.is_text())
     return a.as_text() <=> b.as_text();
   if (a.is_array()) {
@@ -107,6 +124,8 @@ std::string describe(value x) {
     return "an integer";
   case value_kind::floating:
     return "a float";
+  case value_kind::big_integer:
+    return "an integer beyond 64 bits";
   case value_kind::array:
     return "an array";
   case value_kind::map:
@@ -122,9 +141,10 @@ std::optional<value> parse_number(std::string_view text) noexcept {
     text.remove_prefix(1);
   if (std::int64_t integer = 0; read_whole(text, integer))
     return value::integer(integer);
-  double floating = 0;
-  if (text.find_first_of(".eE") != std::string_view::npos
-      && read_whole(text, floating) && std::isfinite(floating))
+  if (text.find_first_of(".eE") == std::string_view::npos)
+    return long_number(text);
+  if (double floating = 0;
+      read_whole(text, floating) && std::isfinite(floating))
     return value::floating(floating);
   return std::nullopt;
 }
@@ -136,7 +156,7 @@ value to_number(value x) {
     fail("expected a number, not " + describe(x));
   const auto number = parse_number(x.as_text());
   if (!number)
-    fail("the text is not a number of at most 64 bits");
+    fail("the text is not a number");
   return *number;
 }
 
@@ -188,7 +208,7 @@ bool identical(value a, value b, budget& limits) {
 
 std::partial_ordering order_loosely(value a, value b, budget& limits) {
   if (a.is_number() && b.is_number())
-    return exactly(a) <=> exactly(b);
+    return order_numbers(a, b);
   return order(made_like(a, b), made_like(b, a), limits);
 }
 

@@ -11,7 +11,8 @@ namespace troupe::rules::sql {
 /// "an array", "text": for reasons, which are logged and so do not quote data.
 std::string describe(value x);
 
-/// An integer or a float in decimal, with nothing around it.
+/// An integer or a float in decimal, with nothing around it. An integer beyond
+/// 64 bits borrows `text`.
 std::optional<value> parse_number(std::string_view text) noexcept;
 /// Of a number, or of text that is one.
 value to_number(value x);

@@ -174,7 +174,7 @@ value evaluator::look_up(const expression& x, const scope& names) {
   const auto found = walk_payload(x.steps);
   if (!found && !is_decoded)
     fail("the payload is not JSON in UTF-8, is nested too deeply, or has a "
-         "number beyond 64 bits");
+         "number beyond 1.8e308");
   return found.value_or(value{});
 }
 

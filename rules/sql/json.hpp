@@ -12,7 +12,7 @@ namespace troupe::rules::sql {
 inline constexpr std::size_t depth_max = 128;
 
 /// @returns a value that borrows from `memory` alone; std::nullopt if `text` is
-///          no JSON, is nested too deeply or has an integer beyond 64 bits.
+///          no JSON, is nested too deeply or has a number beyond 1.8e308.
 /// @throws arena_full
 std::optional<value> parse_json(std::string_view text, arena& memory);
 

@@ -25,7 +25,7 @@ inline const char* skip_digits(const char* at) {
   constexpr std::ptrdiff_t always_fitting = 18;
   const char* end = at;
 #pragma GCC unroll 4
-  while (*end >= '0' && *end <= '9')
+  while (static_cast<unsigned>(*end - '0') < 10)
     ++end;
   return end == at || end - at > always_fitting ? nullptr : end;
 }

@@ -2,6 +2,7 @@
 
 #include "rules/sql/json.hpp"
 #include "rules/sql/json_outline.hpp"
+#include "rules/sql/long_numbers.hpp"
 #include "rules/sql/path.hpp"
 
 #include <charconv>
@@ -17,6 +18,16 @@ namespace dom = simdjson::dom;
 /// only for texts up to this size.
 constexpr std::size_t kept_parser_capacity = std::size_t{64} << 10;
 
+/// simdjson refuses or rounds long numbers, so it gets a text in which the nth
+/// of them is replaced with this plus n. No other number of that text is as
+/// large, since every integer from here on is a long number.
+constexpr std::uint64_t first_stand_in = std::uint64_t{1} << 63;
+
+struct json_document {
+  dom::element root;
+  std::vector<std::string_view> long_numbers;
+};
+
 /// Remembers its last text: the fields of a rule, the next rule and the
 /// templates of their actions all look into the same payload.
 class json_parser {
@@ -29,18 +40,38 @@ public:
   }
 
   /// @returns nullptr if it is no JSON; otherwise valid until the next call.
-  const dom::element* parse(std::string_view text) {
+  const json_document* parse(std::string_view text) {
     if (text != std::string_view{text_.data(), size_}) {
-      size_ = text.copy(text_.data(), text.size());
-      is_json_ = parser_.parse(text_.data(), size_, false).get(root_)
-                 == simdjson::SUCCESS;
+      is_json_ = false; // of the empty text, if what follows throws
+      size_ = 0;
+      const std::string_view copy{text_.data(),
+                                  text.copy(text_.data(), text.size())};
+      document_.long_numbers = long_numbers_in(copy);
+      auto parsed = document_.long_numbers.empty()
+                      ? parser_.parse(copy.data(), copy.size(), false)
+                      : parse_with_stand_ins(copy);
+      is_json_ = std::move(parsed).get(document_.root) == simdjson::SUCCESS;
+      size_ = copy.size();
     }
-    return is_json_ ? &root_ : nullptr;
+    return is_json_ ? &document_ : nullptr;
   }
 
 private:
+  simdjson::simdjson_result<dom::element>
+  parse_with_stand_ins(std::string_view text) {
+    std::string changed;
+    const char* rest = text.data();
+    auto stand_in = first_stand_in;
+    for (const auto number : document_.long_numbers) {
+      changed.append(rest, number.data()).append(std::to_string(stand_in++));
+      rest = number.data() + number.size();
+    }
+    changed.append(rest, text.data() + text.size());
+    return parser_.parse(changed.data(), changed.size(), true);
+  }
+
   dom::parser parser_;
-  dom::element root_;
+  json_document document_; ///< borrows from `parser_` and `text_`
   std::vector<char> text_;
   std::size_t size_ = 0;
   bool is_json_ = false;
@@ -49,7 +80,7 @@ private:
 /// Makes values of elements.
 struct json_converter {
   arena& memory;
-  bool all_fit = true; ///< false after an integer of 2^63 or more
+  std::span<const std::string_view> long_numbers;
 
   value convert(dom::element element) {
     switch (element.type()) {
@@ -66,8 +97,8 @@ struct json_converter {
     case dom::element_type::BOOL:
       return value::boolean(element.get_bool().value_unsafe());
     case dom::element_type::UINT64:
-      all_fit = false;
-      break;
+      return *long_number(memory.copy(
+        long_numbers[element.get_uint64().value_unsafe() - first_stand_in]));
     case dom::element_type::NULL_VALUE:
       break;
     }
@@ -110,19 +141,15 @@ bool descend(dom::element& element, value step) {
 }
 
 /// Follows `path` to its end or to a text, and leaves the rest of it.
-std::optional<value> pick(const dom::element* root, path_view& path,
+std::optional<value> pick(const json_document* document, path_view& path,
                           arena& memory) {
-  if (root == nullptr)
+  if (document == nullptr)
     return std::nullopt;
-  auto element = *root;
+  auto element = document->root;
   for (; !path.empty() && !element.is_string(); path = path.subspan(1))
     if (!descend(element, path.front()))
       return value{};
-  json_converter converter{memory};
-  const auto result = converter.convert(element);
-  if (!converter.all_fit)
-    return std::nullopt;
-  return result;
+  return json_converter{memory, document->long_numbers}.convert(element);
 }
 
 std::optional<value> parse_and_pick(std::string_view text, path_view& path,
@@ -136,7 +163,7 @@ std::optional<value> parse_and_pick(std::string_view text, path_view& path,
 }
 
 /// Of a number that `json_outline` has checked.
-value plain_number(std::string_view json) {
+value plain_number(std::string_view json, arena& memory) {
   const bool is_negative = json[0] == '-';
   std::uint64_t digits = 0;
   std::uint64_t scale = 0; // stays 0 without a point
@@ -150,6 +177,8 @@ value plain_number(std::string_view json) {
   double x = (is_negative ? -1.0 : 1.0) * static_cast<double>(digits);
   if (json.size() <= 16)
     return value::floating(x / static_cast<double>(scale));
+  if (long_number(json))
+    return value::long_decimal(memory.copy(json));
   std::from_chars(json.data(), json.data() + json.size(), x);
   return value::floating(x);
 }
@@ -159,7 +188,7 @@ std::optional<value> outlined_value(std::string_view json, arena& memory) {
   if (json.empty())
     return value{};
   if (json[0] == '-' || (json[0] >= '0' && json[0] <= '9'))
-    return plain_number(json);
+    return plain_number(json, memory);
   if (json[0] == 't' || json[0] == 'f')
     return value::boolean(json[0] == 't');
   if (json[0] == '"' && json.find('\\') == std::string_view::npos)

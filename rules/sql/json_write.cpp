@@ -104,7 +104,11 @@ void append_json(std::string& out, value x) {
   case value_kind::integer:
     return append_integer(out, x.as_integer());
   case value_kind::floating:
-    return append_floating(out, x.as_floating());
+  case value_kind::big_integer:
+    if (!x.is_long_number())
+      return append_floating(out, x.as_floating());
+    out += x.as_text();
+    return;
   case value_kind::text:
     return append_string(out, x.as_text());
   case value_kind::array:

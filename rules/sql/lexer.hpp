@@ -33,6 +33,9 @@ public:
   bool take_if(std::string_view spelling);
   void expect(std::string_view spelling, std::string_view remedy);
 
+  /// A copy that lives as long as the tokens do.
+  std::string_view keep(std::string_view text) { return texts_.copy(text); }
+
   /// From `offset` to the end of the last token taken.
   std::string_view source_since(std::size_t offset) const {
     return source_.substr(offset, taken_end_ - offset);

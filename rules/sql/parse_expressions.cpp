@@ -267,10 +267,10 @@ expression parser::read_list() {
 
 expression parser::read_number(std::string_view sign, std::size_t offset) {
   const auto number =
-    parse_number(std::string{sign}.append(tokens_.take().text));
+    parse_number(tokens_.keep(std::string{sign}.append(tokens_.take().text)));
   if (!number)
-    tokens_.refuse(offset, "this number does not fit 64 bits; write it as a "
-                           "float, as in 1.0e20, or as text");
+    tokens_.refuse(offset, "this number is out of range, or is long and begins "
+                           "with 0; write it as text");
   return constant_at(offset, *number);
 }
 

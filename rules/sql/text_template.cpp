@@ -111,6 +111,18 @@ value as_value(const text_template::piece::step& step) {
                         : value::integer(std::get<std::int64_t>(step));
 }
 
+/// Whether the first text on `path` is a malformed JSON object.
+bool leads_into_malformed_json(value at, path_view path, arena& memory) {
+  for (; !path.empty() && !at.is_text(); path = path.subspan(1))
+    at = follow(at, path.first(1), memory);
+  if (path.empty())
+    return false;
+  const auto text = at.as_text();
+  const auto first = text.find_first_not_of(" \t\r\n");
+  return first != std::string_view::npos && text[first] == '{'
+         && !follow_in_json(text, path, memory);
+}
+
 } // namespace
 
 value text_template::piece::look_up(value output, arena& memory) const {
@@ -119,7 +131,13 @@ value text_template::piece::look_up(value output, arena& memory) const {
   array_builder steps{memory, path.size()};
   for (const auto& each : path)
     steps.add(as_value(each));
-  return follow(output, steps.finish().as_array(), memory);
+  const auto way = steps.finish().as_array();
+  const auto found = follow(output, way, memory);
+  if (found.is_undefined() && leads_into_malformed_json(output, way, memory))
+    throw malformed_json{"${" + text
+                         + "} reads a text that is not JSON in UTF-8, is "
+                           "nested too deeply, or has a number beyond 1.8e308"};
+  return found;
 }
 
 text_template text_template::parse(std::string_view source) {

@@ -4,11 +4,18 @@
 #include "rules/sql/syntax_error.hpp"
 #include "rules/sql/value.hpp"
 
+#include <stdexcept>
 #include <string>
 #include <variant>
 #include <vector>
 
 namespace troupe::rules::sql {
+
+/// A placeholder reads a field of a text that begins as a JSON object but is
+/// not valid JSON. To call the field missing would hide that data is lost.
+struct malformed_json : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
 
 /// `${a.b}` or `${.a.b}` is a member, `${a[1]}` the first item, `${a.'x.y'}` a
 /// member with an odd name, `${.}` the whole output, `${$}` a dollar sign.
@@ -25,7 +32,7 @@ public:
 
     /// The value of a placeholder, undefined if it is missing; the text of a
     /// literal. JSON inside text opens on the way.
-    /// @throws arena_full
+    /// @throws arena_full, malformed_json
     value look_up(value output, arena& memory) const;
   };
 
@@ -42,6 +49,7 @@ public:
 
   /// Placeholders are written as by `append_text`.
   /// @throws arena_full  also if the text gets longer than `memory.limit()`.
+  /// @throws malformed_json
   void append_to(std::string& out, value output, arena& memory) const;
   std::string render(value output, arena& memory) const;
 

@@ -1,6 +1,7 @@
 #include "rules/sql/value.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <map>
 
 namespace troupe::rules::sql {
@@ -37,6 +38,12 @@ value value::find(std::string_view key) const noexcept {
   return {};
 }
 
+double value::nearest_double() const noexcept {
+  double x = 0;
+  std::from_chars(data<char>(), data<char>() + size(), x);
+  return x;
+}
+
 value make_text(arena& memory, std::string_view bytes) {
   return value::text(memory.copy(bytes));
 }
@@ -63,6 +70,11 @@ value deep_copy(arena& memory, value original) {
     for (const auto& [key, item] : original.as_map())
       copy.put(memory.copy(key), deep_copy(memory, item));
     return copy.finish();
+  }
+  if (original.is_long_number()) {
+    const auto digits = memory.copy(original.as_text());
+    return original.is_floating() ? value::long_decimal(digits)
+                                  : value::big_integer(digits);
   }
   return original.is_text() ? make_text(memory, original.as_text()) : original;
 }

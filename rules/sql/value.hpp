@@ -17,7 +17,8 @@ enum class value_kind : std::uint8_t {
   boolean,
   integer,
   floating,
-  text, ///< any bytes, UTF-8 or not
+  big_integer, ///< does not fit 64 bits, and is kept as its digits
+  text,        ///< any bytes, UTF-8 or not
   array,
   map, ///< keys are distinct and keep the order of insertion
 };
@@ -40,6 +41,15 @@ public:
     return {value_kind::floating, std::bit_cast<std::int64_t>(x)};
   }
 
+  // These two borrow the digits of a JSON number; see `long_numbers.hpp`.
+  static value big_integer(std::string_view digits) noexcept {
+    return {value_kind::big_integer, digits.data(), digits.size()};
+  }
+  /// A float in calculations, but written with all of its digits.
+  static value long_decimal(std::string_view digits) noexcept {
+    return {value_kind::floating, digits.data(), digits.size()};
+  }
+
   // These three borrow; `make_text`, `make_array` and `make_map` copy.
   static value text(std::string_view x) noexcept {
     return {value_kind::text, x.data(), x.size()};
@@ -57,15 +67,24 @@ public:
   bool is_boolean() const noexcept { return kind() == value_kind::boolean; }
   bool is_integer() const noexcept { return kind() == value_kind::integer; }
   bool is_floating() const noexcept { return kind() == value_kind::floating; }
-  bool is_number() const noexcept { return is_integer() || is_floating(); }
+  bool is_big_integer() const noexcept {
+    return kind() == value_kind::big_integer;
+  }
+  bool is_number() const noexcept {
+    return is_integer() || is_floating() || is_big_integer();
+  }
+  /// Whether this is a number whose digits `as_text` returns.
+  bool is_long_number() const noexcept { return size() != 0 && is_number(); }
   bool is_text() const noexcept { return kind() == value_kind::text; }
   bool is_array() const noexcept { return kind() == value_kind::array; }
   bool is_map() const noexcept { return kind() == value_kind::map; }
 
-  // Each requires its kind; `as_floating` takes an integer too.
+  // Each requires its kind; `as_floating` takes any number.
   bool as_boolean() const noexcept { return bits_ != 0; }
   std::int64_t as_integer() const noexcept { return bits_; }
   double as_floating() const noexcept {
+    if (size() != 0) [[unlikely]]
+      return nearest_double();
     return is_integer() ? static_cast<double>(bits_)
                         : std::bit_cast<double>(bits_);
   }
@@ -75,7 +94,8 @@ public:
   }
   std::span<const member> as_map() const noexcept;
 
-  /// Bytes of a text, items of an array, members of a map; otherwise 0.
+  /// Bytes of a text or a long number, items of an array, members of a map;
+  /// otherwise 0.
   std::size_t size() const noexcept { return size_and_kind_ >> 8; }
 
   /// The member of a map; undefined if there is none, or if this is no map.
@@ -88,6 +108,8 @@ private:
   value(value_kind kind, const void* data, std::uint64_t size) noexcept
     : bits_{reinterpret_cast<std::intptr_t>(data)},
       size_and_kind_{size << 8 | static_cast<std::uint64_t>(kind)} {}
+
+  [[gnu::cold, gnu::pure]] double nearest_double() const noexcept;
 
   template <class T>
   const T* data() const noexcept {

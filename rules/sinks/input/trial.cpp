@@ -88,6 +88,29 @@ bool reads(const inputs& from, const input_kind& kind,
   return from.reads(kind, topic->get_string());
 }
 
+/// Boost.JSON would round a long number, so it is shown as a string of its
+/// digits.
+json::value shown_output(sql::value x) {
+  if (x.is_array()) {
+    json::array items;
+    for (const auto item : x.as_array())
+      items.push_back(shown_output(item));
+    return items;
+  }
+  if (x.is_map()) {
+    json::object members;
+    for (const auto& each : x.as_map())
+      members[shown_output(sql::value::text(each.key)).as_string()] =
+        shown_output(each.value);
+    return members;
+  }
+  if (x.is_long_number())
+    return json::string(x.as_text());
+  if (x.is_floating())
+    return x.as_floating();
+  return json::parse(to_json(x));
+}
+
 /// Evaluates again while an external registry is being asked.
 template <class F>
 sql::evaluation when_answered(F&& evaluate) {
@@ -142,7 +165,7 @@ std::optional<json::value> test_rule(std::string_view text,
   sql::arena memory;
   const auto input = parse_json(json::serialize(columns), memory);
   if (!input)
-    throw std::invalid_argument{"context has an integer beyond 64 bits"};
+    throw std::invalid_argument{"context is nested too deeply"};
 
   std::vector<sql::value> outputs;
   sql::arena results;
@@ -155,11 +178,8 @@ std::optional<json::value> test_rule(std::string_view text,
     return std::nullopt;
   if (done.verdict != sql::verdict::passed)
     throw std::invalid_argument{done.reason};
-  json::parse_options deep;
-  deep.max_depth = sql::depth_max + 2;
-  return json::parse(to_json(statement.is_foreach() ? sql::value::array(outputs)
-                                                    : outputs.front()),
-                     {}, deep);
+  return shown_output(statement.is_foreach() ? sql::value::array(outputs)
+                                             : outputs.front());
 }
 
 } // namespace troupe::rules::sinks

@@ -67,8 +67,9 @@ std::string_view call::str(value x) const {
   if (x.is_text())
     return x.as_text();
   limits().weigh(x, text_max);
-  return result(x.is_floating() ? compact_decimals(x.as_floating(), decimals)
-                                : to_text(x))
+  return result(x.is_floating() && !x.is_long_number()
+                  ? compact_decimals(x.as_floating(), decimals)
+                  : to_text(x))
     .as_text();
 }
 

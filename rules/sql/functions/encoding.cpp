@@ -81,7 +81,7 @@ value json_decode(const call& in) {
   const auto decoded = parse_json(in.text(0), in.memory());
   if (!decoded)
     fail("the text is not JSON in UTF-8, is nested too deeply, or has a number "
-         "beyond 64 bits");
+         "beyond 1.8e308");
   return *decoded;
 }
 

@@ -2,6 +2,7 @@
 
 #include "rules/sql/convert.hpp"
 #include "rules/sql/json.hpp"
+#include "rules/sql/long_numbers.hpp"
 
 #include <algorithm>
 
@@ -55,6 +56,13 @@ struct term_writer {
       out += static_cast<char>(magnitude);
   }
 
+  void write_big_integer(value x) {
+    const auto magnitude = magnitude_of(x);
+    write_head(small_big_ext, magnitude.size(), 1);
+    out += x.as_text().starts_with('-') ? '\1' : '\0';
+    out += magnitude;
+  }
+
   void write_list(std::span<const value> items) {
     if (items.empty())
       return write_head(nil_ext);
@@ -75,6 +83,8 @@ struct term_writer {
     switch (x.kind()) {
     case value_kind::integer:
       return write_integer(x.as_integer());
+    case value_kind::big_integer:
+      return write_big_integer(x);
     case value_kind::floating:
       return write_head(new_float_ext,
                         std::bit_cast<std::uint64_t>(x.as_floating()), 8);
@@ -136,15 +146,12 @@ private:
 
   value read_big() {
     const auto size = number(1);
-    const std::uint64_t negative = number(1) == 0 ? 0 : 1;
-    if (size > 8)
-      fail_overflow();
-    std::uint64_t magnitude = 0;
-    for (std::size_t i = 0; i < size; ++i)
-      magnitude |= number(1) << 8 * i;
-    if (magnitude > INT64_MAX + negative)
-      fail_overflow();
-    return value::integer(negative == 1 ? -magnitude : magnitude);
+    const std::string sign = number(1) == 0 ? "" : "-";
+    const auto read =
+      parse_number(memory_.copy(sign + digits_of_magnitude(take(size))));
+    if (!read)
+      fail("the term has a number beyond 1.8e308");
+    return *read;
   }
 
   value read_atom(std::size_t size) {

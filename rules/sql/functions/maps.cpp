@@ -66,7 +66,7 @@ value map_to_redis_hset_args(const call& in) {
     if (!x.is_text() && !x.is_number() && !x.is_boolean())
       continue;
     items.add(value::text(key));
-    items.add(x.is_floating()
+    items.add(x.is_floating() && !x.is_long_number()
                 ? in.result(compact_decimals(x.as_floating(), decimals))
                 : value::text(in.str(x)));
   }

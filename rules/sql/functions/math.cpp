@@ -8,11 +8,27 @@ namespace troupe::rules::sql {
 
 namespace {
 
+/// Also true of big integers, which `call::integer` then refuses: as floats
+/// they would be rounded without a word.
 bool are_integers(const call& in) {
-  return in[0].is_integer() && in[1].is_integer();
+  const auto is_whole = [](value x) {
+    return x.is_integer() || x.is_big_integer();
+  };
+  return is_whole(in[0]) && is_whole(in[1]);
+}
+
+value negated_long_number(const call& in) {
+  const auto digits = in[0].as_text();
+  const auto negative = digits.starts_with('-')
+                          ? digits.substr(1)
+                          : in.memory().copy(std::string{"-"}.append(digits));
+  return in[0].is_floating() ? value::long_decimal(negative)
+                             : to_number(value::text(negative));
 }
 
 value negated(const call& in) {
+  if (in[0].is_long_number())
+    return negated_long_number(in);
   if (!in[0].is_integer())
     return value::floating(-in.number(0));
   if (in.integer(0) == INT64_MIN)
@@ -22,7 +38,7 @@ value negated(const call& in) {
 
 value plus(const call& in) {
   if (in.size() == 1)
-    return in[0].is_integer() ? in[0] : finite(in.number(0));
+    return in[0].is_number() ? in[0] : finite(in.number(0));
   if (in[0].is_text() || in[1].is_text())
     return in.result(std::string{in.str(in[0])}.append(in.str(in[1])));
   if (!are_integers(in))
@@ -86,7 +102,9 @@ value real_of_two(const call& in) {
 
 template <double (*Round)(double)>
 value rounded(const call& in) {
-  return in[0].is_integer() ? in[0] : whole(Round(in.number(0)));
+  return in[0].is_integer() || in[0].is_big_integer()
+           ? in[0]
+           : whole(Round(in.number(0)));
 }
 
 value quotient(const call& in) {

@@ -143,6 +143,9 @@ std::string format_float(const directive& how, double x) {
 }
 
 std::string format_integer(const directive& how, value x) {
+  if (x.is_big_integer() && how.control != 'c'
+      && how.precision.value_or(10) == 10)
+    return to_text(x);
   if (!x.is_integer())
     fail(std::string{"~"} + how.control + " takes an integer, not "
          + describe(x));

@@ -44,7 +44,7 @@ value to_integer(const call& in) {
   if (in[0].is_boolean())
     return value::integer(in[0].as_boolean() ? 1 : 0);
   const auto x = to_number(in[0]);
-  return x.is_integer() ? x : whole(std::floor(x.as_floating()));
+  return x.is_floating() ? whole(std::floor(x.as_floating())) : x;
 }
 
 value to_floating(const call& in) {
@@ -92,9 +92,10 @@ constexpr function type_table[] = {
   {"is_not_null_var", 1, 1, is_not_of<value_kind::undefined, value_kind::null>},
   {"is_str", 1, 1, is_of<value_kind::text>},
   {"is_bool", 1, 1, is_of<value_kind::boolean>},
-  {"is_int", 1, 1, is_of<value_kind::integer>},
+  {"is_int", 1, 1, is_of<value_kind::integer, value_kind::big_integer>},
   {"is_float", 1, 1, is_of<value_kind::floating>},
-  {"is_num", 1, 1, is_of<value_kind::integer, value_kind::floating>},
+  {"is_num", 1, 1,
+   [](const call& in) { return value::boolean(in[0].is_number()); }},
   {"is_map", 1, 1, is_of<value_kind::map>},
   {"is_array", 1, 1, is_of<value_kind::array>},
   {"is_empty", 1, 1, is_empty},

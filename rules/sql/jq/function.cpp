@@ -1,6 +1,7 @@
 // The function jq(program, input, milliseconds).
 
 #include "rules/sql/functions/call.hpp"
+#include "rules/sql/jq/exact_integers.hpp"
 #include "rules/sql/jq/process.hpp"
 #include "rules/sql/json.hpp"
 
@@ -102,8 +103,8 @@ value run_jq(const call& in) {
                                 : reply.time_running + reply.time_compiling);
   const auto outputs = parse_json(reply.text, in.memory());
   if (!outputs)
-    fail("the output is nested too deeply, or has a number beyond 64 bits");
-  return *outputs;
+    fail("the output is nested too deeply");
+  return jq::with_exact_integers(*outputs, input, in.memory());
 }
 
 bool prepare_jq(expression& site) {

@@ -3,6 +3,7 @@
 #include "rules/sql/convert.hpp"
 #include "rules/sql/functions/named_floats.hpp"
 #include "rules/sql/json.hpp"
+#include "rules/sql/long_numbers.hpp"
 #include "rules/sql/schemas/avro.hpp"
 #include "rules/sql/schemas/places.hpp"
 
@@ -23,6 +24,17 @@ std::string bytes_of_default(std::string_view utf8) {
     else
       bytes += static_cast<char>(c);
   return bytes;
+}
+
+// A union takes the branch in which the sum of these is least.
+constexpr std::size_t loss_of_a_double = 1;        ///< that rounds its number
+constexpr std::size_t loss_of_a_float = 2;         ///< that rounds its number
+constexpr std::size_t loss_of_a_field = 1'000'000; ///< that a record lacks
+
+/// The words "nan" and "infinity" count too, since a string would keep them.
+bool is_changed_as_double(value x) {
+  return x.is_text() || (x.is_floating() && x.is_long_number())
+         || is_rounded_as_double(x);
 }
 
 /// Calls return whether the value fits: a union tries one branch after another.
@@ -62,9 +74,17 @@ private:
     case kind::int64:
       return x.is_integer() && integer(x.as_integer());
     case kind::float32:
-      return floating(float32_in(x));
+      if (!floating(float32_in(x)))
+        return false;
+      if (is_changed_as_double(x) || *float32_in(x) != x.as_floating())
+        lose(loss_of_a_float);
+      return true;
     case kind::float64:
-      return floating(float_in(x));
+      if (!floating(float_in(x)))
+        return false;
+      if (is_changed_as_double(x))
+        lose(loss_of_a_double);
+      return true;
     case kind::string:
       return x.is_text() && string(x.as_text());
     case kind::bytes:
@@ -85,6 +105,8 @@ private:
     }
     return x.is_map() && map(*of.inner[0], x.as_map(), at);
   }
+
+  void lose(std::size_t amount) { loss_ += in_default_ ? 0 : amount; }
 
   bool integer(std::int64_t x) {
     protozero::add_varint_to_buffer(&out_, protozero::encode_zigzag64(x));
@@ -119,17 +141,33 @@ private:
     return false;
   }
 
+  /// Takes the first branch that loses nothing, or else the one that loses
+  /// least.
   bool branch(const type& of, value x, const data_place& at) {
     const auto start = out_.size();
+    const auto loss_before = loss_;
+    std::string best;
+    auto loss_of_best = SIZE_MAX;
     for (std::int64_t i = 0; i < std::ssize(of.inner); ++i) {
-      if (integer(i) && attempt(*of.inner[i], x, at))
+      const bool fits = integer(i) && attempt(*of.inner[i], x, at);
+      if (fits && loss_ == loss_before)
         return true;
+      if (fits && loss_ < loss_of_best) {
+        best = out_.substr(start);
+        loss_of_best = loss_;
+      }
       out_.resize(start);
+      loss_ = loss_before;
     }
-    return false;
+    if (best.empty())
+      return false;
+    out_ += best;
+    loss_ = loss_of_best;
+    return true;
   }
 
   bool record(const type& of, value x, const data_place& at) {
+    auto left_out = x.size();
     for (const auto& one : of.fields) {
       limits_.spend(x.size());
       const auto given = x.find(one.name);
@@ -138,6 +176,7 @@ private:
         why_not_ = at.field(one.name).say("is missing, and has no default");
         return false;
       }
+      left_out -= lacks ? 0 : 1;
       const bool before = std::exchange(in_default_, in_default_ || lacks);
       const bool fits =
         datum(*one.holds, lacks ? one.otherwise : given, at.field(one.name));
@@ -145,6 +184,7 @@ private:
       if (!fits)
         return false;
     }
+    lose(left_out * loss_of_a_field);
     return true;
   }
 
@@ -174,6 +214,7 @@ private:
   std::string out_;
   std::string why_not_;
   bool in_default_ = false;
+  std::size_t loss_ = 0; ///< in what `out_` holds
 };
 
 } // namespace

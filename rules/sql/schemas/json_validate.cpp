@@ -37,6 +37,12 @@ bool has_type(value x, std::string_view name) {
 bool is_multiple(value x, value of) {
   if (x.is_integer() && of.is_integer())
     return x.as_integer() % of.as_integer() == 0;
+  if (x.is_big_integer() && of.is_integer()) {
+    __extension__ __int128 rest = 0;
+    for (const char digit : x.as_text().substr(x.as_floating() < 0 ? 1 : 0))
+      rest = (10 * rest + (digit - '0')) % of.as_integer();
+    return rest == 0;
+  }
   // 0.3 is a multiple of 0.1, though the nearest floats are not.
   const auto times = x.as_floating() / of.as_floating();
   return std::abs(times - std::round(times))

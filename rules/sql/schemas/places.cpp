@@ -49,8 +49,7 @@ void source_place::refuse(std::string_view what) const {
 value parse_source(std::string_view source, arena& memory) {
   if (const auto parsed = parse_json(source, memory))
     return *parsed;
-  throw std::invalid_argument{"must be JSON of at most 128 levels; write "
-                              "integers beyond 63 bits as 1e19"};
+  throw std::invalid_argument{"must be JSON of at most 128 levels"};
 }
 
 } // namespace troupe::rules::sql

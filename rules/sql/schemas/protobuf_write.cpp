@@ -25,9 +25,9 @@ std::optional<Integer> integer_in(value x) {
   return std::nullopt;
 }
 
-/// What no integer of a rule holds is written as text.
+/// From 2^63 on it is a big integer, or text as `schema_decode` returns it.
 std::optional<std::uint64_t> uint64_in(value x) {
-  if (!x.is_text())
+  if (!x.is_text() && !x.is_big_integer())
     return integer_in<std::uint64_t>(x);
   std::uint64_t n = 0;
   const auto* end = x.as_text().data() + x.size();

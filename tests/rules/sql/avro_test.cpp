@@ -77,6 +77,26 @@ BOOST_AUTO_TEST_CASE(defaults_fill_in_and_what_does_not_fit_is_named) {
   check_answer(decoded("04"), "failed: data.a is none of the choices");
 }
 
+BOOST_AUTO_TEST_CASE(a_union_takes_the_branch_that_loses_least) {
+  const auto round_trip = [&](const char* schema, const char* json) {
+    define("avro", schema);
+    return decoded(encoded(json));
+  };
+  constexpr auto records = R"(["null",
+    {"type":"record","name":"A","fields":[{"name":"a","type":"int"}]},
+    {"type":"record","name":"B","fields":[{"name":"a","type":"int"},
+                                          {"name":"b","type":"int"}]}])";
+  BOOST_TEST(round_trip(records, R"({"a":1,"b":2})") == R"({"a":1,"b":2})");
+  BOOST_TEST(round_trip(records, R"({"a":1})") == R"({"a":1})");
+  BOOST_TEST(round_trip(records, R"({"a":1,"b":2,"c":3})")
+             == R"({"a":1,"b":2})");
+  BOOST_TEST(round_trip(R"(["double","long"])", "9007199254740993")
+             == "9007199254740993");
+  BOOST_TEST(round_trip(R"(["float","int"])", "16777217") == "16777217");
+  BOOST_TEST(round_trip(R"(["float","double"])", "21.3") == "21.3");
+  BOOST_TEST(round_trip(R"(["null","float"])", "21.3") == "21.299999237060547");
+}
+
 BOOST_AUTO_TEST_CASE(counts_lengths_and_depth_are_bounded) {
   define("avro", R"({"type":"array","items":"null"})");
   for (const auto* count : {"FEFFFFFFFFFFFFFF7F", "FFFFFFFFFFFFFFFFFF0100"})

@@ -33,7 +33,7 @@ BOOST_AUTO_TEST_CASE(bad_json_fails_only_its_message) {
   const std::string bad[] = {repeated("[", 200) + repeated("]", 200),
                              repeated("[", 100'000) + repeated("]", 100'000),
                              "1e999",
-                             "9223372036854775808",
+                             "09223372036854775808",
                              repeated("9", 1000),
                              "\"\xff\"",
                              R"("\ud800")",
