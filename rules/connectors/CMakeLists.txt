@@ -3,10 +3,11 @@ troupe_library(connectors DEPENDS troupe::sql troupe::auth)
 troupe_batch(troupe_connectors connector_types.cpp database/cursors.cpp endpoint.cpp
   mqtt/mqtt_client.cpp record.cpp rendering.cpp settings.cpp settings_check.cpp
   mqtt/mqtt_source.cpp stream.cpp waiting.cpp)
-troupe_batch(troupe_connectors database/database.cpp database/sql_action.cpp
-  database/sql_tokens.cpp failure.cpp tls.cpp)
+troupe_batch(troupe_connectors database/cursor_history.cpp database/database.cpp
+  database/sql_action.cpp database/sql_tokens.cpp failure.cpp tls.cpp)
 troupe_batch(troupe_connectors database/error_codes.cpp redis/redis_action.cpp)
-troupe_batch(troupe_connectors mqtt/mqtt.cpp mqtt/mqtt_publisher.cpp)
+troupe_batch(troupe_connectors mqtt/mqtt.cpp mqtt/mqtt_publisher.cpp
+  mqtt/lenient_publish.cpp source_mark.cpp)
 
 find_package(PkgConfig REQUIRED)
 
@@ -33,7 +34,12 @@ else()
   target_sources(troupe_connectors PRIVATE confluent_absent.cpp)
 endif()
 if(TROUPE_KAFKA)
+  # The first one on CMAKE_PREFIX_PATH, in /usr/local or in the system.
   connector_library(KAFKA rdkafka librdkafka-dev)
+  if(KAFKA_VERSION VERSION_LESS 2.6.1)
+    message(STATUS "librdkafka ${KAFKA_VERSION} cannot log in to Kafka 4 with SCRAM. To "
+      "use 2.6.1 or later, add its prefix to CMAKE_PREFIX_PATH in a new build folder.")
+  endif()
   troupe_batch(troupe_connectors kafka/kafka.cpp kafka/kafka_action.cpp
     kafka/producer.cpp)
 endif()

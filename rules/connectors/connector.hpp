@@ -36,6 +36,8 @@ struct outcome {
   std::size_t taken = 0;
   /// From a target that goes on after a record that it does not take: the
   /// indices of those, ascending. Unless empty, all others are acknowledged.
+  /// They are at fault only with `rejected`; otherwise their part of the target
+  /// is down.
   std::vector<std::size_t> culprits{};
 };
 
@@ -48,6 +50,13 @@ public:
   /// @throws std::exception  this output cannot be sent, ever.
   virtual void render(const sql::value& output, sql::arena& memory,
                       record& to) const = 0;
+  /// Whether a rendered record would only return a message to a place where it
+  /// has been. Such a record is not sent.
+  /// @param sink  as for `connection::send`.
+  virtual bool is_echo(const record& /*made*/,
+                       std::string_view /*sink*/) const {
+    return false;
+  }
 };
 
 /// One line to the other system. It connects when it is needed, and again after
@@ -81,6 +90,14 @@ struct arrival {
   bool retain = false;
   bool dup = false;
   std::optional<std::uint32_t> message_expiry_interval{}; ///< seconds
+  std::string mark{};                                     ///< see `source_mark`
+  /// The sinks that have forwarded it, if the message is to be ignored when
+  /// one of them is this cluster's.
+  std::vector<std::string> forwarded_by{};
+  /// The invalid properties that were left out, in words; mostly empty.
+  std::string removed{};
+  /// Why it cannot be published at all; mostly empty.
+  std::string defect{};
 };
 
 /// What another system has for this one. One thread.
@@ -116,6 +133,9 @@ public:
               std::string_view /*name*/) const {
     return nullptr;
   }
+  /// Describes acknowledged records that the other system has since lost, as
+  /// after a fail-over; empty if no such loss is known.
+  virtual std::string data_loss() const { return {}; }
 };
 
 } // namespace troupe::rules::connectors

@@ -8,6 +8,10 @@
 #include <string_view>
 #include <vector>
 
+namespace troupe::protocol {
+class message;
+} // namespace troupe::protocol
+
 namespace troupe::rules::connectors {
 
 /// Where a record comes from: the same each time that it is sent.
@@ -40,6 +44,8 @@ struct record {
   /// The greatest `later_ms` of this message and of those that were read before
   /// it in its shard, also of those that have led to no record.
   std::int64_t latest_ms = 0;
+  /// The message that the rule has read; may be null. Borrowed like `topic`.
+  const protocol::message* message = nullptr;
 };
 
 /// What a target knows a repeated record by:

@@ -42,7 +42,8 @@ std::optional<std::int64_t> integer_in(sql::value x, sql::arena& memory) {
   x = number_in(x, memory);
   if (x.is_integer())
     return x.as_integer();
-  if (x.is_floating() && std::abs(x.as_floating()) < 0x1p63
+  if (x.is_floating() && !x.is_long_number()
+      && std::abs(x.as_floating()) < 0x1p63
       && std::trunc(x.as_floating()) == x.as_floating())
     return static_cast<std::int64_t>(x.as_floating());
   return std::nullopt;

@@ -58,6 +58,27 @@ private:
   std::uint64_t done_ = 0;
 };
 
+/// The name and the message of the alarm of a row that is `alarming`.
+std::pair<std::string, std::string> alarm_of(const figures::row& x) {
+  switch (x.of) {
+  case subject::rule:
+    return {"rule_stopped:" + x.id,
+            "messages wait on the disk until the rule is mended and saved "
+            "again: "
+              + x.reason};
+  case subject::source:
+    return {"source_stopped:" + x.id,
+            "the source receives nothing, and the other broker keeps messages "
+            "only within its own limits: "
+              + x.last_failure};
+  case subject::connector:
+    return {"target_lost_data:" + x.id, x.last_failure};
+  default:
+    return {"sink_stalled:" + x.id,
+            "messages wait on the disk until the action works: " + x.reason};
+  }
+}
+
 /// Sources end first, connectors last.
 struct parts {
   parts(shard_port& port, const schema_set& schemas)
@@ -254,15 +275,9 @@ void engine::state::set_alarms(const figures& now) {
   for (const auto& x : now.rows) {
     if (!x.alarming)
       continue;
-    const bool of_rule = x.of == subject::rule;
-    const auto name = (of_rule ? "rule_stopped:" : "sink_stalled:") + x.id;
-    port.alarms().raise(
-      name,
-      (of_rule ? "messages wait on the disk until the rule is mended and saved "
-                 "again: "
-               : "messages wait on the disk until the action works: ")
-        + x.reason,
-      {{std::string{name_of(x.of)}, x.id}}, port.wall_ms());
+    const auto [name, message] = alarm_of(x);
+    port.alarms().raise(name, message, {{std::string{name_of(x.of)}, x.id}},
+                        port.wall_ms());
     alarms.insert(name);
     over.erase(name);
   }

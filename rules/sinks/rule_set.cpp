@@ -171,6 +171,13 @@ std::vector<std::string> rule_set::readers_of(const std::string& source) const {
   return found;
 }
 
+std::set<std::string> rule_set::sink_ids() const {
+  std::set<std::string> ids;
+  for (const auto& [id, x] : rules_)
+    ids.insert(x.defined.sinks.begin(), x.defined.sinks.end());
+  return ids;
+}
+
 std::map<std::string, progress> rule_set::progress_by_action() const {
   std::map<std::string, progress> all;
   for (const auto& [id, x] : planned_) {

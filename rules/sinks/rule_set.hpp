@@ -9,6 +9,8 @@ class rule_tap;
 class rule_taps;
 } // namespace troupe::actors
 
+#include <set>
+
 namespace troupe::rules::sinks {
 
 /// One thread.
@@ -34,6 +36,8 @@ public:
 
   /// Those whose FROM names a source.
   std::vector<std::string> readers_of(const std::string& source) const;
+  /// Of all rules, also of those that are disabled.
+  std::set<std::string> sink_ids() const;
   std::map<std::string, progress> progress_by_action() const;
   void describe(figures& to) const;
   /// Adds the row of one rule, and returns the ids of its actions.

@@ -8,6 +8,9 @@ namespace troupe::rules::sinks {
 
 void source_set::follow(definition_changes sources, const targets& connectors,
                         const rule_set& rules) {
+  const bool has_sources = !sources_.empty() || !sources.changed.empty();
+  const auto sinks = std::make_shared<const std::set<std::string>>(
+    has_sources ? rules.sink_ids() : std::set<std::string>{});
   follow_definitions(
     sources_, std::move(sources), [&](source& x, bool changed) {
       auto its = connectors.connector_for(x.defined);
@@ -16,21 +19,22 @@ void source_set::follow(definition_changes sources, const targets& connectors,
       if (changed || !here || its.running != x.connector.running)
         x.running.reset();
       x.why_not = its.running ? "" : its.why_not;
+      x.is_due_here = here && !its.paused;
       x.connector = std::move(its);
       if (x.running)
-        x.running->set_readers(rules.readers_of(x.defined.id));
+        x.running->set_rules({rules.readers_of(x.defined.id), sinks});
       else if (here && x.connector.running)
-        start(x, rules.readers_of(x.defined.id));
+        start(x, {rules.readers_of(x.defined.id), sinks});
     });
 }
 
-void source_set::start(source& x, std::vector<std::string> readers) try {
+void source_set::start(source& x, intake::rule_view rules) try {
   const auto& pool = x.connector.running;
   x.running = std::make_unique<intake>(
     intake::plan{x.defined.id,
                  connectors::text_of(x.connector.defined.settings, "server"),
                  pool, make_source(x.defined, pool->connector()), x.counters},
-    std::move(readers), port_);
+    std::move(rules), port_);
 } catch (const std::exception& e) {
   x.why_not = e.what();
 }
@@ -45,6 +49,9 @@ void source_set::describe(figures& to) const {
       made = {subject::source, id, disconnected, *trouble};
     else if (x.running)
       made.status = connected;
+    if (x.is_due_here)
+      made.last_failure = x.running ? x.running->alarm() : x.why_not;
+    made.alarming = !made.last_failure.empty();
     made.revision = x.defined.revision;
     made.numbers = {{"received", x.counters->matched},
                     {"matched", x.counters->matched},

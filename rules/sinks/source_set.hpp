@@ -25,9 +25,10 @@ private:
     std::shared_ptr<delivery_counters> counters =
       std::make_shared<delivery_counters>();
     std::unique_ptr<intake> running;
-    std::string why_not; ///< empty: another node runs it
+    std::string why_not;      ///< empty: another node runs it
+    bool is_due_here = false; ///< it is enabled, and this node is to run it
   };
-  void start(source& x, std::vector<std::string> readers);
+  void start(source& x, intake::rule_view rules);
 
   shard_port& port_;
   std::map<std::string, source> sources_;

@@ -182,7 +182,11 @@ void targets::describe(std::map<std::string, progress> sinks,
     to.rows.push_back(x.running ? health_of(subject::connector, id, *x.running)
                                 : figures::row{subject::connector, id,
                                                disconnected, x.why_not});
-    to.rows.back().revision = x.defined.revision;
+    auto& row = to.rows.back();
+    row.revision = x.defined.revision;
+    if (x.running)
+      row.last_failure = x.running->connector().data_loss();
+    row.alarming = !row.last_failure.empty();
   }
   for (const auto& x : actions_)
     sinks.try_emplace(x.first);
@@ -201,6 +205,7 @@ void targets::describe(std::map<std::string, progress> sinks,
                       {"failed", counted.failed},
                       {"dropped", counted.dropped},
                       {"dropped.queue_full", counted.dropped},
+                      {"skipped", counted.skipped},
                       {"retried", counted.retried}});
     }
   }

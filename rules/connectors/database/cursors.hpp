@@ -34,6 +34,11 @@ public:
   /// `sink='…' AND shard=3` for each row.
   std::vector<std::string> conditions() const;
 
+  const std::string& sink() const { return sink_; }
+  const std::map<std::uint16_t, position>& by_shard() const {
+    return by_shard_;
+  }
+
 private:
   bool admit(const record& one);
 

@@ -1,5 +1,6 @@
 #include "rules/connectors/database/database.hpp"
 
+#include "rules/connectors/database/cursor_history.hpp"
 #include "rules/connectors/failure.hpp"
 #include "rules/connectors/rendering.hpp"
 
@@ -17,11 +18,63 @@ bool is_table_name(std::string_view name) {
              || is_plain_name(name.substr(dot + 1)));
 }
 
+std::vector<endpoint> parse_servers(const std::string& list,
+                                    std::uint16_t default_port) {
+  constexpr std::size_t servers_max = 16;
+  const auto names = split(list, ',');
+  if (names.empty() || names.size() > servers_max)
+    throw bad_setting{"server: must name between 1 and 16 hosts"};
+  std::vector<endpoint> servers;
+  servers.reserve(names.size());
+  for (const auto name : names)
+    servers.push_back(parse_endpoint(name, default_port, "server"));
+  return servers;
+}
+
+/// What the connections of one connector have found to be lost. Thread-safe.
+class loss_detector {
+public:
+  explicit loss_detector(const database_options& options)
+    : table_{options.database + ' ' + options.cursor_table} {}
+
+  void note_commit(const cursors& at) { history().remember(table_, at); }
+
+  void check(const cursors& found) {
+    const auto period = history().compare(table_, found);
+    if (!period)
+      return;
+    const std::lock_guard lock(mutex_);
+    if (lost_)
+      lost_->add(*period);
+    else
+      lost_ = period;
+  }
+
+  std::string describe() const {
+    const std::lock_guard lock(mutex_);
+    return lost_ ? lost_->describe() : std::string{};
+  }
+
+private:
+  /// It outlives connectors: an operator who fails over by changing `server`
+  /// replaces the connector.
+  static cursor_history& history() {
+    static cursor_history of_this_process;
+    return of_this_process;
+  }
+
+  const std::string table_;
+  mutable std::mutex mutex_;
+  std::optional<lost_period> lost_;
+};
+
 class database_connection final : public connection {
 public:
-  database_connection(const database_options& options, database_log_in log_in)
+  database_connection(const database_options& options, database_log_in log_in,
+                      loss_detector& losses)
     : options_{options},
-      log_in_{log_in} {}
+      log_in_{log_in},
+      losses_{losses} {}
 
   outcome check(std::stop_token stop) override {
     return without_records(stop, [&] {
@@ -45,12 +98,16 @@ public:
       if (!at.empty() && !has_cursor_table_)
         provide_cursor_table(limit);
       session_->begin(statement, at, limit);
+      losses_.check(at);
     });
     if (result.what != outcome::kind::done)
       return result;
-    result =
-      attempt([&] { session_->commit(statement, at.advance(what), at, limit); },
-              {&options_.password, 1});
+    result = attempt(
+      [&] {
+        session_->commit(statement, at.advance(what), at, limit);
+        losses_.note_commit(at);
+      },
+      {&options_.password, 1});
     if (result.what == outcome::kind::rejected) // its halves come next
       without_records(stop, [&] { session_->roll_back(limit); });
     else if (result.what != outcome::kind::done)
@@ -93,6 +150,7 @@ private:
 
   const database_options& options_;
   database_log_in log_in_;
+  loss_detector& losses_;
   std::unique_ptr<database_session> session_;
   bool has_cursor_table_ = false; ///< as `session_` has seen
 };
@@ -103,11 +161,14 @@ public:
                      database_log_in log_in)
     : options_{std::move(options)},
       dialect_{dialect},
-      log_in_{log_in} {}
+      log_in_{log_in},
+      losses_{options_} {}
 
   std::unique_ptr<connection> open() const override {
-    return std::make_unique<database_connection>(options_, log_in_);
+    return std::make_unique<database_connection>(options_, log_in_, losses_);
   }
+
+  std::string data_loss() const override { return losses_.describe(); }
 
   std::unique_ptr<action> make_action(const boost::json::object& parameters,
                                       std::size_t) const override {
@@ -118,13 +179,15 @@ private:
   database_options options_;
   sql_dialect dialect_;
   database_log_in log_in_;
+  mutable loss_detector losses_;
 };
 
 } // namespace
 
 database_options::database_options(const boost::json::object& checked,
                                    std::uint16_t default_port)
-  : server{parse_endpoint(text_of(checked, "server"), default_port, "server")},
+  : servers{parse_servers(text_of(checked, "server"), default_port)},
+    target_session_attrs{text_of(checked, "target_session_attrs")},
     database{text_of(checked, "database")},
     username{text_of(checked, "username")},
     password{secret_of(checked, "password")},

@@ -40,7 +40,8 @@ struct database_options {
   database_options(const boost::json::object& checked,
                    std::uint16_t default_port);
 
-  endpoint server;
+  std::vector<endpoint> servers;    ///< at least one
+  std::string target_session_attrs; ///< of PostgreSQL
   std::string database;
   std::string username;
   std::string password;

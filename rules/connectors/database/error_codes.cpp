@@ -44,8 +44,12 @@ constexpr std::pair<unsigned, kind> mysql_numbers[] = {
   {3819, kind::rejected},      // CHECK, in MySQL
   {3854, kind::rejected},      // a text cannot be converted
   {3988, kind::rejected},      // a parameter cannot be converted
+  {4035, kind::rejected},      // JSON is not UTF-8, in MariaDB
+  {4036, kind::rejected},      // a character that JSON forbids, in MariaDB
   {4037, kind::rejected},      // JSON ends early, in MariaDB
   {4038, kind::rejected},      // JSON is malformed, likewise
+  {4039, kind::rejected},      // a wrong escape in JSON, in MariaDB
+  {4040, kind::rejected},      // JSON is nested too deeply, in MariaDB
 };
 
 kind kind_of_sqlstate(std::string_view sqlstate) {
@@ -57,7 +61,11 @@ kind kind_of_sqlstate(std::string_view sqlstate) {
 
 } // namespace
 
-kind kind_of_pgsql_error(std::string_view sqlstate) {
+kind kind_of_pgsql_error(std::string_view sqlstate, std::string_view routine) {
+  // A row that violates a row security policy has the SQLSTATE of a missing
+  // privilege, and a message in the server's language.
+  if (sqlstate == "42501" && routine == "ExecWithCheckOptions")
+    return kind::rejected;
   // A serial column that has run out fails every row alike.
   return sqlstate == "2200H" ? kind::misconfigured : kind_of_sqlstate(sqlstate);
 }

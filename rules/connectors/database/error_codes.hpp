@@ -7,7 +7,9 @@
 namespace troupe::rules::connectors {
 
 /// @param sqlstate  empty if the error is not the server's.
-outcome::kind kind_of_pgsql_error(std::string_view sqlstate);
+/// @param routine   the server's function that has raised the error.
+outcome::kind kind_of_pgsql_error(std::string_view sqlstate,
+                                  std::string_view routine = {});
 /// Of MySQL or MariaDB.
 outcome::kind kind_of_mysql_error(unsigned number, std::string_view sqlstate);
 

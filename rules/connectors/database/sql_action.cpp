@@ -20,20 +20,39 @@ bool has_any(std::span<const sql_token> in,
          != in.end();
 }
 
-std::optional<std::string> value_of(const sql_token& parameter,
-                                    sql_dialect dialect, sql::value output,
-                                    sql::arena& memory) {
+sql::value value_of(const sql_token& parameter, sql::value output,
+                    sql::arena& memory) {
   std::string text;
   for (const auto& piece : parameter.pieces) {
     const auto found = piece.look_up(output, memory);
-    if (found.is_undefined() || found.is_null())
-      return std::nullopt;
-    if (found.is_boolean() && dialect == sql_dialect::mysql
-        && parameter.pieces.size() == 1)
-      return found.as_boolean() ? "1" : "0"; // its BOOLEAN is a number
+    if (found.is_undefined() || found.is_null() || parameter.pieces.size() == 1)
+      return found;
     sql::append_text(text, found);
   }
-  return text;
+  return sql::make_text(memory, text);
+}
+
+/// A number gets the type that MySQL gives to the same digits in a statement.
+/// @param text  `x` as text.
+bound_as binding_for(sql::value x, std::string_view text) {
+  constexpr std::size_t decimal_size_max = 65;
+  constexpr std::size_t decimals_max = 30;
+  if (x.is_integer() || x.is_boolean())
+    return bound_as::integer;
+  if (!x.is_number())
+    return bound_as::text;
+  if (text.find('e') != std::string_view::npos)
+    return bound_as::floating;
+  const auto point = std::min(text.find('.'), text.size());
+  return text.size() <= decimal_size_max
+             && text.size() - point <= decimals_max + 1
+           ? bound_as::decimal
+           : bound_as::text;
+}
+
+bool is_sign_of(const sql_token& token, std::string_view signs) {
+  return token.type == sql_token::kind::other && token.text.size() == 1
+         && signs.find(token.text.front()) != std::string_view::npos;
 }
 
 } // namespace
@@ -52,6 +71,39 @@ sql_action::sql_action(std::string_view source, sql_dialect dialect)
   if (parameters_.size() > parameters_max)
     throw bad_setting{"parameters.sql: has more than 65535 placeholders"};
   find_insert();
+  is_always_text_.reserve(parameters_.size());
+  for (const auto i : parameters_)
+    is_always_text_.push_back(
+      dialect == sql_dialect::mysql
+      && (tokens_[i].is_quoted || is_compared_with_column(i)));
+}
+
+// MySQL compares a text column with a number as floats, so `WHERE name = 0`
+// would match nearly every name. Text is right for columns of either type.
+bool sql_action::is_compared_with_column(std::size_t index) const {
+  constexpr std::string_view comparison = "=<>!";
+  constexpr std::string_view arithmetic = "+-*/%&|^";
+  const auto is_calculated = [&](std::size_t i) {
+    return i < tokens_.size()
+           && (is_sign_of(tokens_[i], arithmetic) || is_at(i, "DIV")
+               || is_at(i, "MOD"));
+  };
+  if (is_calculated(index - 1) || is_calculated(index + 1))
+    return false;
+  // The first token is a keyword, at which the loops to the left end.
+  auto left = index - 1;
+  while (is_sign_of(tokens_[left], comparison))
+    --left;
+  if (left != index - 1)
+    return tokens_[left].is_name();
+  auto right = index + 1;
+  while (right < tokens_.size() && is_sign_of(tokens_[right], comparison))
+    ++right;
+  if (right != index + 1)
+    return right < tokens_.size() && tokens_[right].is_name();
+  while (left > 1 && is_at(left, ","))
+    left -= 2;
+  return is_at(left, "(") && is_at(left - 1, "IN");
 }
 
 // Others could end the transaction that the cursor is written in.
@@ -119,9 +171,22 @@ sql_action::tokens sql_action::within(range part) const {
 
 void sql_action::render(const sql::value& output, sql::arena& memory,
                         record& to) const {
-  to.parts.resize(parameters_.size());
-  for (std::size_t i = 0; i < parameters_.size(); ++i)
-    to.parts[i] = value_of(tokens_[parameters_[i]], dialect_, output, memory);
+  const bool is_mysql = dialect_ == sql_dialect::mysql;
+  to.parts.assign(parameters_.size() + (is_mysql ? 1 : 0), std::nullopt);
+  if (is_mysql)
+    to.parts.back().emplace(parameters_.size(),
+                            static_cast<char>(bound_as::text));
+  for (std::size_t i = 0; i < parameters_.size(); ++i) {
+    const auto x = value_of(tokens_[parameters_[i]], output, memory);
+    if (x.is_undefined() || x.is_null())
+      continue;
+    if (is_mysql && x.is_boolean()) // its BOOLEAN is a number
+      to.parts[i] = x.as_boolean() ? "1" : "0";
+    else
+      to.parts[i] = sql::to_text(x);
+    if (is_mysql && !is_always_text_[i])
+      (*to.parts.back())[i] = static_cast<char>(binding_for(x, *to.parts[i]));
+  }
 }
 
 std::size_t sql_action::rows_max() const {

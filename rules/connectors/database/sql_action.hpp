@@ -6,7 +6,16 @@
 
 namespace troupe::rules::connectors {
 
-/// The parts of a record are the values of the statement's parameters.
+/// How MySQL gets a parameter.
+enum class bound_as : char {
+  text = 't',
+  integer = 'i',
+  decimal = 'd',
+  floating = 'f',
+};
+
+/// The parts of a record are the values of the statement's parameters. For
+/// MySQL one more part follows, with a `bound_as` for each of them.
 class sql_action final : public action {
 public:
   /// @throws bad_setting
@@ -42,6 +51,8 @@ private:
 
   void demand_one_statement();
   void find_insert();
+  /// Whether the parameter at `index` is, by itself, compared with a column.
+  bool is_compared_with_column(std::size_t index) const;
   bool is_at(std::size_t index, const char* wanted) const;
   /// The parentheses that open at `begin`, with their content; empty if none.
   range group_at(std::size_t begin) const;
@@ -52,6 +63,8 @@ private:
   sql_dialect dialect_;
   std::vector<sql_token> tokens_;
   std::vector<std::size_t> parameters_; ///< indices into `tokens_`
+  /// By parameter, for MySQL: even a number is bound as text.
+  std::vector<bool> is_always_text_;
   range table_;
   range columns_;
   range row_; ///< empty unless it may be repeated

@@ -167,7 +167,9 @@ private:
     if (!has(content, hole) || has(content, '\\'))
       return verbatim(kind::other, size);
     take(size);
-    return parameter(content);
+    auto token = parameter(content);
+    token.is_quoted = true;
+    return token;
   }
 
   sql_token parameter(std::string_view content) {

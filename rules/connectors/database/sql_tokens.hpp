@@ -16,6 +16,7 @@ struct sql_token {
   };
   kind type = kind::other;
   bool after_space = false; ///< or after a comment
+  bool is_quoted = false;   ///< a parameter within single quotes
   std::string text{};       ///< as written; empty for a parameter
   std::vector<sql::text_template::piece> pieces{}; ///< of a parameter
 

@@ -44,11 +44,19 @@ std::size_t keep_beginning(char* bytes, std::size_t, std::size_t size,
   return size;
 }
 
-outcome::kind kind_of_status(long status) {
-  for (const long fault_of_record : {400, 409, 413, 414, 422, 431})
+outcome::kind kind_of_status(long status, std::string_view body) {
+  // nginx answers 400 to a client certificate that is missing or not valid, and
+  // to plain HTTP on a port for TLS.
+  for (const auto* title : {"<title>400 The SSL certificate error",
+                            "<title>400 No required SSL certificate",
+                            "<title>400 The plain HTTP request"})
+    if (status == 400 && body.find(title) != std::string_view::npos)
+      return outcome::kind::misconfigured;
+  for (const long fault_of_record : {400, 413, 414, 422, 431})
     if (status == fault_of_record)
       return outcome::kind::rejected;
-  return status == 408 || status == 429 || status >= 500
+  // 409 answers an Idempotency-Key whose first request is still in progress.
+  return status == 408 || status == 409 || status == 429 || status >= 500
            ? outcome::kind::unavailable
            : outcome::kind::misconfigured;
 }
@@ -66,7 +74,7 @@ outcome::kind kind_of_error(CURLcode error) {
 void http_response::demand_success() const {
   if (status / 100 != 2)
     throw failure{
-      kind_of_status(status),
+      kind_of_status(status, body),
       "HTTP " + std::to_string(status) + ": "
         + (status / 100 == 3 ? "redirects are not followed" : body)};
 }

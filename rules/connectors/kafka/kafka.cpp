@@ -146,7 +146,7 @@ private:
     };
     auto result = attempt(start_and_work, {&options_.password, 1});
     if (result.what != outcome::kind::done && producer_) {
-      result.taken = producer_->taken();
+      producer_->describe_progress(result);
       producer_.reset();
     }
     return result;

@@ -1,6 +1,7 @@
 #include "rules/connectors/kafka/producer.hpp"
 
-#include <future>
+#include "protocol/safe_text.hpp"
+
 #include <thread>
 
 namespace troupe::rules::connectors {
@@ -60,6 +61,18 @@ outcome::kind kind_of(rd_kafka_resp_err_t error) {
   }
 }
 
+/// Before 2.6.1 librdkafka repeats the client's nonce in the last message of
+/// SCRAM. Kafka 4 refuses that as it does a wrong password.
+std::string with_hint_about_scram(const std::string& refusal) {
+  constexpr int first_correct_version = 0x02060100;
+  if (rd_kafka_version() >= first_correct_version)
+    return refusal;
+  return protocol::shortened(refusal, 280)
+         + "; if the password is right: librdkafka " + rd_kafka_version_str()
+         + " sends the SCRAM nonce twice, which Kafka 4 refuses. Install "
+           "librdkafka 2.6.1 or later, or use the mechanism plain over TLS";
+}
+
 /// Whether a message failed only because another did.
 bool is_consequence(rd_kafka_resp_err_t error) {
   return error == RD_KAFKA_RESP_ERR__PURGE_QUEUE
@@ -107,6 +120,9 @@ rd_kafka_resp_err_t enqueue(rd_kafka_t* handle, rd_kafka_topic_t* topic,
 } // namespace
 
 producer::producer(properties given) {
+  const auto mechanism = given.find("sasl.mechanisms");
+  uses_scram_ =
+    mechanism != given.end() && mechanism->second.starts_with("SCRAM");
   given.insert(std::begin(fixed_properties), std::end(fixed_properties));
   char reason[512] = {};
   auto* conf = rd_kafka_conf_new();
@@ -128,17 +144,23 @@ producer::producer(properties given) {
 }
 
 producer::~producer() {
-  for (const auto& one : topics_)
-    rd_kafka_topic_destroy(one.second);
+  const bool is_in_use = slow_metadata_.valid();
   // It waits for its threads, and one of them may wait for a silent resolver.
-  std::packaged_task<void()> end{
-    [handle = handle_] { rd_kafka_destroy(handle); }};
-  const auto ended = end.get_future();
+  const auto end = std::make_shared<std::packaged_task<void()>>(
+    [handle = handle_, topics = std::move(topics_),
+     request = std::move(slow_metadata_)] {
+      if (request.valid())
+        request.wait();
+      for (const auto& one : topics)
+        rd_kafka_topic_destroy(one.second);
+      rd_kafka_destroy(handle);
+    });
+  const auto ended = end->get_future();
   try {
-    std::thread{std::move(end)}.detach();
-    ended.wait_for(3s);
+    std::thread{[end] { (*end)(); }}.detach();
+    ended.wait_for(is_in_use ? 100ms : 3'000ms);
   } catch (const std::system_error&) {
-    rd_kafka_destroy(handle_);
+    (*end)();
   }
 }
 
@@ -159,7 +181,10 @@ void producer::on_error(rd_kafka_t*, int error, const char* reason,
       || (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN
           && !owner.trouble_.empty()))
     return;
-  owner.trouble_ = reason;
+  owner.trouble_ =
+    error == RD_KAFKA_RESP_ERR__AUTHENTICATION && owner.uses_scram_
+      ? with_hint_about_scram(reason)
+      : reason;
   owner.refused_ =
     error == RD_KAFKA_RESP_ERR__AUTHENTICATION
     || (error == RD_KAFKA_RESP_ERR__SSL
@@ -173,18 +198,48 @@ void producer::demand_hope(const patience& limit) const {
     throw unavailable("Kafka does not acknowledge in time: " + trouble_);
 }
 
+producer::metadata_answer producer::fetch_metadata(rd_kafka_t* handle,
+                                                   rd_kafka_topic_t* of,
+                                                   int timeout_ms) {
+  const struct rd_kafka_metadata* metadata = nullptr;
+  metadata_answer answer{
+    rd_kafka_metadata(handle, 0, of, &metadata, timeout_ms),
+    RD_KAFKA_RESP_ERR_NO_ERROR};
+  if (answer.of_request)
+    return answer;
+  if (of != nullptr && metadata->topic_cnt > 0)
+    answer.of_topic = metadata->topics->err;
+  rd_kafka_metadata_destroy(metadata);
+  return answer;
+}
+
+producer::metadata_answer producer::fetch_slow_metadata(rd_kafka_topic_t* of,
+                                                        const patience& limit) {
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(
+    limit.deadline - std::chrono::steady_clock::now());
+  slow_metadata_ = std::async(std::launch::async, fetch_metadata, handle_, of,
+                              static_cast<int>(std::max(left, 1ms).count()));
+  while (slow_metadata_.wait_for(limit.slice()) != std::future_status::ready) {
+    rd_kafka_poll(handle_, 0);
+    demand_hope(limit);
+  }
+  return slow_metadata_.get();
+}
+
 void producer::ask_for_metadata(rd_kafka_topic_t* of, const patience& limit) {
-  // The call cannot be interrupted, and an answer after its end is lost.
-  constexpr int slice_ms = 1'000;
-  const struct rd_kafka_metadata* answer = nullptr;
-  while (rd_kafka_metadata(handle_, 0, of, &answer, slice_ms)) {
+  // An answer that comes after the end of its call is lost. Short calls do
+  // until a broker that is connected has let one of them time out.
+  const auto fetch = [&] {
+    return is_slow_ ? fetch_slow_metadata(of, limit)
+                    : fetch_metadata(handle_, of, 1'000);
+  };
+  auto answer = fetch();
+  for (; answer.of_request; answer = fetch()) {
+    is_slow_ = is_slow_ || answer.of_request == RD_KAFKA_RESP_ERR__TIMED_OUT;
     rd_kafka_poll(handle_, 10);
     demand_hope(limit);
   }
-  const auto error = of != nullptr && answer->topic_cnt > 0
-                       ? answer->topics->err
-                       : RD_KAFKA_RESP_ERR_NO_ERROR;
-  rd_kafka_metadata_destroy(answer);
+  const auto error = answer.of_topic;
   rd_kafka_poll(handle_, 0);
   trouble_.clear();
   refused_ = false;
@@ -222,28 +277,42 @@ void producer::check(const kafka_action& of, const patience& limit) {
 
 void producer::send(const kafka_action& of, std::string_view sink,
                     std::span<const record> what, const patience& limit) {
-  acknowledged_.assign(what.size(), false);
   // All topics first: nothing is under way if one of them is not there.
   std::vector<rd_kafka_topic_t*> topics;
   topics.reserve(what.size());
   for (const auto& one : what)
     topics.push_back(topic(*one.parts[kafka_action::topic], of, limit));
+  acknowledged_.assign(what.size(), false);
   for (std::size_t i = 0; i < what.size() && !error_; ++i)
     error_ = enqueue(handle_, topics[i], what[i], sink,
                      ticket_for(i, of.partition_key(what[i])));
   while (rd_kafka_flush(handle_, 100) && !(error_ && limit.over()))
     demand_hope(limit);
-  if (taken() < what.size())
+  if (std::count(acknowledged_.begin(), acknowledged_.end(), false) != 0)
     throw failure{kind_of(error_), is_consequence(error_) && !trouble_.empty()
                                      ? trouble_
                                      : rd_kafka_err2str(error_)};
+  acknowledged_.clear();
   trouble_.clear();
   refused_ = false;
 }
 
-std::size_t producer::taken() const {
-  return std::find(acknowledged_.begin(), acknowledged_.end(), false)
-         - acknowledged_.begin();
+void producer::describe_progress(outcome& of) const {
+  std::vector<std::size_t> open;
+  for (std::size_t i = 0; i < acknowledged_.size(); ++i)
+    if (!acknowledged_[i])
+      open.push_back(i);
+  if (open.empty())
+    return;
+  of.taken = open.front();
+  const bool has_answered = error_ && !is_consequence(error_);
+  if (has_answered && of.taken + open.size() == acknowledged_.size())
+    return;
+  // Kafka refuses whole batches, so not all that is open is at fault. These
+  // records are sent once more without the others, and are rejected then.
+  if (of.what == outcome::kind::rejected)
+    of.what = outcome::kind::unavailable;
+  of.culprits = std::move(open);
 }
 
 } // namespace troupe::rules::connectors

@@ -5,6 +5,7 @@
 #include "rules/connectors/kafka/kafka_action.hpp"
 #include "rules/connectors/waiting.hpp"
 
+#include <future>
 #include <librdkafka/rdkafka.h>
 #include <map>
 
@@ -33,8 +34,9 @@ public:
   void send(const kafka_action& of, std::string_view sink,
             std::span<const record> what, const patience& limit);
 
-  /// How many of the first records of the last `send` are acknowledged.
-  std::size_t taken() const;
+  /// Tells which records of a failed `send` are acknowledged all the same, so
+  /// that healthy partitions do not get them again.
+  void describe_progress(outcome& of) const;
   std::size_t topic_count() const { return topics_.size(); }
 
 private:
@@ -45,6 +47,16 @@ private:
   /// Asks for it when it is first used.
   rd_kafka_topic_t* topic(const std::string& name, const kafka_action& of,
                           const patience& limit);
+  struct metadata_answer {
+    rd_kafka_resp_err_t of_request;
+    rd_kafka_resp_err_t of_topic;
+  };
+  /// Blocks, and cannot be interrupted.
+  static metadata_answer fetch_metadata(rd_kafka_t* handle,
+                                        rd_kafka_topic_t* of, int timeout_ms);
+  /// Lets another thread block for all the time that is left.
+  metadata_answer fetch_slow_metadata(rd_kafka_topic_t* of,
+                                      const patience& limit);
   /// @param of  null: of the cluster.
   void ask_for_metadata(rd_kafka_topic_t* of, const patience& limit);
   /// @throws failure  there is no use in waiting longer.
@@ -52,7 +64,12 @@ private:
 
   rd_kafka_t* handle_ = nullptr;
   std::map<std::string, rd_kafka_topic_t*> topics_;
-  std::vector<bool> acknowledged_; ///< of the records of the last `send`
+  /// Of the records that `send` has handed to the library; otherwise empty.
+  std::vector<bool> acknowledged_;
+  /// Valid while another thread is using `handle_` and a topic.
+  std::future<metadata_answer> slow_metadata_;
+  bool is_slow_ = false; ///< the cluster has needed over a second for metadata
+  bool uses_scram_ = false;
   /// Why the first of them failed.
   rd_kafka_resp_err_t error_ = RD_KAFKA_RESP_ERR_NO_ERROR;
   std::string trouble_;  ///< with a broker, the last since all went well

@@ -21,8 +21,8 @@ constexpr auto connector_settings = joined(
      "ones.",
      R"("troupe")"},
     {"origin", kind::text,
-     "Marks what actions send, for no_local of sources. Without it each "
-     "process makes one up."},
+     "Marks what actions send, for no_local of sources. Without it a source "
+     "recognizes what any action of this cluster has sent."},
     {"bridge_mode", kind::boolean,
      "Tell a broker of MQTT 3 that this is a bridge.", "false"},
     {.name = "max_inflight",
@@ -63,18 +63,16 @@ protocol::protocol_version version_named(std::string_view name) {
 }
 
 mqtt_options options_of(const json::object& checked) {
-  static const auto this_process = unique_name();
   auto server = text_of(checked, "server");
   const auto tls = tls_options_of(checked, server.starts_with("mqtts://"));
   if (server.starts_with("mqtt://") || server.starts_with("mqtts://"))
     server.erase(0, server.find("//") + 2);
-  const auto origin = text_of(checked, "origin");
   return {.server = parse_endpoint(server, tls.enable ? 8883 : 1883, "server"),
           .tls = tls,
           .version = version_named(text_of(checked, "proto_ver")),
           .bridge_mode = boolean_of(checked, "bridge_mode"),
           .clientid_prefix = text_of(checked, "clientid_prefix"),
-          .origin = origin.empty() ? this_process : origin,
+          .origin = text_of(checked, "origin"),
           .username = text_of(checked, "username"),
           .password = secret_of(checked, "password"),
           .keep_alive = std::chrono::ceil<std::chrono::seconds>(
@@ -104,7 +102,7 @@ public:
 
   std::unique_ptr<action> make_action(const json::object& parameters,
                                       std::size_t) const override {
-    return make_mqtt_action(parameters);
+    return make_mqtt_action(options_, parameters);
   }
 
   std::unique_ptr<source> make_source(const json::object& parameters,

@@ -41,6 +41,16 @@ std::string unique_name() {
   return fingerprint(text_in(bytes));
 }
 
+std::string_view user_property(protocol::bytes_view properties,
+                               std::string_view name) {
+  std::string_view found;
+  protocol::for_each_user_property(properties, [&](auto key, auto value) {
+    if (key == name)
+      found = value;
+  });
+  return found;
+}
+
 void demand_success(reason_code code, std::string_view what) {
   if (code >= reason_code::unspecified_error)
     throw failure{kind_of(code), "the other broker refuses " + std::string{what}

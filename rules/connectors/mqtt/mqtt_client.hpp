@@ -13,7 +13,7 @@ struct mqtt_options {
   protocol::protocol_version version;
   bool bridge_mode;
   std::string clientid_prefix;
-  std::string origin; ///< marks what this broker has sent
+  std::string origin; ///< marks what this broker has sent; may be empty
   std::string username;
   std::string password;
   std::chrono::seconds keep_alive;
@@ -27,6 +27,14 @@ struct mqtt_options {
 
 /// Of the User Property with `mqtt_options::origin`.
 inline constexpr std::string_view origin_name = "troupe-origin";
+
+/// Of the User Property that lists the sinks which have forwarded a message,
+/// with commas between them.
+inline constexpr std::string_view via_name = "troupe-via";
+
+/// The value of the last User Property of that name; empty if there is none.
+std::string_view user_property(protocol::bytes_view properties,
+                               std::string_view name);
 
 /// 16 hexadecimal digits that nobody else has.
 std::string unique_name();

@@ -2,6 +2,7 @@
 
 #include "protocol/topic.hpp"
 #include "rules/connectors/rendering.hpp"
+#include "rules/connectors/source_mark.hpp"
 
 #include <map>
 
@@ -46,10 +47,36 @@ bool has_disallowed_code_point(std::string_view text) {
   return false;
 }
 
+/// The last sinks, here or in other brokers, that have forwarded the message.
+std::string_view forwarders_of(const record& one) {
+  constexpr std::size_t size_max = 16 * 17 - 1;
+  if (one.message == nullptr)
+    return {};
+  const auto list = user_property(one.message->properties(), via_name);
+  // A publisher may have written anything there.
+  return is_word(list, ",")
+           ? list.substr(list.size() - std::min(list.size(), size_max))
+           : std::string_view{};
+}
+
+/// Mosquitto refuses a message above its `message_size_limit` with Packet too
+/// large, which the standard does not allow in an acknowledgement. So any
+/// failure code is taken as it is.
+protocol::ack_packet read_acknowledgement(const protocol::frame& packet,
+                                          const mqtt_options& options) {
+  if (options.is_5() && packet.body.size() >= 3 && packet.body[2] >= 0x80)
+    return {packet.type(),
+            static_cast<std::uint16_t>(packet.body[0] << 8 | packet.body[1]),
+            static_cast<protocol::reason_code>(packet.body[2])};
+  return well_formed(decode_ack(packet, options.version));
+}
+
 class mqtt_action final : public action {
 public:
-  explicit mqtt_action(const boost::json::object& parameters)
-    : topic_{parameter_template(parameters, "topic")},
+  mqtt_action(const mqtt_options& options,
+              const boost::json::object& parameters)
+    : server_{options.server.text()},
+      topic_{parameter_template(parameters, "topic")},
       payload_{parameter_template(parameters, "payload")},
       qos_{parameter_template(parameters, "qos")},
       retain_{parameter_template(parameters, "retain")} {
@@ -81,6 +108,11 @@ public:
       to.parts[retain].emplace();
   }
 
+  bool is_echo(const record& made, std::string_view sink) const override {
+    return forwarders_of(made).find(sink) != std::string_view::npos
+           || source_mark{made}.returns_from(server_, *made.parts[topic]);
+  }
+
 private:
   std::string topic_name(sql::value output, sql::arena& memory) const {
     auto name = topic_.render(output, memory);
@@ -94,6 +126,7 @@ private:
     return name;
   }
 
+  std::string server_;
   sql::text_template topic_;
   sql::text_template payload_;
   sql::text_template qos_;
@@ -157,7 +190,11 @@ private:
     properties_.clear();
     if (const auto id = record_id(sink_, one.at); !id.empty())
       append_user_property(properties_, record_id_name, id);
-    append_user_property(properties_, origin_name, options_.origin);
+    if (!options_.origin.empty())
+      append_user_property(properties_, origin_name, options_.origin);
+    std::string via{forwarders_of(one)};
+    via.append(via.empty() ? "" : ",").append(sink_);
+    append_user_property(properties_, via_name, via);
     return {
       .topic = *one.parts[topic],
       .payload = bytes_in(*one.parts[payload]),
@@ -185,7 +222,7 @@ private:
     if (open_.empty() || packet.type() < packet_type::puback
         || packet.type() > packet_type::pubcomp)
       throw out_of_turn(packet);
-    const auto ack = well_formed(decode_ack(packet, options_.version));
+    const auto ack = read_acknowledgement(packet, options_);
     const auto due =
       std::find_if(open_.begin(), open_.end(), [&](const auto& x) {
         return x.first % UINT16_MAX + 1 == ack.packet_identifier;
@@ -269,8 +306,9 @@ private:
 settings mqtt_action_parameters() { return declared; }
 
 std::unique_ptr<action>
-make_mqtt_action(const boost::json::object& parameters) {
-  return std::make_unique<mqtt_action>(parameters);
+make_mqtt_action(const mqtt_options& options,
+                 const boost::json::object& parameters) {
+  return std::make_unique<mqtt_action>(options, parameters);
 }
 
 std::unique_ptr<connection> open_mqtt_publisher(const mqtt_options& options) {

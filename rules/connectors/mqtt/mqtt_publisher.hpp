@@ -7,7 +7,8 @@ namespace troupe::rules::connectors {
 
 settings mqtt_action_parameters();
 /// @throws bad_setting
-std::unique_ptr<action> make_mqtt_action(const boost::json::object& parameters);
+std::unique_ptr<action> make_mqtt_action(const mqtt_options& options,
+                                         const boost::json::object& parameters);
 
 /// A Client with a clean session under an identifier of its own: what is not
 /// acknowledged waits in the shards, not in a session.

@@ -1,7 +1,9 @@
 #include "rules/connectors/mqtt/mqtt_source.hpp"
 
 #include "protocol/topic.hpp"
+#include "rules/connectors/mqtt/lenient_publish.hpp"
 #include "rules/connectors/rendering.hpp"
+#include "rules/connectors/source_mark.hpp"
 
 #include <set>
 
@@ -27,7 +29,9 @@ constexpr auto declared = std::to_array<setting>({
    "Where messages are published here; empty: only rules get them.",
    R"("${topic}")"},
   {"no_local", kind::boolean,
-   "Leave out what actions of the same origin have sent there.", "true"},
+   "Leave out what actions of this cluster, or of the same origin, have sent "
+   "there.",
+   "true"},
   {.name = "session_expiry_interval",
    .type = kind::duration,
    .help =
@@ -55,6 +59,7 @@ struct subscription {
     if (!local_topic.pieces().empty() && local_topic_of("any").empty())
       throw bad_setting{
         "parameters.local.topic: must have no wildcard and not begin with $"};
+    topic_filter = parsed.value().filter;
     options = {
       .maximum_qos = static_cast<protocol::qos>(integer_of(parameters, "qos")),
       .no_local =
@@ -73,6 +78,7 @@ struct subscription {
   }
 
   std::string filter;
+  std::string topic_filter; ///< `filter` without `$share/NAME/`
   sql::text_template local_topic;
   bool no_local;
   protocol::subscription_options options;
@@ -165,38 +171,34 @@ private:
   }
 
   void on_publish(const protocol::frame& packet) {
-    std::uint32_t identifiers[8];
-    const auto message = well_formed(
-      decode_publish_from_server(packet, options_.version, identifiers));
-    if (message.topic_alias != 0)
-      throw unavailable(
-        "the other broker sends a Topic Alias, which it was not allowed");
-    if (message.qos == protocol::qos::at_least_once)
-      client_.acknowledge(packet_type::puback, message.packet_identifier);
-    if (message.qos == protocol::qos::exactly_once) {
-      client_.acknowledge(packet_type::pubrec, message.packet_identifier);
-      if (!unreleased_.insert(message.packet_identifier).second)
+    auto read = read_publish_leniently(packet, options_.version);
+    if (!read)
+      throw misconfigured("the other broker sends a malformed PUBLISH");
+    auto& message = read->message;
+    if (message.qos == 1)
+      client_.acknowledge(packet_type::puback, read->packet_identifier);
+    if (message.qos == 2) {
+      client_.acknowledge(packet_type::pubrec, read->packet_identifier);
+      if (!unreleased_.insert(read->packet_identifier).second)
         return;
     }
-    std::string properties;
-    for (const auto run : message.properties)
-      properties += text_in(run);
-    if (!wanted_.no_local || !is_ours(properties))
-      arrivals_.push_back(
-        {std::string{message.topic}, wanted_.local_topic_of(message.topic),
-         std::string{text_in(message.payload)}, std::move(properties),
-         static_cast<std::uint8_t>(message.qos), message.retain, message.dup,
-         message.message_expiry_interval});
-  }
-
-  /// No Local alone would not do: actions are other Clients than the source.
-  bool is_ours(std::string_view properties) const {
-    bool found = false;
-    protocol::for_each_user_property(
-      bytes_in(properties), [&](auto name, auto value) {
-        found = found || (name == origin_name && value == options_.origin);
-      });
-    return found;
+    // No Local alone would not do: actions are other Clients than the source.
+    if (wanted_.no_local) {
+      const auto properties = bytes_in(message.properties);
+      const auto origin = user_property(properties, origin_name);
+      if (!origin.empty() && origin == options_.origin)
+        return;
+      if (origin.empty() && options_.origin.empty())
+        for (const auto sink : split(user_property(properties, via_name), ','))
+          message.forwarded_by.emplace_back(sink);
+    }
+    if (message.defect.empty())
+      message.local_topic = wanted_.local_topic_of(message.topic);
+    const bool knows_own_messages = wanted_.no_local && options_.is_5();
+    message.mark =
+      source_mark::encode(message, options_.server.text(),
+                          knows_own_messages ? "" : wanted_.topic_filter);
+    arrivals_.push_back(std::move(message));
   }
 
   mqtt_client& client_;

@@ -19,6 +19,15 @@ std::size_t size_on_wire(const record& one) {
   return size;
 }
 
+/// The server's modes, without the freedom to change a value that does not fit.
+std::string strict_sql_mode(const std::string& modes) {
+  std::string strict = "STRICT_ALL_TABLES";
+  for (const auto mode : split(modes, ','))
+    if (!mode.empty() && mode != "EMPTY_STRING_IS_NULL")
+      strict.append(",").append(mode);
+  return strict;
+}
+
 class mysql_session final : public database_session {
 public:
   mysql_session(const database_options& options, const patience& limit)
@@ -30,9 +39,15 @@ public:
     const auto answer =
       client_.query("SET autocommit = 1, lock_wait_timeout = " + timeout_s_
                       + ", innodb_lock_wait_timeout = " + timeout_s_
-                      + "; SELECT @@max_allowed_packet",
+                      + "; SELECT @@max_allowed_packet, @@sql_mode",
                     limit);
     packet_max_ = std::stoull(answer.at(0).at(0));
+    // By default a quotient has 4 more decimals than its dividend, too few for
+    // microseconds divided by 1000000.
+    client_.query("SET div_precision_increment = "
+                  "GREATEST(@@div_precision_increment, 16), sql_mode = "
+                    + client_.quoted(strict_sql_mode(answer.at(0).at(1))),
+                  limit);
   }
 
   void ping(const patience& limit) override { client_.query("DO 1", limit); }
@@ -134,8 +149,12 @@ std::unique_ptr<database_session> log_in(const database_options& options,
 
 std::unique_ptr<connector> make(const boost::json::object& checked) {
   database_options options{checked, 3306};
+  if (options.servers.size() > 1)
+    throw bad_setting{"server: must be one host; for a fail-over, use a name "
+                      "or a proxy that follows the primary"};
   const auto& name = options.tls.server_name;
-  if (options.tls.verify && !name.empty() && name != options.server.host)
+  if (options.tls.verify && !name.empty()
+      && name != options.servers.front().host)
     throw bad_setting{
       "ssl.server_name_indication: MySQL's certificate is "
       "compared with the host of `server`; write the name there"};

@@ -4,6 +4,7 @@
 #include "rules/connectors/failure.hpp"
 #include "rules/sql/json.hpp"
 
+#include <charconv>
 #include <errmsg.h>
 #include <fcntl.h>
 #include <mysql.h>
@@ -101,13 +102,30 @@ void use_tls(MYSQL* link, const tls_options& tls) {
   }
 }
 
-// Numbers go as text too: `WHERE name = 0` would match nearly every name.
-MYSQL_BIND binding_of(const std::optional<std::string>& part) {
+/// Holds a parameter that is sent in binary.
+struct binary_number {
+  std::int64_t integer = 0;
+  double floating = 0;
+};
+
+/// The result borrows from `part` and `number`.
+MYSQL_BIND binding_of(const std::optional<std::string>& part, bound_as type,
+                      binary_number& number) {
   MYSQL_BIND made{};
-  made.buffer_type = MYSQL_TYPE_NULL;
-  if (part) {
-    made.buffer_type =
-      sql::is_utf8(*part) ? MYSQL_TYPE_STRING : MYSQL_TYPE_BLOB;
+  if (!part) {
+    made.buffer_type = MYSQL_TYPE_NULL;
+  } else if (type == bound_as::integer) {
+    std::from_chars(part->data(), part->data() + part->size(), number.integer);
+    made.buffer_type = MYSQL_TYPE_LONGLONG;
+    made.buffer = &number.integer;
+  } else if (type == bound_as::floating) {
+    std::from_chars(part->data(), part->data() + part->size(), number.floating);
+    made.buffer_type = MYSQL_TYPE_DOUBLE;
+    made.buffer = &number.floating;
+  } else {
+    made.buffer_type = type == bound_as::decimal ? MYSQL_TYPE_NEWDECIMAL
+                       : sql::is_utf8(*part)     ? MYSQL_TYPE_STRING
+                                                 : MYSQL_TYPE_BLOB;
     made.buffer = const_cast<char*>(part->data());
     made.buffer_length = part->size();
   }
@@ -149,21 +167,21 @@ mysql_client::mysql_client(const database_options& options,
   : link_{new_link()} {
   // The library needs the name for TLS, and resolves it without a limit. So a
   // resolver that hangs is found out here.
-  resolve(options.server.host, limit);
+  const auto& server = options.servers.front();
+  resolve(server.host, limit);
   auto* link = link_.get();
   if (options.tls.enable)
     use_tls(link, options.tls);
   const waiting_within waiting{limit};
-  if (mysql_real_connect(link, options.server.host.c_str(),
-                         options.username.c_str(), options.password.c_str(),
-                         options.database.c_str(), options.server.port, nullptr,
-                         CLIENT_MULTI_STATEMENTS)
+  if (mysql_real_connect(link, server.host.c_str(), options.username.c_str(),
+                         options.password.c_str(), options.database.c_str(),
+                         server.port, nullptr, CLIENT_MULTI_STATEMENTS)
       == nullptr)
     fail(link, limit);
   // The library has undone `limit_blocking`, and leaves the socket alone now.
   ::fcntl(mysql_get_socket(link), F_SETFL, O_NONBLOCK);
   if (options.tls.enable && mysql_get_ssl_cipher(link) == nullptr)
-    throw misconfigured(options.server.text() + " does not offer TLS");
+    throw misconfigured(server.text() + " does not offer TLS");
 }
 
 mysql_client::rows mysql_client::query(const std::string& sql,
@@ -211,11 +229,17 @@ void mysql_client::execute(const std::string& sql,
   if (!is_prepared(sql))
     prepare(sql, limit);
   auto* statement = prepared_.at(sql).get();
+  std::vector<binary_number> numbers(with.size()
+                                     * with.front()->parts.back()->size());
   std::vector<MYSQL_BIND> bindings;
-  bindings.reserve(mysql_stmt_param_count(statement));
-  for (const auto* one : with)
-    for (const auto& part : one->parts)
-      bindings.push_back(binding_of(part));
+  bindings.reserve(numbers.size());
+  for (const auto* one : with) {
+    const auto& types = *one->parts.back();
+    for (std::size_t i = 0; i < types.size(); ++i)
+      bindings.push_back(binding_of(one->parts[i],
+                                    static_cast<bound_as>(types[i]),
+                                    numbers[bindings.size()]));
+  }
   if (bindings.size() != mysql_stmt_param_count(statement))
     throw misconfigured("the server finds other parameters in the statement; "
                         "write it without backslashes and comments");
@@ -223,6 +247,18 @@ void mysql_client::execute(const std::string& sql,
   if (mysql_stmt_bind_param(statement, bindings.data()) != 0
       || mysql_stmt_execute(statement) != 0 || !discard_results(statement))
     fail(statement, limit);
+  if (mysql_warning_count(link_.get()) > 0)
+    refuse_changed_values(limit);
+}
+
+// Strict mode does not reach INSERT IGNORE, or a procedure that was created in
+// another mode: they only warn.
+void mysql_client::refuse_changed_values(const patience& limit) {
+  // NULL became 0, out of range, truncated, wrong type, too long.
+  constexpr std::string_view codes[] = {"1048", "1264", "1265", "1366", "1406"};
+  for (const auto& row : query("SHOW WARNINGS", limit))
+    if (row.at(0) == "Warning" && std::ranges::count(codes, row.at(1)) != 0)
+      throw rejected("warning " + row.at(1) + ": " + row.at(2));
 }
 
 } // namespace troupe::rules::connectors

@@ -27,10 +27,13 @@ public:
   /// Anew, if it is prepared already.
   void prepare(const std::string& sql, const patience& limit);
   /// Prepares it if need be. The parts of all records are its parameters.
+  /// A value that the server has changed to fit its column is `rejected`.
   void execute(const std::string& sql, database_session::records with,
                const patience& limit);
 
 private:
+  void refuse_changed_values(const patience& limit);
+
   struct closer {
     void operator()(st_mysql* link) const;
     void operator()(st_mysql_stmt* statement) const;

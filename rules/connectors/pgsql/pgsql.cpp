@@ -9,17 +9,33 @@
 namespace troupe::rules::connectors {
 namespace {
 
+constexpr auto pgsql_settings = [] {
+  auto all = joined(
+    database_settings,
+    std::to_array<setting>({
+      {"target_session_attrs", setting::kind::text,
+       "Which of the hosts is used: the first that allows writes, the first "
+       "that is not a standby, or the first that answers.",
+       R"("read-write")", false, "read-write|primary|any"},
+    }));
+  std::ranges::find(all, "server", &setting::name)->help =
+    "HOST or HOST:PORT, or several of them separated by commas.";
+  return all;
+}();
+
 constexpr Oid bytea_oid = 17;
 constexpr std::size_t rows_per_insert = 50;
 /// Bytes; the server reads one piece while the next is made.
 constexpr std::size_t copy_piece_size = 32 << 10;
 
 // The server has to let go of the cursors of a node that has vanished, and a
-// commit that it acknowledges has to be on its disk.
+// commit that it acknowledges has to be on its disk. Versions before 12 have
+// no tcp_user_timeout.
 constexpr auto set_up_transaction = R"(
   SELECT set_config('statement_timeout', $1, true),
     set_config('idle_in_transaction_session_timeout', $1, true),
-    set_config('tcp_user_timeout', $1, true),
+    CASE WHEN current_setting('tcp_user_timeout', true) IS NOT NULL
+      THEN set_config('tcp_user_timeout', $1, true) END,
     set_config('tcp_keepalives_idle', '10', true),
     set_config('tcp_keepalives_interval', '5', true),
     CASE current_setting('synchronous_commit')
@@ -230,7 +246,7 @@ std::unique_ptr<connector> make(const boost::json::object& checked) {
 connector_type pgsql_type() {
   return {.name = "pgsql",
           .title = "PostgreSQL",
-          .connector_settings = database_settings,
+          .connector_settings = pgsql_settings,
           .action_parameters = database_parameters,
           .batch_size = 5'000,
           .make = make};

@@ -21,19 +21,28 @@ const char* or_else(const std::string& text, const char* otherwise) {
   return text.empty() ? otherwise : text.c_str();
 }
 
+/// An equal part of the time that is left for `tries` more: a silent host or
+/// address must leave time for the others.
+patience share_of(patience limit, std::ptrdiff_t tries) {
+  const auto now = std::chrono::steady_clock::now();
+  limit.deadline = now + (limit.deadline - now) / tries;
+  return limit;
+}
+
 PGconn* start_connecting(const database_options& options,
-                         const std::string& address) {
+                         const endpoint& server, const std::string& address) {
   const auto& tls = options.tls;
-  const auto port = std::to_string(options.server.port);
+  const auto port = std::to_string(server.port);
   const auto* tls_mode = tls.verify ? "verify-full" : "require";
   const auto* trusted = or_else(tls.cacertfile, X509_get_default_cert_file());
   const std::pair<const char*, const char*> given[] = {
-    {"host", or_else(tls.server_name, options.server.host.c_str())},
+    {"host", or_else(tls.server_name, server.host.c_str())},
     {"hostaddr", address.c_str()},
     {"port", port.c_str()},
     {"dbname", options.database.c_str()},
     {"user", options.username.c_str()},
     {"password", options.password.c_str()},
+    {"target_session_attrs", options.target_session_attrs.c_str()},
     {"passfile", no_file},
     {"application_name", "troupe"},
     {"client_encoding", "UTF8"},
@@ -65,8 +74,12 @@ failure failure_of_log_in(const PGconn* link) {
 void throw_if_error(const pgsql_result& result) {
   if (PQresultStatus(result.get()) != PGRES_FATAL_ERROR)
     return;
-  const auto* sqlstate = PQresultErrorField(result.get(), PG_DIAG_SQLSTATE);
-  throw failure{kind_of_pgsql_error(sqlstate != nullptr ? sqlstate : ""),
+  const auto field = [&](int name) {
+    const auto* text = PQresultErrorField(result.get(), name);
+    return text != nullptr ? text : "";
+  };
+  throw failure{kind_of_pgsql_error(field(PG_DIAG_SQLSTATE),
+                                    field(PG_DIAG_SOURCE_FUNCTION)),
                 first_line(PQresultErrorMessage(result.get()))};
 }
 
@@ -84,13 +97,30 @@ void pgsql_arguments::add(const std::optional<std::string>& value,
 
 pgsql_client::pgsql_client(const database_options& options,
                            const patience& limit) {
-  const auto addresses = resolve(options.server.host, limit);
+  auto left = std::ssize(options.servers);
+  auto kind = outcome::kind::unavailable;
+  std::string reasons;
+  for (const auto& server : options.servers) {
+    try {
+      connect_to_host(options, server, share_of(limit, left--));
+      return;
+    } catch (const failure& failed) {
+      reasons.append(reasons.empty() ? "" : "; ").append(failed.what());
+      if (failed.kind != outcome::kind::unavailable)
+        kind = failed.kind;
+    }
+  }
+  throw failure{kind, reasons};
+}
+
+void pgsql_client::connect_to_host(const database_options& options,
+                                   const endpoint& server,
+                                   const patience& limit) {
+  const auto addresses = resolve(server.host, limit);
   auto left = std::ssize(addresses);
   for (const auto& address : addresses) {
     try {
-      // An address that is silent must leave time for the others.
-      connect(options, address,
-              {options.connect_timeout / std::ssize(addresses), limit.stop});
+      connect(options, server, address, share_of(limit, left));
       return;
     } catch (const failure& failed) {
       if (--left == 0 || failed.kind != outcome::kind::unavailable)
@@ -100,8 +130,9 @@ pgsql_client::pgsql_client(const database_options& options,
 }
 
 void pgsql_client::connect(const database_options& options,
-                           const std::string& address, const patience& limit) {
-  link_.reset(start_connecting(options, address));
+                           const endpoint& server, const std::string& address,
+                           const patience& limit) {
+  link_.reset(start_connecting(options, server, address));
   auto* link = link_.get();
   PQsetErrorVerbosity(link, PQERRORS_VERBOSE);
   PQsetNoticeReceiver(
@@ -112,7 +143,7 @@ void pgsql_client::connect(const database_options& options,
       throw failure_of_log_in(link);
     const short event = state == PGRES_POLLING_READING ? POLLIN : POLLOUT;
     if (wait_for(PQsocket(link), event, limit) == 0)
-      throw unavailable(options.server.text() + " does not answer in time");
+      throw unavailable(server.text() + " does not answer in time");
   }
   demand(PQsetnonblocking(link, 1) == 0);
 }

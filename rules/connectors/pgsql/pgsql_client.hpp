@@ -25,6 +25,7 @@ struct pgsql_arguments {
 /// altered.
 class pgsql_client {
 public:
+  /// Connects to the first host that meets `target_session_attrs`.
   pgsql_client(const database_options& options, const patience& limit);
 
   // These add a request to a pipeline. @returns the index of its result.
@@ -42,8 +43,10 @@ public:
   void end_copy(const patience& limit);
 
 private:
-  void connect(const database_options& options, const std::string& address,
-               const patience& limit);
+  void connect_to_host(const database_options& options, const endpoint& server,
+                       const patience& limit);
+  void connect(const database_options& options, const endpoint& server,
+               const std::string& address, const patience& limit);
   PGconn* pipeline();
   std::size_t queued(int sent);
   /// Null after the last one of a request.

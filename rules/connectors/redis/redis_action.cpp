@@ -108,6 +108,11 @@ kind redis_action::kind_of(std::string_view error) const {
 }
 
 kind kind_of_redis_error(std::string_view error) {
+  // Before Redis 7 a script wraps the error of its command in one of its own.
+  if (const auto inner = error.find(" -");
+      error.starts_with("ERR Error running script")
+      && inner != std::string_view::npos)
+    error.remove_prefix(inner + 2);
   return starts_with_any(error,
                          {"OOM", "LOADING", "BUSY ", "READONLY", "MISCONF",
                           "MASTERDOWN", "NOREPLICAS", "TRYAGAIN", "CLUSTERDOWN",

@@ -65,6 +65,10 @@ public:
       if (response.body.starts_with(R"({"error":"partial write: )"
                                     + std::string{limit}))
         throw unavailable(response.body);
+    // InfluxDB 3 answers 400 while its write-ahead log is full.
+    if (response.status == 400
+        && response.body.find("wal buffer is full") != std::string::npos)
+      throw unavailable(response.body);
     response.demand_success();
     return what.size();
   }

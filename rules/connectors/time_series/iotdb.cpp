@@ -4,6 +4,8 @@
 
 #include <boost/json/object.hpp>
 
+#include <cfloat>
+#include <cmath>
 #include <map>
 
 namespace troupe::rules::connectors {
@@ -55,8 +57,9 @@ constexpr std::string_view data_types[] = {"TEXT",  "BOOLEAN", "INT32",
 
 outcome::kind kind_of_code(std::int64_t code, std::string_view message) {
   // An illegal path, a time that is too old, a value of another type; the last
-  // also comes under general codes.
-  if (code == 509 || code == 607 || code == 614
+  // also comes under general codes. 701 is a value that cannot be read, and 302
+  // says that some of the rows have failed.
+  if (code == 509 || code == 607 || code == 614 || code == 701 || code == 302
       || message.find("is not consistent") != std::string_view::npos)
     return outcome::kind::rejected;
   // No such database or series; users and their rights.
@@ -130,7 +133,10 @@ std::string json_as(std::string_view type, sql::value x, sql::arena& memory) {
     const auto number = integer_in(x, memory);
     if (number && (type == "INT64" || std::in_range<std::int32_t>(*number)))
       return std::to_string(*number);
-  } else if (const auto number = number_in(x, memory); number.is_number()) {
+  } else if (const auto number = number_in(x, memory);
+             number.is_number()
+             && (type == "DOUBLE"
+                 || std::abs(number.as_floating()) <= FLT_MAX)) {
     return sql::to_json(sql::value::floating(number.as_floating()));
   }
   throw unfit_output{cited(sql::to_text(x)) + " is no " + std::string{type}};

@@ -1,8 +1,10 @@
 #include "rules/connectors/time_series/line_template.hpp"
 
 #include "rules/connectors/failure.hpp"
+#include "rules/sql/long_numbers.hpp"
 
 #include <atomic>
+#include <charconv>
 
 namespace troupe::rules::connectors {
 namespace {
@@ -135,6 +137,8 @@ struct field {
   }
 
   std::string as_integer(sql::value x, sql::arena& memory) const {
+    if (suffix == 'u' && is_large_unsigned(number_in(x, memory)))
+      return sql::to_text(x) + suffix;
     const auto number = integer_in(x, memory);
     if (!number || (suffix == 'u' && *number < 0))
       throw unfit_output{"the field " + cited(key.source())
@@ -143,12 +147,36 @@ struct field {
     return std::to_string(*number) + suffix;
   }
 
+  /// From 2^63 to 2^64 - 1.
+  static bool is_large_unsigned(sql::value x) {
+    std::uint64_t number = 0;
+    return x.is_big_integer()
+           && std::from_chars(x.as_text().begin(), x.as_text().end(), number).ec
+                == std::errc{};
+  }
+
+  /// The template's own text and the raw payload have no type but the one that
+  /// they read as. Every other string is meant to be one.
+  bool is_untyped() const {
+    return !is_one_placeholder(value)
+           || value.pieces().front().path
+                == std::vector<sql::text_template::piece::step>{"payload"};
+  }
+
   std::string by_its_type(sql::value x, sql::arena& memory) const {
     auto text = sql::to_text(x);
-    if (!quoted
-        && (number_in(x, memory).is_number() || text == "true"
-            || text == "false"))
-      return text;
+    if (!quoted && (!x.is_text() || is_untyped())) {
+      const auto number = number_in(x, memory);
+      if (number.is_integer() && sql::is_rounded_as_double(number))
+        throw unfit_output{
+          "the field " + cited(key.source()) + " is a float, which would round "
+          + text
+          + "; write i behind its placeholder, or use float() in the rule"};
+      // No numeric type holds a big integer, so it becomes a string.
+      if (number.is_integer() || number.is_floating() || text == "true"
+          || text == "false")
+        return text;
+    }
     std::string made = "\"";
     append_backslashed(made, text, "\"\\");
     return made + '"';

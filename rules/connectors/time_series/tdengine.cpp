@@ -36,6 +36,7 @@ constexpr std::size_t statement_max = 1'000'000; // TDengine takes 1 MiB
 
 outcome::kind kind_of_code(std::int64_t code, std::string_view) {
   switch (code & 0xffff) {
+  case 0x0200: // a value that is not allowed, such as NULL as the time
   case 0x0216: // syntax of a value
   case 0x0224: // value out of range
   case 0x060B: // time out of range

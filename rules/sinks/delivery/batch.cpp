@@ -2,6 +2,7 @@
 
 #include "base/secrets.hpp"
 #include "protocol/safe_text.hpp"
+#include "rules/connectors/source_mark.hpp"
 #include "rules/sinks/input/message_columns.hpp"
 #include "rules/sql/json.hpp"
 
@@ -30,6 +31,11 @@ bool came_out_of(const protocol::origin& from, const std::string& rule) {
   return !from.rules.empty()
          && (' ' + std::string{from.rules}).find(' ' + rule + ' ')
               != std::string::npos;
+}
+
+std::ptrdiff_t rules_passed(const protocol::origin& from) {
+  return std::ranges::count(from.rules, ' ')
+         - (connectors::source_mark::leads(from.rules) ? 1 : 0);
 }
 
 /// Of a message that a rule makes of another one. As with EMQX, the rule is its
@@ -63,10 +69,10 @@ connectors::record make_record(const sink_plan& plan, const shard_port& port,
       "it has come out of this rule already, and would go round for ever: "
       "publish to a topic that FROM does not match"};
   if (action.publishes
-      && std::ranges::count(input.from().rules, ' ') >= longest_chain)
+      && rules_passed(input.from()) >= longest_chain)
     throw std::invalid_argument{
       "it has come through 4 rules already, which is the most"};
-  connectors::record made{at, input.subject(), {}, latest_ms};
+  connectors::record made{at, input.subject(), {}, latest_ms, &input.message()};
   action.templates->render(output, memory, made);
   if (action.publishes)
     made.parts.emplace_back(origin_behind(input.from(), rule, port));
@@ -172,6 +178,10 @@ void batch::render(const item& what, const message_columns& input,
       }
       auto made = make_record(plan_, port_, input, outputs[at.item], at,
                               latest_ms_[at.shard], memory);
+      if (plan_.action->templates->is_echo(made, plan_.id)) {
+        plan_.count(&delivery_counters::skipped, 1);
+        continue;
+      }
       for (const auto& part : made.parts)
         bytes_ += part ? part->size() : 0;
       records_.push_back(std::move(made));

@@ -4,6 +4,7 @@
 #include "protocol/properties.hpp"
 #include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
+#include "rules/connectors/source_mark.hpp"
 #include "rules/sql/json.hpp"
 #include "rules/sql/text_template.hpp"
 
@@ -150,6 +151,19 @@ public:
     to.parts[part::retain] = retain_.render(output, memory);
     to.parts[part::expiry] = expiry_.render(output, memory);
     to.parts[part::properties] = properties_of(output, memory);
+  }
+
+  /// Whether a source has published the same message to the same topic.
+  bool is_echo(const record& made, std::string_view) const override {
+    const auto& x = made.parts;
+    return connectors::source_mark{made}.was_published(
+             *x[part::topic], *number_in(x[part::qos].value_or("0")),
+             x[part::retain] == "true")
+           && std::ranges::equal(bytes_of(*x[part::payload]),
+                                 made.message->payload())
+           && (x[part::properties]->empty()
+               || std::ranges::equal(bytes_of(*x[part::properties]),
+                                     made.message->properties()));
   }
 
 private:

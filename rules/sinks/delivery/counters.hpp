@@ -35,8 +35,9 @@ struct delivery_counters {
   counter failed{0};  ///< given up, as dead letters
   counter dropped{0}; ///< messages that were not stored and found no room
   counter retried{0};
+  counter skipped{0}; ///< not sent, as they would loop or be duplicates
 
-  void reset() { matched = success = failed = dropped = retried = 0; }
+  void reset() { matched = success = failed = dropped = retried = skipped = 0; }
 };
 
 /// Of messages and events.

@@ -14,6 +14,7 @@ public:
   message_columns(const protocol::message& of, std::string_view rule,
                   std::int64_t received_ms);
 
+  const protocol::message& message() const noexcept { return message_; }
   const input_kind& kind() const noexcept { return kind_; }
   const protocol::origin& from() const noexcept { return from_; }
   /// What FROM is matched against.

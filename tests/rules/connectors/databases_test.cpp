@@ -1,5 +1,5 @@
 // The parts of the connectors of databases and queues that need no server.
-#include "rules/connectors/database/cursors.hpp"
+#include "rules/connectors/database/cursor_history.hpp"
 #include "rules/connectors/database/error_codes.hpp"
 #include "rules/connectors/database/sql_action.hpp"
 #include "rules/connectors/rabbitmq/confirms.hpp"
@@ -100,7 +100,40 @@ BOOST_AUTO_TEST_CASE(placeholders_become_parameters) {
   BOOST_TEST(marked.text() == "CALL p(?, ?, ?, ?, ?)");
   BOOST_TEST(parts_of(numbered, output)
              == "<'; --><true>NULLNULL<it's '; --/true>");
-  BOOST_TEST(parts_of(marked, output) == "<'; --><1>NULLNULL<it's '; --/true>");
+  BOOST_TEST(parts_of(marked, output)
+             == "<'; --><1>NULLNULL<it's '; --/true><tittt>");
+}
+
+BOOST_AUTO_TEST_CASE(mysql_gets_numbers_unless_a_column_is_compared_with_them) {
+  const auto types = [](const char* source, const char* output) {
+    const auto parts = parts_of(sql_action{source, mysql}, output);
+    return parts.substr(parts.rfind('<'));
+  };
+  BOOST_TEST(
+    types("CALL p(${a}, ${b}, ${c}, ${d}, ${e}, '${a}')",
+          R"({"a":1,"b":0.1,"c":1e30,"d":89860012345678901234,"e":"1"})")
+    == "<idfdtt>");
+  BOOST_TEST(types("UPDATE t SET n = n + ${a}, m = ${a} * 2 WHERE k = ${a} OR "
+                   "${a} <> `k` OR k IN (${a}, 'x', ${a}) OR ${a} > ${a}",
+                   R"({"a":0})")
+             == "<iittttii>");
+}
+
+BOOST_AUTO_TEST_CASE(only_a_cursor_behind_its_last_commit_shows_a_loss) {
+  const auto row = [](const char* sequence, const char* received_ms) {
+    cursors made{"ab", {}};
+    made.load(texts{"ab", "3", sequence, "0", received_ms});
+    return made;
+  };
+  cursor_history history;
+  BOOST_TEST(!history.compare("t", row("0", "0")));
+  history.remember("t", row("10", "500"));
+  BOOST_TEST(!history.compare("t", row("10", "500")));
+  BOOST_TEST(!history.compare("t", row("12", "500"))); // by another node
+  BOOST_TEST(!history.compare("t", row("2", "900")));  // after a restore
+  BOOST_TEST(!history.compare("other", row("0", "0")));
+  BOOST_TEST(history.compare("t", row("9", "500")).has_value());
+  BOOST_TEST(history.compare("t", row("4", "200")).value().from_ms == 200);
 }
 
 BOOST_AUTO_TEST_CASE(quotes_and_comments_are_read_as_the_server_reads_them) {
@@ -173,7 +206,10 @@ BOOST_AUTO_TEST_CASE(only_errors_about_values_blame_a_record) {
   BOOST_CHECK(kind_of_pgsql_error("42P01") == kind::misconfigured);
   for (const auto* sqlstate : {"", "40P01", "53100", "25006", "XX000"})
     BOOST_CHECK(kind_of_pgsql_error(sqlstate) == kind::unavailable);
-  BOOST_CHECK(kind_of_mysql_error(3819, "HY000") == kind::rejected);
+  BOOST_CHECK(kind_of_pgsql_error("42501", "aclcheck_error")
+              == kind::misconfigured);
+  for (const unsigned number : {3819, 4036, 4040})
+    BOOST_CHECK(kind_of_mysql_error(number, "HY000") == kind::rejected);
   BOOST_CHECK(kind_of_mysql_error(1136, "21S01") == kind::misconfigured);
   BOOST_CHECK(kind_of_mysql_error(1226, "42000") == kind::unavailable);
 }
@@ -202,6 +238,9 @@ BOOST_AUTO_TEST_CASE(a_wrong_key_is_the_fault_of_whoever_chose_it) {
   BOOST_CHECK(fixed.kind_of("WRONGTYPE Operation") == kind::misconfigured);
   BOOST_CHECK(chosen.kind_of("WRONGTYPE Operation") == kind::rejected);
   BOOST_CHECK(chosen.kind_of("READONLY You can't") == kind::unavailable);
+  BOOST_CHECK(chosen.kind_of("ERR Error running script (call to f_0): "
+                             "@user_script:1: -READONLY You can't")
+              == kind::unavailable);
 }
 
 BOOST_AUTO_TEST_CASE(confirms_count_up_to_the_first_gap) {

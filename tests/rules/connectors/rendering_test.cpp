@@ -230,6 +230,24 @@ BOOST_AUTO_TEST_CASE(lines_of_influxdb_are_escaped_and_typed) {
                });
 }
 
+BOOST_AUTO_TEST_CASE(influxdb_gets_strings_as_strings_and_no_rounded_integer) {
+  const trial influx{
+    "influxdb",
+    R"({"server":"localhost","parameters":{"org":"o","bucket":"b"}})"};
+  influx.check("write_syntax", {
+                                 {"m f=${x}", R"("6222020200112233445")",
+                                  "m f=\"6222020200112233445\" 5000007\n"},
+                                 {"m f=${x},g=true", R"("true")",
+                                  "m f=\"true\",g=true 5000007\n"},
+                                 {"m f=${x}", "89860012345678901234",
+                                  "m f=\"89860012345678901234\" 5000007\n"},
+                                 {"m f=${x}u", "18446744073709551615",
+                                  "m f=18446744073709551615u 5000007\n"},
+                                 {"m f=${x}u", "18446744073709551616", "unfit"},
+                                 {"m f=${x}", "9007199254740993", "unfit"},
+                               });
+}
+
 BOOST_AUTO_TEST_CASE(records_of_one_millisecond_have_times_of_their_own) {
   std::set<std::int64_t> times;
   for (std::uint16_t shard = 0; shard < 16; ++shard)

@@ -5,7 +5,7 @@ function(sink_tests)
   troupe_scripts(rules_sinks TIER standard LABELS sinks TIMEOUT 900 ${ARGN})
 endfunction()
 
-sink_tests(SCRIPTS events mqtt tally)
+sink_tests(SCRIPTS bridges events mqtt tally)
 sink_tests(ENVIRONMENT TROUPE_NODE__REACTORS=4 SCRIPTS rules)
 sink_tests(ENVIRONMENT TROUPE_NODE__REACTORS=2 SCRIPTS changes loading)
 if(TROUPE_POSTGRESQL)

@@ -15,6 +15,9 @@ class Suite(suite.Suite):
         eventually(lambda: self.target.sql(query) == rows,
                    lambda: f"{self.target.sql(query)} {sink.state()}")
 
+    def expect_one_row(self, sink: Sink, query: str, row: list[str]) -> None:
+        self.assertEqual(eventually(lambda: self.target.sql(query), sink.state), [row])
+
     def writes_exactly_once(self, place: str, statement: str) -> None:
         with self.flow(place, {"sql": statement}) as (sink, publisher):
             self.target.network.lose_answer_to(b"COMMIT")
@@ -37,6 +40,42 @@ class Suite(suite.Suite):
                                   {"id": 2, "ok": False, "v": None}]})
             self.expect_rows(sink, "SELECT CASE WHEN ok THEN id END, v, t FROM cells ORDER BY id",
                              [["1", "2.5", '{"a":[1]}'], ["NULL", "NULL", "NULL"]])
+
+    def test_long_numbers_keep_their_digits(self) -> None:
+        self.target.sql("CREATE TABLE sims (t TEXT, n DECIMAL(30), d DECIMAL(18, 2), temp FLOAT)")
+        statement = ("INSERT INTO sims (t, n, d, temp) "
+                     "VALUES (${payload.sim}, ${payload.sim}, ${payload.sum}, ${payload.temp})")
+        with self.sink("sims", {"sql": statement}, fields="SELECT *") as sink:
+            sink.publish(b'{"sim":89860012345678901234,"sum":99999999999999.99,"temp":21.5}')
+            self.expect_one_row(sink, "SELECT * FROM sims", [
+                "89860012345678901234", "89860012345678901234", "99999999999999.99", "21.5"])
+
+    def test_malformed_json_is_a_dead_letter_and_no_row_of_nulls(self) -> None:
+        self.target.sql("CREATE TABLE malformed (temp FLOAT)")
+        statement = "INSERT INTO malformed (temp) VALUES (${payload.temp})"
+        with self.sink("malformed", {"sql": statement}, fields="SELECT *") as sink:
+            sink.publish(b'{"temp":20.5,"humidity":NaN}', {"temp": 21.5})
+            self.expect_one_row(sink, "SELECT temp FROM malformed", ["21.5"])
+            self.assertIn("${payload.temp}", sink.dead_letters(1)[0]["reason"])
+
+    def test_a_cursor_that_has_gone_back_raises_an_alarm_also_after_a_change(self) -> None:
+        def alarms() -> list[str]:
+            return [x["name"] for x in self.operator.broker.ask("alarms") if "behind" in x["name"]]
+
+        with self.sink("behind", self.target.prepare("behind")) as sink:
+            path = f"/connectors/{sink.id}"
+            for n in (1, 2):
+                sink.publish({"n": n})
+                eventually(lambda: sink.metrics()["success"] == n, sink.state)
+            self.operator.expect(204, "PUT", f"{path}/enable/false")
+            self.assertEqual(alarms(), [])
+            self.target.sql("UPDATE troupe_cursors SET sequence = sequence - 1 WHERE sequence > 0")
+            self.operator.expect(204, "PUT", f"{path}/enable/true")
+            sink.publish({"n": 3})
+            eventually(lambda: alarms() == [f"target_lost_data:{sink.id}"], sink.state, 20)
+            self.expect_rows(sink, "SELECT max(n) FROM behind", [["3"]])
+            self.operator.expect(204, "PUT", f"{path}/enable/false")
+            eventually(lambda: not alarms(), alarms)
 
     def test_any_bytes_fit_into_a_column_of_bytes(self) -> None:
         every = bytes(range(256))

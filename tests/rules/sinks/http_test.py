@@ -91,6 +91,14 @@ class Tests(suite.Suite):
         self.loses_nothing_during(
             "conflicts", lambda x: self.target.answering(x, (409, "the key is in use")))
 
+    def test_answers_that_are_not_about_the_record_make_no_dead_letter(self) -> None:
+        with self.flow("blameless") as (sink, _):
+            for answer in ((409, "still in progress"),
+                           (400, "<head><title>400 The SSL certificate error</title></head>")):
+                with self.target.answering(sink.place, answer):
+                    sink.wait_for_trouble(answer[1])
+            self.assertEqual(sink.metrics()["failed"], 0)
+
     def test_a_redirect_is_not_followed(self) -> None:
         with self.flow("redirected") as (sink, _):
             with self.target.answering(sink.place, (307, "/in/elsewhere")):

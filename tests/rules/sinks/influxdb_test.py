@@ -15,7 +15,7 @@ from tests.rules.sinks.web_target import basic
 from tests.support.targets.daemon import Daemon
 from tests.support.targets.target import PASSWORD, WRONG_PASSWORD, Arrival, Fault, Json, Target
 from tests.support.targets.threaded_server import Answer, Request, web_server
-from tests.support.waiting import PATIENCE
+from tests.support.waiting import PATIENCE, eventually
 
 CONFIGURATION = """
 reporting-enabled = false
@@ -39,6 +39,8 @@ class InfluxDB(Target):
     exactly_once = True  # a repeat overwrites
     keeps_order = False
     last_request = b"reading-"
+    fields = ("SELECT payload.n AS n, "  # see `rejected_text`
+              "CASE payload.text WHEN '42' THEN 42 ELSE payload.text END AS text")
 
     def start(self) -> None:
         self.port = free_port()
@@ -136,6 +138,18 @@ class Tests(suite.Suite):
             for text in ('a,b=c n=0i "', "back\\slash", "温度"):
                 source.say(text)
             self.rejects(sink, source, "a n=0i\nin_tag,text=b")
+
+    def test_a_string_of_digits_stays_a_string_and_a_raw_payload_may_be_a_number(self) -> None:
+        parameters = {"write_syntax": "cards card=${payload.card},raw=${payload}"}
+        with self.sink("cards", parameters, fields="SELECT *") as sink:
+            sink.publish(b"21.5")
+            eventually(lambda: self.target.query("SELECT raw FROM cards"), sink.state)
+        self.assertEqual(self.target.query("SELECT raw FROM cards")[0][1], 21.5)
+        parameters = {"write_syntax": "cards card=${payload.card}"}
+        with self.sink("cards", parameters, fields="SELECT *") as sink:
+            sink.publish({"card": "6222020200112233445"})
+            rows = eventually(lambda: self.target.query("SELECT card FROM cards"), sink.state)
+        self.assertEqual(rows[0][1], "6222020200112233445")
 
     def test_a_probe_finds_that_there_is_no_such_database(self) -> None:
         self.assertIn("database not found", self.refusal_of(self.target.connector(database="no")))

@@ -1,11 +1,15 @@
-// librdkafka's mock cluster, with one broker. Prints its address, then answers
-// each line of its input with some lines and `ok`:
+// librdkafka's mock cluster, with one broker or as many as its argument says.
+// Prints their addresses, then answers each line of its input with some lines
+// and `ok`:
 //
 //   create TOPIC       with four partitions
 //   read TOPIC         what is new: partition, time, key, value, headers; in
 //   hex count TOPIC        of all messages, also those that it no longer keeps
 //   error TOPIC CODE   in metadata; 0: none
 //   refuse CODE COUNT  for the next requests to produce; COUNT 0: no longer
+//   lead TOPIC BROKER  that broker leads partition 0, and broker 1 the others
+//   down BROKER, up BROKER
+//   delay BROKER MS    for each of its answers
 #include <array>
 #include <iostream>
 #include <librdkafka/rdkafka.h>
@@ -133,6 +137,13 @@ void refuse(rd_kafka_mock_cluster_t* cluster, int code, std::size_t count) {
                                           errors.data());
 }
 
+void set_leaders(rd_kafka_mock_cluster_t* cluster, const std::string& topic,
+                 int of_first) {
+  for (int partition = 0; partition < partitions; ++partition)
+    demand(rd_kafka_mock_partition_set_leader(cluster, topic.c_str(), partition,
+                                              partition == 0 ? of_first : 1));
+}
+
 void obey(rd_kafka_mock_cluster_t* cluster, const std::string& line) {
   static std::map<std::string, std::array<std::int64_t, partitions>> offsets;
   const auto* servers = rd_kafka_mock_cluster_bootstraps(cluster);
@@ -151,16 +162,25 @@ void obey(rd_kafka_mock_cluster_t* cluster, const std::string& line) {
                                   static_cast<rd_kafka_resp_err_t>(number));
   else if (command == "refuse")
     refuse(cluster, std::stoi(word), number);
+  else if (command == "lead")
+    set_leaders(cluster, word, number);
+  else if (command == "down")
+    demand(rd_kafka_mock_broker_set_down(cluster, std::stoi(word)));
+  else if (command == "up")
+    demand(rd_kafka_mock_broker_set_up(cluster, std::stoi(word)));
+  else if (command == "delay")
+    demand(rd_kafka_mock_broker_set_rtt(cluster, std::stoi(word), number));
   else
     throw std::runtime_error{"no such command: " + line};
 }
 
 } // namespace
 
-int main() {
+int main(int count, char** arguments) {
   std::ios::sync_with_stdio(false);
   auto* owner = make_client(RD_KAFKA_PRODUCER, "");
-  auto* cluster = rd_kafka_mock_cluster_new(owner, 1);
+  auto* cluster =
+    rd_kafka_mock_cluster_new(owner, count > 1 ? std::stoi(arguments[1]) : 1);
   answer_at_once();
   std::cout << rd_kafka_mock_cluster_bootstraps(cluster) << std::endl;
   for (std::string line; std::getline(std::cin, line);) {

@@ -1,10 +1,15 @@
 """Sinks into librdkafka's mock cluster."""
 
+import contextlib
+import ctypes
+import json
+import os
 import unittest
 
 from tests.rules.sinks import suite
-from tests.rules.sinks.publisher import TOPICS
+from tests.rules.sinks.publisher import TOPICS, Publisher
 from tests.support.targets.kafka import UNKNOWN_TOPIC, Kafka
+from tests.support.targets.kafka_mock import KafkaMock
 from tests.support.waiting import eventually
 
 
@@ -37,6 +42,40 @@ class Tests(suite.Suite):
             eventually(lambda: sink.metrics()["success"], sink.state)
         # The try during which the fault ended may have been given up too.
         self.assertIn(len(self.target.arrived(sink.place)), (1, 2))
+
+    def own_cluster(self, brokers: int, topic: str) -> KafkaMock:
+        mock = KafkaMock(os.environ["TROUPE_KAFKA_MOCK"], brokers)
+        self.enterContext(contextlib.closing(mock)).ask("create", topic)
+        return mock
+
+    def test_healthy_partitions_get_no_repeats_while_a_broker_is_down(self) -> None:
+        mock = self.own_cluster(2, "half_down")
+        mock.ask("lead", "half_down", 2)
+        mock.ask("down", 2)
+        parameters = {"topic": "half_down", "message": {"value": "${payload}"}}
+        with self.sink("half_down", parameters,
+                       {"bootstrap_hosts": mock.address, "request_timeout": "2s"}) as sink:
+            with Publisher(self.operator.broker.port, sink.place) as publisher:
+                publisher.go_on()
+            sink.wait_for("retried")
+            mock.ask("up", 2)
+            eventually(lambda: sink.metrics()["success"] == len(publisher.texts), sink.state)
+        self.assertEqual(sorted(json.loads(x.value)["n"] for x in mock.messages("half_down")),
+                         list(range(len(publisher.texts))))
+
+    def test_messages_are_sent_when_metadata_takes_over_a_second(self) -> None:
+        mock = self.own_cluster(1, "far")
+        mock.ask("delay", 1, 1100)
+        with self.sink("far", {"topic": "far"}, {"bootstrap_hosts": mock.address}) as sink:
+            sink.publish({"n": 0})
+            eventually(lambda: sink.metrics()["success"], sink.state, 40)
+
+    def test_a_refused_scram_login_names_a_library_that_kafka_4_refuses(self) -> None:
+        connector = self.target.refused_connector()
+        connector["authentication"]["mechanism"] = "scram_sha_256"
+        is_old = ctypes.CDLL("librdkafka.so.1").rd_kafka_version() < 0x02060100
+        reason = self.refusal_of(connector)
+        self.assertEqual("Install librdkafka 2.6.1 or later" in reason, is_old, reason)
 
     def test_a_probe_says_that_it_is_the_password(self) -> None:
         self.assertIn("SASL authentication error", self.refusal_of(self.target.refused_connector()))

@@ -259,6 +259,13 @@ class Tests(suite.Suite):
             there.connect("there").publish_acked("round", b"of another")
             self.assertEqual(here.take(1), [("round", b"of another")])
 
+    def test_a_message_above_the_message_size_limit_is_a_dead_letter(self) -> None:
+        with (self.target.payloads_limited_to(500),
+              self.sink("limited", self.target.prepare("limited")) as sink):
+            sink.publish({"text": "x" * 500}, {"text": ""})
+            eventually(lambda: sink.metrics()["success"], sink.state, 20)
+            self.assertRegex(sink.dead_letters(1)[0]["reason"], "(?i)too.large")
+
     def test_a_source_notices_silence_and_comes_back(self) -> None:
         with self.source("quiet", {"topic": "quiet"}, keepalive="2s", request_timeout="1s"):
             with self.target.network.silent():

@@ -9,6 +9,7 @@ from tests.rules.sinks import database
 from tests.support.targets.daemon import Daemon, hand_over, run
 from tests.support.targets.database import Database
 from tests.support.targets.target import PASSWORD, Fault
+from tests.support.waiting import eventually
 
 PACKET_MAX = 1 << 18
 SET_UP = f"""
@@ -84,6 +85,36 @@ class Tests(database.Suite):
             reason = sink.wait_for_trouble("ALTER TABLE")
             self.target.sql(reason[reason.index("ALTER TABLE"):])
             self.expect_rows(sink, "SELECT n FROM aged", [["1"]])
+
+    def test_numbers_are_calculated_as_numbers(self) -> None:
+        self.target.sql("CREATE TABLE sums (ms DATETIME(3), us DATETIME(6), total DECIMAL(20, 2))")
+        statement = ("INSERT INTO sums VALUES (FROM_UNIXTIME(${ms} / 1000), "
+                     "FROM_UNIXTIME(${us} / 1000000), 12345678901234567.01 + ${amount})")
+        with self.sink("sums", {"sql": statement},
+                       fields="SELECT payload.ms AS ms, payload.us AS us, 0.1 AS amount") as sink:
+            sink.publish(*({"ms": 1700000000000 + i, "us": 1700000000123450 + i} for i in range(9)))
+            eventually(lambda: sink.metrics()["success"] == 9, sink.state)
+        self.assertEqual(
+            self.target.sql("SELECT MICROSECOND(ms), MICROSECOND(us), total FROM sums"),
+            [[str(1000 * i), str(123450 + i), "12345678901234567.11"] for i in range(9)])
+
+    def test_the_number_0_does_not_match_every_name(self) -> None:
+        self.target.sql("CREATE TABLE names (t TEXT); INSERT INTO names VALUES ('a'), ('0')")
+        with self.sink("names", {"sql": "DELETE FROM names WHERE t = ${n}"}) as sink:
+            sink.publish({"n": 0})
+            eventually(lambda: sink.metrics()["success"], sink.state)
+        self.assertEqual(self.target.sql("SELECT t FROM names"), [["a"]])
+
+    def test_a_lenient_sql_mode_does_not_change_values(self) -> None:
+        self.enterContext(self.target.between("SET GLOBAL sql_mode = 'EMPTY_STRING_IS_NULL'",
+                                              "SET GLOBAL sql_mode = DEFAULT"))
+        for place, verb in (("lenient", "INSERT"), ("ignoring", "INSERT IGNORE")):
+            self.target.sql(f"CREATE TABLE {place} (n SMALLINT, t TEXT)")
+            statement = f"{verb} INTO {place} VALUES (${{n}}, ${{text}})"
+            with self.sink(place, {"sql": statement}) as to:
+                to.publish({"n": 100000, "text": ""}, {"n": 7, "text": ""})
+                self.expect_one_row(to, f"SELECT t, n FROM {place}", ["", "7"])
+                self.assertIn("Out of range", to.dead_letters(1)[0]["reason"])
 
     def test_a_procedure_may_answer_with_rows(self) -> None:
         self.target.sql("DELIMITER //\nCREATE PROCEDURE note(a BIGINT, b TEXT) BEGIN SELECT a; "

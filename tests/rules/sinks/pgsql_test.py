@@ -1,13 +1,85 @@
 """Sinks into PostgreSQL."""
 
+import pathlib
+import shutil
+import signal
+import socket
+import threading
 import unittest
 
+from scripts.free_ports import free_port
 from tests.rules.sinks import database
-from tests.support.targets.postgres import Postgres
+from tests.support.targets.daemon import Daemon, run, scratch_folder
+from tests.support.targets.postgres import PROGRAMS, Postgres
+from tests.support.targets.threaded_server import ThreadedServer
+from tests.support.waiting import eventually
+
+
+def relay_as_version_11(client: socket.socket, port: int) -> None:
+    """Renames tcp_user_timeout, so that the server does not know that setting."""
+    def answer() -> None:
+        while data := server.recv(1 << 16):
+            client.sendall(data)
+
+    with socket.create_connection(("127.0.0.1", port)) as server:
+        answering = threading.Thread(target=answer, daemon=True)
+        answering.start()
+        while data := client.recv(1 << 16):
+            server.sendall(data.replace(b"tcp_user_timeout", b"tcp_user_unknown"))
+        server.shutdown(socket.SHUT_RDWR)
+        answering.join()
 
 
 class Tests(database.Suite):
     target_class = Postgres
+    target: Postgres
+
+    def test_the_primary_is_found_and_commits_lost_in_a_fail_over_raise_an_alarm(self) -> None:
+        folder, port = pathlib.Path(self.enterContext(scratch_folder())), free_port()
+
+        def on_standby(statement: str) -> str:
+            return run([PROGRAMS / "psql", "-XqAt", "-c", statement,
+                        f"postgresql://postgres@127.0.0.1:{port}/plant"], folder).strip()
+
+        parameters = self.target.prepare("fail_over")
+        with self.target.server.down():
+            shutil.copytree(self.target.folder / "data", folder / "data")
+        (folder / "data/standby.signal").touch()
+        self.enterContext(Daemon(
+            [PROGRAMS / "postgres", "-D", "data", "-h", "127.0.0.1", "-p", port, "-k", "",
+             "--fsync=off", "--dynamic_shared_memory_type=mmap"],
+            folder, lambda: on_standby("SELECT 1"), ended_by=signal.SIGQUIT))
+        connector = {**self.target.connector(), "server": f"127.0.0.1:{port}"}
+        self.assertIn("read-only", self.refusal_of(connector))
+        connector["server"] += f", {self.target.network.address}"
+        with self.sink("fail_over", parameters, connector) as sink:
+            sink.publish({"n": 1})
+            self.expect_rows(sink, "SELECT n FROM fail_over", [["1"]])
+            eventually(lambda: sink.metrics()["success"], sink.state)
+            with self.target.server.down():
+                on_standby("SELECT pg_promote()")
+                sink.publish({"n": 2})
+                eventually(lambda: on_standby("SELECT n FROM fail_over") == "2", sink.state)
+                alarm, = eventually(lambda: [x for x in self.operator.broker.ask("alarms")
+                                             if x["name"] == f"target_lost_data:{sink.id}"])
+        self.assertRegex(alarm["message"], r"received up to \d{4}-")
+
+    def test_a_server_without_tcp_user_timeout_takes_rows(self) -> None:
+        with ThreadedServer(lambda line: relay_as_version_11(line, self.target.port)) as old:
+            connector = {**self.target.connector(), "server": f"127.0.0.1:{old.port}"}
+            with self.sink("version_11", self.target.prepare("version_11"), connector) as sink:
+                sink.publish({"n": 1})
+                eventually(lambda: sink.metrics()["success"] or sink.trouble(), sink.state)
+                self.assertEqual(sink.trouble(), "")
+
+    def test_a_row_that_a_policy_forbids_is_a_dead_letter(self) -> None:
+        parameters = self.target.prepare("policed")
+        self.target.sql("CREATE POLICY small ON policed USING (n < 10);"
+                        "ALTER TABLE policed ENABLE ROW LEVEL SECURITY")
+        with self.sink("policed", parameters) as sink:
+            sink.publish({"n": 10}, {"n": 1})
+            eventually(lambda: sink.metrics()["success"], sink.state, 20)
+            self.assertIn("row-level security", sink.dead_letters(1)[0]["reason"])
 
     def test_a_plain_insert_goes_by_copy_unless_the_table_forbids_it(self) -> None:
         self.target.sql("CREATE TABLE ways (n INT, way TEXT DEFAULT current_query())")

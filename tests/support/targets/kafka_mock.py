@@ -24,11 +24,11 @@ class Message(NamedTuple):
 class KafkaMock:
     """Ends with its input, so also with the process that has started it."""
 
-    def __init__(self, program: str) -> None:
-        self.process = subprocess.Popen([program], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                        text=True)
+    def __init__(self, program: str, brokers: int = 1) -> None:
+        self.process = subprocess.Popen([program, str(brokers)], stdin=subprocess.PIPE,
+                                        stdout=subprocess.PIPE, text=True)
         self.address = self.next_line()
-        self.port = int(self.address.split(":")[1])
+        self.port = int(self.address.split(":")[-1])
         self.read: dict[str, list[Message]] = {}
 
     def next_line(self) -> str:
