@@ -41,6 +41,8 @@ constexpr figure rule_figures[] = {
   {subject::action, "failed", counter, "Of these, given up as dead letters"},
   {subject::action, "dropped", counter,
    "QoS 0 messages and events that found no room"},
+  {subject::action, "skipped", counter,
+   "Outputs that were not sent because they would loop or be duplicates"},
   {subject::action, "retried", counter,
    "Outputs that had to be sent again, each time"},
   {subject::action, "inflight", gauge, "Outputs that are being sent"},

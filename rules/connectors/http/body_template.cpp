@@ -5,10 +5,13 @@
 namespace troupe::rules::connectors {
 namespace {
 
-/// Exactly one value. A text that is JSON, as payloads are, goes as it is.
+/// Exactly one value. A text that is JSON, as payloads are, goes as it is, but
+/// digits beyond 64 bits stay a string: most receivers would round the number.
 void append_json_value(std::string& out, sql::value x, sql::arena& memory) {
-  if (x.is_text() && sql::is_utf8(x.as_text())
-      && sql::parse_json(x.as_text(), memory))
+  const auto parsed = x.is_text() && sql::is_utf8(x.as_text())
+                        ? sql::parse_json(x.as_text(), memory)
+                        : std::nullopt;
+  if (parsed && !parsed->is_big_integer())
     out += x.as_text();
   else
     sql::append_json(out, x.is_undefined() ? sql::value::null() : x);

@@ -3,6 +3,7 @@
 #include "protocol/safe_text.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 #include "rules/sinks/delivery/batch.hpp"
+#include "rules/sinks/delivery/built_in.hpp"
 #include "rules/sinks/engine.hpp"
 #include "rules/sinks/input/message_columns.hpp"
 #include "rules/sinks/node_port.hpp"
@@ -84,6 +85,9 @@ private:
 
   /// Publishes a source's letter, or returns a group's letter to the group.
   void hand_back(const dead_letter& letter) {
+    if (const auto wrong = wrong_with_topic(letter.message->topic());
+        letter.kind == dead_letter_kind::source && !wrong.empty())
+      return keep(letter, "its topic " + std::string{wrong});
     auto parts = letter.message->parts();
     parts.received_at = port_.now();
     parts.retain = false; // a newer retained message may exist by now

@@ -68,8 +68,7 @@ connectors::record make_record(const sink_plan& plan, const shard_port& port,
     throw std::invalid_argument{
       "it has come out of this rule already, and would go round for ever: "
       "publish to a topic that FROM does not match"};
-  if (action.publishes
-      && rules_passed(input.from()) >= longest_chain)
+  if (action.publishes && rules_passed(input.from()) >= longest_chain)
     throw std::invalid_argument{
       "it has come through 4 rules already, which is the most"};
   connectors::record made{at, input.subject(), {}, latest_ms, &input.message()};

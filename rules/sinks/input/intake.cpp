@@ -162,7 +162,7 @@ void intake::add(const connectors::arrival& what,
                 + protocol::printable(protocol::shortened(what.topic, 200)));
   const auto wrong = wrong_with_topic(what.local_topic);
   const auto message = protocol::message::make(
-    {.topic = what.local_topic.empty() ? what.topic : what.local_topic,
+    {.topic = what.local_topic,
      .payload = bytes_of(what.payload),
      .properties = {bytes_of(what.properties)},
      .qos = static_cast<protocol::qos>(what.qos),
@@ -170,12 +170,14 @@ void intake::add(const connectors::arrival& what,
      .message_expiry_interval = what.message_expiry_interval,
      .received_at = port_.now(),
      .origin = encode_origin(from)});
-  const bool is_for_rules_only = what.local_topic.empty() && what.defect.empty();
+  const bool is_for_rules_only =
+    what.local_topic.empty() && what.defect.empty();
   if (wrong.empty()) {
     to.push_back({message});
   } else if (!is_for_rules_only) {
-    const auto reason =
-      what.defect.empty() ? "its topic here " + std::string{wrong} : what.defect;
+    const auto reason = what.defect.empty()
+                          ? "its topic here " + std::string{wrong}
+                          : what.defect;
     ++plan_.counters->failed;
     port_.log(true, "source.failed",
               "source " + plan_.id + ": a message is not published: " + reason);

@@ -172,6 +172,8 @@ class InvalidPackets(BridgeCase):
         self.counted({"received": 4, "failed": 3}, "/sources/mqtt:b")
         letters = self.expect(200, "GET", "/dead_letters/source:mqtt:b")["data"]
         self.assertEqual(["Topic Name" in x["reason"] for x in letters], [True] * 3)
+        report = self.expect(200, "POST", "/dead_letters/source:mqtt:b/replay", {})
+        self.assertEqual((report["replayed"], report["failed"]), (0, 3))
 
     def test_a_source_that_cannot_go_on_raises_an_alarm_until_it_does(self) -> None:
         self.offer(0, b"t", b"")
