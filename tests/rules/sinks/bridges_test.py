@@ -35,13 +35,14 @@ class BridgeCase(RulesCase):
             **NAMED, "connector": "b", "parameters": {"topic": topic, **parameters}})
 
     def wait_for_source(self) -> None:
-        eventually(lambda: self.expect(200, "GET", "/sources/mqtt:b")["status"] == "connected")
+        path = "/sources/mqtt:b"
+        eventually(lambda: bool(self.expect(200, "GET", path)["status"] == "connected"))
 
     def wait_until_handled(self, count: int) -> Json:
         """By the action. A loop goes beyond `count`, which the caller sees in the result."""
         def metrics() -> Json:
             return dict(self.expect(200, "GET", "/actions/mqtt:b/metrics")["metrics"])
-        eventually(lambda: (x := metrics())["success"] + x.get("skipped", 0) >= count, metrics)
+        eventually(lambda: int((x := metrics())["success"] + x.get("skipped", 0)) >= count, metrics)
         return metrics()
 
 
