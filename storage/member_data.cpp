@@ -22,6 +22,14 @@ std::string text_of(const member_identity& x) {
 
 data_owner owner_of(const std::filesystem::path& directory,
                     std::uint32_t shards, const member_identity& own) {
+  // A node that the others refused for its shards.count has no data yet, and
+  // may start again with another number.
+  if (data_format::exists(directory) && !has_data(directory))
+    if (auto unused = data_format::read(directory);
+        !unused.member && unused.shards != shards) {
+      unused.shards = shards;
+      unused.write(directory);
+    }
   require_format(directory, shards);
   const auto format = data_format::read(directory);
   if (!format.member)

@@ -25,7 +25,7 @@ class Settings(unittest.TestCase):
 
     def expect_refusal(self, setting: str, usual: str, other: str) -> None:
         """Starts node c with the other value. Both sides have to log both values."""
-        self.c.start(f"{setting}={other}")
+        self.c.start(setting + "=" + other.strip('"'))
         parts = (f"{setting} is ", f'{usual} on node 1 "a"', f'{other} on node 3 "c"')
         for node in (self.a, self.c):
             wait_until(lambda: self.c.is_ready() or any(
@@ -39,7 +39,7 @@ class Settings(unittest.TestCase):
         self.b.start()
         self.expect_refusal("shards.count", "16", "8")
         self.assertFalse(self.a.is_ready())
-        self.cluster.start(self.c)  # the refusal left nothing in its data directory
+        self.cluster.start(self.c)  # the refused shards.count does not bind its directory
 
     def test_a_node_with_other_settings_cannot_join_or_restart(self) -> None:
         self.a.start("cluster.enable=false")
