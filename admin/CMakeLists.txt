@@ -5,7 +5,7 @@ troupe_library(admin DEPENDS troupe::server troupe::dashboard Boost::url)
 troupe_optimize(troupe_admin 2)
 # These batches are small, so that a change of the API is built quickly.
 troupe_batch(troupe_admin api/api_callers.cpp api/api_document.cpp
-  api/api_input.cpp api/api_path.cpp api/api_request.cpp api/api_subjects.cpp
+  api/api_conversion.cpp api/api_input.cpp api/api_path.cpp api/api_request.cpp api/api_subjects.cpp
   api/prometheus_page.cpp api/zip_archive.cpp http/dashboard_file.cpp
   http/dashboard_folder.cpp)
 troupe_batch(troupe_admin operations/api_keys.cpp operations/api_scopes.cpp
@@ -23,7 +23,8 @@ troupe_batch(troupe_admin api/all_nodes.cpp api/api_audit.cpp api/api_errors.cpp
   api/api_server.cpp api/api_services.cpp api/api_workers.cpp api/setting_changes.cpp
   api/trace_input.cpp)
 troupe_batch(troupe_admin api/device_asker.cpp api/group_consumers.cpp
-  api/http_publisher.cpp api/inside_client.cpp api/message_stream.cpp)
+  api/http_publisher.cpp api/inside_client.cpp
+  api/response_topic_locks.cpp api/message_stream.cpp)
 troupe_batch(troupe_admin api/static_files.cpp http/http_connection.cpp
   http/http_server.cpp http/http_socket.cpp)
 troupe_batch(troupe_admin admin_service.cpp http_service.cpp pages.cpp start_desk.cpp)
@@ -35,6 +36,8 @@ troupe_batch(troupe_admin api/calls/calls_keys.cpp api/calls/calls_listeners.cpp
   api/calls/calls_nodes.cpp api/calls/calls_people.cpp api/calls/calls_prometheus.cpp
   api/calls/calls_publish.cpp api/calls/calls_retained.cpp api/calls/calls_rules.cpp
   api/calls/calls_settings.cpp)
+troupe_batch(troupe_admin api/calls/calls_configs.cpp api/calls/calls_delayed.cpp
+  api/calls/calls_exporter.cpp api/client_cursor.cpp operations/configuration.cpp)
 troupe_batch(troupe_admin api/calls/calls_streams.cpp api/calls/calls_subscriptions.cpp
   api/calls/calls_trace.cpp api/rules/calls_connectors.cpp
   api/rules/calls_rule_engine.cpp api/rules/calls_schemas.cpp

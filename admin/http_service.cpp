@@ -99,10 +99,12 @@ void http_service::join() { services_->join(); }
 
 http_handler& http_service::handler_for(const http_request& x) {
   const auto path = x.target.substr(0, x.target.find('?'));
+  if (is_page(path))
+    return pages_;
   if (path.starts_with(api_base)
       && (path.size() == api_base.size() || path[api_base.size()] == '/'))
     return api_;
-  return is_page(path) ? static_cast<http_handler&>(pages_) : files_;
+  return files_;
 }
 
 std::variant<std::uint64_t, http_answer>

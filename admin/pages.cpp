@@ -74,6 +74,7 @@ struct route {
   page (*answer)(std::string_view query, const page_sources& from);
 };
 constexpr route routes[] = {{"/status", status_page},
+                            {"/api/v5/status", status_page},
                             {"/metrics", metrics_page}};
 
 } // namespace

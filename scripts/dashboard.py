@@ -59,7 +59,12 @@ def bundle(into: pathlib.Path) -> None:
              "--legal-comments=none", "--log-level=warning",
              "--chunk-names=part-[hash]", f"--outdir={made}"],
             cwd=SOURCES, check=True, stdin=subprocess.DEVNULL)
-        for page in ("index.html", "icon.svg"):
+        # The page of the API shares no code with the dashboard.
+        subprocess.run(
+            ["esbuild", "src/api-docs/api-docs.ts", "--bundle", "--minify", "--format=esm",
+             "--target=es2021", "--charset=utf8", "--log-level=warning", f"--outdir={made}"],
+            cwd=SOURCES, check=True, stdin=subprocess.DEVNULL)
+        for page in ("index.html", "icon.svg", "src/api-docs/api-docs.html"):
             shutil.copy(SOURCES / page, made)
         shutil.rmtree(into, ignore_errors=True)
         shutil.copytree(made, into)

@@ -13,6 +13,17 @@ namespace json = boost::json;
 
 namespace {
 
+constexpr std::string_view introduction =
+  "Programs authenticate with HTTP Basic and an API key. Dashboard users send "
+  "the bearer token from POST /login. GET /status needs neither, and returns "
+  "200 while the node accepts clients and 503 otherwise.\n\nA value of a "
+  "neighbouring type is converted: \"1\" to a number, \"true\" to a boolean, "
+  "and a number or a boolean to a string. A field that is null counts as "
+  "missing. An unknown field in a body is refused. An unknown query parameter "
+  "is ignored, except by a DELETE of a whole collection or one that takes "
+  "filters. Every list in a request has a limit, and a longer list is refused "
+  "with status 400. The request line and the headers together may have 8 KiB.";
+
 std::string_view type_of(api_type x) {
   switch (x) {
   case api_type::text:
@@ -32,16 +43,19 @@ std::string_view type_of(api_type x) {
   return "object";
 }
 
-json::object schema_of(const api_field& x);
+/// Only requests have limits on their lists.
+enum class direction : std::uint8_t { request, response };
 
-json::object schema_of_object(const api_field& x) {
+json::object schema_of(const api_field& x, direction way);
+
+json::object schema_of_object(const api_field& x, direction way) {
   json::object made{{"type", "object"}};
   json::object fields;
   json::array required;
   for (const auto& one : x.fields) {
     if (one.old)
       continue;
-    fields[one.name] = schema_of(one);
+    fields[one.name] = schema_of(one, way);
     if (one.required)
       required.emplace_back(one.name);
   }
@@ -51,15 +65,20 @@ json::object schema_of_object(const api_field& x) {
   return made;
 }
 
-json::object schema_of_one(const api_field& x) {
+json::object schema_of_one(const api_field& x, direction way) {
   constexpr api_field free;
   if (x.type == api_type::object)
-    return schema_of_object(x);
+    return schema_of_object(x, way);
   json::object made;
   if (x.type != api_type::any)
     made["type"] = type_of(x.type);
   if (x.type == api_type::map)
     made["additionalProperties"] = json::object{{"type", "string"}};
+  if (way == direction::request && x.type == api_type::any)
+    made["maxItems"] = x.items_max;
+  if (way == direction::request
+      && (x.type == api_type::any || x.type == api_type::map))
+    made["maxProperties"] = x.items_max;
   if (!x.choices.empty()) {
     json::array all;
     auto rest = x.choices;
@@ -78,10 +97,12 @@ json::object schema_of_one(const api_field& x) {
   return made;
 }
 
-json::object schema_of(const api_field& x) {
-  auto made = schema_of_one(x);
+json::object schema_of(const api_field& x, direction way) {
+  auto made = schema_of_one(x, way);
   if (x.list)
     made = json::object{{"type", "array"}, {"items", std::move(made)}};
+  if (x.list && way == direction::request)
+    made["maxItems"] = x.items_max;
   if (x.nullable)
     made["nullable"] = true;
   if (!x.help.empty())
@@ -95,7 +116,7 @@ json::object content_of(json::object&& schema) {
 
 json::object content_of_body(const api_field& x) {
   if (x.type != api_type::file)
-    return content_of(schema_of(x));
+    return content_of(schema_of(x, direction::request));
   const json::object file{{"type", "string"}, {"format", "binary"}};
   return {
     {"multipart/form-data",
@@ -105,13 +126,14 @@ json::object content_of_body(const api_field& x) {
 }
 
 json::object page_schema(const api_field& row) {
-  return {
-    {"type", "object"},
-    {"required", json::array{"data", "meta"}},
-    {"properties",
-     json::object{
-       {"data", json::object{{"type", "array"}, {"items", schema_of_one(row)}}},
-       {"meta", json::object{{"$ref", "#/components/schemas/meta"}}}}}};
+  return {{"type", "object"},
+          {"required", json::array{"data", "meta"}},
+          {"properties",
+           json::object{
+             {"data",
+              json::object{{"type", "array"},
+                           {"items", schema_of_one(row, direction::response)}}},
+             {"meta", json::object{{"$ref", "#/components/schemas/meta"}}}}}};
 }
 
 json::object responses_of(const api_call& x) {
@@ -120,7 +142,8 @@ json::object responses_of(const api_call& x) {
     json::object its{{"description", one.help}};
     if (one.has_body)
       its["content"] =
-        content_of(one.paged ? page_schema(one.body) : schema_of(one.body));
+        content_of(one.paged ? page_schema(one.body)
+                             : schema_of(one.body, direction::response));
     else if (one.status >= 400)
       its["content"] = content_of({{"$ref", "#/components/schemas/error"}});
     made[std::to_string(one.status)] = std::move(its);
@@ -143,7 +166,9 @@ json::array parameters_of(const api_call& x) {
   for (const auto& one : x.parameters) {
     if (one.old)
       continue;
-    auto schema = schema_of(one);
+    auto schema =
+      schema_of(one.at_most(std::min(one.items_max, query_items_max)),
+                direction::request);
     schema.erase("description");
     made.push_back(json::object{{"name", one.name},
                                 {"in", "query"},
@@ -214,7 +239,7 @@ json::object components() {
   made["responses"] = json::object{
     {"refused",
      json::object{
-       {"description", "The request is wrong, or not permitted"},
+       {"description", "The request is invalid or not permitted."},
        {"content", content_of({{"$ref", "#/components/schemas/error"}})}}}};
   made["securitySchemes"] = json::object{
     {"key", json::object{{"type", "http"}, {"scheme", "basic"}}},
@@ -242,7 +267,9 @@ json::object api_document(std::span<const api_subject> all,
   }
   json::object made;
   made["openapi"] = "3.0.3";
-  made["info"] = json::object{{"title", "Troupe"}, {"version", TROUPE_VERSION}};
+  made["info"] = json::object{{"title", "Troupe"},
+                              {"version", TROUPE_VERSION},
+                              {"description", introduction}};
   made["servers"] = json::array{json::object{{"url", base}}};
   made["security"] = json::array{json::object{{"key", json::array{}}},
                                  json::object{{"token", json::array{}}}};

@@ -1,5 +1,6 @@
 #include "admin/api/api_input.hpp"
 
+#include "admin/api/api_conversion.hpp"
 #include "server/text/text.hpp"
 
 #include <boost/json.hpp>
@@ -101,15 +102,53 @@ struct place {
   }
 };
 
+/// An error message does not repeat the value of such a field.
+bool holds_secret(const api_field& as) {
+  constexpr std::string_view words[] = {"password", "pwd", "secret", "token"};
+  return std::any_of(std::begin(words), std::end(words),
+                     [&](std::string_view word) {
+                       return as.name.find(word) != std::string_view::npos;
+                     });
+}
+
 std::string wrong(const json::value& x, const api_field& as, const place& at) {
   const auto text = at.text();
   return (text.empty() ? "the body" : text) + " has to be " + expected(as)
-         + ", not " + kind_of(x);
+         + (holds_secret(as) ? "" : ", not " + kind_of(x));
 }
 
 bool has_size(std::string_view x, const api_field& as) {
   const auto size = static_cast<std::int64_t>(x.size());
   return size >= as.least && size <= as.most;
+}
+
+std::string too_many(const std::string& name, std::size_t items,
+                     const api_field& as) {
+  return (name.empty() ? "the body" : name) + " has " + std::to_string(items)
+         + " items, and the limit is " + std::to_string(as.items_max)
+         + "; send fewer in one request";
+}
+
+/// Applies the limit of `as` to every array and object within `x`.
+std::string check_sizes(const json::value& x, const api_field& as,
+                        const place& at) {
+  if (const auto* items = x.if_array()) {
+    if (items->size() > as.items_max)
+      return too_many(at.text(), items->size(), as);
+    for (std::size_t i = 0; i < items->size(); ++i)
+      if (auto no = check_sizes((*items)[i], as, place{&at, {}, i});
+          !no.empty())
+        return no;
+  } else if (const auto* members = x.if_object()) {
+    if (members->size() > as.items_max)
+      return too_many(at.text(), members->size(), as);
+    for (const auto& one : *members)
+      if (auto no = check_sizes(
+            one.value(), as, place{&at, {one.key().data(), one.key().size()}});
+          !no.empty())
+        return no;
+  }
+  return {};
 }
 
 std::string check(const json::value& x, const api_field& as, const place& at);
@@ -173,8 +212,9 @@ std::string check_one(const json::value& x, const api_field& as,
       if (!one.value().is_string())
         return wrong(one.value(), text({}, {}),
                      place{&at, {one.key().data(), one.key().size()}});
-    return {};
+    [[fallthrough]];
   case api_type::any:
+    return check_sizes(x, as, at);
   case api_type::file:
     break;
   }
@@ -191,6 +231,8 @@ std::string check(const json::value& x, const api_field& as, const place& at) {
     return (at.in == nullptr ? "the body" : at.text())
            + " has to be an array, each of its values " + expected(as)
            + "; it is " + kind_of(x);
+  if (all->size() > as.items_max)
+    return too_many(at.text(), all->size(), as);
   for (std::size_t i = 0; i < all->size(); ++i)
     if (auto no = check_one((*all)[i], as, place{&at, {}, i}); !no.empty())
       return no;
@@ -231,6 +273,25 @@ std::string check_text(std::string_view x, const api_field& as) {
   return has_size(x, as)
            ? std::string{}
            : std::string{as.name} + " has to have" + in_range(as, " bytes");
+}
+
+/// A misspelt filter must not turn into a request to delete everything.
+bool refuses_unknown_parameters(const api_call& call) {
+  return call.method == api_method::del
+         && (call.path.find('{') == std::string_view::npos
+             || std::any_of(
+               call.parameters.begin(), call.parameters.end(),
+               [](const api_field& x) { return x.type != api_type::boolean; }));
+}
+
+/// Generated clients send these bodies to calls that take none.
+bool is_empty_body(std::string_view text) {
+  constexpr std::string_view blanks = " \t\r\n";
+  const auto first = text.find_first_not_of(blanks);
+  if (first == std::string_view::npos)
+    return true;
+  text = text.substr(first, text.find_last_not_of(blanks) + 1 - first);
+  return text == "{}" || text == "null";
 }
 
 } // namespace
@@ -274,6 +335,8 @@ std::string read_parameters(const api_router::found& of, std::string_view query,
                || (x.list && std::string{x.name} + "[]" == *name);
       });
     if (its == known.end()) {
+      if (!refuses_unknown_parameters(*of.call))
+        continue;
       std::string all;
       for (const auto& x : known)
         if (!x.old)
@@ -282,25 +345,34 @@ std::string read_parameters(const api_router::found& of, std::string_view query,
              + server::printable(server::shortened(*name, shown))
              + (all.empty() ? " here, and no other" : all);
     }
+    // Forms send `page=` for a field that was left empty.
+    if (text->empty() && of.call->method == api_method::get
+        && (its->type != api_type::text || !its->choices.empty()))
+      continue;
     if (!its->list && into.has(its->name))
       return std::string{its->name} + " may come once only";
     if (auto no = check_text(*text, *its); !no.empty())
       return no;
     into.parameters.emplace_back(its->name, std::move(*text));
   }
-  for (const auto& x : of.call->parameters)
-    if (x.required && !into.has(x.name))
+  for (const auto& x : of.call->parameters) {
+    const auto items = static_cast<std::size_t>(
+      std::count_if(into.parameters.begin(), into.parameters.end(),
+                    [&](const auto& given) { return given.first == x.name; }));
+    if (x.required && items == 0)
       return "the parameter " + std::string{x.name} + " is missing: it is "
              + expected(x);
+    if (items > std::min(x.items_max, query_items_max))
+      return too_many(std::string{x.name}, items,
+                      x.at_most(std::min(x.items_max, query_items_max)));
+  }
   return {};
 }
 
 std::string read_body(const api_call& of, std::string_view text,
                       api_request& into) {
   if (of.body == nullptr)
-    return text.empty() || text.find_first_not_of(" \t\r\n") == text.npos
-             ? std::string{}
-             : "this call takes no body";
+    return is_empty_body(text) ? std::string{} : "this call takes no body";
   if (of.body->type == api_type::file) {
     into.body = json::string(file_in(text));
     return into.body.as_string().empty() ? "the body has to be a file"
@@ -330,6 +402,7 @@ std::string read_body(const api_call& of, std::string_view text,
            + std::to_string(read);
   std::destroy_at(&into.body); // an assignment would copy it out of there
   std::construct_at(&into.body, parser.release());
+  convert_to_declared(into.body, *of.body);
   return check(into.body, *of.body);
 }
 

@@ -10,12 +10,14 @@
 namespace troupe::admin {
 
 /// Fills `into.parameters` from the places of the path and the query.
+/// Unknown parameters are ignored, except by a DELETE of a whole collection
+/// or one that takes filters.
 /// @param query  without `?`
 /// @returns what is wrong and what was expected, or nothing.
 std::string read_parameters(const api_router::found& of, std::string_view query,
                             api_request& into);
 
-/// Fills `into.body`.
+/// Fills `into.body`, with the conversions of `convert_to_declared`.
 /// @returns as above
 std::string read_body(const api_call& of, std::string_view text,
                       api_request& into);

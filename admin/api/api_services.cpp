@@ -1,6 +1,8 @@
 #include "admin/api/api_services.hpp"
 
 #include "admin/operations/node_services.hpp"
+#include "rules/sinks/rule_service.hpp"
+#include "server/broker.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
@@ -28,14 +30,21 @@ api_services::api_services(boost::asio::io_context& context,
   : io(context),
     runner(operations),
     client_list_limit(token_rate_of(settings.http.client_list_rate_limit)),
+    consumer_max_deliveries(settings.http.consumer_max_deliveries),
     channel(std::make_shared<net::descriptor_channel>()),
     traces(context, operations) {}
 
 void api_services::start(const actors::mqtt_options& mqtt) {
   publisher.emplace(io, runner.node(), mqtt);
   door.emplace(runner.node(), channel);
-  devices.emplace(io, *door, *publisher);
-  consumers.emplace(io, *door);
+  devices.emplace(io, runner.node(), *door, *publisher);
+  consumers.emplace(io, *door, consumer_max_deliveries,
+                    [this](std::span<const rules::sinks::dead_letter> letters) {
+                      auto& engine = *runner.on_control(
+                        [](server::broker& broker) { return &broker.rules(); });
+                      return engine.dead_letters().add(letters,
+                                                       engine.stopping());
+                    });
   traces.start();
   runner.services().settle = [this](const ops::settle_leases& request) {
     std::packaged_task<std::vector<std::string>()> task{
@@ -52,6 +61,8 @@ void api_services::apply_reload(const actors::mqtt_options& mqtt) {
 
 void api_services::join() {
   workers.join();
+  if (consumers)
+    consumers->stop_writing();
   traces.join();
 }
 

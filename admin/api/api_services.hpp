@@ -41,6 +41,7 @@ struct api_services {
   boost::asio::io_context& io;
   operation_runner& runner;
   caller_rate_limit client_list_limit;
+  std::uint32_t consumer_max_deliveries;
   /// It has to be created before there are reactors.
   std::shared_ptr<net::descriptor_channel> channel;
   // These exist from `start` on:

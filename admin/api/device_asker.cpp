@@ -7,6 +7,7 @@
 
 #include <boost/asio/post.hpp>
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::admin {
@@ -24,13 +25,17 @@ struct device_asker::waiting : http_exchange {
   http_reply to;
   boost::asio::steady_timer timer;
   std::string topic; ///< of the answer
-  bool own = false;  ///< `topic` was subscribed to for this question
-  bool ended = false;
+  /// Of a fixed response topic; null for a secret one.
+  response_topic_locks::ticket_ptr lock;
+  /// When even a late answer is no longer expected.
+  response_topic_locks::clock::time_point expires;
+  enum class stage : std::uint8_t { unsent, sent, overdue, ended };
+  stage at = stage::unsent;
   /// Whoever answered `/publish` for the question.
   std::function<void(http_answer&&)> published;
 
   void answer(http_answer&& with) override {
-    if (!ended)
+    if (at != stage::ended)
       published(std::move(with));
   }
   void begin(http_answer&&) override {}
@@ -76,40 +81,47 @@ http_answer failure(unsigned status, std::string_view code,
 
 } // namespace
 
-device_asker::device_asker(boost::asio::io_context& io, actors::inside_door& by,
-                           http_publisher& publisher)
+device_asker::device_asker(boost::asio::io_context& io, actors::node& node,
+                           actors::inside_door& by, http_publisher& publisher)
   : io_(io),
     door_(by),
     publisher_(publisher),
-    secrets_(std::string{actors::reply_topics} + secret() + '/') {}
+    secrets_(std::string{actors::reply_topics} + secret() + '/'),
+    locks_(io, node) {}
 
 device_asker::~device_asker() = default;
 
 void device_asker::ask(question&& what, const http_reply& to) {
-  if (open_.size() >= open_max) {
+  if (open_ >= open_max) {
     to(failure(503, "TOO_MANY_QUESTIONS",
                "too many questions wait for their answers: try again later"));
     return;
   }
+  ++open_;
   const auto x =
     std::make_shared<waiting>(io_, std::move(what), http_reply{to});
-  x->own = !x->what.answer_topic.empty();
-  x->topic = x->own ? x->what.answer_topic : secrets_ + secret();
   x->timer.expires_after(x->what.patience);
+  x->expires = x->timer.expiry() + x->what.late_answer_window;
   x->timer.async_wait([this, x](const boost::system::error_code& stopped) {
-    if (!stopped && !x->ended)
-      end(x, failure(504, "TIMEOUT", "the device did not answer in time"));
+    if (!stopped)
+      time_out(x);
   });
-  open_.emplace(x->topic, x);
-  if (client_ == nullptr) {
-    inside_client::owner& me = *this; // a base that is nobody else's
-    client_ = std::make_unique<inside_client>(
-      io_, door_, me, "$http/ask/" + secrets_.substr(7, 8), 65'535);
+  if (x->what.answer_topic.empty()) {
+    x->topic = secrets_ + secret();
+    return begin(x);
   }
-  if (ready_)
-    begin(x);
-  else
-    before_ready_.push_back(x);
+  x->topic = x->what.answer_topic;
+  x->lock = locks_.acquire(
+    x->topic, x->expires,
+    [this, weak = std::weak_ptr{x}](const base::result<void>& locked) {
+      const auto asked = weak.lock();
+      if (asked == nullptr)
+        return;
+      if (locked)
+        begin(asked);
+      else
+        end(asked, failure(503, "SERVICE_UNAVAILABLE", locked.error().message));
+    });
 }
 
 void device_asker::on_connected() {
@@ -127,7 +139,7 @@ void device_asker::on_subscribed(std::uint16_t packet_identifier,
     return;
   }
   const auto found = subscribed_for_.extract(packet_identifier);
-  if (found.empty() || found.mapped()->ended)
+  if (found.empty() || found.mapped()->at == waiting::stage::ended)
     return;
   if (static_cast<unsigned>(what) >= 0x80)
     end(found.mapped(), failure(400, "BAD_REQUEST",
@@ -138,9 +150,19 @@ void device_asker::on_subscribed(std::uint16_t packet_identifier,
 }
 
 void device_asker::begin(const waiting_ptr& x) {
-  if (x->ended)
+  if (x->at == waiting::stage::ended)
     return;
-  if (x->own)
+  if (!x->to.waits()) // The caller has left while the question waited.
+    return forget(x);
+  current_.insert_or_assign(x->topic, x);
+  if (client_ == nullptr) {
+    inside_client::owner& me = *this; // a base that is nobody else's
+    client_ = std::make_unique<inside_client>(
+      io_, door_, me, "$http/ask/" + secrets_.substr(7, 8), 65'535);
+  }
+  if (!ready_)
+    before_ready_.push_back(x);
+  else if (x->lock)
     subscribed_for_[client_->subscribe(x->topic,
                                        protocol::qos::at_least_once)] = x;
   else
@@ -149,21 +171,29 @@ void device_asker::begin(const waiting_ptr& x) {
 
 void device_asker::publish(const waiting_ptr& x) {
   auto& message = x->what.message;
-  if (!x->own) {
-    auto& slot = message["properties"];
-    auto& properties =
-      slot.is_object() ? slot.get_object() : slot.emplace_object();
+  auto& slot = message["properties"];
+  auto& properties =
+    slot.is_object() ? slot.get_object() : slot.emplace_object();
+  if (x->lock) {
+    // A session must not deliver the question when the topic is another's.
+    const auto left = std::chrono::ceil<std::chrono::seconds>(
+      x->expires - response_topic_locks::clock::now());
+    properties.emplace("message_expiry_interval",
+                       std::max<std::int64_t>(1, left.count()));
+  } else {
     properties["response_topic"] = x->topic;
-    if (!properties.contains("correlation_data"))
-      properties["correlation_data"] = x->topic.substr(secrets_.size());
+    properties.emplace("correlation_data", x->topic.substr(secrets_.size()));
   }
+  x->at = waiting::stage::sent;
   x->published = [this, of = std::weak_ptr{x}](http_answer&& said) {
     const auto asked = of.lock();
     if (asked == nullptr || said.status == 200)
-      return; // somebody has it
+      return;               // somebody has it
+    if (said.status == 503) // It may still reach the device.
+      return give_up(asked, std::move(said));
     if (said.status == 202)
       said = failure(404, "NOT_SUBSCRIBED",
-                     "nobody has subscribed to the topic of the question");
+                     "no client has subscribed to the topic of the question");
     end(asked, std::move(said));
   };
   publisher_.publish(message, false, http_reply{x});
@@ -173,27 +203,62 @@ void device_asker::publish(const waiting_ptr& x) {
 void device_asker::on_message(inside_message&& what) {
   if (what.packet_identifier != 0)
     client_->acknowledge(what.packet_identifier, true);
-  const auto found = open_.lower_bound(what.topic); // the oldest
-  if (found == open_.end() || found->first != what.topic)
-    return; // late
+  const auto found = current_.find(what.topic);
+  if (found == current_.end() || found->second->at == waiting::stage::unsent)
+    return;
   const auto x = found->second;
   auto body = to_json(what);
   end(x, to_http(json::value(std::move(body))));
 }
 
+void device_asker::time_out(const waiting_ptr& x) {
+  if (x->at != waiting::stage::unsent)
+    give_up(x, failure(504, "TIMEOUT", "the device did not answer in time"));
+  else if (x->lock && locks_.is_contended(x->lock))
+    end(x,
+        failure(409, "RESPONSE_TOPIC_BUSY",
+                "the question was not sent, because an earlier question with "
+                "the same response topic is still unanswered; try again "
+                "later, or use another response_topic"));
+  else
+    end(x, failure(504, "TIMEOUT", "the question could not be sent in time"));
+}
+
+void device_asker::give_up(const waiting_ptr& x, http_answer&& with) {
+  if (x->at != waiting::stage::sent)
+    return;
+  if (!x->lock)
+    return end(x, std::move(with));
+  x->at = waiting::stage::overdue;
+  x->what.message.clear();
+  x->timer.expires_at(x->expires);
+  x->timer.async_wait([this, x](const boost::system::error_code& stopped) {
+    if (!stopped)
+      forget(x);
+  });
+  std::exchange(x->to, {})(std::move(with));
+}
+
 void device_asker::end(const waiting_ptr& x, http_answer&& with) {
-  x->ended = true;
+  const auto to = x->to;
+  forget(x);
+  to(std::move(with));
+}
+
+void device_asker::forget(const waiting_ptr& x) {
+  if (std::exchange(x->at, waiting::stage::ended) == waiting::stage::ended)
+    return;
+  --open_;
+  x->to = {};
   x->timer.cancel();
-  const auto [first, last] = open_.equal_range(x->topic);
-  for (auto at = first; at != last; ++at)
-    if (at->second == x) {
-      open_.erase(at);
-      break;
-    }
-  if (x->own && client_ != nullptr && ready_
-      && open_.find(x->topic) == open_.end())
-    client_->unsubscribe(x->topic);
-  x->to(std::move(with));
+  if (const auto found = current_.find(x->topic);
+      found != current_.end() && found->second == x) {
+    current_.erase(found);
+    if (x->lock && ready_)
+      client_->unsubscribe(x->topic);
+  }
+  if (x->lock)
+    locks_.release(x->lock);
 }
 
 void device_asker::on_ended(std::string_view why) {
@@ -202,8 +267,12 @@ void device_asker::on_ended(std::string_view why) {
   subscribed_for_.clear();
   before_ready_.clear();
   const auto gone = std::move(client_);
-  while (!open_.empty())
-    end(open_.begin()->second, failure(503, "SERVICE_UNAVAILABLE", why));
+  // Questions that were sent keep their topics, since answers may still come.
+  for (const auto& [topic, x] : std::exchange(current_, {}))
+    if (x->at == waiting::stage::unsent)
+      end(x, failure(503, "SERVICE_UNAVAILABLE", why));
+    else
+      give_up(x, failure(503, "SERVICE_UNAVAILABLE", why));
 }
 
 } // namespace troupe::admin

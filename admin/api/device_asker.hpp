@@ -3,6 +3,7 @@
 
 #include "admin/api/http_publisher.hpp"
 #include "admin/api/inside_client.hpp"
+#include "admin/api/response_topic_locks.hpp"
 #include "admin/http/http_message.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -20,12 +21,15 @@
 
 namespace troupe::admin {
 
-/// Publishes a question with a topic for its answer, and waits for that.
+/// Publishes a question to a device, and waits for the answer.
 ///
-/// A client of MQTT 5 answers to the Response Topic, which is a secret of the
-/// two, and whatever the rules are (`actors::reply_topics`). An older one
-/// cannot be told where: it answers to the question's topic with `/response`
-/// behind it. On the thread that runs `io`.
+/// An MQTT 5 client answers to a secret Response Topic
+/// (`actors::reply_topics`), so the topic identifies the question. An MQTT 3
+/// client answers to a fixed topic, and nothing in its answer names the
+/// question. Questions with a fixed response topic are therefore sent one at a
+/// time in the whole cluster. One that has timed out keeps the topic until its
+/// late answer has been discarded or its `late_answer_window` has passed. On
+/// the thread that runs `io`.
 class device_asker : private inside_client::owner {
 public:
   static constexpr std::string_view older_answers = "/response";
@@ -36,11 +40,12 @@ public:
     boost::json::object message; ///< as of `/publish`
     std::string answer_topic{};  ///< empty: a secret one
     std::chrono::milliseconds patience{5'000};
+    std::chrono::milliseconds late_answer_window{30'000};
   };
 
   /// All are borrowed.
-  device_asker(boost::asio::io_context& io, actors::inside_door& by,
-               http_publisher& publisher);
+  device_asker(boost::asio::io_context& io, actors::node& node,
+               actors::inside_door& by, http_publisher& publisher);
   ~device_asker();
 
   void ask(question&& what, const http_reply& to);
@@ -56,22 +61,28 @@ private:
   void on_pause() override {}
   void on_ended(std::string_view why) override;
 
-  /// Its answer can come: the question is published.
+  /// The question's turn has come: subscribes if necessary, and publishes it.
   void begin(const waiting_ptr& x);
   void publish(const waiting_ptr& x);
+  void time_out(const waiting_ptr& x);
+  /// Answers the caller, and discards the device's answer if it still comes.
+  void give_up(const waiting_ptr& x, http_answer&& with);
+  /// No answer to the question is expected any more.
   void end(const waiting_ptr& x, http_answer&& with);
+  void forget(const waiting_ptr& x);
 
   boost::asio::io_context& io_;
   actors::inside_door& door_;
   http_publisher& publisher_;
   const std::string secrets_; ///< what the topics of answers begin with
-  std::uint64_t last_ = 0;
+  response_topic_locks locks_;
+  std::size_t open_ = 0; ///< questions that are not forgotten yet
   std::unique_ptr<inside_client> client_;
   std::optional<std::uint16_t> subscribing_; ///< to `secrets_`
   bool ready_ = false;
   std::deque<waiting_ptr> before_ready_;
-  /// Several may have one answer topic: the oldest gets the next answer.
-  std::multimap<std::string, waiting_ptr, std::less<>> open_;
+  /// The questions whose turn it is, by response topic.
+  std::map<std::string, waiting_ptr, std::less<>> current_;
   std::map<std::uint16_t, waiting_ptr> subscribed_for_; ///< until the SUBACK
 };
 

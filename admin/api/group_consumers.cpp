@@ -4,6 +4,8 @@
 #include "admin/api/device_asker.hpp"
 #include "base/secrets.hpp"
 
+#include <boost/asio/post.hpp>
+
 #include <algorithm>
 #include <charconv>
 
@@ -17,6 +19,21 @@ constexpr std::chrono::milliseconds look_every{250};
 
 http_answer no_messages() {
   return to_http(json::value(json::object{{"data", json::array{}}}));
+}
+
+/// For a dead letter, which does not expire.
+protocol::message_ptr message_of(const inside_message& x) {
+  const auto bytes = [](const std::string& text) {
+    return protocol::bytes_view{
+      reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
+  };
+  protocol::message_options parts;
+  parts.topic = x.topic;
+  parts.payload = bytes(x.payload);
+  parts.properties = {bytes(x.encoded_properties)};
+  parts.qos = x.qos;
+  parts.received_at = group_consumers::clock::now();
+  return protocol::message::make(parts);
 }
 
 } // namespace
@@ -35,6 +52,7 @@ public:
                                               window);
   }
 
+  const group& of_group() const { return group_; }
   void fetch(const order& what, const http_reply& to) {
     used_ = clock::now();
     waiting_.push_back({what, to, used_ + what.patience});
@@ -104,13 +122,19 @@ private:
   }
   http_answer hand_out(const order& what) {
     const auto now = clock::now();
+    const auto limit = what.max_deliveries.value_or(of_.max_deliveries_);
     json::array rows;
     rows.reserve(std::min(what.most, ready_.size()));
     for (; !ready_.empty() && rows.size() < what.most; ready_.pop_front()) {
       const auto& x = ready_.front();
       auto row = to_json(x);
-      row["id"] = of_.lend({shared_from_this(), x.packet_identifier,
-                            now + what.lease, x.payload.size()});
+      const bool is_last =
+        limit != 0 && x.packet_identifier != 0 && x.delivery_count >= limit;
+      row["id"] =
+        of_.lend({shared_from_this(), x.packet_identifier, now + what.lease,
+                  x.payload.size(), x.delivery_count,
+                  is_last ? message_of(x) : protocol::message_ptr{}});
+      row["delivery_count"] = x.delivery_count;
       rows.push_back(std::move(row));
       ++lent_;
     }
@@ -129,13 +153,23 @@ private:
 };
 
 group_consumers::group_consumers(boost::asio::io_context& io,
-                                 actors::inside_door& by)
+                                 actors::inside_door& by,
+                                 std::uint32_t max_deliveries,
+                                 dead_letter_writer write)
   : io_(io),
     door_(by),
     instance_(base::to_hex(base::random_bytes(4))),
-    timer_(io) {}
+    timer_(io),
+    max_deliveries_(max_deliveries),
+    write_(std::move(write)) {}
+
+void group_consumers::stop_writing() {
+  writer_.stop();
+  writer_.join();
+}
 
 group_consumers::~group_consumers() {
+  stop_writing();
   leases_.clear();
   members_.clear();
 }
@@ -175,9 +209,10 @@ group_consumers::end(const std::vector<std::string>& ids, ending how) {
       unknown.push_back(id);
       continue;
     }
-    at->second.of->end(at->second, how);
+    finish(std::move(at->second), how);
     leases_.erase(at);
   }
+  write_dead_letters();
   return unknown;
 }
 
@@ -194,14 +229,52 @@ group_consumers::extend(const std::vector<std::string>& ids,
   return unknown;
 }
 
+void group_consumers::finish(lease&& what, ending how) {
+  if (how == ending::returned && what.last_delivery)
+    exhausted_.push_back(std::move(what));
+  else
+    what.of->end(what, how);
+}
+
+void group_consumers::write_dead_letters() {
+  if (exhausted_.empty() || !writing_.empty())
+    return;
+  constexpr std::size_t batch_max = 100;
+  for (; !exhausted_.empty() && writing_.size() < batch_max;
+       exhausted_.pop_front())
+    writing_.push_back(std::move(exhausted_.front()));
+  std::vector<rules::sinks::dead_letter> letters;
+  letters.reserve(writing_.size());
+  for (const auto& x : writing_)
+    letters.push_back({.kind = rules::sinks::dead_letter_kind::group,
+                       .name = x.of->of_group().name,
+                       .reason = "no consumer acknowledged the message in "
+                                 + std::to_string(x.delivery_count)
+                                 + " deliveries",
+                       .message = x.last_delivery,
+                       .filter = x.of->of_group().filter});
+  boost::asio::post(writer_, [this, letters = std::move(letters)] {
+    // After a failure the group keeps the messages, and the next delivery that
+    // fails tries again.
+    const auto how = write_(letters) ? ending::done : ending::returned;
+    boost::asio::post(io_, [this, how] {
+      for (const auto& x : std::exchange(writing_, {}))
+        x.of->end(x, how);
+      write_dead_letters();
+    });
+  });
+}
+
 void group_consumers::look_around() {
   const auto now = clock::now();
-  std::erase_if(leases_, [&](auto& x) {
-    if (now < x.second.until)
-      return false;
-    x.second.of->end(x.second, ending::returned);
-    return true;
-  });
+  for (auto at = leases_.begin(); at != leases_.end();)
+    if (now < at->second.until) {
+      ++at;
+    } else {
+      finish(std::move(at->second), ending::returned);
+      at = leases_.erase(at);
+    }
+  write_dead_letters();
   std::erase_if(members_, [&](auto& x) { return !x.second->look_around(now); });
   if (members_.empty())
     return;

@@ -3,15 +3,21 @@
 
 #include "admin/api/inside_client.hpp"
 #include "admin/http/http_message.hpp"
+#include "base/result.hpp"
+#include "rules/sinks/dead_letters/dead_letter.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <boost/asio/thread_pool.hpp>
 
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -23,8 +29,11 @@ namespace troupe::admin {
 /// Takes part in shared groups as one more member of each, and leases the
 /// messages that it gets to those who fetch them. Whoever does not say in time
 /// that it is done with a message has lost it to another member; the group
-/// keeps it until then, whatever ends: the program, this node or both. On the
-/// thread that runs `io`.
+/// keeps it until then, whatever ends: the program, this node or both.
+///
+/// The group's shard counts how often a message was returned or timed out. When
+/// its last permitted delivery fails, the message is stored as a dead letter,
+/// and only then acknowledged. On the thread that runs `io`.
 class group_consumers {
 public:
   using clock = std::chrono::steady_clock;
@@ -45,17 +54,28 @@ public:
   };
   struct order {
     std::size_t most = 100;
-    std::chrono::milliseconds patience{0};   ///< for the first message
-    std::chrono::milliseconds lease{30'000}; ///< for each of them
+    std::chrono::milliseconds patience{0};         ///< for the first message
+    std::chrono::milliseconds lease{30'000};       ///< for each of them
+    std::optional<std::uint32_t> max_deliveries{}; ///< overrides the default
   };
   enum class ending : std::uint8_t {
     done,     ///< nobody gets it again
     returned, ///< another member gets it
   };
 
-  /// Both are borrowed.
-  group_consumers(boost::asio::io_context& io, actors::inside_door& by);
+  /// Blocks until the dead letters are durable, or fails.
+  using dead_letter_writer = std::function<base::result<void>(
+    std::span<const rules::sinks::dead_letter>)>;
+
+  /// `io` and `by` are borrowed.
+  /// @param max_deliveries  of one message; 0: no limit
+  group_consumers(boost::asio::io_context& io, actors::inside_door& by,
+                  std::uint32_t max_deliveries, dead_letter_writer write);
   ~group_consumers();
+
+  /// Waits for the dead letters that are being stored, and stores no more. For
+  /// another thread, while the node still runs.
+  void stop_writing();
 
   /// Whether somebody has just fetched from it here: it need not be made.
   bool knows(const group& x) const { return members_.contains(x); }
@@ -75,11 +95,17 @@ private:
     std::uint16_t packet_identifier = 0; ///< 0: QoS 0, so it is done with
     clock::time_point until{};
     std::size_t bytes = 0;
+    std::uint32_t delivery_count = 1;
+    /// Set if this is the last permitted delivery.
+    protocol::message_ptr last_delivery{};
   };
   using leases = std::unordered_map<std::uint64_t, lease>;
 
   std::string lend(lease&& what);
   leases::iterator find(std::string_view id);
+  void finish(lease&& what, ending how);
+  /// Stores one batch of `exhausted_`, unless one is being stored.
+  void write_dead_letters();
   /// Ends what has lasted too long.
   void look_around();
 
@@ -90,6 +116,11 @@ private:
   leases leases_;
   std::map<group, std::shared_ptr<member>> members_;
   boost::asio::steady_timer timer_;
+  const std::uint32_t max_deliveries_;
+  dead_letter_writer write_;
+  std::deque<lease> exhausted_; ///< wait to be stored as dead letters
+  std::vector<lease> writing_;  ///< are being stored
+  boost::asio::thread_pool writer_{1};
 };
 
 } // namespace troupe::admin

@@ -243,8 +243,13 @@ void inside_client::take_publish(const protocol::frame& in) {
   made.retain = x.retain;
   made.packet_identifier = x.packet_identifier;
   for (const auto run : x.properties)
-    if (!run.empty())
+    if (!run.empty()) {
       take_properties(run, made);
+      made.encoded_properties += text_of(run);
+    }
+  // See `reactor::deliver_to_member`.
+  if (!x.subscription_identifiers.empty())
+    made.delivery_count += x.subscription_identifiers.front();
   owner_.on_message(std::move(made));
 }
 

@@ -33,6 +33,9 @@ struct inside_message {
   std::string response_topic{};
   std::string correlation_data{};
   std::vector<std::pair<std::string, std::string>> user_properties{};
+  std::string encoded_properties{}; ///< all of the above, as on the wire
+  /// Of a shared group's message: 1, plus how often it was returned before.
+  std::uint32_t delivery_count = 1;
 };
 
 /// Connects through an `inside_door`, so it has no log-in and no limits. It

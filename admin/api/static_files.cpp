@@ -50,6 +50,19 @@ http_answer no_such_page() {
   return made;
 }
 
+/// Redirects EMQX's addresses of the API page to `api-docs.html`. The target is
+/// relative, so that it also works below the prefix of a reverse proxy.
+std::optional<http_answer> redirect_to_api_page(std::string_view path) {
+  if (path != "/api-docs" && path != "/api-docs/"
+      && path != "/api-docs/index.html")
+    return std::nullopt;
+  http_answer made;
+  made.status = 302;
+  made.headers.emplace_back(
+    "Location", path == "/api-docs" ? "api-docs.html" : "../api-docs.html");
+  return made;
+}
+
 /// What a browser may do with a file of the dashboard.
 std::vector<std::pair<std::string_view, std::string>> permissions() {
   return {{"Cache-Control", "no-cache"}, // but ask whether it changed
@@ -91,6 +104,8 @@ void static_files::answer(const http_request& request, const http_reply& to) {
   const bool reads = request.method == "GET" || request.method == "HEAD";
   if (!path || !reads)
     return to(no_such_page());
+  if (auto redirect = redirect_to_api_page(*path))
+    return to(std::move(*redirect));
   if (folder_) {
     auto found = folder_->read(*path);
     if (!found)

@@ -11,14 +11,15 @@ namespace {
 
 constexpr api_scope scopes[] = {
   {"connections", "Clients, their subscriptions and messages, groups, bans",
-   " clients sessions_count subscriptions topics mqtt groups messages banned "
+   " clients clients_v2 sessions_count subscriptions topics mqtt groups "
+   "messages banned "
    "troubles "},
   {"publish", "Publishing, and asking devices", " publish "},
   {"data_integration", "Data rules, connectors, actions, sources and schemas",
    " rules rule_test rule_check rule_events connectors connectors_probe "
    "connector_types actions actions_probe actions_summary action_types sources "
    "sources_probe sources_summary source_types schema_registry "
-   "schema_registry_external dead_letters "},
+   "schema_registry_external dead_letters bridges "},
   {"access_control", "Users of MQTT and access rules",
    " authentication authorization "},
   {"monitoring", "Metrics, alarms, traces and the log",

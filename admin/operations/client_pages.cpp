@@ -47,7 +47,7 @@ std::int64_t count_away(actors::node& of) {
 
 json::object away_page(actors::node& of, const operations::client_query& which,
                        std::size_t skip, std::size_t most, bool counts,
-                       const client_row_taker& take) {
+                       const std::string& after, const client_row_taker& take) {
   operations ask(of);
   std::size_t found = 0;
   const bool to_the_end = counts && !which.takes_all();
@@ -68,11 +68,15 @@ json::object away_page(actors::node& of, const operations::client_query& which,
   if (which.takes_all() && most == 0 && skip == 0) {
     found = away;
   } else if (takes_away(which)) {
-    for (const auto& id : which.client_ids)
-      if (const auto x = ask.offline(id))
+    const auto& ids = which.client_ids;
+    const auto last =
+      after.empty() ? ids.end() : std::find(ids.begin(), ids.end(), after);
+    for (auto id = last == ids.end() ? ids.begin() : last + 1; id != ids.end();
+         ++id)
+      if (const auto x = ask.offline(*id))
         look_at(*x);
     if (which.client_ids.empty() && away > 0)
-      ask.for_each_offline(look_at);
+      ask.for_each_offline(look_at, after);
   }
   json::object made{{"passed", std::min(found, skip)},
                     {"more", found > skip + most}};
@@ -214,9 +218,9 @@ json::object query_clients::stream(actors::node& node,
                                    const client_row_taker& take) const {
   const auto filter = filter_of(*this);
   if (offline)
-    return away_page(node, filter, skip, limit, count, take);
+    return away_page(node, filter, skip, limit, count, after, take);
   operations ask(node);
-  const auto found = ask.clients(filter, skip, limit);
+  const auto found = ask.clients(filter, skip, limit, from);
   json::object row;
   for (const auto& client : found.rows) {
     write_row(client, node.options().name, row_writer{row});
@@ -229,6 +233,7 @@ json::object query_clients::stream(actors::node& node,
                       : found.passed + found.rows.size();
   page["passed"] = found.passed;
   page["more"] = found.more;
+  page["next"] = found.next;
   return page;
 }
 

@@ -17,8 +17,8 @@ boost::json::object client_row(const actors::operations::offline_session& x);
 using client_row_taker = std::function<void(const boost::json::object&)>;
 
 /// Returns a page of one node's clients as
-/// `{"data":[…],"passed":N,"more":false}`, where `passed` counts the rows that
-/// were skipped. An empty filter matches every client.
+/// `{"data":[…],"passed":N,"more":false,"next":N}`, where `passed` counts the
+/// rows that were skipped. An empty filter matches every client.
 struct query_clients {
   static constexpr operation_traits traits{.name = "clients query"};
   std::vector<std::string> client_ids{};
@@ -33,8 +33,10 @@ struct query_clients {
   std::optional<std::int64_t> connected_min_s{};
   std::size_t skip = 0;
   std::size_t limit = 100;
-  bool count = false;   ///< adds `count`, the number of all matches
-  bool offline = false; ///< lists sessions without a connection instead
+  bool count = false;     ///< adds `count`, the number of all matches
+  bool offline = false;   ///< lists sessions without a connection instead
+  std::uint64_t from = 0; ///< `next` of the previous reply, to go on from there
+  std::string after{};    ///< with `offline`: the client id to go on behind
   operation_result run(const operation_context& context) const;
   /// Passes each row to `take`, and returns the reply without `data`.
   boost::json::object stream(actors::node& node,
@@ -43,6 +45,7 @@ struct query_clients {
 BOOST_DESCRIBE_STRUCT(query_clients, (),
                       (client_ids, user_names, like_client_id, like_user_name,
                        address, listener, clean_start, version, connected_max_s,
-                       connected_min_s, skip, limit, count, offline))
+                       connected_min_s, skip, limit, count, offline, from,
+                       after))
 
 } // namespace troupe::admin::ops

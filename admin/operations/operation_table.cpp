@@ -4,6 +4,7 @@
 #include "admin/operations/client_pages.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/cluster_nodes.hpp"
+#include "admin/operations/configuration.hpp"
 #include "admin/operations/dead_letters.hpp"
 #include "admin/operations/groups.hpp"
 #include "admin/operations/keys.hpp"
@@ -78,6 +79,7 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::settle_leases>,
   entry_of<ops::reload_settings>,
   entry_of<ops::diff_settings>,
+  entry_of<ops::show_settings>,
   entry_of<ops::set_log_level>,
   entry_of<ops::reopen_log>,
   entry_of<ops::back_up>,

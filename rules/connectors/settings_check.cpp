@@ -56,8 +56,9 @@ struct value_check {
     case kind::integer:
       return integer(given);
     case kind::boolean:
-      demand(given.is_bool(), "be true or false");
-      return given;
+      demand(given.is_bool() || given == "true" || given == "false",
+             "be true or false");
+      return given == true || given == "true";
     case kind::duration:
       check_duration(given);
       return given;

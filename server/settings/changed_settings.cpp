@@ -62,8 +62,9 @@ config::raw to_raw(const json::value& x) {
     return x.get_int64();
   if (x.is_number())
     return x.to_number<double>();
-  if (x.is_string())
-    return std::string{x.get_string()};
+  if (x.is_string()) // EMQX also takes "100" and "true" for numbers and
+                     // booleans.
+    return config::untyped{std::string{x.get_string()}};
   if (!x.is_array())
     return config::unusable{"null"};
   config::text_list list;
@@ -103,6 +104,15 @@ void assign(config::settings& to, const std::string& section,
   }
 }
 
+json::value shown_value(const config::setting& declared,
+                        const config::settings& of,
+                        const std::string& instance) {
+  // TOML and JSON write these values alike.
+  const auto text = declared.toml(of, instance);
+  return declared.secret && text != declared.initial ? json::value("******")
+                                                     : json::parse(text);
+}
+
 } // namespace
 
 std::optional<json::object> values_of(const config::settings& of,
@@ -110,12 +120,19 @@ std::optional<json::object> values_of(const config::settings& of,
   if (!has_section(of, section))
     return std::nullopt;
   json::object all;
-  for (const auto& [key, x] : declarations_of(section)) {
-    // TOML and JSON write these values alike.
-    const auto text = x->toml(of, instance_of(section));
-    all[key] = x->secret && text != x->initial ? json::value("******")
-                                               : json::parse(text);
-  }
+  for (const auto& [key, x] : declarations_of(section))
+    all[key] = shown_value(*x, of, instance_of(section));
+  return all;
+}
+
+json::object all_values_of(const config::settings& of) {
+  json::object all;
+  for (const auto& x : config::schema())
+    for (const auto& instance : config::instances(of, x.section)) {
+      const auto section = config::with_instance(x.section, instance);
+      all[section.empty() ? x.name : section + '.' + x.name] =
+        shown_value(x, of, instance);
+    }
   return all;
 }
 
@@ -123,6 +140,8 @@ json::object with_dotted_keys(const json::object& nested) {
   constexpr std::size_t part_max = 64; // it is repeated for each key below
   json::object made;
   for (const auto& x : nested) {
+    if (x.value().is_null())
+      continue;
     if (!x.value().is_object()) {
       made[x.key()] = x.value();
       continue;

@@ -18,7 +18,11 @@ namespace troupe::server {
 std::optional<boost::json::object> values_of(const config::settings& of,
                                              const std::string& section);
 
-/// `{"a":{"b":1}}` as `{"a.b":1}`, and the reverse.
+/// All settings by their full keys, such as `mqtt.max_inflight`, with secrets
+/// hidden.
+boost::json::object all_values_of(const config::settings& of);
+
+/// `{"a":{"b":1}}` as `{"a.b":1}` without nulls, and the reverse.
 boost::json::object with_dotted_keys(const boost::json::object& nested);
 boost::json::object with_nested_keys(const boost::json::object& dotted);
 

@@ -9,6 +9,7 @@ import unittest
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.client import Client
+from tests.support.waiting import eventually
 
 
 class Consumers(unittest.TestCase):
@@ -142,6 +143,40 @@ class Consumers(unittest.TestCase):
                         "/groups/jobs/fetch",
                         {"topic": "jobs/#", "wait": 1})["data"]}
                 self.assertEqual(everything, left | done)
+
+    def test_a_message_that_keeps_failing_becomes_a_dead_letter(self) -> None:
+        def fetch(api: Api, count: int, **more: int) -> str:
+            (message,) = api.post("/groups/poison/fetch",
+                                  {"topic": "p/#", "wait": 30, **more})["data"]
+            self.assertEqual(("bad", count), (message["payload"], message["delivery_count"]))
+            return str(message["id"])
+
+        data = self.enterContext(tempfile.TemporaryDirectory())
+        limit = "http.consumer_max_deliveries=3"
+        with Broker(limit, data_dir=data, http=True) as broker, \
+                Api(broker, administrator(broker)) as api:
+            api.post("/groups/poison/fetch", {"topic": "p/#"})
+            api.post("/publish", {"topic": "p/1", "payload": "bad", "qos": 1,
+                                  "properties": {"content_type": "text/plain"}})
+            api.post("/groups/poison/return", {"ids": [fetch(api, 1)]})
+            fetch(api, 2, lease=1)
+            fetch(api, 3)
+            broker.end(signal.SIGKILL)
+        with Broker(limit, data_dir=data, http=True) as broker, \
+                Api(broker, administrator(broker, "later")) as api:
+            api.post("/groups/poison/return", {"ids": [fetch(api, 3, max_deliveries=0)]})
+            self.assertEqual([], api.get("/dead_letters")["data"])
+            api.post("/groups/poison/return", {"ids": [fetch(api, 4)]})
+            eventually(lambda: api.get("/dead_letters")["data"])
+            (letter,) = api.get("/dead_letters/group:poison")["data"]
+            self.assertEqual(("p/1", "bad"), (letter["topic"], letter["payload"]))
+            self.assertIn("4 deliveries", letter["reason"])
+            self.assertEqual([], api.post("/groups/poison/fetch",
+                                          {"topic": "p/#", "wait": 2})["data"])
+            api.post("/dead_letters/group:poison/replay", {})
+            (again,) = api.post("/groups/poison/fetch", {"topic": "p/#", "wait": 30})["data"]
+            self.assertEqual((1, {"content_type": "text/plain"}),
+                             (again["delivery_count"], again["properties"]))
 
     def test_bad_groups_are_refused(self):
         for group, topic in (("a%2Fb", "t"), ("a+", "t"), ("g", "a/#/b"),

@@ -3,8 +3,9 @@
 import tempfile
 import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
-from tests.support.answering_device import Device
+from tests.support.answering_device import Device, EchoDevice
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.client import Client
@@ -68,6 +69,47 @@ class Devices(unittest.TestCase):
         for x in devices:
             x.__exit__()
         self.assertEqual({x: x for x in names}, got)
+
+
+class WithoutCorrelation(unittest.TestCase):
+    """MQTT 3 devices, whose answers do not name their questions."""
+
+    def setUp(self) -> None:
+        self.broker = self.enterContext(Broker(http=True))
+        self.key = administrator(self.broker)
+        self.device = self.enterContext(EchoDevice(self.broker.port, "old", "cmd/old"))
+        self.callers = self.enterContext(ThreadPoolExecutor(8))
+
+    def ask(self, payload: str, status: int = 200, **more: object) -> dict[str, str]:
+        with Api(self.broker, self.key) as api:
+            return dict(api.post("/clients/old/request", {
+                "topic": "cmd/old", "payload": payload, "timeout": 30, **more}, status))
+
+    def test_a_late_answer_is_not_taken_for_the_next_question(self) -> None:
+        self.ask("first", 504, timeout=1)
+        second = self.callers.submit(self.ask, "second")
+        self.assertEqual("RESPONSE_TOPIC_BUSY", self.ask("never sent", 409, timeout=1)["code"])
+        self.assertEqual([b"first", b"second"], [self.device.answer(), self.device.answer()])
+        self.assertEqual("second", second.result()["payload"])
+
+    def test_concurrent_questions_get_their_own_answers(self) -> None:
+        asked = [self.callers.submit(self.ask, str(i)) for i in range(8)]
+        self.device.answer_latest_first(8)
+        self.assertEqual([str(i) for i in range(8)], [x.result()["payload"] for x in asked])
+
+    def test_an_ignored_question_frees_the_topic_after_its_window(self) -> None:
+        self.ask("ignored", 504, timeout=1, late_answer_window=1)
+        self.assertEqual([("cmd/old", b"ignored")], self.device.client.take(1))
+        second = self.callers.submit(self.ask, "second")
+        self.device.answer()
+        self.assertEqual("second", second.result()["payload"])
+
+    def test_a_question_that_reached_nobody_frees_the_topic_at_once(self) -> None:
+        self.ask("lost", 404, topic="elsewhere", response_topic="cmd/old/response",
+                 late_answer_window=3600)
+        second = self.callers.submit(self.ask, "second")
+        self.device.answer()
+        self.assertEqual("second", second.result()["payload"])
 
 
 class Rules(unittest.TestCase):

@@ -110,7 +110,7 @@ class Settings(unittest.TestCase):
         cases: list[tuple[dict[str, Any], str]] = [
             ({"max_conections": 1}, "did you mean max_connections?"),
             ({"max_connections": "many"}, "max_connections: expected an integer"),
-            ({"max_connections": None}, "found null"),
+            ({"max_connections": [1]}, "found an array"),
             ({"name": "a.b"}, "lower-case letters"),
             ({"type": "quic"}, "type has to be"),
             ({"type": "ssl"}, "certfile"),

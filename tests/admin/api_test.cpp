@@ -221,8 +221,12 @@ BOOST_AUTO_TEST_CASE(parameters_are_checked) {
   BOOST_TEST(ask("/things/a?all=yes")
              == "all has to be true or false, not yes");
   BOOST_TEST(ask("/things/a?page=1&page=2") == "page may come once only");
-  BOOST_TEST(ask("/things/a?lik=x")
-             == "there is no parameter lik; there are: page, limit, like, all");
+  BOOST_TEST(ask("/things/a?lik=x&page=&all=") == "");
+  std::string repeated = "/things/a?";
+  for (std::size_t i = 0; i < query_items_max; ++i)
+    repeated += "like=x&";
+  BOOST_TEST(ask(repeated) == "");
+  BOOST_TEST(ask(repeated + "like=x").starts_with("like has 1001 items"));
 }
 
 BOOST_AUTO_TEST_CASE(a_body_is_checked_against_its_declaration) {
@@ -234,7 +238,7 @@ BOOST_AUTO_TEST_CASE(a_body_is_checked_against_its_declaration) {
   BOOST_TEST(send("{\"name\":\"\xFF\"}").starts_with("the body is no JSON: "));
   BOOST_TEST(send("[]") == "the body has to be an object, not an array");
   BOOST_TEST(send("{}") == "name is missing: it is a text");
-  BOOST_TEST(send(R"({"name":7})") == "name has to be a text, not 7");
+  BOOST_TEST(send(R"({"name":[]})") == "name has to be a text, not an array");
   BOOST_TEST(send(R"({"name":{}})") == "name has to be a text, not an object");
   BOOST_TEST(send(R"({"name":""})")
              == "name has to have from 1 to 8 bytes, and has 0");
@@ -242,10 +246,10 @@ BOOST_AUTO_TEST_CASE(a_body_is_checked_against_its_declaration) {
              == "kind has to be one of a, b, not \"c\"");
   BOOST_TEST(send(R"({"name":"x","size":101})")
              == "size has to be a whole number from 1 to 100, not 101");
-  BOOST_TEST(send(R"({"name":"x","more":{"level":"3"}})")
-             == "more.level has to be a whole number from 0 to 9, not \"3\"");
-  BOOST_TEST(send(R"({"name":"x","labels":{"a":1}})")
-             == "labels.a has to be a text, not 1");
+  BOOST_TEST(send(R"({"name":"x","more":{"level":"3x"}})")
+             == "more.level has to be a whole number from 0 to 9, not \"3x\"");
+  BOOST_TEST(send(R"({"name":"x","labels":{"a":[]}})")
+             == "labels.a has to be a text, not an array");
   BOOST_TEST(send(R"({"name":"x","more":{"lvl":3}})")
              == "there is no field more.lvl; there are: level");
   BOOST_TEST(send(R"({"name":"x","on\u001b":1})")
@@ -254,12 +258,38 @@ BOOST_AUTO_TEST_CASE(a_body_is_checked_against_its_declaration) {
   BOOST_TEST(send("x", calls[1]) == "this call takes no body");
 }
 
+BOOST_AUTO_TEST_CASE(neighbouring_types_are_converted_and_null_is_dropped) {
+  const auto converted = [](std::string_view sent) {
+    api_request request;
+    const auto wrong = read_body(calls[3], sent, request);
+    return wrong.empty() ? json::serialize(request.body) : wrong;
+  };
+  BOOST_TEST(
+    converted(R"({"name":7,"on":"true","size":"7","more":{"level":3.0}})")
+    == R"({"name":"7","on":true,"size":7,"more":{"level":3}})");
+  BOOST_TEST(converted(R"({"name":21.5,"on":0,"labels":{"a":true,"b":null}})")
+             == R"({"name":"21.5","on":false,"labels":{"a":"true"}})");
+  BOOST_TEST(converted(R"({"kind":null,"name":"x","other":null,"note":null})")
+             == R"({"name":"x","note":null})");
+  BOOST_TEST(converted(R"({"name":null})") == "name is missing: it is a text");
+  // A conversion never changes a value.
+  for (const auto* field :
+       {R"("size":1.5)", R"("size":"1.5")", R"("size":"")", R"("size":1e30)",
+        R"("size":true)", R"("on":2)", R"("on":"yes")",
+        R"("note":89860012345678901234)", R"("note":0.12345678901234567)"})
+    BOOST_TEST(converted(R"({"name":"x",)" + std::string{field} + '}')
+                   .find(" has to be ")
+                 != std::string::npos,
+               field);
+  BOOST_TEST(send(" {}\n", calls[1]) == "");
+}
+
 BOOST_AUTO_TEST_CASE(a_list_names_the_place_of_a_mistake) {
   const auto& many = calls[2];
   BOOST_TEST(send("[]", many) == "");
   BOOST_TEST(send(R"([{"name":"x"},{"name":"y"}])", many) == "");
-  BOOST_TEST(send(R"([{"name":"x"},{"name":7}])", many)
-             == "[1].name has to be a text, not 7");
+  BOOST_TEST(send(R"([{"name":"x"},{"name":[]}])", many)
+             == "[1].name has to be a text, not an array");
   BOOST_TEST(send("{}", many)
              == "the body has to be an array, each of its values an object; it "
                 "is an object");

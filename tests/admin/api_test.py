@@ -179,7 +179,7 @@ class Requests(unittest.TestCase):
     def test_bad_input_names_the_field_and_what_was_expected(self):
         with log_in(self.broker, "input") as api:
             for body, said in (
-                    ({"name": 7}, "name has to be a text, not 7"),
+                    ({"name": []}, "name has to be a text, not an array"),
                     ({"name": "x", "rôle": "viewer"},
                      "there is no field rôle; there are: name, role"),
                     ({"name": "x", "role": "<b>"},
@@ -191,8 +191,6 @@ class Requests(unittest.TestCase):
                 self.assertIn(said, answer["message"])
             for path in ("/api_key/%00", "/api_key/%FF", "/api_key/%2"):
                 self.assertIn("wrong escape", api.get(path, 400)["message"])
-            self.assertIn("there is no parameter",
-                          api.get("/api_key?x=1", 400)["message"])
             self.assertEqual("API_NOT_EXIST",
                              api.get("/../api_key", 404)["code"])
             api.get("/api_key/..%2F..%2Fetc", 404)

@@ -1,8 +1,10 @@
 """A device that answers the requests which the HTTP API sends to it."""
 
 import re
+import select
 import struct
 import threading
+from typing import Any
 
 from tests.support.client import Client
 
@@ -39,4 +41,35 @@ class Device:
 
     def __exit__(self, *_):
         self.thread.join()
+        self.client.socket.close()
+
+
+class EchoDevice:
+    """An MQTT 3.1.1 device that repeats a question as its answer when the test says so."""
+
+    def __init__(self, port: int, name: str, topic: str) -> None:
+        self.client: Any = Client(port, 4).connect(name)
+        self.client.subscribe(topic, options=1)
+        self.answers = topic + "/response"
+
+    def answer(self) -> bytes:
+        """Waits for the next question, answers it and returns it."""
+        question: bytes = self.client.take(1)[0][1]
+        self.client.publish(self.answers, question)
+        return question
+
+    def answer_latest_first(self, count: int) -> None:
+        """Answers questions that arrive together in reverse order."""
+        while count:
+            together = self.client.take(1)
+            while self.client.input or select.select([self.client.socket], [], [], 0.05)[0]:
+                together += self.client.take(1)
+            for _, question in reversed(together):
+                self.client.publish(self.answers, question)
+            count -= len(together)
+
+    def __enter__(self) -> "EchoDevice":
+        return self
+
+    def __exit__(self, *_: object) -> None:
         self.client.socket.close()

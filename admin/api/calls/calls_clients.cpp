@@ -4,6 +4,7 @@
 #include "admin/api/api_time.hpp"
 #include "admin/api/caller_rate_limit.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/client_cursor.hpp"
 #include "admin/operations/client_pages.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/errors.hpp"
@@ -26,7 +27,7 @@ namespace clients_routes {
 constexpr std::string_view no_client = "CLIENTID_NOT_FOUND";
 
 constexpr api_field client_parameters[] = {
-  page_parameter,
+  page_parameter, // only of /clients
   limit_parameter,
   text("clientid", "Only these clients").many(),
   text("username", "Only clients with one of these user names").many(),
@@ -45,7 +46,11 @@ constexpr api_field client_parameters[] = {
   text("lte_created_at", "lte_connected_at").outdated(),
   text("fields",
        "all, or the names of the fields that are wanted, with commas"),
+  text("cursor", "meta.cursor of the previous page"), // only of /clients_v2
 };
+constexpr auto page_parameters =
+  std::span{client_parameters}.first(std::size(client_parameters) - 1);
+constexpr auto cursor_parameters = std::span{client_parameters}.subspan(1);
 
 constexpr api_field client_fields[] = {
   text("clientid", "Client Identifier").must(),
@@ -226,6 +231,30 @@ private:
   json::array missing_; ///< nodes without an answer
 };
 
+api_result page_by_cursor(api_server& api, const api_request& request,
+                          ops::query_clients&& query,
+                          const std::vector<std::string>& nodes,
+                          bool with_offline) {
+  auto found =
+    clients_by_cursor(api, request, std::move(query), nodes, with_offline);
+  if (!found)
+    return to_api(found.error());
+  if (const auto& wanted = request.parameter("fields");
+      !wanted.empty() && wanted != "all")
+    for (auto& row : found->rows)
+      row = some_fields(row.as_object(), wanted);
+  json::object meta{{"count", found->rows.size()},
+                    {"hasnext", !found->next.empty()}};
+  if (!found->next.empty())
+    meta["cursor"] = found->next;
+  if (!found->missing.empty())
+    meta["missing"] = std::move(found->missing);
+  json::object body;
+  body["data"] = std::move(found->rows);
+  body["meta"] = std::move(meta);
+  return json::value(std::move(body));
+}
+
 std::optional<api_result> gather_clients(api_server& api,
                                          api_request& request) {
   auto query = query_of(request);
@@ -239,13 +268,18 @@ std::optional<api_result> gather_clients(api_server& api,
   if (nodes.empty())
     return api_result::failure(400, "BAD_REQUEST",
                                "there is no node " + server::printable(wanted));
+  if (!state.empty() && state != "connected")
+    nodes.clear();
+  const bool with_offline =
+    (state.empty() && wanted.empty()) || state == "disconnected";
+  if (request.call->path == "/clients_v2")
+    return page_by_cursor(api, request, std::move(*query), nodes, with_offline);
   gathered_clients all(api, request, std::move(*query));
   const auto& here = api.node().options().name;
-  if (state.empty() || state == "connected")
-    for (const auto& node : nodes)
-      all.add(node, node == here, false);
+  for (const auto& node : nodes)
+    all.add(node, node == here, false);
   // Each node knows of all sessions without a client.
-  if ((state.empty() && wanted.empty()) || state == "disconnected")
+  if (with_offline)
     all.add(here, true, true);
   return std::move(all).page();
 }
@@ -328,7 +362,8 @@ api_result kick_clients(api_server& api, const api_request& request) {
   return api_result::nothing();
 }
 
-constexpr api_field client_ids = text({}, "Client Identifiers").many();
+constexpr api_field client_ids =
+  text({}, "Client Identifiers").many().at_most(1'000);
 
 constexpr api_field message_parameters[] = {
   limit_parameter,
@@ -365,6 +400,23 @@ constexpr api_outcome page[] = {
    page_of(client_fields)},
   {429, "The caller has exceeded http.client_list_rate_limit. The header "
         "Retry-After has the seconds to wait"}};
+constexpr api_field cursor_meta[] = {
+  integer("count", "The number of rows on this page").must(),
+  boolean("hasnext", "Whether another page follows").must(),
+  text("cursor", "The cursor of the next page"),
+  any("missing", "The nodes that did not answer, whose clients are left out")
+    .many()};
+constexpr api_field cursor_page_fields[] = {
+  object("data", "The connected clients, followed by the offline sessions",
+         client_fields)
+    .many()
+    .must(),
+  object("meta", "The position in the list", cursor_meta).must()};
+constexpr api_outcome by_cursor[] = {
+  {200,
+   "A client whose state does not change during a walk appears exactly once.",
+   object(cursor_page_fields)},
+  page[1]};
 constexpr api_outcome one[] = {
   {200, "The client", object(client_fields)},
   {404, "The client is not connected and has no session"},
@@ -382,8 +434,15 @@ constexpr api_call calls[] = {
    .summary = "List clients",
    .access = api_access::read,
    .answer = &list_clients,
-   .parameters = client_parameters,
+   .parameters = page_parameters,
    .outcomes = page},
+  {.method = api_method::get,
+   .path = "/clients_v2",
+   .summary = "List clients by cursor",
+   .access = api_access::read,
+   .answer = &list_clients,
+   .parameters = cursor_parameters,
+   .outcomes = by_cursor},
   {.method = api_method::get,
    .path = "/clients/{clientid}",
    .summary = "Show a client, connected or not",

@@ -89,18 +89,18 @@ api_result remove_node(api_server& api, const api_request& request) {
 }
 
 constexpr api_field cluster_fields[] = {
-  text("name", "For programs that look at it"),
+  text("name", "The name of the cluster"),
   text("self", "The node that answers").must(),
-  text("nodes", "All names").many().must(),
-  any("status", "Who leads what, and what is wrong"),
+  text("nodes", "The names of all nodes").many().must(),
+  any("status", "The leaders of the shards, and any problems"),
 };
 constexpr api_field topology_fields[] = {
-  text("core_node", "Name").must(),
+  text("core_node", "The name of the node").must(),
   any("replicant_nodes", "Empty: all nodes are alike").many().must(),
 };
 constexpr api_field change_fields[] = {
   boolean("done", "Whether the change is complete").must(),
-  text("text", "What comes next").must(),
+  text("text", "The next step").must(),
 };
 constexpr api_field invitation[] = {
   text("address", "HOST:PORT where the others reach it; of a node NAME@HOST by "
@@ -113,11 +113,11 @@ constexpr api_outcome shown[] = {{200, "The cluster", object(cluster_fields)}};
 constexpr api_outcome topology[] = {
   {200, "All nodes", object(topology_fields).many()}};
 constexpr api_outcome invited[] = {
-  {200, "It may join, and then gets all data", object(change_fields)},
+  {200, "The node may join, and then receives all data", object(change_fields)},
   {400, "The cluster refuses, and says why"}};
 constexpr api_outcome removed[] = {
-  {202, "It is leaving still", object(change_fields)},
-  {204, "It has left"},
+  {202, "The node is still leaving", object(change_fields)},
+  {204, "The node has left the cluster"},
   {400, "The cluster refuses, and says why"},
   {404, "There is no such node"}};
 

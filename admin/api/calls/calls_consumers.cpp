@@ -27,6 +27,11 @@ constexpr api_field fetch_fields[] = {
     .in(0, 60),
   integer("lease", "Seconds until others get them; 30 unless said otherwise")
     .in(1, 3'600),
+  integer(
+    "max_deliveries",
+    "A message that is not acknowledged in this many deliveries becomes a dead "
+    "letter; 0 means no limit. The default is http.consumer_max_deliveries")
+    .in(0, 1'000'000),
 };
 constexpr api_field fetch = object(fetch_fields);
 constexpr api_field id_list_fields[] = {
@@ -46,6 +51,10 @@ constexpr api_field message_fields[] = {
   text("payload_encoding", "plain or base64").must(),
   integer("qos", "It was received with").must(),
   boolean("retain", "Whether it is retained").must(),
+  integer(
+    "delivery_count",
+    "1 at the first delivery, and one more after each return or expired lease")
+    .must(),
   any("properties", "Of MQTT 5, if it has any"),
 };
 constexpr api_field messages_fields[] = {
@@ -111,6 +120,8 @@ void fetch_messages(api_server& api, api_request&& request,
   order.lease = seconds_in(body, "lease", 30);
   if (const auto* most = body.if_contains("limit"))
     order.most = static_cast<std::size_t>(most->as_int64());
+  if (const auto* most = body.if_contains("max_deliveries"))
+    order.max_deliveries = static_cast<std::uint32_t>(most->as_int64());
   if (api.consumers().knows(group)) {
     api.consumers().fetch(group, order, to);
     return;

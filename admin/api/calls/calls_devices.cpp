@@ -19,34 +19,46 @@ namespace {
 namespace devices_routes {
 
 constexpr api_field question_property_fields[] = {
-  integer("payload_format_indicator", "1: the payload is UTF-8").in(0, 1),
-  integer("message_expiry_interval", "Seconds").in(0, 0xFFFF'FFFF),
-  text("correlation_data", "What the answer repeats; a secret if missing"),
-  map("user_properties", "Texts by name"),
-  text("content_type", "Of the payload"),
+  integer("payload_format_indicator", "1 marks the payload as UTF-8").in(0, 1),
+  integer("message_expiry_interval",
+          "The seconds after which an undelivered question is discarded")
+    .in(0, 0xFFFF'FFFF),
+  text("correlation_data",
+       "The data that the device repeats in its answer; random by default"),
+  map("user_properties", "The User Properties, as strings by name"),
+  text("content_type", "The content type of the payload"),
 };
 constexpr api_field question_fields[] = {
-  text("topic", "That the device has subscribed to").must(),
-  text("payload", "A text, or base64 if payload_encoding says so").must(),
-  integer("qos", "1 unless said otherwise").in(0, 2),
-  text("payload_encoding", "plain unless said otherwise")
+  text("topic", "A topic that the device has subscribed to").must(),
+  text("payload", "The question, encoded as payload_encoding says").must(),
+  integer("qos", "The QoS of the question; 1 by default").in(0, 2),
+  text("payload_encoding", "The encoding of payload; plain by default")
     .one_of("plain|base64"),
-  object("properties", "Of MQTT 5", question_property_fields),
-  integer("timeout", "Seconds until status 504; 5 unless said otherwise")
+  object("properties", "The MQTT 5 properties of the question",
+         question_property_fields),
+  integer("timeout", "The seconds to wait for the answer, including the wait "
+                     "for earlier questions; 5 by default")
     .in(1, 300),
-  text("response_topic",
-       "Where the device answers. If missing, one that only the device is told "
-       "(MQTT 5), or the question's topic with /response behind it"),
+  text(
+    "response_topic",
+    "The topic that the device answers to. By default an MQTT 5 device gets "
+    "a secret Response Topic, and an MQTT 3 device answers to the question's "
+    "topic followed by /response. Questions with the same response topic are "
+    "sent one at a time"),
+  integer("late_answer_window",
+          "The seconds after the timeout during which a fixed response topic "
+          "stays reserved, so that a late answer is discarded; 30 by default")
+    .in(0, 3'600),
 };
 constexpr api_field question = object(question_fields);
 
 constexpr api_field answer_fields[] = {
-  text("topic", "That it came to").must(),
-  text("payload", "A text, or base64 if payload_encoding says so").must(),
-  text("payload_encoding", "plain or base64").must(),
-  integer("qos", "It was received with").must(),
-  boolean("retain", "Whether it is retained").must(),
-  any("properties", "Of MQTT 5, if it has any"),
+  text("topic", "The topic that the answer was published to").must(),
+  text("payload", "The answer, encoded as payload_encoding says").must(),
+  text("payload_encoding", "plain for UTF-8 text, and otherwise base64").must(),
+  integer("qos", "The QoS that the answer was received with").must(),
+  boolean("retain", "The RETAIN flag of the answer").must(),
+  any("properties", "The MQTT 5 properties of the answer, if it has any"),
 };
 
 /// Whether the client can be told where to answer.
@@ -69,28 +81,34 @@ std::optional<api_result> look_for(api_server& api, api_request& request) {
 }
 
 void ask_device(api_server& api, api_request&& request, const http_reply& to) {
-  api.after(look_for, std::move(request), to,
-            [&api, to](api_request&& understood) {
-              auto& body = understood.body.as_object();
-              device_asker::question x;
-              if (const auto* seconds = body.if_contains("timeout"))
-                x.patience = std::chrono::seconds{seconds->as_int64()};
-              x.answer_topic = server::text_in(body, "response_topic");
-              body.erase("timeout");
-              body.erase("response_topic");
-              if (!body.contains("qos"))
-                body["qos"] = 1;
-              x.message = std::move(body);
-              api.devices().ask(std::move(x), to);
-            });
+  api.after(
+    look_for, std::move(request), to, [&api, to](api_request&& understood) {
+      auto& body = understood.body.as_object();
+      device_asker::question x;
+      if (const auto* seconds = body.if_contains("timeout"))
+        x.patience = std::chrono::seconds{seconds->as_int64()};
+      if (const auto* seconds = body.if_contains("late_answer_window"))
+        x.late_answer_window = std::chrono::seconds{seconds->as_int64()};
+      body.erase("late_answer_window");
+      x.answer_topic = server::text_in(body, "response_topic");
+      body.erase("timeout");
+      body.erase("response_topic");
+      if (!body.contains("qos"))
+        body["qos"] = 1;
+      x.message = std::move(body);
+      api.devices().ask(std::move(x), to);
+    });
 }
 
 constexpr api_outcome outcomes[] = {
-  {200, "What the device answered", object(answer_fields)},
-  {400, "The question is wrong"},
-  {404, "The client is not connected, or nobody has subscribed to the topic"},
-  {503, "Too many questions wait"},
-  {504, "The device did not answer in time"}};
+  {200, "The device has answered.", object(answer_fields)},
+  {400, "The question is invalid."},
+  {404,
+   "The client is not connected, or no client has subscribed to the topic."},
+  {409, "The question was not sent, because an earlier question with the same "
+        "response topic is unanswered."},
+  {503, "Too many questions are waiting, or the cluster has no quorum."},
+  {504, "The device did not answer in time."}};
 
 constexpr api_call calls[] = {
   {.method = api_method::post,

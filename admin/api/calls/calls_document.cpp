@@ -21,12 +21,12 @@ void document(api_server&, api_request&&, const http_reply& to) {
 }
 
 constexpr api_outcome outcomes[] = {
-  {200, "The OpenAPI document", any({}, "OpenAPI 3")}};
+  {200, "The body is the OpenAPI 3.0 document.", any({}, "")}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,
    .path = "/openapi.json",
-   .summary = "Describe all calls",
+   .summary = "Get the OpenAPI document that describes all calls",
    .access = api_access::anybody,
    .answer = &document,
    .outcomes = outcomes},

@@ -23,25 +23,25 @@ namespace groups_routes {
 constexpr api_field group_fields[] = {
   text("group", "Share Name").must(),
   text("topic", "Topic filter").must(),
-  integer("members", "Sessions that belong to it").must(),
-  integer("consumers", "Of these, clients that are connected").must(),
+  integer("members", "The sessions that belong to the group").must(),
+  integer("consumers", "The members that are connected").must(),
   integer("backlog", "Stored messages, as of the last sweep").must(),
   boolean("declared", "Whether messages are kept without members").must(),
 };
 constexpr api_field reason_fields[] = {
-  text("kind", "What is wrong")
+  text("kind", "The kind of problem")
     .one_of("backlog|drops|flapping|slow|refused|login")
     .must(),
   integer("value", "Messages, times or milliseconds").must(),
-  text("text", "In words").must(),
+  text("text", "The explanation of the problem").must(),
   text("advice", "What to do").must(),
 };
 constexpr api_field trouble_fields[] = {
   text("clientid", "Client Identifier").must(),
-  text("node", "Where it is or was").must(),
+  text("node", "The node that the client is or was connected to").must(),
   text("username", "User name").or_null(),
-  text("ip_address", "Where it came from").or_null(),
-  boolean("connected", "Whether it is").must(),
+  text("ip_address", "The client's address").or_null(),
+  boolean("connected", "Whether the client is connected").must(),
   object("reasons", "The worst first", reason_fields).many().must(),
 };
 constexpr api_field group_parameters[] = {page_parameter, limit_parameter};
@@ -153,7 +153,7 @@ constexpr api_field trouble_list[] = {
 constexpr api_outcome groups[] = {
   {200, "Shared groups", page_of(group_fields)}};
 constexpr api_outcome troubles[] = {
-  {200, "Clients and what is wrong", object(trouble_list)}};
+  {200, "The clients with their problems", object(trouble_list)}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,

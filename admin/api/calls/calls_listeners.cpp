@@ -24,30 +24,30 @@ namespace listeners_routes {
 constexpr std::string_view no_listener = "BAD_LISTENER_ID";
 
 constexpr api_field status_fields[] = {
-  boolean("running", "Whether it takes clients").must(),
-  any("max_connections", "At most; infinity: no limit"),
+  boolean("running", "Whether the listener accepts clients").must(),
+  any("max_connections", "The connection limit, or infinity"),
   integer("current_connections", "Clients that are connected").must(),
 };
 constexpr api_field node_fields[] = {
-  text("node", "Name").must(),
-  object("status", "There", status_fields).must(),
+  text("node", "The name of the node").must(),
+  object("status", "The status on that node", status_fields).must(),
 };
 constexpr api_field listener_fields[] = {
   text("id", "type:name").must(),
   text("type", "tcp, ssl, ws, wss or unix").must(),
-  text("name", "As configured").must(),
-  boolean("enable", "Whether it runs").must(),
+  text("name", "The name of the listener").must(),
+  boolean("enable", "Whether the listener runs").must(),
   text("bind", "Address as configured").must(),
-  object("status", "On all nodes together", status_fields).must(),
-  object("node_status", "On each node", node_fields).many().must(),
+  object("status", "The status of all nodes together", status_fields).must(),
+  object("node_status", "The status on each node", node_fields).many().must(),
 };
 
 constexpr api_field type_fields[] = {
   text("type", "tcp, ssl, ws, wss or unix").must(),
-  text("ids", "Its listeners").many().must(),
-  boolean("enable", "Whether all of them run").must(),
-  object("status", "On all nodes together", status_fields).must(),
-  object("node_status", "On each node", node_fields).many().must(),
+  text("ids", "The listeners of this type").many().must(),
+  boolean("enable", "Whether all listeners of this type run").must(),
+  object("status", "The status of all nodes together", status_fields).must(),
+  object("node_status", "The status on each node", node_fields).many().must(),
 };
 constexpr api_field settings =
   any({}, "An object: type and name, and the settings of a section "
@@ -324,21 +324,23 @@ constexpr api_outcome types[] = {
   {200, "Each type that has listeners", object(type_fields).many()}};
 constexpr api_outcome changed[] = {
   {200, "The listener as it is now", settings},
-  {400, "It cannot be so; nothing was changed"},
+  {400, "The settings are invalid, and nothing was changed"},
   {404, "The listener does not exist"},
-  {500, "It is kept, but another node cannot have it so"}};
-constexpr api_outcome deleted[] = {{204, "Its connections have ended"},
-                                   {404, "The listener does not exist"}};
-constexpr api_field of_type[] = {text("type", "Only those of this type")};
-constexpr api_outcome done[] = {{200, "Done on all nodes"},
-                                {400, "It is disabled"},
-                                {503, "Done but on the nodes that are named"},
-                                {404, "The listener does not exist"}};
+  {500, "The change is stored, but another node cannot apply it"}};
+constexpr api_outcome deleted[] = {
+  {204, "The listener was removed, and its connections were closed"},
+  {404, "The listener does not exist"}};
+constexpr api_field of_type[] = {text("type", "Only listeners of this type")};
+constexpr api_outcome done[] = {
+  {200, "Done on all nodes"},
+  {400, "The listener is disabled"},
+  {503, "The operation failed on the nodes that the message names"},
+  {404, "The listener does not exist"}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,
    .path = "/listeners",
-   .summary = "List the listeners of MQTT",
+   .summary = "List the MQTT listeners",
    .access = api_access::read,
    .answer = &list_listeners,
    .parameters = of_type,
@@ -376,7 +378,7 @@ constexpr api_call calls[] = {
    .body = &settings},
   {.method = api_method::put,
    .path = "/listeners/{id}",
-   .summary = "Change a listener on all nodes; what is left out stays",
+   .summary = "Change the given settings of a listener on all nodes",
    .access = api_access::change,
    .answer = &change_listener,
    .outcomes = changed,

@@ -6,12 +6,14 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_reports.hpp"
 #include "base/wall_time.hpp"
+#include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
 #include <boost/json.hpp>
 
 #include <algorithm>
+#include <charconv>
 #include <map>
 
 namespace troupe::admin {
@@ -22,30 +24,50 @@ namespace {
 namespace nodes_routes {
 
 constexpr api_field node_fields[] = {
-  text("node", "Name").must(),
+  text("node", "The name of the node").must(),
   text("node_status", "running or stopped").must(),
-  text("version", "Of the program"),
-  text("edition", "For programs that look at it"),
+  text("version", "The version of Troupe"),
+  text("edition", "Present for compatibility with EMQX"),
   text("role", "Present for compatibility with EMQX"),
   integer("uptime", "Milliseconds"),
-  integer("connections", "Sessions, those without a client included"),
+  integer("connections", "The number of sessions, including offline ones"),
   integer("live_connections", "Clients that are connected"),
   integer("cluster_sessions", "Sessions"),
   number("load1", "Load average of the machine"),
   number("load5", "Load average of the machine"),
   number("load15", "Load average of the machine"),
-  integer("max_fds", "Files that it may open"),
-  integer("memory_total", "Bytes of the machine"),
-  integer("memory_used", "Bytes of the machine"),
-  integer("process_used", "Bytes of the process"),
+  integer("max_fds", "The limit on open files"),
+  any("memory_total",
+      "The machine's memory in bytes, or as text with http.emqx_memory_format"),
+  any("memory_used", "The machine's used memory, in the same format"),
+  integer("process_used", "The resident memory of the process in bytes"),
   text("log_path", "The folder of log.file; empty: standard error"),
-  text("reason", "Why it does not answer"),
+  text("reason", "Why the node does not answer"),
 };
 
 /// What each node says of itself; those that are silent have `reason`.
 node_rows ask_figures(api_server& api, const api_request& request,
                       ops::report_kind kind = ops::report_kind::node) {
   return ask_all(api, request, ops::node_report{kind});
+}
+
+/// Replaces bytes with text such as `15.52G` if the setting asks for that.
+void format_memory(api_server& api, json::object& node) {
+  if (!api.on_control([](server::broker& broker) {
+        return broker.settings().http.emqx_memory_format;
+      }))
+    return;
+  for (const auto* key : {"memory_total", "memory_used"}) {
+    const auto megabytes =
+      static_cast<double>(server::number_in(node, key)) / (1 << 20);
+    const bool large = megabytes > 1'024;
+    char digits[32];
+    auto* end = std::to_chars(digits, std::end(digits),
+                              large ? megabytes / 1'024 : megabytes,
+                              std::chars_format::fixed, 2)
+                  .ptr;
+    node[key] = std::string{digits, end} + (large ? 'G' : 'M');
+  }
 }
 
 api_result list_nodes(api_server& api, const api_request& request) {
@@ -55,6 +77,7 @@ api_result list_nodes(api_server& api, const api_request& request) {
   for (auto& row : all.rows) {
     row.as_object().erase("counters");
     row.as_object().erase("stats");
+    format_memory(api, row.as_object());
   }
   for (auto& x : all.missing) {
     x.as_object()["node_status"] = "stopped";
@@ -86,6 +109,7 @@ api_result show_node(api_server& api, const api_request& request) {
     return to_api(x.error());
   x->erase("counters");
   x->erase("stats");
+  format_memory(api, *x);
   return json::value(std::move(*x));
 }
 
@@ -232,18 +256,19 @@ api_result check_availability(api_server& api, const api_request&) {
 
 constexpr api_field sample_fields[] = {
   integer("time_stamp", "Milliseconds since 1970").must(),
-  integer("connections", "Sessions, those without a client included"),
+  integer("connections", "The number of sessions, including offline ones"),
   integer("live_connections", "Clients that are connected"),
-  integer("subscriptions", "Of clients that are connected"),
+  integer("subscriptions", "The subscriptions of connected clients"),
   integer("topics", "Topic filters"),
   integer("received", "Messages since the sample before"),
   integer("sent", "Messages since the sample before"),
   integer("dropped", "Messages since the sample before"),
 };
 constexpr api_field current_fields[] = {
-  integer("connections", "Sessions, those without a client included").must(),
+  integer("connections", "The number of sessions, including offline ones")
+    .must(),
   integer("live_connections", "Clients that are connected").must(),
-  integer("subscriptions", "Of clients that are connected"),
+  integer("subscriptions", "The subscriptions of connected clients"),
   integer("topics", "Topic filters"),
   integer("retained_msg_count", "Retained messages"),
   integer("received_msg_rate", "Messages a second").must(),
@@ -251,24 +276,25 @@ constexpr api_field current_fields[] = {
   integer("dropped_msg_rate", "Messages a second").must(),
 };
 constexpr api_field alarm_fields[] = {
-  text("name", "What is wrong").must(),
-  text("message", "In words").must(),
+  text("name", "The name of the alarm").must(),
+  text("message", "The explanation of the alarm").must(),
   any("details", "Figures by name"),
-  text("node", "Where"),
-  text("activate_at", "Since when"),
-  text("deactivate_at", "Until when").or_null(),
+  text("node", "The node that raised the alarm"),
+  text("activate_at", "When the alarm was raised"),
+  text("deactivate_at", "When the alarm ended").or_null(),
   integer("duration", "Milliseconds"),
 };
 
 constexpr api_field aggregate[] = {
-  boolean("aggregate", "Sums in place of a row for each node")};
+  boolean("aggregate", "true returns sums instead of a row for each node")};
 constexpr api_field since[] = {
-  integer("latest", "Seconds; 3600 by default").in(1, 86'400)};
+  integer("latest", "How many seconds to go back; 3600 by default")
+    .in(1, 86'400)};
 constexpr api_field count_since[] = {
-  integer("since", "Passed over: there are sessions of now only")};
+  integer("since", "Ignored; only current sessions are counted")};
 constexpr api_field alarm_parameters[] = {
   page_parameter, limit_parameter,
-  boolean("activated", "false: those that are over")};
+  boolean("activated", "false lists the alarms that have ended")};
 
 constexpr api_outcome nodes[] = {
   {200, "All nodes", object(node_fields).many()}};
@@ -281,18 +307,21 @@ constexpr api_outcome numbers_or_none[] = {
   {404, "The cluster has no such node"},
   {503, "The node does not answer"}};
 constexpr api_outcome samples[] = {
-  {200, "One for each ten seconds", object(sample_fields).many()}};
+  {200, "One sample for every ten seconds", object(sample_fields).many()}};
 constexpr api_outcome current[] = {
   {200, "All nodes together", object(current_fields)}};
-constexpr api_outcome count[] = {{200, "The number", integer({}, "")}};
-constexpr api_outcome forgotten[] = {{204, "Alarms that are on stay"}};
-constexpr api_field ended_fields[] = {text("name", "Of the alarm").must()};
+constexpr api_outcome count[] = {
+  {200, "The number of sessions", integer({}, "")}};
+constexpr api_outcome forgotten[] = {
+  {204, "The history is empty; active alarms remain"}};
+constexpr api_field ended_fields[] = {
+  text("name", "The name of the alarm").must()};
 constexpr api_field ended_body = object(ended_fields);
 constexpr api_outcome ended[] = {
-  {204, "It comes back if the reason for it does"},
+  {204, "The alarm has ended; it is raised again if its cause returns"},
   {404, "There is no such alarm"}};
 constexpr api_outcome available[] = {
-  {200, "It takes clients", any({}, "Nothing in it")},
+  {200, "The node accepts clients", any({}, "An empty object")},
   {503, "Clients should go to another node"}};
 constexpr api_outcome alarm_page[] = {{200, "Alarms", page_of(alarm_fields)}};
 
@@ -306,22 +335,26 @@ constexpr api_call get(std::string_view path, std::string_view summary,
 constexpr api_call calls[] = {
   get("/nodes", "List the nodes", &list_nodes, nodes),
   get("/nodes/{node}", "Show a node", &show_node, node),
-  get("/nodes/{node}/metrics", "Counters of a node", &node_metrics,
+  get("/nodes/{node}/metrics", "Show the counters of a node", &node_metrics,
       numbers_or_none),
-  get("/nodes/{node}/stats", "How much a node has", &node_stats,
-      numbers_or_none),
-  get("/metrics", "Counters of all nodes", &all_metrics_of, numbers, aggregate),
-  get("/stats", "How much there is on all nodes", &all_stats, numbers,
+  get("/nodes/{node}/stats",
+      "Show a node's numbers of clients, subscriptions and stored messages",
+      &node_stats, numbers_or_none),
+  get("/metrics", "Show the counters of all nodes", &all_metrics_of, numbers,
       aggregate),
-  get("/monitor", "Messages and clients over the last hours", &monitor_samples,
+  get("/stats",
+      "Show the numbers of clients, subscriptions and stored messages of all "
+      "nodes",
+      &all_stats, numbers, aggregate),
+  get("/monitor", "Show the history of messages and clients", &monitor_samples,
       samples, since),
-  get("/monitor_current", "Messages a second, and clients", &monitor_current,
-      current),
+  get("/monitor_current", "Show the current message rates and clients",
+      &monitor_current, current),
   get("/sessions_count", "Count sessions", &sessions_count, count, count_since),
   get("/alarms", "List alarms", &list_alarms, alarm_page, alarm_parameters),
   {.method = api_method::del,
    .path = "/alarms",
-   .summary = "Forget alarms that are over",
+   .summary = "Clear the history of alarms",
    .access = api_access::change,
    .answer = &forget_alarms,
    .outcomes = forgotten},
@@ -334,7 +367,7 @@ constexpr api_call calls[] = {
    .body = &ended_body},
   {.method = api_method::get,
    .path = "/load_rebalance/availability_check",
-   .summary = "Whether this node takes clients",
+   .summary = "Check whether this node accepts clients",
    .access = api_access::anybody,
    .answer = &check_availability,
    .outcomes = available},

@@ -82,11 +82,14 @@ api_result show_metrics(api_server& api, const api_request& request) {
 }
 
 constexpr api_field parameters[] = {
-  text("mode", "This node, the default; all, with sums of counters and of "
-               "clients; or all, each under the label node")
+  text("mode", "node, the default, reports this node; all_nodes_aggregated "
+               "adds up the counters and clients of all nodes; "
+               "all_nodes_unaggregated reports each node under the label node")
     .one_of("node|all_nodes_aggregated|all_nodes_unaggregated")};
 constexpr api_outcome outcomes[] = {
-  {200, "Text, or numbers by name for who accepts application/json",
+  {200,
+   "The metrics in the Prometheus text format, or as numbers by name with "
+   "Accept: application/json.",
    any({}, "")}};
 
 constexpr api_call page(std::string_view path, std::string_view summary) {
@@ -95,13 +98,15 @@ constexpr api_call page(std::string_view path, std::string_view summary) {
 }
 
 /// Jobs that were written for EMQX would be down without these pages.
-constexpr std::string_view empty = "Empty: Troupe does not have this feature";
+constexpr std::string_view empty =
+  "Return an empty page, so that scrape jobs written for EMQX stay up";
 
 constexpr api_call calls[] = {
-  page("/prometheus/stats", "All metrics, as /metrics has them"),
-  page("/prometheus/auth", "Metrics of log-ins and access rules"),
+  page("/prometheus/stats", "Show all metrics"),
+  page("/prometheus/auth",
+       "Show the metrics of authentication and authorization"),
   page("/prometheus/data_integration",
-       "Metrics of data rules, actions, sources and connectors"),
+       "Show the metrics of rules, actions, sources and connectors"),
   page("/prometheus/schema_validation", empty),
   page("/prometheus/message_transformation", empty),
   page("/prometheus/namespaced_stats", empty),

@@ -10,38 +10,45 @@ namespace {
 namespace publish_routes {
 
 constexpr api_field property_fields[] = {
-  integer("payload_format_indicator", "1: the payload is UTF-8").in(0, 1),
-  integer("message_expiry_interval", "Seconds").in(0, 0xFFFF'FFFF),
-  text("response_topic", "Where an answer is expected"),
-  text("correlation_data", "What an answer repeats; text as it is"),
-  map("user_properties", "Texts by name"),
-  text("content_type", "Of the payload"),
+  integer("payload_format_indicator", "1 marks the payload as UTF-8").in(0, 1),
+  integer("message_expiry_interval",
+          "The seconds after which an undelivered message is discarded")
+    .in(0, 0xFFFF'FFFF),
+  text("response_topic", "The topic that a receiver should answer to"),
+  text("correlation_data",
+       "The data that a receiver repeats in its answer, as plain text"),
+  map("user_properties", "The User Properties, as strings by name"),
+  text("content_type", "The content type of the payload"),
 };
 constexpr api_field message_fields[] = {
-  text("topic", "Topic name; $delayed/SECONDS/TOPIC publishes later").must(),
-  text("payload", "A text, or base64 if payload_encoding says so").must(),
-  integer("qos", "0 unless said otherwise").in(0, 2),
-  boolean("retain", "Whether it becomes the topic's retained message"),
-  text("payload_encoding", "plain unless said otherwise")
+  text("topic",
+       "The topic name; $delayed/SECONDS/TOPIC publishes after a delay")
+    .must(),
+  text("payload", "The payload, encoded as payload_encoding says").must(),
+  integer("qos", "The QoS; 0 by default").in(0, 2),
+  boolean("retain", "Whether the message becomes the topic's retained message"),
+  text("payload_encoding", "The encoding of payload; plain by default")
     .one_of("plain|base64"),
-  object("properties", "Of MQTT 5", property_fields),
+  object("properties", "The MQTT 5 properties", property_fields),
   text("encoding", "payload_encoding").one_of("plain|base64").outdated(),
   text("clientid", "Passed over").outdated(),
 };
 constexpr api_field message = object(message_fields);
 constexpr api_field messages = object(message_fields).many();
 
-constexpr api_field id_fields[] = {text("id", "32 hexadecimal digits").must()};
+constexpr api_field id_fields[] = {
+  text("id", "The message id, 32 hexadecimal digits").must()};
 constexpr api_field reason_fields[] = {
-  text("code", "Of the error, if it is one"),
-  integer("reason_code", "As a PUBACK has it").must(),
-  text("message", "Its name").must(),
-  integer("index", "Of the message that is wrong"),
+  text("code", "The error code, if the request has failed"),
+  integer("reason_code", "The MQTT 5 reason code that a PUBACK would have")
+    .must(),
+  text("message", "The name of the reason code, or an explanation").must(),
+  integer("index", "The position of the invalid message in a bulk request"),
 };
 constexpr api_field result_fields[] = {
-  text("id", "If somebody is to have it"),
-  integer("reason_code", "Else why not"),
-  text("message", "The name of that"),
+  text("id", "The message id, if the message matched a subscription"),
+  integer("reason_code", "The MQTT 5 reason code, if the message has no id"),
+  text("message", "The name of the reason code"),
 };
 
 void publish_one(api_server& api, api_request&& request, const http_reply& to) {
@@ -54,17 +61,23 @@ void publish_many(api_server& api, api_request&& request,
 
 constexpr api_outcome one[] = {
   {200,
-   "Somebody is to have it. At QoS 1 and 2 all is kept that a PUBACK promises",
+   "The message matched at least one subscription. At QoS 1 and 2 it is as "
+   "durable as after a PUBACK.",
    object(id_fields)},
-  {202, "Accepted, and nobody has subscribed to it", object(reason_fields)},
-  {400, "The message is wrong", object(reason_fields)},
-  {503, "There is no room for it, or it is not known yet whether it is kept",
+  {202, "The message was accepted and matched no subscription.",
+   object(reason_fields)},
+  {400, "The message is invalid.", object(reason_fields)},
+  {503,
+   "There is no room for the message, or it is not yet known whether it was "
+   "stored.",
    object(reason_fields)}};
 constexpr api_outcome many[] = {
-  {200, "Somebody is to have each of them", object(result_fields).many()},
-  {202, "Nobody has subscribed to some of them", object(result_fields).many()},
-  {400, "One is wrong, so none was published", object(reason_fields)},
-  {503, "Some were not kept", object(result_fields).many()}};
+  {200, "Every message matched at least one subscription.",
+   object(result_fields).many()},
+  {202, "Some messages matched no subscription.", object(result_fields).many()},
+  {400, "One message is invalid, so none was published.",
+   object(reason_fields)},
+  {503, "Some messages were not stored.", object(result_fields).many()}};
 
 constexpr api_call calls[] = {
   {.method = api_method::post,
@@ -76,7 +89,7 @@ constexpr api_call calls[] = {
    .body = &message},
   {.method = api_method::post,
    .path = "/publish/bulk",
-   .summary = "Publish several messages; the worst result is the status",
+   .summary = "Publish several messages",
    .access = api_access::publish,
    .answer = &publish_many,
    .outcomes = many,

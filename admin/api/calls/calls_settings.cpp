@@ -71,10 +71,12 @@ api_result list_changes(api_server& api, const api_request& request) {
 
 api_result reset_changes(api_server& api, const api_request& request) {
   const auto& section = request.parameter("section");
-  if (section != "retainer" && !(section + '.').starts_with("listeners."))
-    return api_result::failure(400, "BAD_REQUEST",
-                               "the section has to be retainer, listeners, or "
-                               "one such as listeners.tcp.default");
+  if (section != "retainer" && section != "delayed"
+      && !(section + '.').starts_with("listeners."))
+    return api_result::failure(
+      400, "BAD_REQUEST",
+      "the section has to be retainer, delayed, listeners, or "
+      "one such as listeners.tcp.default");
   auto no = change_settings(
     api, request, [&](server::broker&, server::changed_settings& all) {
       all.forget(section);
@@ -133,64 +135,73 @@ api_result forget_decisions_of(api_server& api, const api_request& request) {
 // ---- declarations ----------------------------------------------------------
 
 constexpr api_field backend_fields[] = {
-  text("type", "For programs that look at it"),
-  text("storage_type", "Likewise"),
-  integer("max_retained_messages", "0: no limit"),
+  text("type", "Always built_in_database, as in EMQX"),
+  text("storage_type", "Always disc, as in EMQX"),
+  integer("max_retained_messages",
+          "The most retained messages; 0 means no limit"),
 };
 constexpr api_field retainer_fields[] = {
   boolean("enable", "Whether messages are retained").must(),
-  text("max_payload_size", "Larger ones are not").must(),
-  object("backend", "Where they are", backend_fields).must(),
+  text("max_payload_size", "The largest payload that is retained").must(),
+  object("backend", "The storage of retained messages", backend_fields).must(),
 };
 constexpr api_field authenticator_fields[] = {
-  text("id", "As paths have it").must(),
+  text("id", "The id that paths use").must(),
   text("mechanism", "password_based, scram or certificate").must(),
-  text("backend", "Where its users are"),
-  boolean("enable", "Whether clients can log in by it").must(),
-  text("file", "Of users, beside those that all nodes share"),
+  text("backend", "The store of its users"),
+  boolean("enable", "Whether clients can log in with this mechanism").must(),
+  text("file", "A file with further users"),
 };
 constexpr api_field source_fields[] = {
   text("type", "file or built_in_database").must(),
-  boolean("enable", "Whether it is asked").must(),
-  text("path", "Of the file"),
+  boolean("enable", "Whether the source is used").must(),
+  text("path", "The path of the ACL file"),
 };
 constexpr api_field sources_fields[] = {
-  object("sources", "In the order in which they are asked", source_fields)
+  object("sources", "The ACL sources, in the order in which they are checked",
+         source_fields)
     .must()
     .many(),
 };
 constexpr api_field new_retainer_fields[] = {
   boolean("enable", "Whether messages are retained"),
-  any("max_payload_size", "Larger ones are not: bytes, or a size such as 1MB"),
-  object("backend", "Where they are", backend_fields),
+  any(
+    "max_payload_size",
+    "The largest payload that is retained, in bytes or as a size such as 1MB"),
+  object("backend", "The storage of retained messages", backend_fields),
 };
 constexpr api_field new_retainer = object(new_retainer_fields);
 constexpr api_field state_fields[] = {
-  text("node", "Name").must(),
-  integer("revision", "Of the changes that it has seen").must(),
-  text("problems", "Why they are not in force there").many().must(),
+  text("node", "The name of the node").must(),
+  integer("revision", "The revision of the changes that the node has seen")
+    .must(),
+  text("problems", "The reasons why the changes are not in force on the node")
+    .many()
+    .must(),
 };
 constexpr api_field changes_fields[] = {
   any("sections",
-      "By name: whether it is changed, created or removed, and its values")
+      "The changed, created and removed sections by name, with their values")
     .must(),
-  object("nodes", "Those that answer", state_fields).many().must(),
-  any("missing", "The others").many().must(),
+  object("nodes", "The nodes that answered", state_fields).many().must(),
+  any("missing", "The nodes that did not answer").many().must(),
 };
 
 constexpr api_outcome retainer[] = {
   {200, "Settings of retained messages", object(retainer_fields)}};
 constexpr api_outcome changes[] = {
-  {200, "What is laid over the configuration", object(changes_fields)}};
+  {200, "These changes override the configuration file",
+   object(changes_fields)}};
 constexpr api_outcome authenticators[] = {
-  {200, "How clients log in", object(authenticator_fields).many()}};
+  {200, "The authenticators", object(authenticator_fields).many()}};
 constexpr api_outcome sources[] = {
-  {200, "Where rules stand", object(sources_fields)}};
+  {200, "The ACL sources", object(sources_fields)}};
 constexpr api_outcome forgotten[] = {
-  {204, "Always: decisions end with the rules that they were made by"}};
+  {204,
+   "Nothing had to be done: cached decisions expire when the ACL changes"}};
 constexpr api_outcome forgotten_of[] = {
-  {204, "Decisions end with the rules that they were made by"},
-  {404, "Neither the client nor a session of it is there"}};
+  {204, "Nothing had to be done: cached decisions expire when the ACL changes"},
+  {404, "The client is not connected and has no session"}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,
@@ -201,7 +212,7 @@ constexpr api_call calls[] = {
    .outcomes = retainer},
   {.method = api_method::put,
    .path = "/mqtt/retainer",
-   .summary = "Change them on all nodes; what is left out stays",
+   .summary = "Change the given settings of retained messages on all nodes",
    .access = api_access::change,
    .answer = &change_retainer,
    .outcomes = retainer,
@@ -214,31 +225,31 @@ constexpr api_call calls[] = {
    .outcomes = changes},
   {.method = api_method::post,
    .path = "/configs_reset/{section}",
-   .summary = "Take the changes of a section back",
+   .summary = "Undo the API's changes to a section of the settings",
    .access = api_access::change,
    .answer = &reset_changes,
    .outcomes = changes},
   {.method = api_method::get,
    .path = "/authentication",
-   .summary = "List the ways to log in",
+   .summary = "List the authenticators",
    .access = api_access::read,
    .answer = &list_authenticators,
    .outcomes = authenticators},
   {.method = api_method::get,
    .path = "/authorization/sources",
-   .summary = "List where access rules stand",
+   .summary = "List the ACL sources",
    .access = api_access::read,
    .answer = &list_sources,
    .outcomes = sources},
   {.method = api_method::del,
    .path = "/authorization/cache",
-   .summary = "Forget what rules decided",
+   .summary = "Clear the cache of authorization decisions",
    .access = api_access::change,
    .answer = &forget_decisions,
    .outcomes = forgotten},
   {.method = api_method::del,
    .path = "/clients/{clientid}/authorization/cache",
-   .summary = "Forget what rules decided for a client",
+   .summary = "Clear a client's cache of authorization decisions",
    .access = api_access::change,
    .answer = &forget_decisions_of,
    .outcomes = forgotten_of},

@@ -19,22 +19,23 @@ namespace {
 namespace subscriptions_routes {
 
 constexpr api_field subscription_fields[] = {
-  text("clientid", "Who subscribed").must(),
+  text("clientid", "The client id of the subscriber").must(),
   text("topic", "Topic filter, $share/… included").must(),
-  integer("qos", "At most").must(),
+  integer("qos", "The maximum QoS").must(),
   integer("nl", "No Local"),
   integer("rap", "Retain As Published"),
   integer("rh", "Retain Handling"),
-  integer("subscription_identifier", "Of MQTT 5").or_null(),
-  boolean("connected", "Whether the client is"),
-  text("node", "Where it is"),
-  boolean("durable", "Whether messages are kept while it is away"),
+  integer("subscription_identifier", "The MQTT 5 Subscription Identifier")
+    .or_null(),
+  boolean("connected", "Whether the client is connected"),
+  text("node", "The node that the client is connected to"),
+  boolean("durable", "Whether messages are stored while the client is offline"),
 };
 constexpr api_field topic_fields[] = {
   text("topic", "Topic filter").must(),
-  text("node", "Where there are subscribers"),
-  integer("subscribers", "That are connected"),
-  integer("subscribers_offline", "That are away"),
+  text("node", "A node with subscribers"),
+  integer("subscribers", "The number of connected subscribers"),
+  integer("subscribers_offline", "The number of offline subscribers"),
 };
 
 constexpr api_field subscription_parameters[] = {
@@ -196,16 +197,17 @@ api_result unsubscribe_all(api_server& api, const api_request& request) {
 
 constexpr api_field new_fields[] = {
   text("topic", "Topic filter").must(),
-  integer("qos", "0 unless said otherwise").in(0, 2),
+  integer("qos", "The maximum QoS; 0 by default").in(0, 2),
   integer("nl", "No Local").in(0, 1),
   integer("rap", "Retain As Published").in(0, 1),
   integer("rh", "Retain Handling").in(0, 2),
 };
-constexpr api_field old_fields[] = {text("topic", "As it subscribed").must()};
+constexpr api_field old_fields[] = {
+  text("topic", "The topic filter, as it was subscribed").must()};
 constexpr api_field one_new = object(new_fields);
-constexpr api_field many_new = object(new_fields).many();
+constexpr api_field many_new = object(new_fields).many().at_most(1'000);
 constexpr api_field one_old = object(old_fields);
-constexpr api_field many_old = object(old_fields).many();
+constexpr api_field many_old = object(old_fields).many().at_most(1'000);
 
 constexpr api_outcome subscribed[] = {
   {200, "The new subscription", object(subscription_fields)},
@@ -221,13 +223,13 @@ constexpr api_outcome ended[] = {{204, "The subscription has ended"},
 constexpr api_outcome page[] = {
   {200, "Subscriptions", page_of(subscription_fields)}};
 constexpr api_outcome of_client[] = {
-  {200, "All of them", object(subscription_fields).many()},
+  {200, "The client's subscriptions", object(subscription_fields).many()},
   {404, "There is no such client"}};
 constexpr api_outcome topic_page[] = {
   {200, "Topic filters", page_of(topic_fields)}};
 constexpr api_outcome topic[] = {
-  {200, "Where it has subscribers", object(topic_fields).many()},
-  {404, "Nobody has subscribed to it"}};
+  {200, "One row for each node with subscribers", object(topic_fields).many()},
+  {404, "No client has subscribed to this filter"}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,

@@ -32,7 +32,8 @@ constexpr api_field new_fields[] = {
   any("start_at", "When it begins, RFC 3339 or since 1970; now by default"),
   any("end_at", "When it ends; after ten minutes unless said otherwise"),
   text("payload_encode", "How payloads are written").one_of("text|hex|hidden"),
-  integer("payload_limit", "Bytes of each").in(0, 1'048'576),
+  integer("payload_limit", "The most bytes of each payload that are written")
+    .in(0, 1'048'576),
   text("formatter", "Ignored; the lines are always JSON").outdated(),
 };
 constexpr api_field new_trace = object(new_fields);
@@ -62,14 +63,15 @@ constexpr api_field log_fields[] = {
 constexpr api_field node_parameter =
   text("node", "Only on this node; on all by default");
 constexpr api_field file_fields[] = {
-  text("node", "Which has it").must(),
+  text("node", "The node that has the file").must(),
   integer("size", "Bytes").must(),
 };
 constexpr api_field log_parameters[] = {
   integer("position", "Bytes to leave out").in(0, 1LL << 50),
   integer("bytes", "Whole lines up to this size, or 256 KB; one line at least")
     .in(0, 1LL << 31),
-  text("node", "Whose lines; by default those of the node that answers"),
+  text("node",
+       "The node whose lines are read; by default the one that answers"),
 };
 
 /// The files of the traces that a request is about: each node has its own.
@@ -276,19 +278,22 @@ api_result read_trace(api_server& api, const api_request& request) {
 
 constexpr api_outcome all[] = {
   {200, "All traces", object(trace_fields).many()}};
-constexpr api_outcome started[] = {{200, "It runs, or waits", any({}, "")},
-                                   {409, "There is one of this name"}};
-constexpr api_outcome stopped[] = {{200, "Its file is kept", any({}, "")},
+constexpr api_outcome started[] = {
+  {200, "The trace runs, or waits for its start time", any({}, "")},
+  {409, "A trace with this name exists"}};
+constexpr api_outcome stopped[] = {
+  {200, "The trace has stopped, and its file is kept", any({}, "")},
+  {404, "The trace does not exist"}};
+constexpr api_outcome deleted[] = {{204, "The trace and its file were deleted"},
                                    {404, "The trace does not exist"}};
-constexpr api_outcome deleted[] = {{204, "It and its file are gone"},
-                                   {404, "The trace does not exist"}};
-constexpr api_outcome none_left[] = {{204, "They and their files are gone"}};
+constexpr api_outcome none_left[] = {
+  {204, "All traces and their files were deleted"}};
 constexpr api_outcome sizes[] = {
   {200, "A file for each node", object(file_fields).many()},
   {404, "The trace does not exist"}};
 constexpr api_outcome zipped[] = {
   {200, "A ZIP archive with a file for each node"},
-  {400, "It has more than 64MB"},
+  {400, "The files have more than 64MB"},
   {404, "The trace does not exist"}};
 constexpr api_outcome lines[] = {{200, "The next lines", object(log_fields)},
                                  {404, "The trace does not exist"}};

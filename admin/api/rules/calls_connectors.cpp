@@ -21,26 +21,35 @@ constexpr api_field settings =
           "docs/reference/connectors.md list; "
           "secrets are shown as ******, and stay if they are sent so");
 constexpr api_field enable_parameter[] = {
-  boolean("enable", "False: messages wait")};
+  boolean("enable", "With false, messages wait")};
 
-constexpr api_outcome none{404, "There is none of that id, type:name"};
-constexpr api_outcome of_file{409, "A configuration file has it"};
+constexpr api_outcome none{404, "Nothing has this id, which is type:name"};
+constexpr api_outcome of_file{
+  409, "It is defined in a configuration file, and must be changed there"};
 constexpr api_outcome listed[] = {
-  {200, "All, each with its status", settings.many()}};
+  {200, "The definitions, each with its status", settings.many()}};
 constexpr api_outcome created[] = {
-  {201, "Made, whether or not the other system answers", settings},
-  {400, "It is wrong, or ALREADY_EXISTS"}};
-constexpr api_outcome shown[] = {{200, "With its status", settings}, none};
+  {201, "It was created, even if the other system does not answer yet",
+   settings},
+  {400, "The settings are invalid, or the name is in use (ALREADY_EXISTS)"}};
+constexpr api_outcome shown[] = {{200, "The settings and the status", settings},
+                                 none};
 constexpr api_outcome changed[] = {
-  {200, "As it is now", settings}, none, of_file};
-constexpr api_outcome switched[] = {{204, "Done"}, none, of_file};
+  {200, "The new settings and the status", settings}, none, of_file};
+constexpr api_outcome switched[] = {
+  {204, "The change is in force"}, none, of_file};
 constexpr api_outcome deleted[] = {
-  {204, "It is gone"}, {400, "Something uses it"}, none, of_file};
-constexpr api_outcome probed[] = {{204, "It works"},
-                                  {400, "TEST_FAILED, with the reason"}};
+  {204, "It was deleted"},
+  {400, "A rule, an action or a source still uses it"},
+  none,
+  of_file};
+constexpr api_outcome probed[] = {
+  {204, "The test has succeeded"},
+  {400, "The test has failed (TEST_FAILED), and the message has the reason"}};
 constexpr api_outcome described[] = {
-  {200, "Each with its settings", any("", "").many()}};
-constexpr api_outcome named[] = {{200, "Their names", text("", "").many()}};
+  {200, "The types, each with its settings", any("", "").many()}};
+constexpr api_outcome named[] = {
+  {200, "The names of the types", text("", "").many()}};
 
 api_result describe_types(api_server&, const api_request&) {
   json::array all;
@@ -69,32 +78,31 @@ class calls_about {
 public:
   calls_about() {
     using enum api_method;
-    add(get, "s", "List them", &at_desk<Of, &desk::list>, listed);
-    add(post, "s", "Make one", &at_desk<Of, &desk::create>, created).body =
-      &settings;
-    add(get, "s/{id}", "Show one", &at_desk<Of, &desk::show>, shown);
-    add(put, "s/{id}", "Replace its settings", &at_desk<Of, &desk::change>,
-        changed)
+    add(get, "s", "List the {}s", &at_desk<Of, &desk::list>, listed);
+    add(post, "s", "Create a new {}", &at_desk<Of, &desk::create>, created)
       .body = &settings;
-    add(del, "s/{id}", "Delete one", &at_desk<Of, &desk::remove>, deleted)
+    add(get, "s/{id}", "Show one {}", &at_desk<Of, &desk::show>, shown);
+    add(put, "s/{id}", "Replace the settings of one {}",
+        &at_desk<Of, &desk::change>, changed)
+      .body = &settings;
+    add(del, "s/{id}", "Delete one {}", &at_desk<Of, &desk::remove>, deleted)
       .parameters = discard_parameter;
-    add(put, "s/{id}/enable/{enable}", "Pause it, or go on",
+    add(put, "s/{id}/enable/{enable}", "Enable or disable one {}",
         &at_desk<Of, &desk::enable>, switched)
       .parameters = enable_parameter;
-    add(post, "s/{id}/start", "Begin anew at once", &at_desk<Of, &desk::start>,
-        done_outcomes);
-    add(post, "s_probe", "Try settings without keeping them",
+    add(post, "s/{id}/start", "Restart one {} at once",
+        &at_desk<Of, &desk::start>, done_outcomes);
+    add(post, "s_probe", "Test {} settings without storing them",
         &at_desk<Of, &desk::probe>, probed)
       .body = &settings;
     if constexpr (Of == subject::connector) {
-      add(get, "_types", "The types that there are", &describe_types,
-          described);
+      add(get, "_types", "List the {} types", &describe_types, described);
     } else {
-      add(get, "_types", "The types that there are", &name_types<Of>, named);
-      add(get, "s_summary", "List them", &at_desk<Of, &desk::list>, listed);
-      add(get, "s/{id}/metrics", "Its counters", &at_desk<Of, &desk::metrics>,
-          metrics_outcomes);
-      add(put, "s/{id}/metrics/reset", "Set them to 0",
+      add(get, "_types", "List the {} types", &name_types<Of>, named);
+      add(get, "s_summary", "List the {}s", &at_desk<Of, &desk::list>, listed);
+      add(get, "s/{id}/metrics", "Show the counters of one {}",
+          &at_desk<Of, &desk::metrics>, metrics_outcomes);
+      add(put, "s/{id}/metrics/reset", "Reset the counters of one {}",
           &at_desk<Of, &desk::reset_metrics>, done_outcomes);
     }
   }
@@ -105,18 +113,21 @@ public:
 
 private:
   /// @param rest  of the path, behind the name of the subject.
+  /// @param summary  has `{}` in the place of that name.
   api_call& add(api_method method, const char* rest, std::string_view summary,
                 api_patient answer, std::span<const api_outcome> outcomes) {
     // Connectors reach whatever this machine reaches: administrators alone.
     const auto access =
       method == api_method::get ? api_access::read : api_access::change;
     const auto& path =
-      paths_.emplace_back('/' + std::string{name_of(Of)} + rest);
+      texts_.emplace_back('/' + std::string{name_of(Of)} + rest);
+    auto& named_summary = texts_.emplace_back(summary);
+    named_summary.replace(named_summary.find("{}"), 2, name_of(Of));
     return calls_.emplace_back(
-      api_call{method, path, summary, access, answer, {}, outcomes});
+      api_call{method, path, named_summary, access, answer, {}, outcomes});
   }
 
-  std::deque<std::string> paths_;
+  std::deque<std::string> texts_;
   std::vector<api_call> calls_;
 };
 

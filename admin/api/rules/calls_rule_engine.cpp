@@ -23,31 +23,32 @@ constexpr auto sql_field =
 /// An answer may be sent back as it came.
 constexpr api_field rule_fields[] = {
   text("id", "Letters, digits, - and _; made up if it is missing"),
-  text("name", "For people"),
+  text("name", "Free text"),
   sql_field,
   any("actions", "type:name of an action, or an object with the function "
                  "republish and its args, or console")
     .many(),
-  boolean("enable", "False: messages pass it by"),
+  boolean("enable", "Whether the rule processes messages"),
   boolean("store_qos0", "QoS 0 messages wait on the disk, too"),
-  text("description", "For people"),
-  any("metadata", "For programs"),
-  text("from", "In answers: the texts of FROM").many(),
-  text("warnings", "In answers: what is hardly meant").many(),
+  text("description", "Free text"),
+  any("metadata", "Any JSON value, which is stored unchanged"),
+  text("from", "Only in responses: the filters of FROM").many(),
+  text("warnings", "Only in responses: likely mistakes in the SQL").many(),
   any("action_details",
       "In answers: type, name, status and dead_letter_topic of each")
     .many(),
-  text("stopped", "In answers: why it evaluates nothing").or_null(),
-  boolean("from_file", "In answers: a configuration file has it"),
-  text("created_at", "In answers"),
-  text("last_modified_at", "In answers"),
+  text("stopped", "Only in responses: why the rule has stopped").or_null(),
+  boolean("from_file",
+          "Only in responses: whether a configuration file defines the rule"),
+  text("created_at", "Only in responses: an RFC 3339 time"),
+  text("last_modified_at", "Only in responses: an RFC 3339 time"),
   any("missing", "In answers: nodes that did not answer").many(),
 };
 constexpr api_field given = object(rule_fields);
 constexpr api_field filters[] = {
   page_parameter,
   limit_parameter,
-  boolean("enable", "Only those that are, or are not"),
+  boolean("enable", "Only enabled, or only disabled, rules"),
   text("like_id", "Only with this text in the id"),
   text("like_description", "Only with this text in the description"),
   text("from", "Only with this filter in FROM"),
@@ -65,7 +66,7 @@ constexpr api_field only_sql = object(std::span{trial_fields}.first(1));
 constexpr api_field event_fields[] = {
   text("event", "Its name in FROM").must(),
   text("event_type", "Its name in /rule_test").must(),
-  map("title", "By language").must(),
+  map("title", "The title by language").must(),
   text("columns", "What SELECT * has").many().must(),
   any("test_columns", "Values to begin a test with").must(),
   text("sql_example", "A rule that reads it").must(),
@@ -101,22 +102,27 @@ api_result events(api_server&, const api_request&) {
 constexpr api_outcome none{404, "There is no such rule"};
 constexpr api_outcome page[] = {{200, "Rules", page_of(rule_fields)}};
 constexpr api_outcome created[] = {
-  {201, "From now on messages are kept for it", given},
-  {400, "It is wrong, or its id is in use"}};
+  {201, "The rule was created, and messages are stored for it from now on",
+   given},
+  {400, "The rule is invalid, or its id is in use"}};
 constexpr api_outcome shown[] = {{200, "The rule", given}, none};
 constexpr api_outcome changed[] = {
   {200, "The rule; fields that were left out stay", given},
   none,
-  {409, "MESSAGES_WAITING: they would be given up; CONFLICT: a configuration "
-        "file has it"}};
+  {409, "The change would discard waiting messages (MESSAGES_WAITING), or a "
+        "configuration file defines the rule (CONFLICT)"}};
 constexpr api_outcome deleted[] = {
-  {204, "It is gone"}, none, {409, "A configuration file has it"}};
+  {204, "The rule was deleted"},
+  none,
+  {409, "A configuration file defines the rule"}};
 constexpr api_outcome tested[] = {
-  {200, "The output; of FOREACH a list", any("", "")},
-  {400, "The SQL is wrong, or fails on this"},
-  {412, "NOT_MATCH"}};
-constexpr api_outcome checked[] = {{200, "from and warnings", given},
-                                   {400, "Line, column and remedy"}};
+  {200, "The output, which is a list for FOREACH", any("", "")},
+  {400, "The SQL is invalid, or fails on this input"},
+  {412, "FROM or WHERE does not match (NOT_MATCH)"}};
+constexpr api_outcome checked[] = {
+  {200, "The SQL is valid, and the body has from and warnings", given},
+  {400, "The SQL is invalid, and the message names the line, the column and "
+        "the remedy"}};
 constexpr api_outcome all_events[] = {
   {200, "Messages and events", object(event_fields).many()}};
 
@@ -158,13 +164,13 @@ constexpr api_call calls[] = {
    .outcomes = deleted},
   {.method = api_method::get,
    .path = "/rules/{id}/metrics",
-   .summary = "Counters of a rule",
+   .summary = "Show the counters of a rule",
    .access = api_access::read,
    .answer = &at_desk<rule, &desk::metrics>,
    .outcomes = metrics_outcomes},
   {.method = api_method::put,
    .path = "/rules/{id}/metrics/reset",
-   .summary = "Set them to 0",
+   .summary = "Reset the counters of a rule",
    .access = api_access::change,
    .answer = &at_desk<rule, &desk::reset_metrics>,
    .outcomes = done_outcomes},
@@ -184,7 +190,7 @@ constexpr api_call calls[] = {
    .body = &only_sql},
   {.method = api_method::get,
    .path = "/rule_events",
-   .summary = "What FROM can name, with its columns",
+   .summary = "List the events that FROM can name, with their columns",
    .access = api_access::read,
    .answer = &events,
    .outcomes = all_events},

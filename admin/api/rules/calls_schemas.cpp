@@ -19,30 +19,34 @@ constexpr api_field a_registry =
   any("", "name, type (confluent), url, and auth: none, or username and "
           "password, which is shown as ****** and stays if it is sent so");
 
-constexpr api_outcome none{404, "There is none of that name"};
-constexpr api_outcome of_file{409, "A configuration file has it"};
-constexpr api_outcome wrong{400, "It is wrong, or ALREADY_EXISTS"};
+constexpr api_outcome none{404, "Nothing has this name"};
+constexpr api_outcome of_file{
+  409, "It is defined in a configuration file, and must be changed there"};
+constexpr api_outcome wrong{
+  400, "The definition is invalid, or the name is in use (ALREADY_EXISTS)"};
 constexpr api_outcome deleted[] = {
-  {204, "It is gone"}, {400, "A rule uses it"}, none, of_file};
+  {204, "It was deleted"}, {400, "A rule uses it"}, none, of_file};
 
 constexpr api_outcome schema_list[] = {{200, "All", a_schema.many()}};
-constexpr api_outcome schema_made[] = {{201, "Rules can use it", a_schema},
-                                       wrong};
+constexpr api_outcome schema_made[] = {
+  {201, "The schema was added, and rules can use it", a_schema}, wrong};
 constexpr api_outcome schema_shown[] = {{200, "The schema", a_schema}, none};
 constexpr api_outcome schema_changed[] = {
-  {200, "As it is now", a_schema},
-  {400, "It is wrong, or lacks what a rule uses"},
+  {200, "The new schema", a_schema},
+  {400, "The schema is invalid, or lacks a type that a rule uses"},
   none,
   of_file};
 
 constexpr api_outcome registry_list[] = {
   {200, "All", any("", "An object with each under its name")}};
 constexpr api_outcome registry_made[] = {
-  {201, "Made, whether or not it answers", a_registry}, wrong};
+  {201, "The registry was added, even if it does not answer yet", a_registry},
+  wrong};
 constexpr api_outcome registry_shown[] = {{200, "The registry", a_registry},
                                           none};
 constexpr api_outcome registry_changed[] = {
-  {200, "As it is now; what it has answered is forgotten", a_registry},
+  {200, "The registry was replaced, and its cached schemas were dropped",
+   a_registry},
   none,
   of_file};
 

@@ -11,6 +11,7 @@ import urllib.error
 import urllib.request
 from typing import Any
 
+from tests.admin.dashboard.browser import Browser
 from tests.admin.dashboard.pages import FOLDER, Pages, main
 from tests.support.broker import Broker
 
@@ -54,7 +55,23 @@ class Files(unittest.TestCase):
 
     def test_all_together_are_small(self) -> None:
         sizes = {x.name: len(gzip.compress(x.read_bytes(), 9)) for x in FOLDER.iterdir()}
+        api_page = [sizes.pop(x) for x in list(sizes) if x.startswith("api-docs.")]
+        self.assertLess(sum(api_page), 5_000)
         self.assertLess(sum(sizes.values()), 75_000, sizes)
+
+
+class ApiPage(unittest.TestCase):
+    def test_a_call_is_found_and_explained_without_another_host(self) -> None:
+        with Broker(http=True) as broker, Browser() as browser:
+            address = f"http://127.0.0.1:{broker.http_port}/"
+            browser.open(address + "api-docs")
+            browser.wait_for_text("/clients_v2")
+            browser.fill("input", "kickout")
+            browser.wait_for("!document.body.innerText.includes('/clients_v2')")
+            browser.click("/clients/kickout/bulk", among="code")
+            browser.wait_for_text("array of string, at most 1000 items")
+            self.assertEqual([], browser.complaints)
+            self.assertEqual([], [x for x in browser.received if not x.startswith(address)])
 
 
 class FirstPaint(Pages):

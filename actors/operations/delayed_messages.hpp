@@ -1,0 +1,53 @@
+#pragma once
+// The `$delayed` messages that wait in the shards, for operators.
+
+#include "base/result.hpp"
+#include "protocol/message.hpp"
+#include "shard/state/timer_window.hpp"
+#include "shard/time_base.hpp"
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+namespace troupe::actors {
+
+class node;
+
+/// The same on every node, and across restarts.
+struct delayed_id {
+  std::int64_t due_ms = 0; ///< in stored time
+  std::uint16_t shard = 0;
+  std::uint64_t number = 0;
+};
+
+struct delayed_message {
+  delayed_id id;
+  protocol::time_point due;
+  protocol::message_ptr message;
+};
+
+/// Reads this node's replicas after they have caught up, so every method fails
+/// with `unavailable` without a quorum. Blocks; not on a reactor.
+class delayed_messages {
+public:
+  explicit delayed_messages(node& of);
+
+  struct page {
+    std::vector<delayed_message> rows; ///< the earliest first, without payloads
+    std::size_t total = 0;
+  };
+  base::result<page> list(std::size_t skip, std::size_t limit) const;
+  base::result<delayed_message> find(const delayed_id& id) const;
+  base::result<void> remove(const delayed_id& id) const;
+  /// Removes all messages for a topic name. @returns how many there were.
+  base::result<std::size_t> remove_topic(std::string_view topic) const;
+
+private:
+  class shard_cursor;
+
+  node& node_;
+  shard::time_base times_;
+};
+
+} // namespace troupe::actors

@@ -1,0 +1,178 @@
+// The read-only calls that emqx-exporter makes besides those for nodes and
+// rules.
+
+#include "admin/api/all_nodes.hpp"
+#include "admin/api/calls/calls.hpp"
+#include "admin/api/rules/definition_desk.hpp"
+#include "admin/operations/node_reports.hpp"
+#include "server/broker.hpp"
+#include "server/text/json_fields.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+namespace exporter_routes {
+
+using rules::sinks::subject;
+
+// ---- bridges: EMQX's older name for actions and sources ---------------------
+
+api_result list_bridges(api_server& api, const api_request& request) {
+  json::array bridges;
+  for (const auto kind : {subject::action, subject::source}) {
+    auto listed =
+      definition_desk::answer(api, request, kind, &definition_desk::list);
+    if (listed.status != 200)
+      return listed;
+    // An action hides a source of the same id: an id has to name one bridge.
+    for (auto& row : listed.body->as_array())
+      if (std::none_of(bridges.begin(), bridges.end(),
+                       [&](const json::value& x) {
+                         return x.at("type") == row.at("type")
+                                && x.at("name") == row.at("name");
+                       }))
+        bridges.push_back(std::move(row));
+  }
+  return json::value(std::move(bridges));
+}
+
+template <definition_desk::call What>
+api_result of_bridge(api_server& api, const api_request& request) {
+  auto action = definition_desk::answer(api, request, subject::action, What);
+  if (action.status != 404)
+    return action;
+  auto source = definition_desk::answer(api, request, subject::source, What);
+  return source.status != 404 ? std::move(source) : std::move(action);
+}
+
+// ---- authentication and authorization ---------------------------------------
+
+using metrics_reader = json::object (*)(const json::object& counters);
+
+json::object login_metrics(const json::object& counters) {
+  const auto success = server::number_in(counters, "authentication.success");
+  const auto failed = server::number_in(counters, "authentication.failure");
+  return {
+    {"total", success + failed}, {"success", success}, {"failed", failed}};
+}
+
+json::object acl_metrics(const json::object& counters) {
+  const auto count = [&](std::string_view name) {
+    return server::number_in(counters, name);
+  };
+  const auto deny =
+    count("authorization.deny.publish") + count("authorization.deny.subscribe");
+  const auto total = std::max(deny, count("authorization.cache_hit")
+                                      + count("authorization.cache_miss"));
+  return {{"total", total}, {"allow", total - deny}, {"deny", deny}};
+}
+
+/// The broker counts decisions for the whole chain. They are reported under the
+/// built-in database alone, so that a sum over the chain counts each once.
+/// @param read  null: this link has no counters.
+api_result status_of(api_server& api, const api_request& request,
+                     metrics_reader read) {
+  const auto all = ask_all(api, request, ops::node_report{});
+  if (all.failure)
+    return to_api(*all.failure);
+  json::array statuses;
+  json::array metrics;
+  json::object sums;
+  for (const auto& row : all.rows) {
+    statuses.push_back(
+      json::object{{"node", row.at("node")}, {"status", "connected"}});
+    if (read == nullptr)
+      continue;
+    auto of_node = read(row.at("counters").as_object());
+    for (const auto& x : of_node) {
+      const auto sum =
+        server::number_in(sums, x.key()) + x.value().to_number<std::uint64_t>();
+      sums[x.key()] = sum;
+    }
+    metrics.push_back(
+      json::object{{"node", row.at("node")}, {"metrics", std::move(of_node)}});
+  }
+  json::object status;
+  status["status"] = "connected"; // None of them depends on another server.
+  status["node_status"] = std::move(statuses);
+  status["metrics"] = std::move(sums);
+  status["node_metrics"] = std::move(metrics);
+  return naming_missing(json::value(std::move(status)), all);
+}
+
+api_result authenticator_status(api_server& api, const api_request& request) {
+  const auto& id = request.parameter("id");
+  if (id == "password_based:built_in_database")
+    return status_of(api, request, &login_metrics);
+  if (id == "scram:built_in_database" || id == "certificate")
+    return status_of(api, request, nullptr);
+  return api_result::failure(
+    404, "NOT_FOUND",
+    "there is no such authenticator; GET /authentication lists all");
+}
+
+api_result acl_source_status(api_server& api, const api_request& request) {
+  const auto& type = request.parameter("type");
+  if (type == "built_in_database")
+    return status_of(api, request, &acl_metrics);
+  if (type == "file" && api.on_control([](server::broker& broker) {
+        return !broker.settings().auth_acl.file.empty();
+      }))
+    return status_of(api, request, nullptr);
+  return api_result::failure(
+    404, "NOT_FOUND",
+    "there is no such ACL source; GET /authorization/sources lists all");
+}
+
+constexpr api_field status_fields[] = {
+  text("status", "Always connected, because no other server is involved")
+    .must(),
+  any("node_status", "The node and status of each node").many().must(),
+  any("metrics", "The counters of all nodes. The built-in database reports "
+                 "those of the whole chain, and the others report none")
+    .must(),
+  any("node_metrics", "The node and metrics of each node").many().must(),
+};
+constexpr api_outcome status[] = {
+  {200, "The counters begin at the start of each node.", object(status_fields)},
+  {404, "There is no such authenticator or ACL source."}};
+constexpr api_outcome listed[] = {
+  {200, "Each row is as in GET /actions or GET /sources.", any({}, "").many()}};
+constexpr api_outcome shown[] = {
+  {200, "The body is as for the action or the source.", any({}, "")},
+  {404, "No action or source has this id, which is type:name."}};
+
+constexpr api_call get(std::string_view path, std::string_view summary,
+                       api_patient answer,
+                       std::span<const api_outcome> outcomes) {
+  return {api_method::get, path, summary, api_access::read,
+          answer,          {},   outcomes};
+}
+
+constexpr api_call calls[] = {
+  get("/bridges", "List the actions and sources under EMQX's older name",
+      &list_bridges, listed),
+  get("/bridges/{id}", "Show an action or a source",
+      &of_bridge<&definition_desk::show>, shown),
+  get("/bridges/{id}/metrics", "Show the counters of an action or a source",
+      &of_bridge<&definition_desk::metrics>, metrics_outcomes),
+  get("/authentication/{id}/status",
+      "Show the status and the counters of an authenticator",
+      &authenticator_status, status),
+  get("/authorization/sources/{type}/status",
+      "Show the status and the counters of an ACL source", &acl_source_status,
+      status),
+};
+
+} // namespace exporter_routes
+} // namespace
+
+std::span<const api_call> exporter_calls() { return exporter_routes::calls; }
+
+} // namespace troupe::admin
