@@ -144,8 +144,8 @@ inline const auto fields<http> = field_list{
         "max_connections",
         {8, 10'000, "connections"},
         reload::cold,
-        "Most connections at once; further ones wait until others "
-        "end, and idle ones end sooner then."},
+        "Most connections at once. At the limit, a connection that has waited "
+        "a second for a complete request is closed to make room."},
   field{&http::max_body_size,
         "max_body_size",
         {4_KB, 256_MB},
@@ -164,10 +164,16 @@ inline const auto fields<http> = field_list{
     "How often a message of a shared group is delivered to HTTP consumers "
     "without an acknowledgement before it becomes a dead letter; 0 means no "
     "limit. A fetch may set its own `max_deliveries`."},
-  field{
-    &http::emqx_memory_format, "emqx_memory_format", reload::hot,
-    "Whether `GET /api/v5/nodes` shows `memory_total` and `memory_used` as "
-    "text such as `15.52G`, as EMQX does, instead of as numbers of bytes."}};
+  field{&http::emqx_memory_format, "emqx_memory_format", reload::hot,
+        "Whether `GET /api/v5/nodes` shows `memory_total` and `memory_used` as "
+        "text such as `15.52G`, as EMQX does, instead of as numbers of bytes."},
+  field{&http::trusted_proxies, "trusted_proxies", reload::cold,
+        "Addresses or networks, such as 10.0.0.0/8, of the reverse proxies in "
+        "front of the API. For their requests, login limits and the audit log "
+        "use the client's address from `X-Forwarded-For`."},
+  field{&http::allowed_origins, "allowed_origins", reload::cold,
+        "Origins, such as https://ops.example, whose pages may call the API. "
+        "A browser's request from any other site gets status 403."}};
 
 template <>
 inline constexpr std::string_view about<https> =

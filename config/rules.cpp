@@ -32,6 +32,7 @@ public:
   void socket_path();
   void listeners();
   void https();
+  void origins(const std::string& key, const text_list& list);
   void cluster();
 
 private:
@@ -193,7 +194,11 @@ void checker::websocket(const std::string& section,
       about(section + ".supported_subprotocols",
             "is empty, so nobody could connect: name one, such as mqtt, or "
             "set fail_if_no_subprotocol = false"));
-  for (const auto& one : of.allow_origins.texts) {
+  origins(section + ".check_origins", of.allow_origins);
+}
+
+void checker::origins(const std::string& key, const text_list& list) {
+  for (const auto& one : list.texts) {
     const auto host = one.find("://");
     const bool is_origin =
       host != std::string::npos && host != 0 && host + 3 != one.size()
@@ -201,12 +206,11 @@ void checker::websocket(const std::string& section,
       && std::none_of(one.begin(), one.end(),
                       [](char c) { return c >= 'A' && c <= 'Z'; });
     if (!is_origin)
-      problems_.push_back(
-        about(section + ".check_origins",
-              quoted(one)
-                + " is no origin as browsers write it: scheme, host and, if "
-                  "it is not the usual one, port, in lower case, without a "
-                  "path: https://desk.example:8443"));
+      problems_.push_back(about(
+        key, quoted(one)
+               + " is no origin as browsers write it: scheme, host and, if "
+                 "it is not the usual one, port, in lower case, without a "
+                 "path: https://desk.example:8443"));
   }
 }
 
@@ -281,6 +285,7 @@ void checker::listeners() {
 }
 
 void checker::https() {
+  origins("http.allowed_origins", s_.http.allowed_origins);
   if (s_.https.enable && !is_wrong("https.enable"))
     tls("https.ssl_options", s_.https_tls);
 }

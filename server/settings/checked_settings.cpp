@@ -1,5 +1,6 @@
 #include "server/settings/checked_settings.hpp"
 
+#include "auth/address.hpp"
 #include "rules/sinks/rule_file.hpp"
 #include "server/membership/membership.hpp"
 #include "server/settings/listeners.hpp"
@@ -17,6 +18,11 @@ check_settings(const config::settings& settings, const std::string& file,
           [&] { checked.listeners = listeners_of(settings, listeners); });
   attempt(problems, [&] { checked.https = https_context_of(settings, https); });
   attempt(problems, [&] { membership::check(settings); });
+  for (const auto& proxy : settings.http.trusted_proxies.texts)
+    if (const auto parsed = auth::network::parse(proxy);
+        std::holds_alternative<std::string>(parsed))
+      problems.push_back("http.trusted_proxies: "
+                         + std::get<std::string>(parsed));
   attempt(problems, [&] {
     checked.definitions =
       rules::sinks::rules_of_file(settings.text_with_rules, file);
