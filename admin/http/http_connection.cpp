@@ -7,6 +7,7 @@
 
 #include <array>
 #include <cstdio>
+#include <utility>
 
 namespace troupe::admin {
 
@@ -28,8 +29,9 @@ http_answer refusal(const boost::system::error_code& error) {
   } else if (error == http::error::body_limit) {
     made.status = 413;
     made.content_type = "application/json";
-    made.body = R"({"code":"PAYLOAD_TOO_LARGE","message":"the body is larger )"
-                R"(than http.max_body_size, or this call takes none"})";
+    made.body =
+      R"({"code":"PAYLOAD_TOO_LARGE","message":"the body is larger )"
+      R"(than http.max_body_size, or than 4 KB for a call without a body or without credentials"})";
   } else {
     made.status = 400;
     made.body = "this is no HTTP request: " + error.message() + '\n';
@@ -46,6 +48,7 @@ http_connection::http_connection(tcp::socket socket,
   : place_(std::move(place)),
     all_(all),
     by_(by),
+    came_by_tls_(tls != nullptr),
     socket_(std::move(socket), std::move(tls)),
     until_(clock::now() + patience) {}
 
@@ -93,14 +96,23 @@ void http_connection::greet() {
     });
 }
 
-void http_connection::look(clock::time_point now, bool crowded) {
-  if (state_ == state::answering || state_ == state::streaming)
+void http_connection::look(clock::time_point now) {
+  if (state_ == state::answering)
     return;
-  // One that has been idle for `patience` gives way to those that wait.
-  const bool may_go =
-    crowded && idle_ && now + idle_max - patience >= until_ && !parser_;
-  if (now >= until_ || may_go)
+  if (state_ == state::streaming
+        ? observer_.may_continue && !observer_.may_continue()
+        : now >= until_)
     end();
+}
+
+std::optional<http_connection::eviction_order>
+http_connection::evictable(clock::time_point now) const {
+  if (state_ == state::draining)
+    return eviction_order{0, waits_since_};
+  if (state_ != state::reading || (parser_ && reads_large_body_)
+      || now < waits_since_ + crowded_timeout)
+    return std::nullopt;
+  return eviction_order{idle_ ? 2 : 1, waits_since_};
 }
 
 // ---- reading ---------------------------------------------------------------
@@ -153,7 +165,10 @@ bool http_connection::step() {
     parser_->body_limit(boost::none);
     header_taken_ = false;
     until_ = clock::now() + patience;
+    if (idle_)
+      waits_since_ = clock::now();
     idle_ = false;
+    reads_large_body_ = false;
   }
   boost::system::error_code error;
   while (from_ != to_ && !parser_->is_done()) {
@@ -201,7 +216,8 @@ bool http_connection::take_header() {
     return false;
   }
   parser_->body_limit(most);
-  if (most > http_handler::small_body)
+  reads_large_body_ = most > http_handler::small_body;
+  if (reads_large_body_)
     until_ = clock::now() + patience_for_body;
   if (waits && from_ == to_) {
     constexpr std::string_view go = "HTTP/1.1 100 Continue\r\n\r\n";
@@ -229,6 +245,25 @@ std::string_view http_connection::find(std::string_view name) const {
   return x == all.end()
            ? std::string_view{}
            : std::string_view{x->value().data(), x->value().size()};
+}
+
+std::string http_connection::find_all(std::string_view name) const {
+  std::string values;
+  const auto [first, last] = parser_->get().equal_range(
+    boost::beast::string_view{name.data(), name.size()});
+  for (auto at = first; at != last; ++at)
+    values.append(values.empty() ? "" : ",")
+      .append(at->value().data(), at->value().size());
+  return values;
+}
+
+void http_connection::observe(http_observer&& observer) {
+  observer_ = std::move(observer);
+}
+
+void http_connection::report_status(unsigned status) {
+  if (const auto on_status = std::exchange(observer_.on_status, nullptr))
+    on_status(status);
 }
 
 void http_connection::hand_over() {
@@ -286,6 +321,8 @@ std::string http_connection::head_of(const http_answer& x, bool endless) const {
 void http_connection::answer(http_answer&& with) {
   if (state_ != state::answering && state_ != state::reading)
     return;
+  report_status(with.status);
+  observer_ = {};
   answer_ = std::move(with);
   head_ = head_of(answer_, false);
   if (head_only_ || answer_.status == 204) {
@@ -348,7 +385,8 @@ void http_connection::written() {
   }
   state_ = state::reading;
   idle_ = true;
-  until_ = clock::now() + idle_max;
+  waits_since_ = clock::now();
+  until_ = waits_since_ + idle_max;
   go_on();
 }
 
@@ -379,6 +417,7 @@ void http_connection::end() {
 void http_connection::begin(http_answer&& head) {
   if (state_ != state::answering)
     return;
+  report_status(head.status);
   keep_alive_ = false;
   head_ = head_of(head, true);
   answer_ = {};

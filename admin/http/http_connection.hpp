@@ -32,8 +32,11 @@ public:
   static constexpr std::chrono::seconds patience{10};
   /// For a body that the handler admitted.
   static constexpr std::chrono::seconds patience_for_body{60};
-  /// Between two requests, unless others wait for a place.
+  /// Between two requests.
   static constexpr std::chrono::seconds idle_max{75};
+  /// When the listener is full, a connection that has waited this long for a
+  /// request is closed to make room.
+  static constexpr std::chrono::seconds crowded_timeout{1};
   static constexpr std::uint32_t header_max = 8'192;
   /// Of an answer without an end that the other side has not taken.
   static constexpr std::size_t unsent_max = std::size_t{1} << 20;
@@ -46,13 +49,23 @@ public:
                   std::shared_ptr<void> place, http_connections& all,
                   http_handler& by);
   void start();
-  /// Ends it if the other side has taken too long.
-  /// @param crowded  others wait for a place.
-  void look(clock::time_point now, bool crowded);
+  /// Ends it if the other side has taken too long, or may not go on reading.
+  void look(clock::time_point now);
+
+  /// Which connection of a full listener is closed first: the smallest.
+  /// Refused requests come before unfinished ones, those before idle
+  /// connections, and the older before the younger.
+  using eviction_order = std::pair<int, clock::time_point>;
+  /// @returns nullopt if it must stay: it is being answered, its caller is
+  ///          known and sends a large body, or it has hardly had time.
+  std::optional<eviction_order> evictable(clock::time_point now) const;
+  bool came_by_tls() const { return came_by_tls_; }
+  void end();
 
   void answer(http_answer&& with) override;
   void begin(http_answer&& head) override;
   bool send(std::string&& part) override;
+  void observe(http_observer&& observer) override;
 
 private:
   using parser =
@@ -80,13 +93,15 @@ private:
   void write_rest();
   void written();
   void drain();
-  void end();
+  void report_status(unsigned status);
   http_request request() const;
   std::string_view find(std::string_view name) const override;
+  std::string find_all(std::string_view name) const override;
 
   std::shared_ptr<void> place_;
   http_connections& all_;
   http_handler& by_;
+  const bool came_by_tls_;
   http_socket socket_;
   std::string address_;
   bool from_here_ = false;
@@ -99,6 +114,10 @@ private:
   unsigned version_ = 11;
   bool idle_ = false; ///< it was answered, and nothing has come since
   clock::time_point until_;
+  /// The start of the wait for the current or the next request.
+  clock::time_point waits_since_ = clock::now();
+  bool reads_large_body_ = false;
+  http_observer observer_;
   std::string input_; ///< what came
   std::size_t from_ = 0;
   std::size_t to_ = 0; ///< of `input_`: not read yet

@@ -2,6 +2,7 @@
 // A request and its answer, without sockets.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -16,6 +17,10 @@ public:
   virtual ~http_headers() = default;
   /// The value of the first one of this name; empty if it is missing.
   virtual std::string_view find(std::string_view name) const = 0;
+  /// The values of all headers of this name, joined with commas.
+  virtual std::string find_all(std::string_view name) const {
+    return std::string{find(name)};
+  }
 };
 
 /// What a connection has read. Borrowed from it: valid while `http_handler` is
@@ -44,6 +49,14 @@ struct http_answer {
   }
 };
 
+/// Follows one request after its handler has taken it. Both may be empty.
+struct http_observer {
+  /// Gets the status when the answer begins.
+  std::function<void(unsigned status)> on_status{};
+  /// Asked about once a second during an answer without an end. False ends it.
+  std::function<bool()> may_continue{};
+};
+
 /// The other end of one request, on the thread of its connection.
 class http_exchange {
 public:
@@ -55,6 +68,8 @@ public:
   virtual void begin(http_answer&& head) = 0;
   /// @returns false: the other side takes too little, or has gone.
   virtual bool send(std::string&& part) = 0;
+  /// Before `answer` or `begin`.
+  virtual void observe(http_observer&& /*observer*/) {}
 };
 
 /// Where an answer goes; keeps nobody alive, so it may outlive the server.
@@ -71,6 +86,10 @@ public:
   void begin(http_answer&& head) const {
     if (const auto x = to_.lock())
       x->begin(std::move(head));
+  }
+  void observe(http_observer&& observer) const {
+    if (const auto x = to_.lock())
+      x->observe(std::move(observer));
   }
   /// False: whoever asked has gone.
   bool waits() const { return !to_.expired(); }

@@ -20,8 +20,7 @@ std::string text_of(const tcp::endpoint& x) {
 
 http_server::http_server(asio::io_context& io, std::size_t connections_max,
                          http_handler& by)
-  : connections_max_(connections_max),
-    by_(by),
+  : by_(by),
     timer_(io),
     acceptor_(io, connections_max,
               [this](tcp::socket socket, std::shared_ptr<void> place) {
@@ -44,6 +43,24 @@ void http_server::serve(tcp::socket socket, std::shared_ptr<void> place,
     std::move(socket), std::move(tls), std::move(place), connections_, by_);
   connections_.insert(made);
   made->start();
+  make_room(made->came_by_tls());
+}
+
+void http_server::make_room(bool tls) {
+  if (!(tls ? tls_acceptor_ : acceptor_).is_full())
+    return;
+  const auto now = http_connection::clock::now();
+  std::shared_ptr<http_connection> victim;
+  std::optional<http_connection::eviction_order> first;
+  for (const auto& connection : connections_)
+    if (const auto order = connection->evictable(now);
+        order && connection->came_by_tls() == tls
+        && (!first || *order < *first)) {
+      first = order;
+      victim = connection;
+    }
+  if (victim)
+    victim->end();
 }
 
 std::string http_server::address_of(const acceptor& x) {
@@ -97,13 +114,15 @@ void http_server::start() {
 
 void http_server::look() {
   const auto now = http_connection::clock::now();
-  const bool crowded = connections_.size() >= connections_max_;
   // One that ends leaves the set.
   const std::vector<std::shared_ptr<http_connection>> all(connections_.begin(),
                                                           connections_.end());
   for (const auto& x : all)
-    x->look(now, crowded);
-  timer_.expires_after(std::chrono::seconds{1});
+    x->look(now);
+  make_room(false);
+  make_room(true);
+  const bool is_crowded = acceptor_.is_full() || tls_acceptor_.is_full();
+  timer_.expires_after(std::chrono::milliseconds{is_crowded ? 100 : 1'000});
   timer_.async_wait([this](const boost::system::error_code& error) {
     if (!error)
       look();

@@ -15,8 +15,9 @@
 namespace troupe::admin {
 
 /// Lets `http_connection`s read requests and hands them to one handler, on the
-/// thread of an io_context. Connections beyond a limit wait for a place, which
-/// those get that are idle; with TLS and without it are counted apart.
+/// thread of an io_context. Each of the two listeners has a limit of
+/// connections. A full listener closes one that is refused, unfinished or idle,
+/// so that clients without credentials cannot keep others out.
 class http_server {
 public:
   /// @param by  outlives this.
@@ -55,10 +56,11 @@ private:
                    const std::string& section);
   void serve(boost::asio::ip::tcp::socket socket, std::shared_ptr<void> place,
              std::shared_ptr<const net::tls_context> tls);
-  /// Every second.
+  /// Closes one connection of that listener if it is full.
+  void make_room(bool tls);
+  /// Ten times a second while a listener is full, and otherwise once.
   void look();
 
-  std::size_t connections_max_;
   http_handler& by_;
   std::shared_ptr<const net::tls_context> tls_; ///< null: none is opened
   http_connections connections_;

@@ -43,6 +43,7 @@ public:
     sockets().assign(its.local_endpoint().protocol(), same);
   }
   void start() { accept(state_); }
+  bool is_full() const { return state_->served >= state_->limit; }
   void close() {
     boost::system::error_code ignored;
     state_->sockets.close(ignored);

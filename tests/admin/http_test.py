@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The HTTP listener: its pages, and requests that are none."""
 
+import contextlib
 import http.client
 import json
 import re
@@ -164,8 +165,20 @@ class HttpTest(unittest.TestCase):
         self.addCleanup(connection.close)
         connection.request("GET", "/status")
         self.assertEqual(200, connection.getresponse().status)
-        self.assertLess(time.monotonic() - began, 18)
-        self.assertGreater(time.monotonic() - began, 8)
+        self.assertLess(time.monotonic() - began, 8)
+
+    def test_unfinished_logins_do_not_delay_the_status(self):
+        head = b"POST /api/v5/login HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n{"
+        self.assertIn("HTTP/1.1 413 ", self.raw(head % 5_000))
+        with Broker(http=True) as broker:
+            for announced in (4_000_000, 100):
+                with contextlib.ExitStack() as logins:
+                    for _ in range(520):
+                        logins.enter_context(socket.create_connection(
+                            ("127.0.0.1", broker.http_port), 10)).sendall(head % announced)
+                    began = time.monotonic()
+                    broker.get("/status")
+                    self.assertLess(time.monotonic() - began, 5)
 
     def test_metrics_do_not_disturb_clients(self):
         with Client(self.broker.port).connect("a") as client:
