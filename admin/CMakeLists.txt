@@ -10,6 +10,9 @@ troupe_batch(troupe_admin api/api_callers.cpp api/api_document.cpp
   http/dashboard_folder.cpp)
 troupe_batch(troupe_admin operations/api_keys.cpp operations/api_scopes.cpp
   operations/audit_log.cpp operations/people.cpp)
+troupe_batch(troupe_admin api/api_rights.cpp api/redaction.cpp http/request_source.cpp
+  operations/audit_files.cpp operations/audit_index.cpp operations/audit_throttle.cpp
+  operations/key_bindings.cpp operations/login_limits.cpp)
 troupe_batch(troupe_admin operations/node_replies.cpp operations/operation_runner.cpp
   operations/operation_table.cpp operations/peer_protocol.cpp
   operations/trace_plans.cpp operations/worker_pool.cpp)

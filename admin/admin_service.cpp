@@ -10,7 +10,7 @@ namespace troupe::admin {
 admin_service::admin_service(server::broker& broker,
                              boost::asio::io_context& control)
   : broker_(broker),
-    services_(broker.settings().node.data_dir),
+    services_(broker.settings().node.data_dir, broker.settings().node.name),
     runner_(broker, control, services_),
     answers_(runner_, control),
     http_(std::make_unique<http_service>(
@@ -66,6 +66,10 @@ void admin_service::report_progress(const server::start_wait& wait) {
 
 void admin_service::start() {
   progress_.reset();
+  services_.audit.start(broker_.node().shared().records,
+                        [&log = broker_.log()](const std::string& message) {
+                          log.error("audit", message);
+                        });
   services_.file_keys = std::move(next_file_keys_);
   if (broker_.settings().serves_http())
     http_->start(services_.file_keys, broker_.node().options().mqtt);
@@ -90,6 +94,7 @@ void admin_service::join() {
   http_->join();
   answers_.join();
   runner_.join();
+  services_.audit.stop();
 }
 
 } // namespace troupe::admin

@@ -4,6 +4,7 @@
 #include "admin/api/api_server.hpp"
 #include "admin/operations/audit_log.hpp"
 #include "base/wall_time.hpp"
+#include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
 namespace troupe::admin {
@@ -29,6 +30,11 @@ json::value made_by(const api_request& request, const api_result& result) {
   return request.body.is_structured() ? without_secrets(request.body) : nullptr;
 }
 
+/// Anybody chooses these bytes, and they need not be UTF-8.
+std::string audit_text(std::string_view text) {
+  return server::printable(server::shortened(text, 200));
+}
+
 } // namespace
 
 std::string caller_name(const api_caller& x) {
@@ -40,7 +46,9 @@ std::string caller_name(const api_caller& x) {
 
 api_result run_audited(api_server& api, const api_router& router,
                        api_patient handler, const api_request& request) {
-  if (!is_noted(*request.call))
+  // A viewer's change of their own password counts as a login, so that only
+  // administrators can add changes to the log, and thereby displace old ones.
+  if (!is_noted(*request.call) || request.who.role != api_role::administrator)
     return handler(api, request);
   // What there is at the path now is for its GET to say.
   std::optional<json::value> before;
@@ -64,9 +72,45 @@ api_result run_audited(api_server& api, const api_router& router,
     {"before", before ? without_secrets(*before) : json::value(nullptr)},
     {"after", made_by(request, result)},
     {"status", result.status}};
-  if (const auto why = api.audit().add(std::move(change)); !why.empty())
-    api.runner().log_error("audit", "a change is not in the audit log: " + why);
+  api.audit().add(std::move(change));
+  api.audit().await_replication();
   return result;
+}
+
+audit_event audit_event_of(audit_kind kind, const api_request& request,
+                           std::string_view path) {
+  return {kind, caller_name(request.who), request.from,
+          std::string{to_string(request.call->method)}, audit_text(path)};
+}
+
+void audit_refusal(api_server& api, const api_request& request,
+                   std::string_view path, const api_result& refusal) {
+  if (refusal.status != 401 && refusal.status != 403)
+    return;
+  const bool is_known =
+    refusal.status == 403 && request.who.as != api_caller::kind::nobody;
+  auto event = audit_event_of(
+    is_known ? audit_kind::forbidden : audit_kind::unauthorized, request, path);
+  event.status = refusal.status;
+  event.detail = audit_text(
+    server::text_in(refusal.body->as_object(), is_known ? "message" : "code"));
+  api.audit().note(std::move(event));
+}
+
+std::function<void(unsigned)> consumption_auditor(api_server& api,
+                                                  const api_request& request,
+                                                  std::string_view path) {
+  const auto access = request.call->access;
+  if (access != api_access::consume && access != api_access::payloads)
+    return {};
+  auto event = audit_event_of(audit_kind::consume, request, path);
+  const auto* body = request.body.if_object();
+  event.detail = audit_text(body != nullptr ? server::text_in(*body, "topic")
+                                            : request.parameter("topic"));
+  return [&log = api.audit(), event](unsigned status) mutable {
+    event.status = status;
+    log.note(std::move(event));
+  };
 }
 
 } // namespace troupe::admin

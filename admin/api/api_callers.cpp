@@ -1,5 +1,7 @@
 #include "admin/api/api_callers.hpp"
 
+#include "admin/api/api_rights.hpp"
+#include "admin/http/request_source.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 
@@ -33,24 +35,6 @@ std::optional<std::string_view> credentials_in(std::string_view header,
   return header;
 }
 
-bool may(api_role has, api_access wanted) noexcept {
-  switch (wanted) {
-  case api_access::anybody:
-  case api_access::authenticated:
-    return true;
-  case api_access::read:
-    return has != api_role::publisher;
-  case api_access::publish:
-  case api_access::consume:
-    return has != api_role::viewer;
-  case api_access::payloads:
-  case api_access::change:
-  case api_access::people:
-    break;
-  }
-  return has == api_role::administrator;
-}
-
 bool is_local_program(const http_request& request) {
   if (!request.from_here)
     return false;
@@ -67,90 +51,161 @@ bool is_local_program(const http_request& request) {
              && host.find_first_not_of("0123456789.") == host.npos);
 }
 
+api_result refusal_of(const base::error& error) {
+  return error.kind == base::error_kind::forbidden
+           ? api_result::failure(403, "UNAUTHORIZED_ROLE", error.message)
+           : api_result::failure(400, "BAD_REQUEST", error.message);
+}
+
+api_callers::api_callers(const config::http& settings,
+                         base::token_rate of_each_key)
+  : allowed_origins_(settings.allowed_origins.texts),
+    keys_(of_each_key) {
+  // `server::check_settings` stops the start if one of them is invalid.
+  for (const auto& text : settings.trusted_proxies.texts)
+    if (const auto parsed = auth::network::parse(text);
+        std::holds_alternative<auth::network>(parsed))
+      trusted_proxies_.push_back(std::get<auth::network>(parsed));
+}
+
+void api_callers::begin(actors::record_board& records) {
+  records_ = &records;
+  tokens_.emplace(records);
+}
+
+std::string api_callers::address_of(const http_request& request) const {
+  return client_address(request, trusted_proxies_);
+}
+
 api_callers::permission api_callers::check_key(std::string_view encoded,
                                                const api_call& call,
                                                bool counts) {
   const auto both = base::from_base64(encoded, base::base64::padded);
   const auto colon = both ? both->find(':') : std::string::npos;
+  const auto id = colon == std::string::npos
+                    ? std::string_view{}
+                    : std::string_view{*both}.substr(0, colon);
   const auto* key =
-    colon == std::string::npos
-      ? nullptr
-      : keys_.find(std::string_view{*both}.substr(0, colon),
-                   std::string_view{*both}.substr(colon + 1), base::wall_ms());
-  if (key == nullptr)
-    return {{},
+    id.empty() ? nullptr
+               : keys_.find(id, std::string_view{*both}.substr(colon + 1),
+                            base::wall_ms());
+  if (key == nullptr) {
+    // Only the name of a real key is kept: anything else may be a secret.
+    const auto* named = keys_.find_by_id(id);
+    return {named == nullptr ? api_caller{}
+                             : api_caller{api_caller::kind::key, named->name},
             unauthorized("BAD_API_KEY_OR_SECRET",
                          "there is no such key, or its secret is another one, "
                          "or it is over; troupe ctl api-key list shows all")};
-  if (counts)
-    if (const auto wait = keys_.charge(*key, api_keys::clock::now())) {
-      auto no = api_result::failure(
-        429, "TOO_MANY_REQUESTS",
-        "this key may not ask more often: see api_key.rate_limit");
-      no.headers.emplace_back("Retry-After", std::to_string(wait->count()));
-      return {{}, std::move(no)};
-    }
-  if (call.access != api_access::people && !allows(key->scopes, call.path))
-    return {{},
-            api_result::failure(403, "UNAUTHORIZED_ROLE",
-                                "this key lacks the scope "
-                                  + std::string{scope_of(call.path)})};
-  return {{api_caller::kind::key, key->name, key->role}};
+  }
+  permission found{{api_caller::kind::key, key->name, key->role,
+                    key->role == api_role::administrator
+                      || (key->role == api_role::viewer
+                          && lists_scope(key->scopes, payloads_scope))},
+                   std::nullopt,
+                   key};
+  const auto wait =
+    counts ? keys_.charge(*key, api_keys::clock::now()) : std::nullopt;
+  if (wait) {
+    found.refusal = api_result::failure(
+      429, "TOO_MANY_REQUESTS",
+      "this key may not ask more often: see api_key.rate_limit");
+    found.refusal->headers.emplace_back("Retry-After",
+                                        std::to_string(wait->count()));
+  } else if (call.access == api_access::people) {
+    found.refusal = api_result::failure(
+      401, "API_KEY_NOT_ALLOW",
+      "this is for people: log in by POST /login, and send the token");
+  }
+  return found;
 }
 
 api_callers::permission api_callers::check_token(std::string_view token) {
-  auto whose = tokens_->check(token, base::wall_ms());
-  if (!whose)
+  const auto user = tokens_->check(token, base::wall_ms());
+  if (!user)
     return {{},
             api_result::failure(401, "BAD_TOKEN",
                                 "the token is none, or over: get one by POST "
                                 "/login")};
-  return {{api_caller::kind::person, std::move(whose->name), whose->role}};
+  return {
+    {api_caller::kind::person, user->name, user->role, user->sees_payloads()}};
 }
 
 bool api_callers::nobody_is_known() const {
   return keys_.empty() && records_->all(person_records).empty();
 }
 
-api_callers::permission api_callers::check(const http_request& request,
-                                           const api_call& call, bool counts) {
-  const auto wanted = call.access;
-  if (wanted == api_access::anybody)
-    return {};
-  const auto header = request.headers.find("Authorization");
-  if (header.empty()) {
-    if (!nobody_is_known())
-      return {{},
-              unauthorized("AUTHORIZATION_HEADER_ERROR",
-                           "send a key and its secret with HTTP Basic, or the "
-                           "token of POST /login as Bearer")};
-    if (wanted == api_access::read && is_local_program(request))
-      return {};
-    return {{},
-            unauthorized("AUTHORIZATION_HEADER_ERROR",
-                         "there is no key yet, so programs on this machine may "
-                         "read, and nothing else is answered; troupe ctl "
-                         "api-key create NAME makes one")};
-  }
-  const auto key = credentials_in(header, "Basic");
-  const auto token = credentials_in(header, "Bearer");
+api_callers::permission
+api_callers::check_credentials(std::string_view authorization,
+                               const api_call& call, bool counts) {
+  const auto key = credentials_in(authorization, "Basic");
+  const auto token = credentials_in(authorization, "Bearer");
   if (!key && !token)
     return {{},
             unauthorized("AUTHORIZATION_HEADER_ERROR",
                          "the Authorization header has to be Basic or Bearer")};
   auto found = key ? check_key(*key, call, counts) : check_token(*token);
-  if (!found.refusal && key && wanted == api_access::people)
-    found.refusal = api_result::failure(
-      401, "API_KEY_NOT_ALLOW",
-      "this is for people: log in by POST /login, and send the token");
-  // That call sees to it that a viewer changes no password but their own.
-  const bool for_each_role = call.path == "/users/{username}/change_pwd";
-  if (!found.refusal && !for_each_role && !may(found.who.role, wanted))
-    found.refusal = api_result::failure(
-      403, "UNAUTHORIZED_ROLE",
-      "this is not for the role " + std::string{to_string(found.who.role)});
-  found.who.sees_payloads = found.who.role == api_role::administrator;
+  if (!found.refusal)
+    if (const auto allowed = check_route(found.who, found.key, call); !allowed)
+      found.refusal = refusal_of(allowed.error());
   return found;
+}
+
+bool api_callers::is_cross_site(const http_request& request,
+                                const api_call& call) const {
+  if (call.access == api_access::anybody && call.method == api_method::get)
+    return false;
+  const auto origin = origin_of(request, allowed_origins_);
+  if (origin != page_origin::other_host)
+    return origin == page_origin::foreign;
+  // The dashboard must work behind a proxy that replaces Host. Another site
+  // can send neither a token nor a login as JSON, because a browser asks the
+  // server first (CORS), and this server never agrees.
+  return call.access == api_access::anybody
+           ? !request.headers.find("Content-Type")
+                .starts_with("application/json")
+           : !credentials_in(request.headers.find("Authorization"), "Bearer");
+}
+
+api_callers::permission api_callers::check(const http_request& request,
+                                           const api_call& call, bool counts) {
+  if (is_cross_site(request, call))
+    return {{},
+            api_result::failure(
+              403, "CROSS_SITE_REQUEST",
+              "a page of another site caused this request; if that site is "
+              "yours, add its origin to http.allowed_origins")};
+  if (call.access == api_access::anybody)
+    return {};
+  if (const auto header = request.headers.find("Authorization");
+      !header.empty())
+    return check_credentials(header, call, counts);
+  if (!nobody_is_known())
+    return {{},
+            unauthorized("AUTHORIZATION_HEADER_ERROR",
+                         "send a key and its secret with HTTP Basic, or the "
+                         "token of POST /login as Bearer")};
+  if (is_local_program(request)) {
+    if (call.access == api_access::read
+        || call.access == api_access::authenticated)
+      return {};
+    if (call.access == api_access::payloads)
+      return {{}, refusal_of(payloads_forbidden())};
+  }
+  return {{},
+          unauthorized("AUTHORIZATION_HEADER_ERROR",
+                       "there is no key yet, so programs on this machine may "
+                       "read, and nothing else is answered; troupe ctl "
+                       "api-key create NAME makes one")};
+}
+
+bool api_callers::still_allows(std::string_view authorization,
+                               const api_request& request) {
+  if (authorization.empty())
+    return nobody_is_known();
+  const auto now = check_credentials(authorization, *request.call, false);
+  return !now.refusal && now.who.role == request.who.role
+         && now.who.sees_payloads == request.who.sees_payloads;
 }
 
 } // namespace troupe::admin

@@ -1,17 +1,18 @@
 #pragma once
-// Who asks the HTTP API, and what they may.
+// Finds out who sends a request to the HTTP API, and refuses it if they may
+// not.
 
 #include "admin/api/api_call.hpp"
 #include "admin/operations/api_keys.hpp"
 #include "admin/operations/people.hpp"
+#include "auth/address.hpp"
+#include "base/result.hpp"
 
 #include <optional>
 #include <string_view>
+#include <vector>
 
 namespace troupe::admin {
-
-/// Whether a role may use calls of this kind.
-bool may(api_role has, api_access wanted) noexcept;
 
 /// What stands behind `scheme` in an Authorization header; nullopt: another
 /// scheme.
@@ -22,34 +23,45 @@ std::optional<std::string_view> credentials_in(std::string_view header,
 /// whether such a program asks, and neither a proxy nor a stranger's web page.
 bool is_local_program(const http_request& request);
 
-/// Checks the Authorization header. For one thread.
+/// The answer for an error of `check_route` or `check_targets`.
+api_result refusal_of(const base::error& error);
+
+/// Checks a request's origin, credentials, role and scopes. For one thread.
 class api_callers {
 public:
-  explicit api_callers(base::token_rate of_each_key) : keys_(of_each_key) {}
+  api_callers(const config::http& settings, base::token_rate of_each_key);
 
   struct permission {
-    api_caller who{};
+    api_caller who{}; ///< also of a refused request, if the caller is known
     std::optional<api_result> refusal{};
+    const api_key* key = nullptr; ///< valid until the keys change
   };
   /// @param counts  towards the limit of a key.
   permission check(const http_request& request, const api_call& call,
                    bool counts);
+  /// Whether a request that `check` allowed would still be allowed.
+  /// @param authorization  its header
+  bool still_allows(std::string_view authorization, const api_request& request);
+  /// The client's address, also behind a trusted proxy.
+  std::string address_of(const http_request& request) const;
 
   api_keys& keys() { return keys_; }
   /// The node's records, from its start on; they outlive this.
-  void begin(actors::record_board& records) {
-    records_ = &records;
-    tokens_.emplace(records);
-  }
+  void begin(actors::record_board& records);
   login_tokens& tokens() { return *tokens_; }
 
 private:
+  bool is_cross_site(const http_request& request, const api_call& call) const;
+  permission check_credentials(std::string_view authorization,
+                               const api_call& call, bool counts);
   permission check_key(std::string_view encoded, const api_call& call,
                        bool counts);
   permission check_token(std::string_view token);
   /// Whether nobody has a key or a password yet.
   bool nobody_is_known() const;
 
+  std::vector<auth::network> trusted_proxies_;
+  std::vector<std::string> allowed_origins_;
   actors::record_board* records_ = nullptr;
   std::optional<login_tokens> tokens_;
   api_keys keys_;

@@ -202,10 +202,34 @@ std::string_view access_name(api_access x) {
   return "For administrators that logged in; keys are refused.";
 }
 
+/// The value of `x-access`, for programs that check who may use a route.
+std::string_view access_level(api_access access) {
+  switch (access) {
+  case api_access::anybody:
+    return "anybody";
+  case api_access::authenticated:
+    return "authenticated";
+  case api_access::read:
+    return "read";
+  case api_access::payloads:
+    return "payloads";
+  case api_access::publish:
+    return "publish";
+  case api_access::consume:
+    return "consume";
+  case api_access::change:
+    return "change";
+  case api_access::people:
+    break;
+  }
+  return "people";
+}
+
 json::object operation_of(const api_call& x, std::string_view subject) {
   json::object made{{"tags", json::array{subject}},
                     {"summary", x.summary},
                     {"description", access_name(x.access)},
+                    {"x-access", access_level(x.access)},
                     {"responses", responses_of(x)}};
   if (auto its = parameters_of(x); !its.empty())
     made["parameters"] = std::move(its);

@@ -11,26 +11,6 @@ namespace troupe::admin {
 
 namespace json = boost::json;
 
-std::string_view to_string(api_role x) noexcept {
-  switch (x) {
-  case api_role::viewer:
-    return "viewer";
-  case api_role::publisher:
-    return "publisher";
-  case api_role::administrator:
-    break;
-  }
-  return "administrator";
-}
-
-std::optional<api_role> api_role_from(std::string_view text) noexcept {
-  for (const auto x :
-       {api_role::viewer, api_role::publisher, api_role::administrator})
-    if (to_string(x) == text)
-      return x;
-  return std::nullopt;
-}
-
 std::string_view to_string(api_method x) noexcept {
   switch (x) {
   case api_method::get:

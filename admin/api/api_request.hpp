@@ -2,6 +2,7 @@
 // A request that was understood, and what is answered to it.
 
 #include "admin/http/http_message.hpp"
+#include "admin/operations/api_role.hpp"
 
 #include <boost/json/value.hpp>
 
@@ -15,10 +16,6 @@
 namespace troupe::admin {
 
 struct api_call;
-
-enum class api_role : std::uint8_t { viewer, publisher, administrator };
-std::string_view to_string(api_role x) noexcept;
-std::optional<api_role> api_role_from(std::string_view text) noexcept;
 
 /// Who asks.
 struct api_caller {

@@ -3,7 +3,9 @@
 #include "admin/api/api_audit.hpp"
 #include "admin/api/api_callers.hpp"
 #include "admin/api/api_input.hpp"
+#include "admin/api/api_rights.hpp"
 #include "admin/api/api_services.hpp"
+#include "admin/api/redaction.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 
@@ -40,13 +42,33 @@ api_result no_such_call(const api_router::missing& why) {
   return made;
 }
 
+http_answer refuse_request(api_server& api, const api_request& request,
+                           const http_request& head, api_result&& refusal) {
+  audit_refusal(api, request, path_of(head), refusal);
+  return to_http(std::move(refusal));
+}
+
+/// Audits consumption, and ends a stream when its caller loses the right to it.
+void observe_request(api_server& api, const api_request& request,
+                     const http_request& head, const http_reply& to) {
+  http_observer observer{consumption_auditor(api, request, path_of(head))};
+  if (request.call->method == api_method::get
+      && std::holds_alternative<api_quick>(request.call->answer))
+    observer.may_continue =
+      [&api, request,
+       authorization = std::string{head.headers.find("Authorization")}] {
+        return api.callers().still_allows(authorization, request);
+      };
+  to.observe(std::move(observer));
+}
+
 } // namespace
 
 struct api_server::state {
   explicit state(const config::settings& settings)
     : body_max(settings.http.max_body_size),
       router(api_subjects()),
-      callers(token_rate_of(settings.api_key.rate_limit)) {}
+      callers(settings.http, token_rate_of(settings.api_key.rate_limit)) {}
 
   const std::uint64_t body_max;
   api_router router;
@@ -85,6 +107,8 @@ void api_server::change(std::vector<api_key> of_file) {
       keys.changed(key, &x.value);
   });
 }
+
+api_callers& api_server::callers() { return state_->callers; }
 
 login_tokens& api_server::tokens() { return state_->callers.tokens(); }
 
@@ -139,8 +163,13 @@ api_server::admit(const http_request& head) {
   const auto& call = *std::get<api_router::found>(found).call;
   auto may = state_->callers.check(head, call, false);
   if (may.refusal)
-    return to_http(std::move(*may.refusal));
-  return call.body == nullptr ? small_body : state_->body_max;
+    return refuse_request(
+      *this,
+      {.call = &call, .who = may.who, .from = callers().address_of(head)}, head,
+      std::move(*may.refusal));
+  const bool is_authenticated = may.who.as != api_caller::kind::nobody;
+  return call.body != nullptr && is_authenticated ? state_->body_max
+                                                  : small_body;
 }
 
 void api_server::answer(const http_request& request, const http_reply& to) {
@@ -150,17 +179,21 @@ void api_server::answer(const http_request& request, const http_reply& to) {
   const auto& route = std::get<api_router::found>(found);
   const auto& call = *route.call;
   auto may = state_->callers.check(request, call, true);
-  if (may.refusal)
-    return to(to_http(std::move(*may.refusal)));
   api_request made;
   made.call = &call;
   made.who = std::move(may.who);
+  made.from = callers().address_of(request);
+  if (may.refusal)
+    return to(refuse_request(*this, made, request, std::move(*may.refusal)));
   auto wrong = read_parameters(route, query_of(request), made);
   if (wrong.empty())
     wrong = read_body(call, request.body, made);
   if (!wrong.empty())
     return to(to_http(api_result::failure(400, "BAD_REQUEST", wrong)));
-  made.from = request.address;
+  if (const auto allowed = check_targets(made, may.key); !allowed)
+    return to(
+      refuse_request(*this, made, request, refusal_of(allowed.error())));
+  observe_request(*this, made, request, to);
   if (call.method != api_method::get)
     made.path = path_of(request);
   else
@@ -210,7 +243,9 @@ void api_server::dispatch(api_patient what, api_request&& request,
                           const http_reply& to) {
   const auto& call = *request.call;
   wait(call, to, [this, what, to, request = std::move(request)] {
-    return answering(to, run_audited(*this, state_->router, what, request));
+    auto result = run_audited(*this, state_->router, what, request);
+    redact_answer(request, result);
+    return answering(to, std::move(result));
   });
 }
 

@@ -29,6 +29,7 @@ namespace troupe::admin {
 
 struct api_key;
 struct api_services;
+class api_callers;
 class audit_log;
 class caller_rate_limit;
 class device_asker;
@@ -66,6 +67,7 @@ public:
   // For quick calls:
 
   boost::asio::io_context& io();
+  api_callers& callers();
   http_publisher& publisher();
   actors::inside_door& door();
   device_asker& devices();

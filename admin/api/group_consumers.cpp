@@ -2,6 +2,7 @@
 
 #include "admin/api/api_request.hpp"
 #include "admin/api/device_asker.hpp"
+#include "admin/api/lease_id.hpp"
 #include "base/secrets.hpp"
 
 #include <boost/asio/post.hpp>
@@ -53,6 +54,8 @@ public:
   }
 
   const group& of_group() const { return group_; }
+  const std::string& lease_suffix() const { return lease_suffix_; }
+
   void fetch(const order& what, const http_reply& to) {
     used_ = clock::now();
     waiting_.push_back({what, to, used_ + what.patience});
@@ -143,6 +146,7 @@ private:
 
   group_consumers& of_;
   const group group_;
+  const std::string lease_suffix_ = new_lease_suffix(group_.name);
   std::deque<inside_message> ready_;
   std::deque<waiting> waiting_;
   std::size_t lent_ = 0;
@@ -185,8 +189,9 @@ void group_consumers::fetch(const group& from, const order& what,
 }
 
 std::string group_consumers::lend(lease&& what) {
-  leases_.emplace(++last_, std::move(what));
-  return instance_ + '-' + std::to_string(last_);
+  auto id = instance_ + '-' + std::to_string(++last_) + what.of->lease_suffix();
+  leases_.emplace(last_, std::move(what));
+  return id;
 }
 
 group_consumers::leases::iterator group_consumers::find(std::string_view id) {
@@ -195,8 +200,13 @@ group_consumers::leases::iterator group_consumers::find(std::string_view id) {
   id.remove_prefix(instance_.size() + 1);
   std::uint64_t number = 0;
   const auto read = std::from_chars(id.data(), id.data() + id.size(), number);
-  return read.ec == std::errc{} && read.ptr == id.data() + id.size()
-           ? leases_.find(number)
+  const auto found =
+    read.ec == std::errc{} ? leases_.find(number) : leases_.end();
+  id.remove_prefix(static_cast<std::size_t>(read.ptr - id.data()));
+  return found != leases_.end()
+             && base::equal_in_constant_time(id,
+                                             found->second.of->lease_suffix())
+           ? found
            : leases_.end();
 }
 

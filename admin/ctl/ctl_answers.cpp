@@ -73,17 +73,15 @@ void ctl_answers::record(const ctl_request& asked, const std::string& by,
   with.erase("text"); // the content of a file
   if (!asked.node.empty())
     with["node"] = asked.node;
-  const auto why =
-    runner_.services().audit.add({{"at", actors::utc_of(base::wall_ms())},
-                                  {"who", by},
-                                  {"from", "troupe ctl"},
-                                  {"method", "ctl"},
-                                  {"path", asked.command->name},
-                                  {"before", nullptr},
-                                  {"after", without_secrets(with)},
-                                  {"status", succeeded ? 200 : 400}});
-  if (!why.empty())
-    runner_.log_error("audit", "a change is not in the audit log: " + why);
+  runner_.services().audit.add({{"at", actors::utc_of(base::wall_ms())},
+                                {"who", by},
+                                {"from", "troupe ctl"},
+                                {"method", "ctl"},
+                                {"path", asked.command->name},
+                                {"before", nullptr},
+                                {"after", without_secrets(with)},
+                                {"status", succeeded ? 200 : 400}});
+  runner_.services().audit.await_replication();
 }
 
 } // namespace troupe::admin

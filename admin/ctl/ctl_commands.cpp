@@ -153,11 +153,14 @@ constexpr ctl_argument lease_places[] = {
 constexpr ctl_argument api_key_places[] = {
   {"NAME", "name", "A name for people; no two keys have the same"},
   {"--role", "role",
-   "What it may do: administrator (all, the default), viewer (read) or "
-   "publisher (publish)"},
+   "administrator (the default), viewer, publisher or consumer"},
   {"--scopes", "scopes",
-   "The only subjects that it may use, e.g. publish,monitoring; all by "
-   "default"},
+   "The subjects that it may use, such as publish,monitoring, and extra "
+   "rights, "
+   "such as default,payloads; by default all subjects and no extra right"},
+  {"--topics", "topics",
+   "Restrict a publisher or consumer to these topic filters, such as a/#,b/+"},
+  {"--groups", "groups", "Restrict a consumer to these shared groups"},
   {"--expires", "expires",
    "When it ends, e.g. 2027-07-01T12:00:00Z; never by default"},
   {"--note", "note", "A note for people"},
@@ -168,6 +171,7 @@ constexpr ctl_argument api_key_place[] = {
 constexpr ctl_argument user_places[] = {
   {"NAME", "name", "The name to log in with"},
   {"--role", "role", "administrator, or viewer (the default)"},
+  {"--scopes", "scopes", "payloads lets a viewer see the payloads of messages"},
   {"--password-file", "password_file",
    "The file with the password, - is standard input; otherwise one is made and "
    "printed"},
@@ -175,6 +179,10 @@ constexpr ctl_argument user_places[] = {
 };
 constexpr ctl_argument user_place[] = {
   {"NAME", "name", "Name of the user"},
+};
+constexpr ctl_argument user_unlock_places[] = {
+  {"[NAME]", "name", "The user name to unlock"},
+  {"--address", "address", "The client address to unlock"},
 };
 constexpr ctl_argument directory_place[] = {
   {"DIR", "directory", "A new directory on the same file system"},
@@ -343,7 +351,7 @@ constexpr ctl_command commands[] = {
    lease_places, reads<read_settlement>, print_settled},
   {"api-key create",
    "Create a key for the HTTP API and print key:secret, only this once",
-   api_key_places, runs<ops::create_key>, print_created_api_key},
+   api_key_places, reads<read_new_api_key>, print_created_api_key},
   {"api-key list",
    "List the keys of the HTTP API",
    {},
@@ -360,6 +368,8 @@ constexpr ctl_command commands[] = {
    print_users},
   {"user delete", "Delete a user of the dashboard and end their logins",
    user_place, runs<ops::delete_user>, print_deleted_user},
+  {"user unlock", "Allow logins again after too many wrong passwords",
+   user_unlock_places, runs<ops::unlock_login>, print_unlocked_login},
   {"backup", "Copy the data of the running broker to a directory",
    directory_place, runs<ops::back_up>, print_backup},
 };

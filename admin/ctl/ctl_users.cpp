@@ -34,11 +34,12 @@ std::string print_created_user(const json::value& answer) {
 }
 
 std::string print_users(const json::value& answer) {
-  server::table rows({"user", "role", "note"});
+  server::table rows({"user", "role", "note", "scopes"});
   for (const auto& one : answer.as_array()) {
     const auto& x = one.as_object();
     rows.add({server::text_in(x, "username"), server::text_in(x, "role"),
-              server::text_in(x, "description")});
+              server::text_in(x, "description"),
+              x.contains("scopes") ? "payloads" : ""});
   }
   return rows.text();
 }
@@ -47,5 +48,7 @@ std::string print_deleted_user(const json::value& answer) {
   return server::printable(server::text_in(answer.as_object(), "username"))
          + " is logged out, and may not log in any more\n";
 }
+
+std::string print_unlocked_login(const json::value&) { return "unlocked\n"; }
 
 } // namespace troupe::admin

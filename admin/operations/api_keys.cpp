@@ -3,6 +3,7 @@
 #include "base/secrets.hpp"
 #include "base/text_file.hpp"
 #include "base/wall_time.hpp"
+#include "config/text.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
@@ -29,6 +30,81 @@ bool has_control(std::string_view x) {
   });
 }
 
+/// Records without a version are from before the role `consumer`.
+constexpr std::uint64_t key_record_version = 2;
+
+json::array json_texts(const std::vector<std::string>& texts) {
+  json::array all;
+  for (const auto& text : texts)
+    all.emplace_back(text);
+  return all;
+}
+
+std::vector<std::string> stored_texts(const json::object& record,
+                                      std::string_view name) {
+  std::vector<std::string> texts;
+  if (const auto* list = record.if_contains(name);
+      list != nullptr && list->is_array())
+    for (const auto& text : list->get_array())
+      if (text.is_string())
+        texts.emplace_back(text.get_string());
+  return texts;
+}
+
+void keep_rights_of_old_publisher(key_scopes& granted) {
+  const bool consumed = allows(granted, "/groups/{group}/fetch");
+  const bool asked_devices = allows(granted, "/clients/{clientid}/request");
+  if (!granted)
+    granted.emplace().emplace_back(default_scope);
+  if (consumed)
+    granted->emplace_back(consume_scope);
+  if (asked_devices)
+    granted->emplace_back(response_topic_scope);
+}
+
+std::string_view without_blanks(std::string_view text) {
+  text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t")));
+  return text.substr(0, text.find_last_not_of(" \t") + 1);
+}
+
+/// Reads `role[:scopes][:topics=…][:groups=…]`. A binding ends where the other
+/// one begins, because topics may contain colons.
+base::result<void> read_key_rights(std::string_view text, api_key& key) {
+  const auto invalid = [](std::string message) {
+    return base::error{base::error_kind::invalid, std::move(message)};
+  };
+  constexpr std::string_view topics = ":topics=";
+  constexpr std::string_view groups = ":groups=";
+  const auto next_binding = [&](std::size_t from) {
+    return std::min(
+      {text.find(topics, from), text.find(groups, from), text.size()});
+  };
+  const auto head = text.substr(0, next_binding(0));
+  const auto role_name = head.substr(0, head.find(':'));
+  const auto role = api_role_from(without_blanks(role_name));
+  if (!role) // the text is not quoted, since it may be a part of the secret
+    return invalid("the role has to be " + std::string{api_role_names}
+                   + "; a secret has no colon");
+  key.role = *role;
+  if (role_name.size() < head.size())
+    if (auto problem = read_scopes(
+          without_blanks(head.substr(role_name.size() + 1)), key.scopes);
+        !problem.empty())
+      return invalid(std::move(problem));
+  for (auto at = head.size(); at < text.size();) {
+    const auto marker = text.substr(at, topics.size());
+    auto& list = marker == topics ? key.bindings.topics : key.bindings.groups;
+    const auto begin = at + marker.size();
+    at = next_binding(begin);
+    const bool is_repeated = !list.empty();
+    list = config::read_text_list(text.substr(begin, at - begin)).texts;
+    if (is_repeated || list.empty())
+      return invalid(std::string{marker.substr(1)}
+                     + " has to appear once, with at least one entry");
+  }
+  return key.bindings.validate(key.role);
+}
+
 } // namespace
 
 std::string digest_of(std::string_view id, std::string_view secret) {
@@ -50,15 +126,19 @@ std::string fill_in_secret(api_key& of) {
 }
 
 std::string to_record(const api_key& x) {
-  return json::serialize(json::object{{"name", x.name},
-                                      {"api_key", x.id},
-                                      {"digest", x.digest},
-                                      {"role", to_string(x.role)},
-                                      {"desc", x.description},
-                                      {"enable", x.enabled},
-                                      {"created_at", x.created_ms},
-                                      {"expired_at", x.expires_ms},
-                                      {"scopes", print_scopes(x.scopes)}});
+  return json::serialize(
+    json::object{{"name", x.name},
+                 {"api_key", x.id},
+                 {"digest", x.digest},
+                 {"role", to_string(x.role)},
+                 {"desc", x.description},
+                 {"enable", x.enabled},
+                 {"created_at", x.created_ms},
+                 {"expired_at", x.expires_ms},
+                 {"scopes", print_scopes(x.scopes)},
+                 {"version", key_record_version},
+                 {"topics", json_texts(x.bindings.topics)},
+                 {"groups", json_texts(x.bindings.groups)}});
 }
 
 std::optional<api_key> api_key_from(std::string_view record) {
@@ -81,6 +161,9 @@ std::optional<api_key> api_key_from(std::string_view record) {
     static_cast<std::int64_t>(server::number_in(*x, "expired_at"));
   if (x->contains("scopes")) // one that is not known here allows nothing
     read_scopes(server::text_in(*x, "scopes"), made.scopes);
+  made.bindings = {stored_texts(*x, "topics"), stored_texts(*x, "groups")};
+  if (made.role == api_role::publisher && !x->contains("version"))
+    keep_rights_of_old_publisher(made.scopes);
   return made;
 }
 
@@ -101,6 +184,10 @@ json::object api_key_object(const api_key& x, std::int64_t now_ms) {
     made["file"] = x.file;
   if (x.scopes)
     made["scopes"] = json::array(x.scopes->begin(), x.scopes->end());
+  if (!x.bindings.topics.empty())
+    made["topics"] = json_texts(x.bindings.topics);
+  if (!x.bindings.groups.empty())
+    made["groups"] = json_texts(x.bindings.groups);
   return made;
 }
 
@@ -132,10 +219,10 @@ std::vector<api_key> read_key_file(std::string_view text,
   std::size_t number = 0;
   while (!text.empty()) {
     const auto end = text.find('\n');
-    const auto line = text.substr(0, end);
+    const auto line = without_blanks(text.substr(0, end));
     text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
     ++number;
-    if (line.find_first_not_of(" \t") == line.npos || line.starts_with('#'))
+    if (line.empty() || line.starts_with('#'))
       continue;
     const auto wrong = [&](std::string_view what) {
       problems.push_back(file + ':' + std::to_string(number) + ": "
@@ -159,12 +246,10 @@ std::vector<api_key> read_key_file(std::string_view text,
     }
     const auto rest = second == line.npos ? std::string_view{"administrator"}
                                           : line.substr(second + 1);
-    const auto named = rest.substr(0, rest.find(':'));
-    const auto role = api_role_from(named);
-    if (!role) {
-      wrong("the role has to be administrator, viewer or publisher, not "
-            + server::printable(server::shortened(named, 64))
-            + "; a secret has no colon");
+    api_key made{std::string{id}, std::string{id}, digest_of(id, secret)};
+    made.file = file;
+    if (const auto read = read_key_rights(rest, made); !read) {
+      wrong(read.error().message);
       continue;
     }
     if (std::any_of(all.begin(), all.end(),
@@ -172,14 +257,6 @@ std::vector<api_key> read_key_file(std::string_view text,
       wrong("the key " + server::printable(id) + " stands there twice");
       continue;
     }
-    api_key made{std::string{id}, std::string{id}, digest_of(id, secret)};
-    made.role = *role;
-    made.file = file;
-    if (named.size() < rest.size())
-      if (const auto no =
-            read_scopes(rest.substr(named.size() + 1), made.scopes);
-          !no.empty())
-        wrong(no);
     all.push_back(std::move(made));
   }
   return all;
@@ -241,6 +318,11 @@ void api_keys::set_file(std::vector<api_key>&& all) {
     by_id_.erase(x.id);
     put(std::move(x));
   }
+}
+
+const api_key* api_keys::find_by_id(std::string_view id) const {
+  const auto at = by_id_.find(std::string{id});
+  return at == by_id_.end() ? nullptr : &at->second.key;
 }
 
 const api_key* api_keys::find(std::string_view id, std::string_view secret,

@@ -1,8 +1,9 @@
 #pragma once
 // Keys that programs use the HTTP API with.
 
-#include "admin/api/api_request.hpp"
+#include "admin/operations/api_role.hpp"
 #include "admin/operations/api_scopes.hpp"
+#include "admin/operations/key_bindings.hpp"
 #include "base/token_bucket.hpp"
 #include "config/sections.hpp"
 
@@ -36,6 +37,7 @@ struct api_key {
   std::int64_t expires_ms = never;
   std::string file{}; ///< the one that it stands in; empty: it is a record
   key_scopes scopes{};
+  key_bindings bindings{};
 
   bool expired(std::int64_t now_ms) const noexcept {
     return expires_ms != never && now_ms >= expires_ms;
@@ -51,6 +53,8 @@ std::string digest_of(std::string_view id, std::string_view secret);
 std::string fill_in_secret(api_key& of);
 
 std::string to_record(const api_key& x);
+/// A publisher key that was stored before the role `consumer` existed gets the
+/// explicit scopes for what it could do then.
 std::optional<api_key> api_key_from(std::string_view record);
 /// As the API and `troupe ctl` show it, without secrets.
 boost::json::object api_key_object(const api_key& x, std::int64_t now_ms);
@@ -61,7 +65,8 @@ std::optional<std::int64_t> read_expiry(std::string_view text);
 std::string problem_of_key_name(std::string_view name);
 
 /// Reads lines `key:secret[:role[:scopes]]`; an administrator's role may be
-/// left out.
+/// left out. After the role or the scopes, `:topics=a/#,b/#` and `:groups=x,y`
+/// bind the key. Blanks at both ends of a line are ignored.
 /// @param problems  gets a line for each mistake.
 std::vector<api_key> read_key_file(std::string_view text,
                                    const std::string& file,
@@ -86,6 +91,8 @@ public:
   /// Null: there is none, or the secret is wrong, or it is over.
   const api_key* find(std::string_view id, std::string_view secret,
                       std::int64_t now_ms) const;
+  /// Whether or not it is valid. Null: there is none.
+  const api_key* find_by_id(std::string_view id) const;
   /// Counts a call of it.
   /// @returns how long it has to wait, if it had too many.
   std::optional<std::chrono::seconds> charge(const api_key& of,

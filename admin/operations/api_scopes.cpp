@@ -29,6 +29,13 @@ constexpr api_scope scopes[] = {
   {"audit", "The audit log", " audit "},
   {"gateways", "No call; taken so that keys of EMQX carry over", ""},
   {"license", "No call; taken so that keys of EMQX carry over", ""},
+  {default_scope, "All subjects above, as for a key without scopes", ""},
+  {payloads_scope, "Lets a viewer see the payloads of messages", "", true},
+  {consume_scope, "Lets a publisher fetch and acknowledge messages of groups",
+   "", true},
+  {response_topic_scope,
+   "Lets a publisher choose the topic on which it reads a device's answer", "",
+   true},
 };
 
 bool has(const std::vector<std::string>& all, std::string_view name) {
@@ -40,7 +47,7 @@ bool has(const std::vector<std::string>& all, std::string_view name) {
 std::span<const api_scope> api_scopes() { return scopes; }
 
 std::string_view scope_of(std::string_view path) {
-  if (path == "/openapi.json" || path == "/api_key_scopes")
+  if (path == "/openapi.json" || path == "/api_key_scopes" || path == "/whoami")
     return {};
   if (path == "/clients/{clientid}/request")
     return "publish";
@@ -56,7 +63,11 @@ bool allows(const key_scopes& key, std::string_view path) {
   if (!key)
     return true;
   const auto needed = scope_of(path);
-  return needed.empty() || has(*key, needed);
+  return needed.empty() || has(*key, needed) || has(*key, default_scope);
+}
+
+bool lists_scope(const key_scopes& key, std::string_view name) {
+  return key && has(*key, name);
 }
 
 std::string read_scopes(std::string_view text, key_scopes& into) {

@@ -1,20 +1,30 @@
 #include "admin/operations/audit_log.hpp"
 
-#include "base/text_file.hpp"
-#include "base/whole_file.hpp"
+#include "actors/observation/trace_event.hpp"
+#include "actors/shards/record_board.hpp"
+#include "base/secrets.hpp"
+#include "base/wall_time.hpp"
 #include "protocol/safe_text.hpp"
+#include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>
 
 #include <algorithm>
 #include <array>
 #include <string_view>
+#include <utility>
 
 namespace troupe::admin {
 
 namespace json = boost::json;
 
 namespace {
+
+/// The prefix of the entries in the cluster metadata; the id follows it.
+constexpr std::string_view audit_records = "api/audit/";
+/// Proposals wait in memory while there is no majority, so they are limited.
+constexpr std::size_t proposals_max = 256;
+constexpr std::chrono::seconds proposal_retry{30};
 
 constexpr std::size_t value_max = 4'096; ///< bytes of what is noted as text
 
@@ -28,65 +38,243 @@ bool is_secret(std::string_view name) {
 
 } // namespace
 
-audit_log::audit_log(std::filesystem::path file) : file_(std::move(file)) {
-  std::error_code error;
-  size_ = std::filesystem::file_size(file_, error);
-  if (error) {
-    size_ = 0;
+/// The work that other threads hand to the audit log's thread. It has a mutex
+/// of its own, because a reactor must not wait for a query.
+struct audit_log::inbox {
+  /// A record that was put, or erased if `line` is nullopt.
+  struct record_change {
+    std::string id;
+    std::optional<std::string> line;
+  };
+
+  template <class F>
+  void wake_after(F update) {
+    const std::lock_guard lock(mutex);
+    update();
+    has_work = true;
+    woken.notify_one();
+  }
+  void wake() {
+    wake_after([] {});
+  }
+
+  std::mutex mutex;
+  std::condition_variable woken;
+  bool has_work = true;
+  bool is_stopped = false;
+  std::vector<record_change> changes;
+};
+
+audit_log::audit_log(std::filesystem::path file, std::string node)
+  : node_(std::move(node)),
+    instance_(base::to_hex(base::random_bytes(4))),
+    files_(std::move(file)),
+    inbox_(std::make_shared<inbox>()) {}
+
+audit_log::~audit_log() { stop(); }
+
+void audit_log::start(actors::record_board& records, error_handler on_error) {
+  records_ = &records;
+  on_error_ = std::move(on_error);
+  {
+    const std::lock_guard lock(mutex_);
+    for (const auto& record : records.all(audit_records))
+      insert_replicated(record.second.value);
+  }
+  for (std::size_t i = 0; i != audit_kind_names.size(); ++i)
+    load_file(static_cast<audit_kind>(i));
+  records.watch(std::string{audit_records},
+                [to = inbox_](const std::string& key,
+                              const actors::record_board::record* record) {
+                  to->wake_after([&] {
+                    if (!to->is_stopped)
+                      to->changes.push_back({key.substr(audit_records.size()),
+                                             record == nullptr
+                                               ? std::nullopt
+                                               : std::optional{record->value}});
+                  });
+                });
+  thread_ = std::thread([this] { run(); });
+}
+
+void audit_log::stop() {
+  if (!thread_.joinable())
     return;
+  inbox_->wake_after([this] { inbox_->is_stopped = true; });
+  thread_.join();
+  {
+    const std::lock_guard lock(mutex_);
+    for (const auto& event : throttle_.flush())
+      create(event);
   }
-  std::string text;
-  try {
-    text = base::read_text_file(file_, 2 * file_max);
-  } catch (const std::exception&) {
-    return; // what is added goes on, and says what is wrong with it
-  }
-  for (std::string_view rest = text; !rest.empty();) {
-    const auto end = rest.find('\n');
-    if (end == std::string_view::npos)
-      break; // cut off by a crash
-    all_.emplace_back(rest.substr(0, end));
-    if (all_.size() > listed_max)
-      all_.pop_front();
-    rest.remove_prefix(end + 1);
+  write_events();
+}
+
+void audit_log::load_file(audit_kind kind) {
+  const auto text = files_.read(kind);
+  if (!text)
+    return on_error_("cannot read the audit log: " + text.error().message);
+  const std::lock_guard lock(mutex_);
+  for (std::string_view rest = *text; !rest.empty();) {
+    const auto line = rest.substr(0, rest.find('\n'));
+    rest.remove_prefix(std::min(rest.size(), line.size() + 1));
+    if (auto entry = audit_entry::parse(line, node_))
+      insert_own(std::move(*entry));
   }
 }
 
-std::string audit_log::add(json::object&& change) {
-  auto line = json::serialize(change);
+// ---- new entries -----------------------------------------------------------
+
+void audit_log::add(json::object&& change) {
+  std::unique_lock lock(mutex_);
+  const auto line = create(audit_kind::change, std::move(change));
+  lock.unlock();
+  inbox_->wake();
+  write(audit_kind::change, line);
+}
+
+void audit_log::await_replication() {
+  std::unique_lock lock(mutex_);
+  const auto id = last_change_id_;
+  replicated_.wait_for(lock, std::chrono::seconds{1},
+                       [&] { return !unreplicated_.contains(id); });
+}
+
+void audit_log::note(audit_event event) {
   const std::lock_guard lock(mutex_);
-  std::string why;
-  try {
-    std::error_code error;
-    if (size_ > file_max) {
-      auto before = file_;
-      before += ".1";
-      std::filesystem::rename(file_, before, error);
-      size_ = 0;
+  if (const auto admitted = throttle_.admit(std::move(event), clock::now())) {
+    create(*admitted);
+    inbox_->wake();
+  }
+}
+
+void audit_log::create(const audit_event& event) {
+  json::object fields{{"at", actors::utc_of(base::wall_ms())},
+                      {"who", event.who},
+                      {"from", event.from},
+                      {"method", event.method},
+                      {"path", event.path},
+                      {"before", nullptr},
+                      {"after", nullptr},
+                      {"status", event.status},
+                      {"count", event.count}};
+  if (!event.detail.empty())
+    fields["detail"] = event.detail;
+  unwritten_[static_cast<std::size_t>(event.kind)] +=
+    create(event.kind, std::move(fields));
+}
+
+std::string audit_log::create(audit_kind kind, json::object&& fields) {
+  // The sequence number has a fixed width, so that ids sort as texts.
+  constexpr std::uint64_t first_sequence = 1'000'000'000;
+  auto id = server::text_in(fields, "at") + '-'
+            + std::to_string(first_sequence + ++sequence_) + '-' + instance_;
+  fields["id"] = id;
+  fields["kind"] = to_string(kind);
+  fields["node"] = node_;
+  if (kind == audit_kind::change)
+    last_change_id_ = std::move(id);
+  const auto line = json::serialize(fields);
+  if (auto entry = audit_entry::parse(line, node_))
+    insert_own(std::move(*entry));
+  return line + '\n';
+}
+
+void audit_log::insert_own(audit_entry entry) {
+  if (index_.contains(entry) || obsolete_ids_.contains(entry.id))
+    return;
+  unreplicated_.emplace(entry.id, unreplicated_entry{entry.line});
+  insert(std::move(entry));
+}
+
+void audit_log::insert_replicated(std::string_view line) {
+  if (auto entry = audit_entry::parse(line, node_)) {
+    unreplicated_.erase(entry->id);
+    insert(std::move(*entry));
+  }
+}
+
+void audit_log::insert(audit_entry entry) {
+  for (auto& id : index_.insert(std::move(entry)))
+    if (unreplicated_.erase(id) == 0)
+      obsolete_ids_.insert(std::move(id));
+}
+
+audit_page audit_log::find(const audit_filter& filter, std::size_t skip,
+                           std::size_t limit) const {
+  const std::lock_guard lock(mutex_);
+  return index_.find(filter, skip, limit);
+}
+
+// ---- the thread ------------------------------------------------------------
+
+void audit_log::run() {
+  for (;;) {
+    std::vector<inbox::record_change> changes;
+    {
+      std::unique_lock lock(inbox_->mutex);
+      inbox_->woken.wait_for(lock, std::chrono::seconds{5},
+                             [this] { return inbox_->has_work; });
+      if (inbox_->is_stopped)
+        return;
+      inbox_->has_work = false;
+      changes.swap(inbox_->changes);
     }
-    if (size_ == 0)
-      base::replace_file(file_, line + '\n');
-    else
-      base::append_to_file(file_, line + '\n');
-    size_ += line.size() + 1;
-  } catch (const std::filesystem::filesystem_error& e) {
-    why = e.what();
+    for (const auto& change : changes) {
+      const std::lock_guard lock(mutex_);
+      if (change.line)
+        insert_replicated(*change.line);
+      else
+        obsolete_ids_.erase(change.id);
+    }
+    replicated_.notify_all();
+    {
+      const std::lock_guard lock(mutex_);
+      for (const auto& event : throttle_.expire(clock::now()))
+        create(event);
+    }
+    replicate();
+    write_events();
   }
-  all_.push_back(std::move(line));
-  if (all_.size() > listed_max)
-    all_.pop_front();
-  return why;
 }
 
-json::array audit_log::latest(std::size_t most) const {
-  json::array rows;
+void audit_log::write(audit_kind kind, const std::string& lines) {
+  if (const auto written = files_.append(kind, lines); !written && on_error_)
+    on_error_("cannot write the audit log: " + written.error().message);
+}
+
+void audit_log::write_events() {
+  std::unique_lock lock(mutex_);
+  const auto lines = std::exchange(unwritten_, {});
+  lock.unlock();
+  for (std::size_t i = 0; i != lines.size(); ++i)
+    if (!lines[i].empty())
+      write(static_cast<audit_kind>(i), lines[i]);
+}
+
+void audit_log::replicate() {
+  const auto key_of = [](const std::string& id) {
+    return std::string{audit_records} + id;
+  };
+  const auto now = clock::now();
   const std::lock_guard lock(mutex_);
-  for (auto at = all_.rbegin(); at != all_.rend() && rows.size() < most; ++at) {
-    boost::system::error_code error;
-    if (auto x = json::parse(*at, error); !error)
-      rows.push_back(std::move(x));
+  bool has_proposed = false;
+  std::size_t in_flight = 0;
+  for (auto at = unreplicated_.begin();
+       at != unreplicated_.end() && in_flight++ < proposals_max; ++at) {
+    auto& entry = at->second;
+    if (entry.proposed && now < *entry.proposed + proposal_retry)
+      continue;
+    entry.proposed = now;
+    records_->put(key_of(at->first), entry.line, 0, {});
+    has_proposed = true;
   }
-  return rows;
+  // Every node drops the same entries. Only a node that adds records erases
+  // them, so that one node does it in most cases.
+  if (has_proposed)
+    for (const auto& id : std::exchange(obsolete_ids_, {}))
+      records_->put(key_of(id), std::nullopt, shard::put_record_command::any,
+                    {});
 }
 
 json::value without_secrets(const json::value& x) {

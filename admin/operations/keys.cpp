@@ -31,8 +31,8 @@ operation_result create_key::run(const operation_context& context) const {
   const auto known_role =
     role.empty() ? api_role::administrator : api_role_from(role);
   if (!known_role)
-    return invalid("the role has to be administrator, viewer or publisher, not "
-                   + server::printable(role));
+    return invalid("the role has to be " + std::string{api_role_names}
+                   + ", not " + server::printable(role));
   key.role = *known_role;
   const auto expires_ms = read_expiry(expires);
   if (!expires_ms)
@@ -43,6 +43,9 @@ operation_result create_key::run(const operation_context& context) const {
   if (scopes)
     if (auto wrong = read_scopes(*scopes, key.scopes); !wrong.empty())
       return invalid(std::move(wrong));
+  key.bindings = {topics, groups};
+  if (const auto valid = key.bindings.validate(key.role); !valid)
+    return valid.error();
   key.description = note;
   key.enabled = enable;
   key.created_ms = base::wall_ms();
@@ -103,6 +106,8 @@ operation_result change_api_key(actors::node& node, const std::string& name,
     if (!key)
       return no_such_key(name);
     change(*key);
+    if (const auto valid = key->bindings.validate(key->role); !valid)
+      return valid.error();
     const auto stored =
       records.put_and_wait(key_record(name), to_record(*key), before->revision);
     if (stored.what == outcome::no_majority)

@@ -18,11 +18,14 @@ struct create_key {
   std::string expires{};               ///< as `read_expiry` takes it
   std::string note{};
   bool enable = true;
+  std::vector<std::string> topics{};
+  std::vector<std::string> groups{};
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
 BOOST_DESCRIBE_STRUCT(create_key, (),
-                      (name, role, scopes, expires, note, enable))
+                      (name, role, scopes, expires, note, enable, topics,
+                       groups))
 
 /// Includes the keys of `api_key.bootstrap_file`.
 struct list_keys {

@@ -62,8 +62,6 @@ json::array report_rows(const control_context& context, report_kind kind,
   auto& broker = context.broker;
   auto& history = context.services.history;
   switch (kind) {
-  case report_kind::audit:
-    return context.services.audit.latest(latest);
   case report_kind::troubles:
     return context.services.troubled_clients.find(
       context.node, broker.log().refusals(), latest);

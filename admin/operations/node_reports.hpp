@@ -25,7 +25,6 @@ enum class report_kind : std::uint8_t {
   samples,    ///< the monitor's samples of the `latest` seconds
   prometheus, ///< one row whose `text` is the page `/metrics`
   settings,   ///< one row on the settings that were changed over the API
-  audit,      ///< the `latest` entries of the audit log
   troubles,   ///< the `latest` clients with the worst problems
 };
 

@@ -1,5 +1,6 @@
 #include "admin/operations/people.hpp"
 
+#include "admin/operations/api_scopes.hpp"
 #include "auth/password_hash.hpp"
 #include "base/secrets.hpp"
 #include "server/text/json_fields.hpp"
@@ -39,7 +40,8 @@ std::string to_record(const person& x) {
                                       {"hash", x.hash},
                                       {"role", to_string(x.role)},
                                       {"description", x.description},
-                                      {"version", x.version}});
+                                      {"version", x.version},
+                                      {"payloads", x.has_payloads_scope}});
 }
 
 std::optional<person> person_from(std::string_view record) {
@@ -50,15 +52,21 @@ std::optional<person> person_from(std::string_view record) {
     x == nullptr ? std::nullopt : api_role_from(server::text_in(*x, "role"));
   if (!role)
     return std::nullopt;
-  return person{server::text_in(*x, "username"), server::text_in(*x, "hash"),
-                *role, server::text_in(*x, "description"),
-                server::text_in(*x, "version")};
+  return person{server::text_in(*x, "username"),
+                server::text_in(*x, "hash"),
+                *role,
+                server::text_in(*x, "description"),
+                server::text_in(*x, "version"),
+                server::text_in(*x, "payloads") == "true"};
 }
 
 json::object person_object(const person& x) {
-  return {{"username", x.name},
-          {"role", to_string(x.role)},
-          {"description", x.description}};
+  json::object shown{{"username", x.name},
+                     {"role", to_string(x.role)},
+                     {"description", x.description}};
+  if (x.has_payloads_scope)
+    shown["scopes"].emplace_array().emplace_back(payloads_scope);
+  return shown;
 }
 
 std::string set_password(person& of, std::string_view password) {
@@ -141,45 +149,6 @@ void login_tokens::end(std::string_view token, std::int64_t now_ms) {
     now_ms
     + std::chrono::duration_cast<std::chrono::milliseconds>(lifetime).count();
   records_.put_and_wait(ended_key(token), std::to_string(ends), any);
-}
-
-// ---- limits
-// ------------------------------------------------------------------
-
-std::optional<std::chrono::seconds> login_limits::waits(const std::string& who,
-                                                        clock::time_point now) {
-  const std::lock_guard lock(mutex_);
-  const auto at = all_.find(who);
-  if (at == all_.end() || at->second.failures < tries)
-    return std::nullopt;
-  if (now >= at->second.last + wait) {
-    all_.erase(at);
-    return std::nullopt;
-  }
-  return std::chrono::ceil<std::chrono::seconds>(at->second.last + wait - now);
-}
-
-void login_limits::failed(const std::string& who, clock::time_point now) {
-  const std::lock_guard lock(mutex_);
-  if (all_.size() >= known_max && !all_.contains(who)) {
-    std::erase_if(all_,
-                  [&](const auto& x) { return now >= x.second.last + wait; });
-    if (all_.size() >= known_max)
-      all_.erase(std::min_element(all_.begin(), all_.end(),
-                                  [](const auto& a, const auto& b) {
-                                    return a.second.last < b.second.last;
-                                  }));
-  }
-  auto& x = all_[who];
-  if (now >= x.last + wait)
-    x.failures = 0;
-  ++x.failures;
-  x.last = now;
-}
-
-void login_limits::succeeded(const std::string& who) {
-  const std::lock_guard lock(mutex_);
-  all_.erase(who);
 }
 
 } // namespace troupe::admin

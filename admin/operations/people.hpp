@@ -2,12 +2,12 @@
 // People who use the dashboard, and the tokens that they log in for.
 
 #include "actors/shards/record_board.hpp"
-#include "admin/api/api_request.hpp"
+#include "admin/operations/api_role.hpp"
+
+#include <boost/json/object.hpp>
 
 #include <chrono>
 #include <cstdint>
-#include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,6 +27,11 @@ struct person {
   std::string description{};
   /// Changes with password and role: tokens of before are over then.
   std::string version{};
+  bool has_payloads_scope = false;
+
+  bool sees_payloads() const noexcept {
+    return has_payloads_scope || role == api_role::administrator;
+  }
 };
 
 std::string to_record(const person& x);
@@ -61,30 +66,6 @@ private:
   std::string sign(std::string_view text, std::string_view with) const;
 
   actors::record_board& records_;
-};
-
-/// Wrong passwords: after some of them a name, and an address, has to wait.
-/// Thread-safe.
-class login_limits {
-public:
-  using clock = std::chrono::steady_clock;
-  static constexpr unsigned tries = 5;
-  static constexpr std::chrono::minutes wait{10};
-
-  /// @returns how long, if `who` has to wait.
-  std::optional<std::chrono::seconds> waits(const std::string& who,
-                                            clock::time_point now);
-  void failed(const std::string& who, clock::time_point now);
-  void succeeded(const std::string& who);
-
-private:
-  static constexpr std::size_t known_max = 10'000;
-  struct entry {
-    unsigned failures = 0;
-    clock::time_point last;
-  };
-  std::mutex mutex_;
-  std::map<std::string, entry> all_; ///< guarded by mutex_
 };
 
 } // namespace troupe::admin

@@ -1,7 +1,10 @@
 #include "admin/operations/users.hpp"
 
 #include "actors/node.hpp"
+#include "admin/operations/api_scopes.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/login_limits.hpp"
+#include "auth/address.hpp"
 
 #include <algorithm>
 
@@ -37,7 +40,11 @@ operation_result create_user::run(const operation_context& context) const {
   if (known_role != api_role::administrator && known_role != api_role::viewer)
     return invalid("the role has to be administrator or viewer, not "
                    + server::printable(role));
+  if (!scopes.empty() && scopes != payloads_scope)
+    return invalid("the only scope of a user is payloads, not "
+                   + in_quotes(scopes));
   person user;
+  user.has_payloads_scope = !scopes.empty();
   user.name = name;
   user.role = *known_role;
   user.description = note;
@@ -81,6 +88,27 @@ operation_result delete_user::run(const operation_context& context) const {
 }
 
 std::string delete_user::log_text() const { return log_word(name); }
+
+operation_result unlock_login::run(const operation_context& context) const {
+  const auto parsed = auth::address::parse(address);
+  if (name.empty() && address.empty())
+    return invalid("name the user to unlock, or an address with --address");
+  if (!address.empty() && !parsed)
+    return invalid(in_quotes(address)
+                   + " is not an IP address such as 192.0.2.7");
+  if (!name.empty() && !find_user(context.node, name))
+    return no_such_user(name);
+  if (!name.empty())
+    login_limits::of_process().unlock_name(name);
+  if (parsed)
+    login_limits::of_process().unlock_address(parsed->to_string());
+  return json::value(json::object{{"unlocked", true}});
+}
+
+std::string unlock_login::log_text() const {
+  return log_word(name)
+         + (address.empty() ? "" : " --address " + log_word(address));
+}
 
 std::optional<person> find_user(actors::node& node, const std::string& name) {
   const auto record = node.shared().records.find(user_record(name));

@@ -16,10 +16,12 @@ struct create_user {
   std::string note{};
   std::string password{};
   bool generated = false; ///< the reply then has the password
+  std::string scopes{};   ///< `payloads`, or empty
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
-BOOST_DESCRIBE_STRUCT(create_user, (), (name, role, note, password, generated))
+BOOST_DESCRIBE_STRUCT(create_user, (),
+                      (name, role, note, password, generated, scopes))
 
 struct list_users {
   static constexpr operation_traits traits{.name = "user list",
@@ -35,6 +37,20 @@ struct delete_user {
   std::string log_text() const;
 };
 BOOST_DESCRIBE_STRUCT(delete_user, (), (name))
+
+/// Lifts the lock of a user name, of a client address, or of both. Each node
+/// counts wrong passwords by itself, so this needs no majority.
+struct unlock_login {
+  static constexpr operation_traits traits{.name = "user unlock",
+                                           .scope = operation_scope::objects,
+                                           .changes = true,
+                                           .everywhere = true};
+  std::string name{};
+  std::string address{};
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(unlock_login, (), (name, address))
 
 std::optional<person> find_user(actors::node& node, const std::string& name);
 /// Changes a user with `change`, which may return a refusal, and waits until

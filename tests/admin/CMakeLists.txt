@@ -12,3 +12,7 @@ troupe_test(admin_api_server TIER standard LABELS admin
 if(TROUPE_DASHBOARD)
   add_subdirectory(dashboard)
 endif()
+
+# Rights, logins and the audit log.
+troupe_suites(admin audit_test.cpp rights_test.cpp)
+troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_audit api_rights api_roles)

@@ -84,7 +84,7 @@ class People(unittest.TestCase):
         root.put("/api_key/shop", {"role": "publisher"})
         root.delete("/api_key/shop")
         root.delete("/clients/nobody", 404)
-        rows = root.get("/audit")["data"]
+        rows = root.get("/audit?kind=change")["data"]
         self.assertEqual(
             [("DELETE", "/clients/nobody", 404), ("DELETE", "/api_key/shop",
                                                   204),
@@ -101,7 +101,7 @@ class People(unittest.TestCase):
         self.assertEqual(0, self.broker.end())
         with Broker(http=True, data_dir=self.broker.data_dir) as again:
             with Api(again, administrator(again)) as api:
-                self.assertEqual(6, len(api.get("/audit")["data"]))
+                self.assertEqual(6, len(api.get("/audit?kind=change")["data"]))
 
     def test_a_change_without_an_answer_is_noted_with_what_was_given(self):
         root = self.log_in()

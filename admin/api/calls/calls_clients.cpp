@@ -330,7 +330,8 @@ api_result open_messages(api_server& api, const api_request& request,
     .in_flight = in_flight,
     .position = request.number("position", 0),
     .limit = request.limit(),
-    .format = format == "none"    ? ops::payload_format::none
+    .format = format == "none" || !request.who.sees_payloads
+                ? ops::payload_format::none
               : format == "plain" ? ops::payload_format::plain
                                   : ops::payload_format::base64,
     .payload_bytes_max = request.number("max_payload_bytes", 1'048'576)};

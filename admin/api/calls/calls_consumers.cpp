@@ -5,6 +5,7 @@
 #include "admin/api/api_services.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/group_consumers.hpp"
+#include "admin/api/lease_id.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -61,7 +62,8 @@ constexpr api_field messages_fields[] = {
   object("data", "Messages, the oldest first", message_fields).must().many(),
 };
 constexpr api_field unknown_fields[] = {
-  text("unknown", "Ids whose lease is over: others have the messages")
+  text("unknown",
+       "The ids whose lease has ended, or that belong to another group")
     .must()
     .many(),
 };
@@ -132,11 +134,12 @@ void fetch_messages(api_server& api, api_request&& request,
             });
 }
 
-/// Another node may have leased the messages that this one has not.
+/// Another node may have leased the messages that this one has not. The ids of
+/// other groups are in `foreign`, and are only reported as unknown.
 std::optional<api_result> settle_elsewhere(api_server& api,
                                            api_request& request) {
   ops::settle_leases rest;
-  field_codec::decode_fields(request.body.as_object(), rest);
+  field_codec::decode_fields(request.body.at("rest").as_object(), rest);
   const auto all = ask_all(api, request, rest);
   if (all.failure)
     return to_api(*all.failure);
@@ -150,17 +153,25 @@ std::optional<api_result> settle_elsewhere(api_server& api,
       nowhere.push_back(id);
   if (!nowhere.empty() && !all.inconclusive.empty())
     return to_api(absent_from(all, {}));
+  for (const auto& id : request.body.at("foreign").as_array())
+    nowhere.emplace_back(id.as_string());
   return unknown(std::move(nowhere));
 }
 
 void settle(api_server& api, api_request&& request, ops::settle_leases&& x,
             const http_reply& to) {
+  const auto tag = lease_group_tag(request.parameter("group"));
+  auto foreign = x.ids;
+  std::erase_if(foreign, [&](const auto& id) { return id.ends_with(tag); });
+  std::erase_if(x.ids, [&](const auto& id) { return !id.ends_with(tag); });
   x.ids = settle_here(api.consumers(), x);
   if (x.ids.empty() || !api.node().shared().clustered()) {
+    x.ids.insert(x.ids.end(), foreign.begin(), foreign.end());
     to(to_http(unknown(std::move(x.ids))));
     return;
   }
-  request.body = field_codec::encode_fields(x);
+  request.body = json::object{{"rest", field_codec::encode_fields(x)},
+                              {"foreign", field_codec::encode(foreign)}};
   api.after(settle_elsewhere, std::move(request), to, [](api_request&&) {});
 }
 
@@ -191,28 +202,28 @@ constexpr api_call calls[] = {
   {.method = api_method::post,
    .path = "/groups/{group}/fetch",
    .summary = "Take messages of a shared group, which is made if it is new",
-   .access = api_access::publish,
+   .access = api_access::consume,
    .answer = &fetch_messages,
    .outcomes = fetched,
    .body = &fetch},
   {.method = api_method::post,
    .path = "/groups/{group}/ack",
    .summary = "Be done with messages: nobody gets them again",
-   .access = api_access::publish,
+   .access = api_access::consume,
    .answer = &acknowledge,
    .outcomes = settled,
    .body = &id_list},
   {.method = api_method::post,
    .path = "/groups/{group}/return",
    .summary = "Give messages back: another member gets them",
-   .access = api_access::publish,
+   .access = api_access::consume,
    .answer = &give_back,
    .outcomes = settled,
    .body = &id_list},
   {.method = api_method::post,
    .path = "/groups/{group}/extend",
    .summary = "Keep messages longer",
-   .access = api_access::publish,
+   .access = api_access::consume,
    .answer = &keep_longer,
    .outcomes = settled,
    .body = &extension},

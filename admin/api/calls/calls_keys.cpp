@@ -19,21 +19,31 @@ namespace json = boost::json;
 namespace {
 namespace keys_routes {
 
-constexpr api_field role =
-  text("role", "What it may do").one_of("administrator|viewer|publisher");
+constexpr api_field role = text("role", "What it may do")
+                             .one_of("administrator|viewer|publisher|consumer");
 constexpr api_field expired_at =
   any("expired_at", "When it ends: RFC 3339, seconds since 1970 or infinity");
 constexpr api_field desc = text("desc", "A note for people").in(0, 4'096);
 constexpr api_field enable = boolean("enable", "Whether it is taken");
-constexpr api_field scopes =
-  any("scopes", "The only subjects that it may use, names of GET "
-                "/api_key_scopes; missing or \"unset\": all");
+constexpr api_field scopes = any(
+  "scopes", "Names from GET /api_key_scopes. If it is missing or \"unset\", "
+            "the key has all subjects and no explicit scope");
+constexpr api_field bound_topics =
+  text("topics", "The topic filters to which a publisher or consumer key is "
+                 "restricted; empty means all topics")
+    .many();
+constexpr api_field bound_groups =
+  text("groups", "The shared groups to which a publisher or consumer key is "
+                 "restricted; empty means all groups")
+    .many();
 
 constexpr api_field key_fields[] = {
   text("name", "For people").must(),
   text("api_key", "The user name of HTTP Basic").must(),
   role.must(),
   scopes,
+  bound_topics,
+  bound_groups,
   desc,
   enable,
   boolean("expired", "Whether it is over"),
@@ -45,14 +55,16 @@ constexpr api_field new_key_fields[] = {
   text("name", "For people; no two have the same").must().in(1, 256),
   role,
   scopes,
+  bound_topics,
+  bound_groups,
   desc,
   enable,
   expired_at,
   boolean("expired", "Passed over").outdated(),
 };
 constexpr api_field changed_fields[] = {
-  role,   scopes,     desc,
-  enable, expired_at, boolean("expired", "Passed over").outdated(),
+  role, scopes, bound_topics, bound_groups,
+  desc, enable, expired_at,   boolean("expired", "Passed over").outdated(),
 };
 constexpr api_field made_fields[] = {
   text("name", "For people").must(),
@@ -60,6 +72,8 @@ constexpr api_field made_fields[] = {
   text("api_secret", "Its password, told this once").must(),
   role.must(),
   scopes,
+  bound_topics,
+  bound_groups,
   desc,
   enable,
   boolean("expired", "Whether it is over"),
@@ -132,10 +146,19 @@ std::string read_scopes_in(const json::object& from, key_scopes& into) {
   return read_scopes(names, into);
 }
 
+std::vector<std::string> texts_in(const json::object& body,
+                                  std::string_view name) {
+  std::vector<std::string> texts;
+  if (const auto* list = body.if_contains(name))
+    field_codec::decode(*list, texts);
+  return texts;
+}
+
 api_result list_scopes(api_server&, const api_request&) {
   json::array all;
   for (const auto& x : api_scopes())
-    all.push_back(json::object{{"name", x.name}, {"desc", x.help}});
+    all.push_back(json::object{
+      {"name", x.name}, {"desc", x.help}, {"explicit", x.is_explicit}});
   return json::value(json::object{{"scopes", std::move(all)}});
 }
 
@@ -153,7 +176,9 @@ api_result create_key(api_server& api, const api_request& request) {
                             .expires = expires,
                             .note = server::text_in(body, "desc"),
                             .enable =
-                              server::text_in(body, "enable") != "false"};
+                              server::text_in(body, "enable") != "false",
+                            .topics = texts_in(body, "topics"),
+                            .groups = texts_in(body, "groups")};
   if (find_key(api, server::text_in(body, "name")))
     return api_result::failure(400, "BAD_REQUEST",
                                "there is a key of this name already");
@@ -184,6 +209,10 @@ api_result change_key(api_server& api, const api_request& request) {
       x.role = *api_role_from(server::text_in(body, "role"));
     if (body.contains("scopes"))
       x.scopes = only;
+    if (body.contains("topics"))
+      x.bindings.topics = texts_in(body, "topics");
+    if (body.contains("groups"))
+      x.bindings.groups = texts_in(body, "groups");
     if (body.contains("desc"))
       x.description = server::text_in(body, "desc");
     if (body.contains("enable"))
@@ -200,8 +229,9 @@ api_result delete_key(api_server& api, const api_request& request) {
   return no_content(api.run(request, ops::delete_key{name}));
 }
 
-constexpr api_field scope_fields[] = {text("name", "As keys have it").must(),
-                                      text("desc", "What it allows").must()};
+constexpr api_field scope_fields[] = {
+  text("name", "As keys have it").must(), text("desc", "What it allows").must(),
+  boolean("explicit", "Whether a key has it only if it lists it").must()};
 constexpr api_field scope_list[] = {
   object("scopes", "All there are", scope_fields).many().must()};
 constexpr api_outcome listed_scopes[] = {

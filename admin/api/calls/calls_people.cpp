@@ -1,7 +1,11 @@
 // People who use the dashboard: log-in, and who may.
 
-#include "admin/api/api_server.hpp"
+#include "admin/api/all_nodes.hpp"
+#include "admin/api/api_audit.hpp"
+#include "admin/api/api_callers.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/operations/audit_log.hpp"
+#include "admin/operations/login_limits.hpp"
 #include "admin/operations/users.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
@@ -22,6 +26,20 @@ namespace people_routes {
 constexpr api_field role =
   text("role", "What they may do").one_of("administrator|viewer");
 constexpr api_field description = text("description", "A note").in(0, 4'096);
+constexpr api_field user_scopes =
+  text("scopes", "The scope payloads lets a viewer see payloads")
+    .one_of("payloads")
+    .many();
+constexpr api_field sees_payloads =
+  boolean("payloads", "Whether the caller may see payloads").must();
+constexpr api_field caller_fields[] = {
+  text("kind", "How the caller was authenticated")
+    .one_of("key|user|anonymous")
+    .must(),
+  text("name", "The name of the key or the user").must(),
+  text("role", "The caller's role").must(),
+  sees_payloads,
+};
 
 constexpr api_field login_fields[] = {
   text("username", "Name").must(),
@@ -32,6 +50,7 @@ constexpr api_field login = object(login_fields);
 constexpr api_field token_fields[] = {
   text("token", "For the header Authorization: Bearer").must(),
   role.must(),
+  sees_payloads,
   text("version", "Of the program"),
   any("license", "For programs that look at it"),
   integer("expires_in", "Seconds"),
@@ -39,23 +58,19 @@ constexpr api_field token_fields[] = {
 constexpr api_field logout_fields[] = {text("username", "Name")};
 constexpr api_field logout = object(logout_fields);
 constexpr api_field user_fields[] = {text("username", "Name").must(),
-                                     role.must(), description};
+                                     role.must(), description, user_scopes};
 constexpr api_field new_fields[] = {text("username", "Name").must().in(1, 100),
                                     text("password", "At least 8 bytes").must(),
-                                    role, description};
+                                    role, description, user_scopes};
 constexpr api_field new_user = object(new_fields);
 constexpr api_field changed_fields[] = {
-  role, description, text("password", "Another one; at least 8 bytes")};
+  role, description, user_scopes,
+  text("password", "Another one; at least 8 bytes")};
 constexpr api_field changed_user = object(changed_fields);
 constexpr api_field password_fields[] = {
   text("old_pwd", "The one of now").must(),
   text("new_pwd", "At least 8 bytes").must()};
 constexpr api_field new_password = object(password_fields);
-
-login_limits& limits() {
-  static login_limits all;
-  return all;
-}
 
 /// Compares a password: one at a time, as it is meant to take long.
 bool is_right(const std::optional<person>& who, std::string_view password) {
@@ -70,68 +85,122 @@ bool is_right(const std::optional<person>& who, std::string_view password) {
   return has_password(who ? *who : nobody, password) && who.has_value();
 }
 
-/// @returns the refusal of a log-in that has to wait.
-std::optional<api_result> has_to_wait(const std::string& name,
-                                      const std::string& address) {
-  const auto now = login_limits::clock::now();
-  auto wait = limits().waits("user " + name, now);
-  if (!wait)
-    wait = limits().waits("address " + address, now);
-  if (!wait)
-    return std::nullopt;
-  auto no = api_result::failure(429, "TOO_MANY_REQUESTS",
-                                "too many wrong passwords: try again in "
-                                  + std::to_string((wait->count() + 59) / 60)
-                                  + " minutes");
-  no.headers.emplace_back("Retry-After", std::to_string(wait->count()));
-  return no;
+void audit_login(api_server& api, const api_request& request, api_caller who,
+                 audit_kind kind, unsigned status) {
+  auto event = audit_event_of(kind, request, request.path);
+  who.name = server::shortened(who.name, person::name_max);
+  event.who = caller_name(who);
+  event.status = status;
+  api.audit().note(std::move(event));
 }
 
-void note(bool right, const std::string& name, const std::string& address) {
-  const auto now = login_limits::clock::now();
-  for (const auto& who : {"user " + name, "address " + address})
-    if (right)
-      limits().succeeded(who);
-    else
-      limits().failed(who, now);
+api_result locked(const login_limits::lock& lock) {
+  const auto seconds = lock.remaining.count();
+  auto refusal = api_result::failure(
+    429, "TOO_MANY_REQUESTS",
+    std::string{"too many wrong passwords "}
+      + (lock.of_address ? "from this address" : "for this name")
+      + ": try again in " + std::to_string((seconds + 59) / 60)
+      + " minutes, or have an administrator run troupe ctl user unlock");
+  refusal.headers.emplace_back("Retry-After", std::to_string(seconds));
+  return refusal;
 }
 
-api_result log_in(api_server& api, const api_request& request) {
-  const auto& body = request.body.as_object();
-  const auto name = server::text_in(body, "username");
-  if (auto no = has_to_wait(name, request.from))
-    return std::move(*no);
-  const auto who = ops::find_user(api.node(), name);
-  const bool right = is_right(who, server::text_in(body, "password"));
-  note(right, name, request.from);
-  if (!right) {
+/// Checks a password within the limits, and audits a failure.
+/// @param if_wrong  the answer to a wrong password
+/// @returns the user, or the refusal.
+std::variant<person, api_result> authenticate(api_server& api,
+                                              const api_request& request,
+                                              const std::string& name,
+                                              std::string_view password,
+                                              api_result if_wrong) {
+  auto& limits = login_limits::of_process();
+  const auto now = login_limits::clock::now();
+  auto refusal = std::move(if_wrong);
+  if (const auto lock = limits.find_lock(name, request.from, now)) {
+    refusal = locked(*lock);
+  } else if (auto user = ops::find_user(api.node(), name);
+             is_right(user, password)) {
+    limits.unlock_name(name);
+    return std::move(*user);
+  } else {
+    limits.failed(name, request.from, now);
     api.on_control([&](server::broker& of) {
       of.log().warning("login",
                        "a wrong password for the dashboard, for "
                          + server::printable(server::shortened(name, 64))
                          + " from " + request.from);
     });
-    return api_result::failure(
-      401, "BAD_USERNAME_OR_PWD",
-      "there is no such user, or the password is another one; troupe ctl user "
-      "create makes one");
   }
-  const auto token = api.tokens().make(*who, base::wall_ms());
+  audit_login(api, request, {api_caller::kind::person, name},
+              audit_kind::login_failed, refusal.status);
+  return refusal;
+}
+
+std::optional<api_result> log_user_in(api_server& api, api_request& request) {
+  const auto& body = request.body.as_object();
+  auto checked = authenticate(
+    api, request, server::text_in(body, "username"),
+    server::text_in(body, "password"),
+    api_result::failure(401, "BAD_USERNAME_OR_PWD",
+                        "there is no such user, or the password is another "
+                        "one; troupe ctl user create makes one"));
+  if (auto* refusal = std::get_if<api_result>(&checked))
+    return std::move(*refusal);
+  const auto& user = std::get<person>(checked);
+  const auto token = api.tokens().make(user, base::wall_ms());
   if (token.empty())
     return api_result::failure(503, "SERVICE_UNAVAILABLE",
                                "no majority of the cluster's nodes answers");
-  return json::value{
+  audit_login(api, request, {api_caller::kind::person, user.name},
+              audit_kind::login, 200);
+  return api_result{json::value{
     {"token", token},
-    {"role", to_string(who->role)},
+    {"role", to_string(user.role)},
+    {"payloads", user.sees_payloads()},
     {"version", TROUPE_VERSION},
     {"license", json::object{{"edition", "opensource"}}},
-    {"expires_in", std::chrono::seconds{login_tokens::lifetime}.count()}};
+    {"expires_in", std::chrono::seconds{login_tokens::lifetime}.count()}}};
+}
+
+/// The dashboard's form also takes an API key, which it first tries here. A
+/// correct key is not a wrong password.
+void log_in(api_server& api, api_request&& request, const http_reply& to) {
+  const auto& body = request.body.as_object();
+  const auto name = server::text_in(body, "username");
+  const auto* key = api.callers().keys().find(
+    name, server::text_in(body, "password"), base::wall_ms());
+  if (key == nullptr || ops::find_user(api.node(), name))
+    return api.after(log_user_in, std::move(request), to, [](api_request&&) {});
+  audit_login(api, request, {api_caller::kind::key, key->name},
+              audit_kind::login, 401);
+  to(to_http(api_result::failure(
+    401, "API_KEY_NOT_ALLOW",
+    "this is an API key, which needs no login: send it with HTTP Basic")));
 }
 
 api_result log_out(api_server& api, const api_request& request) {
-  if (!request.token.empty())
+  if (!request.token.empty()) {
     api.tokens().end(request.token, base::wall_ms());
+    audit_login(api, request, request.who, audit_kind::login, 204);
+  }
   return api_result::nothing();
+}
+
+api_result show_caller(api_server&, const api_request& request) {
+  const auto& who = request.who;
+  return json::value{{"kind", who.as == api_caller::kind::key ? "key"
+                              : who.as == api_caller::kind::person
+                                ? "user"
+                                : "anonymous"},
+                     {"name", who.name},
+                     {"role", to_string(who.role)},
+                     {"payloads", who.sees_payloads}};
+}
+
+bool lists_payloads(const json::object& body) {
+  const auto* listed = body.if_contains("scopes");
+  return listed != nullptr && !listed->as_array().empty();
 }
 
 api_result list_users(api_server& api, const api_request& request) {
@@ -145,10 +214,12 @@ api_result create_user(api_server& api, const api_request& request) {
     return api_result::failure(400, "ALREADY_EXISTS",
                                "there is a user " + server::printable(name));
   return to_api(api.run(
-    request, ops::create_user{.name = name,
-                              .role = server::text_in(body, "role"),
-                              .note = server::text_in(body, "description"),
-                              .password = server::text_in(body, "password")}));
+    request,
+    ops::create_user{.name = name,
+                     .role = server::text_in(body, "role"),
+                     .note = server::text_in(body, "description"),
+                     .password = server::text_in(body, "password"),
+                     .scopes = lists_payloads(body) ? "payloads" : ""}));
 }
 
 api_result change_one(api_server& api, const api_request& request) {
@@ -159,6 +230,8 @@ api_result change_one(api_server& api, const api_request& request) {
         x.role = *api_role_from(server::text_in(body, "role"));
         x.version += '+'; // who is logged in has the old one
       }
+      if (body.contains("scopes"))
+        x.has_payloads_scope = lists_payloads(body);
       if (body.contains("description"))
         x.description = server::text_in(body, "description");
       return body.contains("password")
@@ -170,21 +243,25 @@ api_result change_one(api_server& api, const api_request& request) {
 api_result change_password(api_server& api, const api_request& request) {
   const auto& name = request.parameter("username");
   const auto& body = request.body.as_object();
-  if (request.who.role != api_role::administrator && name != request.who.name)
-    return api_result::failure(403, "UNAUTHORIZED_ROLE",
-                               "a viewer changes no password but their own");
-  if (auto no = has_to_wait(name, request.from))
-    return std::move(*no);
-  const auto who = ops::find_user(api.node(), name);
-  const bool right = is_right(who, server::text_in(body, "old_pwd"));
-  note(right, name, request.from);
-  if (!right)
-    return api_result::failure(400, "ERROR_PWD_NOT_MATCH",
-                               "the old password is another one");
-  auto said = ops::change_user(api.node(), name, [&](person& x) {
+  auto checked =
+    authenticate(api, request, name, server::text_in(body, "old_pwd"),
+                 api_result::failure(400, "ERROR_PWD_NOT_MATCH",
+                                     "the old password is another one"));
+  if (auto* refusal = std::get_if<api_result>(&checked))
+    return std::move(*refusal);
+  auto result = no_content(ops::change_user(api.node(), name, [&](person& x) {
     return set_password(x, server::text_in(body, "new_pwd"));
-  });
-  return no_content(said);
+  }));
+  if (request.who.role != api_role::administrator) // else it is a change
+    audit_login(api, request, request.who, audit_kind::login, result.status);
+  return result;
+}
+
+api_result unlock_user(api_server& api, const api_request& request) {
+  const auto all =
+    ask_all(api, request, ops::unlock_login{request.parameter("username")});
+  return all.failure ? to_api(*all.failure)
+                     : naming_missing(api_result::nothing(), all);
 }
 
 api_result delete_one(api_server& api, const api_request& request) {
@@ -214,6 +291,10 @@ constexpr api_outcome password_changed[] = {
   {400, "The old password is another one"}};
 constexpr api_outcome deleted[] = {{204, "They may not log in any more"},
                                    {404, "There is none"}};
+constexpr api_outcome unlocked[] = {{204, "The user can log in again"},
+                                    {404, "There is no such user"}};
+constexpr api_outcome identified[] = {
+  {200, "The caller", object(caller_fields)}};
 
 constexpr api_call calls[] = {
   {.method = api_method::post,
@@ -263,6 +344,18 @@ constexpr api_call calls[] = {
    .answer = &change_password,
    .outcomes = password_changed,
    .body = &new_password},
+  {.method = api_method::post,
+   .path = "/users/{username}/unlock",
+   .summary = "Allow a user's logins again after too many wrong passwords",
+   .access = api_access::people,
+   .answer = &unlock_user,
+   .outcomes = unlocked},
+  {.method = api_method::get,
+   .path = "/whoami",
+   .summary = "Show the name and the role of the caller",
+   .access = api_access::authenticated,
+   .answer = &show_caller,
+   .outcomes = identified},
 };
 
 } // namespace people_routes

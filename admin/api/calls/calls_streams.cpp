@@ -3,6 +3,7 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/message_stream.hpp"
+#include "admin/api/redaction.hpp"
 #include "protocol/topic.hpp"
 #include "server/monitoring/log_followers.hpp"
 
@@ -16,7 +17,9 @@ namespace {
 namespace streams_routes {
 
 constexpr api_field message_parameters[] = {
-  text("topic", "Topic filter").must(),
+  text("topic", "Topic filter. Only administrators may name a shared or "
+                "exclusive subscription, which consumes its messages")
+    .must(),
   integer("qos", "0 unless said otherwise").in(0, 2)};
 constexpr api_field message_fields[] = {
   text("topic", "Topic name").must(),
@@ -33,14 +36,15 @@ constexpr api_field line_fields[] = {
   text("text", "What happened").must(),
 };
 
-void follow_log(api_server& api, api_request&&, const http_reply& to) {
+void follow_log(api_server& api, api_request&& request, const http_reply& to) {
   to.begin({.content_type = "application/x-ndjson"});
   auto& all = server::log_followers::of_process();
   const auto number = std::make_shared<std::uint64_t>(0);
+  const bool in_full = request.who.sees_payloads;
   // Lines come on any thread, and one that is refused takes the follower away.
-  *number = all.add([&api, &all, to, number](const std::string& line) {
-    api.later([&all, to, number, line] {
-      if (!to.send(line + '\n'))
+  *number = all.add([&api, &all, to, number, in_full](const std::string& line) {
+    api.later([&all, to, number, line, in_full] {
+      if (!to.send((in_full ? line : log_line_without_payloads(line)) + '\n'))
         all.remove(*number);
     });
   });
@@ -76,7 +80,7 @@ constexpr api_call calls[] = {
   {.method = api_method::get,
    .path = "/messages/stream",
    .summary = "Follow the messages of a topic filter",
-   .access = api_access::read,
+   .access = api_access::payloads,
    .answer = &follow_messages,
    .parameters = message_parameters,
    .outcomes = messages},

@@ -4,3 +4,4 @@ troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPT
 set_tests_properties(cluster_processes_balancer PROPERTIES SKIP_RETURN_CODE 77)
 # It measures how long a silent node is waited for.
 set_tests_properties(cluster_processes_lives PROPERTIES RUN_SERIAL TRUE)
+troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS audit)
