@@ -178,6 +178,23 @@ class Consumers(unittest.TestCase):
             self.assertEqual((1, {"content_type": "text/plain"}),
                              (again["delivery_count"], again["properties"]))
 
+    def test_a_message_stays_in_its_group_while_the_dead_letter_store_is_full(self) -> None:
+        with Broker("durable.dead_letter_max_bytes=1MB", http=True) as broker, \
+                Api(broker, administrator(broker)) as api:
+            def reject() -> int:
+                (message,) = api.post("/groups/full/fetch", {
+                    "topic": "f", "wait": 30, "max_deliveries": 1})["data"]
+                api.post("/groups/full/return", {"ids": [message["id"]]})
+                return int(message["delivery_count"])
+
+            api.post("/groups/full/fetch", {"topic": "f"})
+            for _ in range(2):
+                api.post("/publish", {"topic": "f", "payload": "x" * 600_000, "qos": 1})
+                reject()
+            eventually(lambda: "dead_letters_full" in str(api.get("/alarms")))
+            api.post("/publish", {"topic": "f", "payload": "kept", "qos": 1})
+            self.assertEqual([1, 2, 3], [reject() for _ in range(3)])
+
     def test_bad_groups_are_refused(self):
         for group, topic in (("a%2Fb", "t"), ("a+", "t"), ("g", "a/#/b"),
                              ("g", "")):
