@@ -28,7 +28,7 @@ groups:
 
       - alert: TroupeAlarm
         # What has an alert of its own below is left out.
-        expr: troupe_alarm_active{name!~"disk_low|disk_full|overload|certificate:.*|shard_without_leader|node_missing:.*"} == 1
+        expr: troupe_alarm_active{name!~"disk_low|disk_full|overload|certificate:.*|shard_without_leader|node_missing:.*|sink_stalled:.*|rule_stopped:.*|dead_letters.*"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -119,6 +119,80 @@ groups:
           summary: "The clock of {{ $labels.instance }} was wrong at its start"
           description: Sessions and messages may expire too late.
           runbook: "Set the clock, then restart the broker; docs/concepts/durability.md#wills-expiry-delayed-messages"
+
+  - name: troupe-rules
+    rules:
+      - alert: TroupeActionStalled
+        expr: troupe_alarm_active{name=~"sink_stalled:.*"} == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.name }}"
+          description: The action's target accepts no messages. They wait on the disk, which fills up.
+          runbook: "troupe ctl rules list shows the target's error; docs/concepts/rules.md#when-something-fails"
+
+      - alert: TroupeActionLags
+        expr: troupe_action_lag_seconds > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The action {{ $labels.id }} is {{ $value | humanizeDuration }} behind"
+          description: The target accepts messages more slowly than they arrive.
+          runbook: "Check the target, then raise the action's batch size or workers; docs/concepts/rules.md#when-something-fails"
+
+      - alert: TroupeActionDrops
+        expr: sum by (id) (increase(troupe_action_dropped[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The action {{ $labels.id }} drops QoS 0 messages or events"
+          description: They are not stored, and the action's queue in memory is full.
+          runbook: "Set store_qos0 in the rule, or publish with QoS 1; docs/concepts/rules.md#limits"
+
+      - alert: TroupeRuleStopped
+        expr: troupe_alarm_active{name=~"rule_stopped:.*"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.name }}"
+          description: The rule's messages wait on the disk until it is fixed and saved again.
+          runbook: "troupe ctl rules list shows the reason; docs/concepts/rules.md#when-something-fails"
+
+      - alert: TroupeRuleFails
+        expr: sum by (id) (increase(troupe_rule_failed_exception[10m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The SQL of the rule {{ $labels.id }} fails on some messages"
+          description: These messages produce no output.
+          runbook: "The rule's page in the dashboard shows the last error; docs/concepts/rules.md#when-something-fails"
+
+      - alert: TroupeSourceDown
+        # One node runs a source, and the others report 0 for it.
+        expr: max by (id) (troupe_source_status) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The source {{ $labels.id }} receives no messages"
+          description: The source is paused, or it cannot reach the remote broker.
+          runbook: "troupe ctl rules list shows the reason; docs/concepts/rules.md#when-something-fails"
+
+      - alert: TroupeDeadLetters
+        # Every node reports the dead letters of the whole cluster.
+        expr: max by (queue) (troupe_dead_letters) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.queue }} has {{ $value }} dead letters"
+          description: These acknowledged messages have not reached their target or consumer.
+          runbook: "Fix the cause, then replay or purge them; docs/concepts/rules.md#dead-letters"
+
+      - alert: TroupeDeadLetterStoreFull
+        expr: max(troupe_alarm_active{name="dead_letters_full"}) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The dead-letter store is full
+          description: An action stops at its next rejected message until there is room again.
+          runbook: "Replay or purge dead letters; docs/concepts/rules.md#dead-letters"
 
   - name: troupe-cluster
     rules:

@@ -22,6 +22,8 @@ PROMTOOL = shutil.which("promtool")
 
 # What Prometheus adds to what it scrapes.
 OF_PROMETHEUS = {"job", "instance"}
+OF_RULES = ("troupe_rule_", "troupe_action_", "troupe_source_", "troupe_connector_",
+            "troupe_dead_letters")
 
 
 def metrics() -> dict[str, set[str]]:
@@ -99,7 +101,7 @@ class MonitoringTest(unittest.TestCase):
         self.assertEqual(len(ids), len(set(ids)))
 
     def test_a_broker_answers_with_these_names(self) -> None:
-        """But for those that only a cluster or an alarm has."""
+        """But for those that only a cluster, an alarm or a rule has."""
         with Broker(http=True) as broker:
             text = broker.get("/metrics")
         shown = set(re.findall(r"^(\w+)", text, re.M))
@@ -107,8 +109,14 @@ class MonitoringTest(unittest.TestCase):
             for target in x["targets"]:
                 for name, _ in asked(target["expr"]):
                     if not name.startswith(("troupe_cluster_",
-                                            "troupe_alarm_")):
+                                            "troupe_alarm_", *OF_RULES)):
                         self.assertIn(name, shown)
+
+    def test_board_and_alerts_cover_rules_actions_sources_and_dead_letters(self) -> None:
+        board = " ".join(target["expr"] for x in panels() for target in x["targets"])
+        for prefix in ("troupe_rule_", "troupe_action_", "troupe_source_", "troupe_dead_letters"):
+            self.assertIn(prefix, board)
+            self.assertIn(prefix, " ".join(x["expr"] for x in alerts()))
 
     def test_each_alert_says_what_to_do(self) -> None:
         self.assertGreater(len(alerts()), 10)
@@ -158,6 +166,10 @@ class PromtoolTest(unittest.TestCase):
             "TroupeOverload": (f"troupe_overload_level{{{node}}}", "2x30"),
             "TroupeAlarm": (f'troupe_alarm_active{{{node},name="memory"}}',
                             "1x30"),
+            "TroupeDeadLetters": (f'troupe_dead_letters{{{node},queue="http:a"}}', "7x30"),
+            "TroupeSourceDown": (f'troupe_source_status{{{node},id="mqtt:a"}}', "0x30"),
+            "TroupeActionStalled": (
+                f'troupe_alarm_active{{{node},name="sink_stalled:http:a"}}', "1x30"),
             "TroupeShardsWithoutLeader": (
                 f"troupe_cluster_shards_without_leader{{{node}}}", "3x30")}
         raised = {x["alert"]: x for x in alerts()}
