@@ -14,6 +14,7 @@ import { ClientPage } from "./pages/Client";
 import { Clients } from "./pages/Clients";
 import { DataRulePage } from "./pages/DataRule";
 import { DataRules } from "./pages/DataRules";
+import { DeadLetters } from "./pages/DeadLetters";
 import { Groups } from "./pages/Groups";
 import { Keys } from "./pages/Keys";
 import { Listeners } from "./pages/Listeners";
@@ -48,6 +49,7 @@ const pages: Record<string, [() => JSX.Element | null, TextKey]> = {
   connectors: [() => <Resources kind="connectors" />, "connectors.title"],
   actions: [() => <Resources kind="actions" />, "actions.title"],
   sources: [() => <Resources kind="sources" />, "sources.title"],
+  "dead-letters": [DeadLetters, "dead.title"],
   users: [Users, "users.title"],
   rules: [AccessRules, "rules.title"],
   bans: [Bans, "bans.title"],

@@ -9,6 +9,8 @@ export interface Session {
   proof: string;
   name: string;
   role: string;
+  /** Whether the server shows message payloads to this session. */
+  payloads?: boolean;
 }
 
 const place = "troupe.session";
@@ -48,4 +50,8 @@ export function end(): void {
  * what it would refuse. */
 export function mayChange(): boolean {
   return session.get()?.role === "administrator";
+}
+
+export function seesPayloads(): boolean {
+  return mayChange() || session.get()?.payloads === true;
 }

@@ -155,6 +155,10 @@ export interface Ban {
 }
 
 export interface Change {
+  id: string;
+  kind: string;
+  /** How many equal events within a minute this entry stands for. */
+  count?: number;
   at: string | number;
   who: string;
   from: string;
@@ -167,6 +171,8 @@ export interface Change {
 
 export interface Key {
   scopes?: string[];
+  topics?: string[];
+  groups?: string[];
   name: string;
   api_key?: string;
   api_secret?: string;
@@ -180,5 +186,6 @@ export interface Key {
 export interface Person {
   username: string;
   role?: string;
+  scopes?: string[];
   description?: string;
 }

@@ -131,6 +131,21 @@ class Access(Pages):
         self.fleet.join("stolen")
         self.browser.wait_for_text("127.0.0.1:")
 
+    def test_a_consumer_key_is_bound_to_topics_and_groups(self) -> None:
+        self.see("keys", "keys.title", "ann")
+        self.browser.click(self.texts["key.add"])
+        self.browser.fill("dialog input[name=name]", "billing")
+        self.browser.run("document.querySelector('dialog select').value = 'consumer'")
+        self.browser.fill("dialog textarea[name=topics]", "cash/#\nfront desk/+")
+        self.browser.fill("dialog textarea[name=groups]", "ledger")
+        self.browser.click(self.texts["key.add"], "dialog button")
+        self.browser.wait_for_text("cash/#, front desk/+, ledger")
+        self.addCleanup(self.api.expect, 204, "DELETE", "/api_key/billing")
+        made = self.api.get("/api_key/billing")
+        self.assertEqual(("consumer", ["cash/#", "front desk/+"], ["ledger"]),
+                         (made["role"], made["topics"], made["groups"]))
+        self.browser.click(self.texts["act.close"])
+
     def test_a_key_is_made_disabled_and_deleted(self) -> None:
         self.see("keys", "keys.title", "ann")
         self.browser.click(self.texts["key.add"])

@@ -78,6 +78,10 @@ class InEnglish(DataPages):
         self.see("data-rule/to-branch", "data_rules.title", "$dead/mqtt:branch")
         self.publish("branch/1", "waits")
         self.counted("queuing", 1)
+        # The backlog and its cause are above the rule's counters.
+        self.read(".backlog", self.texts["data_rule.backlog"].format(n=1, id="mqtt:branch"))
+        self.read(".backlog", "refused")
+        self.browser.wait_for(f"!!{self.element('.backlog ~ .tally')}")
         self.click("act.remove", row="mqtt:branch")
         self.click("data_rule.save")
         self.click("act.cancel", "dialog button")
@@ -89,6 +93,24 @@ class InEnglish(DataPages):
         self.assertEqual([], self.api.get("/rules/to-branch")["actions"])
         self.add_action("mqtt:branch")
         self.save_rule()
+
+    def test_dead_letters_are_listed_replayed_and_purged(self) -> None:
+        self.api.expect(201, "POST", "/rules", {
+            "id": "rejects", "sql": 'SELECT payload FROM "rejects"',
+            "actions": [{"function": "republish", "args": {"topic": "out/${payload}", "qos": 1}}]})
+        self.addCleanup(self.api.expect, 204, "DELETE", "/rules/rejects")
+        self.publish("rejects", "#" + MARKUP)
+        wait_until(lambda: self.api.get("/dead_letters")["data"], "there is no dead letter")
+        translated = self.texts["alarm.dead_letters"].format(name="republish")
+        self.see("alarms", "alarms.title", translated if self.language == "zh" else "republish")
+        self.see("data-rule/rejects", "data_rules.title")
+        self.browser.click(self.texts["dead.of_action"].format(id="republish", n=1))
+        self.read("tbody", MARKUP)
+        self.do("dead.replay")
+        self.read(".said", self.texts["dead.replayed"].format(replayed=0, failed=1))
+        self.see("dead-letters", "dead.title", "republish")
+        self.do("dead.purge", "republish")
+        self.read("main", self.texts["dead.none"])
 
     def test_each_type_has_a_form_that_names_its_settings(self) -> None:
         self.see("connectors", "connectors.title")

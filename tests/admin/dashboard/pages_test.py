@@ -41,6 +41,7 @@ PAGES = [
     ("data-rule/to-branch", "data_rules.title", "$dead/mqtt:branch"),
     ("actions", "actions.title", MARKUP),
     ("sources", "sources.title", ""),
+    ("dead-letters", "dead.title", ""),
     ("connectors", "connectors.title", "refused"),
     ("users", "users.title", "outlet-17"),
     ("rules", "rules.title", "outlet/17/#"),
@@ -50,7 +51,8 @@ PAGES = [
     ("keys", "keys.title", "ann"),
     ("nodes", "nodes.title", "troupe"),
     ("listeners", "listeners.title", "tcp:default"),
-    ("audit", "audit.title", "api-key create"),
+    ("audit", "audit.title", ""),
+    ("audit?kind=change&path=api-key", "audit.title", "api-key create"),
 ]
 
 

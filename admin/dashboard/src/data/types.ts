@@ -78,3 +78,27 @@ export interface RuleEvent {
   test_columns: Json;
   sql_example: string;
 }
+
+export interface DeadLetterQueue {
+  queue: string;
+  count: number;
+  bytes: number;
+  oldest_at: string;
+}
+
+export interface DeadLetterQueues {
+  data: DeadLetterQueue[];
+  bytes: number;
+  max_bytes: number;
+  full: boolean;
+}
+
+export interface DeadLetter {
+  id: number;
+  failed_at: string;
+  /** It is missing, like the payload, for callers who may not see payloads. */
+  reason?: string;
+  topic: string;
+  payload?: string;
+  payload_encoding?: "plain" | "base64";
+}

@@ -1,3 +1,4 @@
+import { alarmText } from "../alarms";
 import { List } from "../parts/List";
 import { Badge } from "../parts/Notice";
 import { refine, route } from "../route";
@@ -22,7 +23,7 @@ export function Alarms() {
         none={past ? "alarms.none_past" : "alarms.none"}
         columns={[
           { title: "alarm.name", cell: (x) => <Badge tone={past ? "calm" : "bad"}>{x.name}</Badge> },
-          { title: "alarm.message", kind: "wide", cell: (x) => x.message },
+          { title: "alarm.message", kind: "wide", cell: alarmText },
           { title: "client.node", minor: true, cell: (x) => x.node ?? "" },
           { title: "alarm.since", cell: (x) => when(x.activate_at) },
           past

@@ -1,9 +1,17 @@
 // Who changed what, from where.
 
-import { List } from "../parts/List";
+import { List, type Filter } from "../parts/List";
 import { Badge } from "../parts/Notice";
-import { clock, moment, t } from "../texts";
+import { clock, known, moment, t } from "../texts";
 import type { Change } from "../types";
+
+const filters: Filter[] = [
+  { name: "kind", label: "audit.kind", options: [
+    ["change", "audit.change"], ["login", "audit.login"], ["login_failed", "audit.login_failed"],
+    ["unauthorized", "audit.unauthorized"], ["forbidden", "audit.forbidden"], ["consume", "audit.consume"]] },
+  { name: "who", label: "audit.who" },
+  { name: "path", label: "audit.where" },
+];
 
 /** Names in a path as people know them. */
 function readable(path: string): string {
@@ -29,11 +37,12 @@ function Values({ of }: { of: Change }) {
 
 export function Audit() {
   return (
-    <List<Change> id={(x) => `${x.at} ${x.who} ${x.path}`} of="audit" label="audit.title" file="audit" none="audit.none" columns={[
+    <List<Change> id={(x) => x.id} of="audit" label="audit.title" file="audit" none="audit.none" filters={filters} columns={[
       { title: "audit.at", cell: (x) => {
         const at = moment(x.at);
         return at === undefined ? "" : clock(at);
       } },
+      { title: "audit.kind", cell: (x) => `${known(`audit.${x.kind}`) ?? x.kind}${(x.count ?? 1) > 1 ? ` ×${x.count}` : ""}` },
       { title: "audit.who", cell: (x) => <span class="name">{x.who}</span> },
       { title: "audit.from", minor: true, cell: (x) => x.from },
       { title: "audit.what", cell: (x) => x.method },

@@ -7,6 +7,7 @@ import { Facts, Table } from "../parts/Table";
 import { banFields, banOf } from "./Bans";
 import { Trace } from "./Trace";
 import { payloadText } from "../payload";
+import { seesPayloads } from "../session";
 import { go, link, refine, route } from "../route";
 import { bytes, clock, duration, moment, t, type TextKey } from "../texts";
 import type { Ban, Client, OpenMessage, Subscription } from "../types";
@@ -74,14 +75,14 @@ function Subscriptions({ id }: { id: string }) {
 
 function Messages({ id, kind }: { id: string; kind: "mqueue_messages" | "inflight_messages" }) {
   const { value, error, again } = useAnswer<{ data: OpenMessage[] }>(
-    `${path`clients/${id}/`}${kind}?limit=100&payload=base64&max_payload_bytes=200`, 5_000);
+    `${path`clients/${id}/`}${kind}?limit=100${seesPayloads() ? "&payload=base64&max_payload_bytes=200" : ""}`, 5_000);
   return (
     <>
       {error && <Failure error={error} again={again} />}
       {value?.data.length === 0 && <Empty>{t("message.none")}</Empty>}
       {value && value.data.length > 0 && <Table<OpenMessage> id={(x) => x.msgid} label="client.queued" rows={value.data} columns={[
         { title: "message.topic", cell: (x) => <code>{x.topic}</code> },
-        { title: "message.payload", kind: "wide", cell: (x) => <code class="payload">{payloadText(x.payload ?? "")}</code> },
+        seesPayloads() && { title: "message.payload", kind: "wide", cell: (x) => <code class="payload">{payloadText(x.payload ?? "")}</code> },
         { title: "message.qos", kind: "number", cell: (x) => x.qos },
         { title: "message.at", cell: (x) => clock(x.publish_at) },
       ]} />}

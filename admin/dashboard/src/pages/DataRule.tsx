@@ -2,6 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { call, CallError, path } from "../api";
+import { Backlog } from "../data/Backlog";
 import { RuleActions } from "../data/RuleActions";
 import { RuleTest } from "../data/RuleTest";
 import { SqlEditor, useChecked } from "../data/SqlEditor";
@@ -129,6 +130,7 @@ export function DataRulePage() {
       {error && <Failure error={error} again={again} />}
       {rule?.from_file && <p class="notice">{t("data_rule.of_file")}</p>}
       {rule?.stopped && <p class="notice bad"><b>{t("data_rule.stopped")}</b> {rule.stopped}</p>}
+      {rule && <Backlog of={rule} />}
       {rule && <Figures id={id} />}
       {rule || !id ? <Editor of={rule} save={rule ? put : create} /> : !error && <Empty>{t("wait")}</Empty>}
       {question && (

@@ -11,6 +11,16 @@ import type { Key, Person } from "../types";
 const roles = (...all: string[]): Field => ({ name: "role", label: "key.role", options: all
   .map((role): [string, string] => [role, known(`role.${role}`) ?? role]) });
 
+const payloadsField: Field = { name: "payloads", label: "key.payloads", kind: "check" };
+
+/** A topic filter may contain spaces and commas, so only a line break separates two. */
+const linesOf = (text: string) => text.match(/[^\r\n]+/g) ?? undefined;
+
+function scopesOf(text: string, payloads: boolean): string[] | undefined {
+  const scopes = text.match(/[^\s,，]+/g) ?? undefined;
+  return payloads ? [...new Set([...scopes ?? ["default"], "payloads"])] : scopes;
+}
+
 /** The secret is told once: it stays on the page until somebody has copied it. */
 function Made({ of, close }: { of: Key; close: () => void }) {
   return (
@@ -34,18 +44,23 @@ function Programs() {
       {made && <Made of={made} close={() => tell(undefined)} />}
       <List<Key> id={(x) => x.name} of="api_key" label="keys.title" none="keys.none" whole turn={turn}
         actions={<Act label="key.add" done={again} fields={[
-          { name: "name", label: "key.name" }, roles("viewer", "publisher", "administrator"),
+          { name: "name", label: "key.name" }, roles("viewer", "publisher", "consumer", "administrator"),
           { name: "days", label: "key.days", kind: "number", optional: true, help: "key.days_help" },
           { name: "scopes", label: "key.scopes", optional: true, help: "key.scopes_help", placeholder: "publish, monitoring" },
+          payloadsField,
+          { name: "topics", label: "key.topics", kind: "area", optional: true, help: "key.bound_help", placeholder: "branch/17/#" },
+          { name: "groups", label: "key.groups", kind: "area", optional: true, help: "key.bound_help" },
           { name: "desc", label: "key.description", optional: true },
-        ]} act={async ({ name, role, days, scopes, desc }) => tell(await call<Key>("POST", "api_key", {
-          name, role, desc, enable: true, scopes: `${scopes}`.match(/[^\s,，]+/g) ?? undefined,
+        ]} act={async ({ name, role, days, scopes, payloads, topics, groups, desc }) => tell(await call<Key>("POST", "api_key", {
+          name, role, desc, enable: true, scopes: scopesOf(`${scopes}`, payloads === true && role === "viewer"),
+          topics: linesOf(`${topics}`), groups: linesOf(`${groups}`),
           expired_at: days ? new Date(Date.now() + Number(days) * 86_400_000).toISOString() : "infinity",
         }))} />}
         columns={[
           { title: "key.name", kind: "wide", cell: (x) => <span class="name">{x.name}</span> },
           { title: "key.role", cell: (x) => known(`role.${x.role}`) ?? x.role ?? "" },
           { title: "key.scopes", minor: true, cell: (x) => x.scopes?.join(", ") ?? t("filter.all") },
+          { title: "key.bound", minor: true, cell: (x) => <code>{[...x.topics ?? [], ...x.groups ?? []].join(", ")}</code> },
           { title: "key.state", cell: (x) => (x.expired ? <State of="expired" tone="bad" />
             : <State of={x.enable ? "enabled" : "disabled"} tone={x.enable ? "good" : "calm"} />) },
           { title: "key.expires", minor: true, cell: (x) => {
@@ -73,12 +88,13 @@ function People() {
     <List<Person> id={(x) => x.username} of="users" label="people.title" none="people.none" whole turn={turn}
       actions={<Act label="people.add" done={again} fields={[
         { name: "username", label: "login.name" },
-        { name: "password", label: "login.password", kind: "password" }, roles("viewer", "administrator"),
+        { name: "password", label: "login.password", kind: "password" }, roles("viewer", "administrator"), payloadsField,
         { name: "description", label: "key.description", optional: true },
-      ]} act={(entered) => call("POST", "users", entered)} />}
+      ]} act={({ payloads, ...user }) => call("POST", "users", { ...user, scopes: payloads && user.role === "viewer" ? ["payloads"] : [] })} />}
       columns={[
         { title: "login.name", kind: "wide", cell: (x) => <span class="name">{x.username}</span> },
         { title: "key.role", cell: (x) => known(`role.${x.role}`) ?? x.role ?? "" },
+        { title: "key.scopes", minor: true, cell: (x) => x.scopes?.join(", ") ?? "" },
         { title: "key.description", minor: true, cell: (x) => x.description ?? "" },
         { title: "", kind: "act", cell: (x) => (
           <>
@@ -86,6 +102,8 @@ function People() {
               fields={[{ name: "password", label: "user.password_new", kind: "password" }]}
               act={(entered) => call("PUT", path`users/${x.username}`, entered)}
               done={() => say(t("user.changed", { name: x.username }))} />
+            <Act label="people.unlock" quiet title={t("people.unlock_ask", { name: x.username })}
+              act={() => call("POST", path`users/${x.username}/unlock`)} />
             <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.username })}
               act={() => call("DELETE", path`users/${x.username}`)} done={again} />
           </>

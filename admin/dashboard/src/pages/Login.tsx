@@ -5,22 +5,19 @@ import { begin, type Session } from "../session";
 import { t } from "../texts";
 import { Failure } from "../parts/Notice";
 
+type Rights = Pick<Session, "role" | "payloads">;
+
 /** A person has a name and a password, a key of the API an identifier and a secret. */
 async function logIn(name: string, password: string): Promise<Session> {
   try {
-    const answer = await call<{ token: string; role?: string }>("POST", "login", { username: name, password });
-    return { proof: `Bearer ${answer.token}`, name, role: answer.role ?? "viewer" };
+    const answer = await call<Rights & { token: string }>("POST", "login", { username: name, password });
+    return { proof: `Bearer ${answer.token}`, name, role: answer.role, payloads: answer.payloads };
   } catch (problem) {
-    if (!(problem instanceof CallError) || problem.status >= 500) throw problem;
+    if (!(problem instanceof CallError) || problem.code !== "API_KEY_NOT_ALLOW") throw problem;
     const raw = new TextEncoder().encode(`${name}:${password}`);
     const proof = `Basic ${btoa(String.fromCharCode(...raw))}`;
-    try {
-      await call("GET", "nodes", undefined, undefined, proof);
-    } catch {
-      throw problem;
-    }
-    // Only the server knows what the key may do, and says so when it refuses.
-    return { proof, name, role: "administrator" };
+    const { role, payloads } = await call<Rights>("GET", "whoami", undefined, undefined, proof);
+    return { proof, name, role, payloads };
   }
 }
 

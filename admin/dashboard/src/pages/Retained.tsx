@@ -4,6 +4,7 @@ import { Act } from "../parts/Dialog";
 import { List } from "../parts/List";
 import { Failure } from "../parts/Notice";
 import { payloadText } from "../payload";
+import { seesPayloads } from "../session";
 import { bytes, clock, moment, t } from "../texts";
 import type { RetainedMessage } from "../types";
 import { useAnswer } from "../useAnswer";
@@ -26,7 +27,7 @@ export function Retained() {
     <List<RetainedMessage> id={(x) => x.topic} of="mqtt/retainer/messages" label="retained.title" none="retained.none" turn={turn}
       filters={[{ name: "topic", label: "retained.filter" }]} columns={[
         { title: "message.topic", kind: "wide", cell: (x) => <code>{x.topic}</code> },
-        { title: "message.payload", kind: "wide", cell: (x) => <Show key={x.topic} topic={x.topic} /> },
+        seesPayloads() && { title: "message.payload", kind: "wide", cell: (x) => <Show key={x.topic} topic={x.topic} /> },
         { title: "message.qos", kind: "number", minor: true, cell: (x) => x.qos },
         { title: "message.size", kind: "number", minor: true, cell: (x) => (x.payload_size === undefined ? "" : bytes(x.payload_size)) },
         { title: "message.at", minor: true, cell: (x) => {

@@ -6,7 +6,7 @@ import { FieldInput, read, type Field } from "../parts/Dialog";
 import { useLines } from "../parts/Lines";
 import { Empty, Failure } from "../parts/Notice";
 import { payloadText } from "../payload";
-import { mayChange, session } from "../session";
+import { mayChange, seesPayloads, session } from "../session";
 import { clock, moment, t, type TextKey } from "../texts";
 
 const levels: [string, string][] = [["0", "0"], ["1", "1"], ["2", "2"]];
@@ -98,5 +98,5 @@ function Subscribe() {
 
 export function Tool() {
   const publisher = mayChange() || session.get()?.role === "publisher";
-  return <div class="halves">{publisher && <Publish />}<Subscribe /></div>;
+  return <div class="halves">{publisher && <Publish />}{seesPayloads() ? <Subscribe /> : <Empty>{t("error.payloads")}</Empty>}</div>;
 }

@@ -1,5 +1,6 @@
 // The first page: which clients need somebody, why, and what to do.
 
+import { alarmText } from "../alarms";
 import { type Missing, type Page } from "../api";
 import { Badge, Empty, Failure, Silent, type Tone } from "../parts/Notice";
 import { link } from "../route";
@@ -46,7 +47,7 @@ function Alarms() {
   const { value } = useAnswer<Page<Alarm>>("alarms?activated=true&limit=20", 10_000);
   // Several nodes may say the same, such as that another one is missing.
   const nodes: Record<string, string[]> = {};
-  for (const x of value?.data ?? []) (nodes[`${x.name}: ${x.message}`] ??= []).push(x.node ?? "");
+  for (const x of value?.data ?? []) (nodes[`${x.name}: ${alarmText(x)}`] ??= []).push(x.node ?? "");
   return (
     <ul class="alarms">
       {Object.entries(nodes).map(([text, by]) => (

@@ -22,7 +22,8 @@ const menu: [TextKey, [page: string, title: TextKey, key: string][]][] = [
     ["tool", "tool.title", "p"]]],
   ["menu.data", [
     ["data-rules", "data_rules.title", "q"], ["actions", "actions.title", "x"],
-    ["sources", "sources.title", "f"], ["connectors", "connectors.title", "e"]]],
+    ["sources", "sources.title", "f"], ["connectors", "connectors.title", "e"],
+    ["dead-letters", "dead.title", "z"]]],
   ["menu.access", [
     ["users", "users.title", "u"], ["rules", "rules.title", "s"],
     ["bans", "bans.title", "b"], ["keys", "keys.title", "k"]]],

@@ -1,0 +1,106 @@
+// The queues of dead letters, and the letters of one queue.
+
+import { call, path, withQuery } from "../api";
+import type { DeadLetter, DeadLetterQueue, DeadLetterQueues } from "../data/types";
+import { Act } from "../parts/Dialog";
+import { Amount, Empty, Failure, say } from "../parts/Notice";
+import { Table } from "../parts/Table";
+import { payloadText } from "../payload";
+import { link, refine, route } from "../route";
+import { seesPayloads } from "../session";
+import { bytes, clock, t } from "../texts";
+import { useAnswer } from "../useAnswer";
+
+interface Replay {
+  replayed: number;
+  failed: number;
+  remaining: number;
+  up_to: number;
+}
+
+/** One request works for a few seconds, so a long queue takes several. */
+async function replay(queue: string): Promise<void> {
+  let replayed = 0, failed = 0;
+  let last: Replay | undefined;
+  do {
+    last = await call<Replay>("POST", path`dead_letters/${queue}/replay`, { up_to: last?.up_to });
+    replayed += last.replayed;
+    failed += last.failed;
+  } while (last.remaining > 0 && last.replayed + last.failed > 0);
+  say(t("dead.replayed", { replayed, failed }));
+}
+
+function Buttons({ queue, done }: { queue: string; done: () => void }) {
+  return (
+    <>
+      <Act label="dead.replay" quiet title={t("dead.replay_ask", { queue })} text={t("dead.replay_help")}
+        act={() => replay(queue)} done={done} />
+      <Act label="dead.purge" quiet danger title={t("dead.purge_ask", { queue })} text={t("dead.purge_help")}
+        act={() => call("DELETE", path`dead_letters/${queue}`)} done={done} />
+    </>
+  );
+}
+
+function Queues() {
+  const { value, error, again } = useAnswer<DeadLetterQueues>("dead_letters", 5_000);
+  return (
+    <>
+      <p class="lead">{t("dead.lead")}</p>
+      {error && <Failure error={error} again={again} />}
+      {!value && !error && <Empty>{t("wait")}</Empty>}
+      {value?.full && <p class="notice bad">{t("alarm.dead_letters_full")}</p>}
+      {value?.data.length === 0 && <Empty>{t("dead.none")}</Empty>}
+      {value && value.data.length > 0 && (
+        <>
+          <Table<DeadLetterQueue> id={(x) => x.queue} label="dead.title" rows={value.data} columns={[
+            { title: "dead.queue", kind: "wide", cell: (x) => <a class="name" href={link("dead-letters", x.queue)}>{x.queue}</a> },
+            { title: "resource.messages", kind: "number", cell: (x) => <Amount of={x.count} tone="bad" /> },
+            { title: "message.size", kind: "number", minor: true, cell: (x) => bytes(x.bytes) },
+            { title: "dead.oldest", minor: true, cell: (x) => clock(Date.parse(x.oldest_at)) },
+            { title: "", kind: "act", cell: (x) => <Buttons queue={x.queue} done={again} /> },
+          ]} />
+          <p class="count">{t("dead.used", { used: bytes(value.bytes), limit: bytes(value.max_bytes) })}</p>
+        </>
+      )}
+    </>
+  );
+}
+
+/** A page of the list stays small even if the payloads are large. */
+const shownPayloadLength = 400;
+
+function shownPayload({ payload = "", payload_encoding: encoding }: DeadLetter): string {
+  const start = payload.slice(0, shownPayloadLength);
+  return (encoding === "base64" ? payloadText(start) : start) + (start === payload ? "" : "…");
+}
+
+function Letters({ queue, after }: { queue: string; after?: string }) {
+  const { value, error, again } = useAnswer<{ data: DeadLetter[]; meta: { count: number; hasnext: boolean; cursor?: number } }>(
+    withQuery(path`dead_letters/${queue}`, { after, limit: 50 }), 5_000);
+  return (
+    <>
+      <div class="head"><h2 class="name">{queue}</h2><span class="actions"><Buttons queue={queue} done={again} /></span></div>
+      {error && <Failure error={error} again={again} />}
+      {!value && !error && <Empty>{t("wait")}</Empty>}
+      {value?.data.length === 0 && <Empty>{t("dead.none")}</Empty>}
+      {value && value.data.length > 0 && <Table<DeadLetter> id={(x) => `${x.id}`} label="dead.title" rows={value.data} columns={[
+        { title: "dead.failed_at", cell: (x) => clock(Date.parse(x.failed_at)) },
+        { title: "message.topic", cell: (x) => <code>{x.topic}</code> },
+        seesPayloads() && { title: "ban.reason", kind: "wide", cell: (x) => x.reason },
+        seesPayloads() && { title: "message.payload", kind: "wide", cell: (x) => <code class="payload">{shownPayload(x)}</code> },
+      ]} />}
+      {value && (after || value.meta.hasnext) && (
+        <nav class="pages" aria-label={t("page.label")}>
+          <button type="button" disabled={!after} onClick={() => refine({})}>{t("dead.first")}</button>
+          <button type="button" disabled={!value.meta.hasnext} onClick={() => refine({ after: `${value.meta.cursor}` })}>{t("page.next")}</button>
+        </nav>
+      )}
+      {value && value.meta.count > 0 && <p class="count">{t("page.count", { n: value.meta.count })}</p>}
+    </>
+  );
+}
+
+export function DeadLetters() {
+  const { subject, query } = route.use();
+  return subject ? <Letters queue={subject} after={query.after} /> : <Queues />;
+}
