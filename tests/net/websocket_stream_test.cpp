@@ -318,12 +318,14 @@ BOOST_AUTO_TEST_CASE(more_frames_without_data_than_anybody_needs_are_refused) {
         websocket_frame(0x82, "")}) {
     wire x{false};
     x.open();
-    for (std::uint32_t i = 0; i < websocket_idle_frames_max; ++i) {
-      x.send(frame);
-      BOOST_TEST_REQUIRE(x.read() == -1);
-      BOOST_TEST_REQUIRE(errno == EAGAIN);
-      x.receive();
-    }
+    // The frames arrive at once, because the count restarts every ten seconds.
+    bytes allowed;
+    for (std::uint32_t i = 0; i < websocket_idle_frames_max; ++i)
+      allowed += frame;
+    x.send(allowed);
+    BOOST_TEST_REQUIRE(x.read() == -1);
+    BOOST_TEST_REQUIRE(errno == EAGAIN);
+    x.receive();
     x.send(frame);
     BOOST_TEST(x.read() == -1);
     BOOST_TEST(errno == EPROTO);

@@ -23,7 +23,11 @@ std::vector<char*> child_environment() {
   static char sanitizer[] =
     "ASAN_OPTIONS=allocator_may_return_null=1:quarantine_size_mb=0:malloc_"
     "context_size=0:handle_segv=0:symbolize=0";
-  std::vector<char*> variables{sanitizer};
+  // ThreadSanitizer exits when it has no memory for its own records.
+  static_assert(out_of_memory_status == 3);
+  static char thread_sanitizer[] =
+    "TSAN_OPTIONS=allocator_may_return_null=1:exitcode=3:handle_segv=0";
+  std::vector<char*> variables{sanitizer, thread_sanitizer};
   for (char** each = environ; each != nullptr && *each != nullptr; ++each)
     if (std::string_view{*each}.starts_with("LD_LIBRARY_PATH="))
       variables.push_back(*each);
