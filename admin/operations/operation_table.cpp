@@ -84,6 +84,7 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::reopen_log>,
   entry_of<ops::back_up>,
   entry_of<ops::list_rules>,
+  entry_of<ops::show_rule>,
   entry_of<ops::reset_rule_metrics>,
   entry_of<ops::skip_records>,
   entry_of<ops::skip_local_records>,

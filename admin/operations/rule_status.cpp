@@ -9,10 +9,11 @@ namespace troupe::admin::ops {
 
 namespace json = boost::json;
 
-operation_result list_rules::run(const control_context& context) const {
+namespace {
+
+json::value rule_status_rows(const rules::sinks::figures& now) {
   json::array rows;
-  const auto now = context.broker.rules().engine().look();
-  for (const auto& x : now->rows) {
+  for (const auto& x : now.rows) {
     json::object numbers;
     for (const auto& [name, value] : x.numbers)
       numbers[name] = server::number_of(value);
@@ -25,7 +26,17 @@ operation_result list_rules::run(const control_context& context) const {
                    {"last_failure", server::printable(x.last_failure)},
                    {"metrics", std::move(numbers)}});
   }
-  return json::value(std::move(rows));
+  return rows;
+}
+
+} // namespace
+
+operation_result list_rules::run(const control_context& context) const {
+  return rule_status_rows(*context.broker.rules().engine().look());
+}
+
+operation_result show_rule::run(const control_context& context) const {
+  return rule_status_rows(*context.broker.rules().engine().look(kind, id));
 }
 
 operation_result reset_rule_metrics::run(const control_context& context) const {

@@ -2,6 +2,7 @@
 // Operations on the counters of rules, actions, sources and connectors.
 
 #include "admin/operations/operation.hpp"
+#include "rules/sinks/definitions/subject.hpp"
 
 namespace troupe::admin::ops {
 
@@ -10,6 +11,16 @@ struct list_rules {
                                            .scope = operation_scope::rows};
   operation_result run(const control_context& context) const;
 };
+
+/// Returns the row of one definition and, for a rule, the rows of its actions.
+struct show_rule {
+  static constexpr operation_traits traits{.name = "rules show",
+                                           .scope = operation_scope::rows};
+  rules::sinks::subject kind = rules::sinks::subject::rule;
+  std::string id{};
+  operation_result run(const control_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(show_rule, (), (kind, id))
 
 struct reset_rule_metrics {
   static constexpr operation_traits traits{.name = "rules reset",

@@ -139,7 +139,7 @@ json::object definition_desk::put(definition x,
                                            : waiting::refuse);
   const auto until = std::chrono::steady_clock::now() + settles_within;
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds{20})) {
-    const definition_views now{api_, request_, rules_.catalog()};
+    const definition_views now{api_, request_, rules_.catalog(), &made};
     if (now.is_settled(made) || std::chrono::steady_clock::now() > until)
       return now.show(made);
   }
@@ -163,7 +163,7 @@ api_result definition_desk::list() {
 
 api_result definition_desk::show() {
   const auto x = named();
-  return {200, definition_views{api_, request_, rules_.catalog()}.show(x)};
+  return {200, definition_views{api_, request_, rules_.catalog(), &x}.show(x)};
 }
 
 api_result definition_desk::create() {
@@ -227,7 +227,8 @@ api_result definition_desk::probe() {
 
 api_result definition_desk::metrics() {
   const auto x = named();
-  return {200, definition_views{api_, request_, rules_.catalog()}.metrics(x)};
+  return {200,
+          definition_views{api_, request_, rules_.catalog(), &x}.metrics(x)};
 }
 
 api_result definition_desk::reset_metrics() {

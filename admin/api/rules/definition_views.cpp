@@ -26,9 +26,12 @@ json::value first_text(const std::vector<json::object>& rows,
 } // namespace
 
 definition_views::definition_views(api_server& api, const api_request& by,
-                                   const rules::sinks::catalog& of)
+                                   const rules::sinks::catalog& of,
+                                   const definition* only)
   : catalog_(of) {
-  auto said = ask_all(api, by, ops::list_rules{});
+  auto said = only != nullptr
+                ? ask_all(api, by, ops::show_rule{only->of, only->id})
+                : ask_all(api, by, ops::list_rules{});
   missing_ = std::move(said.missing);
   for (auto& row : said.rows) {
     auto& x = row.as_object();

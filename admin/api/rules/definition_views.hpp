@@ -12,8 +12,10 @@ namespace troupe::admin {
 class definition_views {
 public:
   /// Asks all nodes.
+  /// @param only  the one definition that will be shown, or null for any.
   definition_views(api_server& api, const api_request& by,
-                   const rules::sinks::catalog& of);
+                   const rules::sinks::catalog& of,
+                   const rules::sinks::definition* only = nullptr);
 
   boost::json::object show(const rules::sinks::definition& x) const;
   boost::json::object metrics(const rules::sinks::definition& x) const;
