@@ -55,3 +55,4 @@ troupe_batch(troupe_admin ctl/ctl_alarms.cpp ctl/ctl_api_keys.cpp ctl/ctl_backlo
   ctl/ctl_users.cpp ctl/password_input.cpp)
 troupe_batch(troupe_admin ctl/ctl_answers.cpp ctl/ctl_commands.cpp ctl/ctl_requests.cpp
   ctl/ctl_server.cpp)
+troupe_batch(troupe_admin operations/cluster_history.cpp operations/sampler.cpp)

@@ -30,7 +30,7 @@ http_service::http_service(const config::settings& settings, server::broker& of,
                            operation_runner& runner, asio::io_context& control,
                            page_sources sources)
   : broker_(of),
-    monitor_(runner.services().history),
+    sampler_(io_, runner),
     pages_(io_, control, std::move(sources)),
     files_(settings.dashboard.root),
     services_(std::make_unique<api_services>(io_, runner, settings)),
@@ -47,8 +47,7 @@ void http_service::start(const std::vector<api_key>& of_file,
                          const actors::mqtt_options& mqtt) {
   services_->start(mqtt);
   api_.start(of_file);
-  monitor_.emplace(broker_.node());
-  sample();
+  sampler_.start();
   server_.start();
   thread_ = std::thread([this] {
     // In the real-time class of a broker, reactors would wait for each answer.
@@ -78,24 +77,16 @@ void http_service::handshake_failed(std::string_view address,
                        .listener = "https"});
 }
 
-void http_service::sample() {
-  using namespace std::chrono;
-  const auto now = system_clock::now();
-  monitor_->sample(duration_cast<milliseconds>(now.time_since_epoch()).count());
-  timer_.expires_at(time_point_cast<monitor::step>(now) + monitor::step{1});
-  timer_.async_wait([this](const boost::system::error_code& error) {
-    if (!error)
-      sample();
-  });
-}
-
 void http_service::apply_reload(const std::vector<api_key>& of_file,
                                 const actors::mqtt_options& mqtt) {
   services_->apply_reload(mqtt);
   api_.change(of_file);
 }
 
-void http_service::join() { services_->join(); }
+void http_service::join() {
+  services_->join();
+  sampler_.join();
+}
 
 http_handler& http_service::handler_for(const http_request& x) {
   const auto path = x.target.substr(0, x.target.find('?'));

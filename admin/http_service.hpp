@@ -4,12 +4,11 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/static_files.hpp"
 #include "admin/http/http_server.hpp"
-#include "admin/operations/monitor.hpp"
+#include "admin/operations/sampler.hpp"
 #include "admin/pages.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/system_timer.hpp>
 
 #include <optional>
 #include <string>
@@ -68,14 +67,11 @@ private:
   void turn_ends() override;
   void handshake_failed(std::string_view address,
                         std::string_view why) override;
-  /// At every full ten seconds, as the other nodes do.
-  void sample();
   http_handler& handler_for(const http_request& x);
 
   server::broker& broker_;
   boost::asio::io_context io_{1};
-  boost::asio::system_timer timer_{io_};
-  std::optional<monitor>& monitor_; ///< from `start` on
+  sampler sampler_;
   page_handler pages_;
   static_files files_;
   std::unique_ptr<api_services> services_;

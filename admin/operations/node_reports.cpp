@@ -74,6 +74,9 @@ json::array report_rows(const control_context& context, report_kind kind,
       return {};
     return history->samples(base::wall_ms()
                             - static_cast<std::int64_t>(latest) * 1'000);
+  case report_kind::totals:
+    return context.services.totals.totals(
+      base::wall_ms() - static_cast<std::int64_t>(latest) * 1'000);
   case report_kind::current:
     if (history)
       return {history->current(base::wall_ms())};

@@ -23,6 +23,7 @@ enum class report_kind : std::uint8_t {
   node,       ///< one row with the node's counters and gauges
   current,    ///< one row with the current message rates
   samples,    ///< the monitor's samples of the `latest` seconds
+  totals,     ///< `cluster_history` of the `latest` seconds
   prometheus, ///< one row whose `text` is the page `/metrics`
   settings,   ///< one row on the settings that were changed over the API
   troubles,   ///< the `latest` clients with the worst problems

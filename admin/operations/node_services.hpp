@@ -3,6 +3,7 @@
 
 #include "admin/operations/api_keys.hpp"
 #include "admin/operations/audit_log.hpp"
+#include "admin/operations/cluster_history.hpp"
 #include "admin/operations/monitor.hpp"
 #include "admin/operations/troubles.hpp"
 #include "server/operator_interfaces.hpp"
@@ -33,6 +34,7 @@ struct node_services {
   troubles troubled_clients;
   /// Empty on a node that does not serve HTTP.
   std::optional<monitor> history;
+  cluster_history totals; ///< empty on a node that is in no cluster
   /// The keys of `api_key.bootstrap_file`. For the control thread only.
   std::vector<api_key> file_keys;
   /// The addresses of the HTTP listeners. For the control thread only.

@@ -9,6 +9,10 @@ troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_emqx api_reference)
 troupe_test(admin_api_server TIER standard LABELS admin
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/api_test.py)
 
+if(TROUPE_RAFT)
+  troupe_scripts(admin TIER long LABELS admin SCRIPTS monitor_history)
+endif()
+
 if(TROUPE_DASHBOARD)
   add_subdirectory(dashboard)
 endif()

@@ -3,8 +3,10 @@
 #include "actors/node.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/operations/cluster_history.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_reports.hpp"
+#include "admin/operations/sampler.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
@@ -127,7 +129,7 @@ api_result node_stats(api_server& api, const api_request& request) {
 void add_numbers(json::object& to, const json::object& from) {
   for (const auto& one : from) {
     const std::string key{one.key()};
-    if (!one.value().is_number() || key == "time_stamp")
+    if (!one.value().is_number())
       continue;
     const auto name = key.ends_with(".count") || key.ends_with(".max")
                         ? key.substr(0, key.rfind('.'))
@@ -185,22 +187,23 @@ api_result monitor_current(api_server& api, const api_request& request) {
 }
 
 api_result monitor_samples(api_server& api, const api_request& request) {
-  const auto seconds = request.number("latest", 3'600);
+  const std::uint64_t seconds = request.number("latest", 3'600);
+  const auto totals =
+    ask_all(api, request, ops::node_report{ops::report_kind::totals, seconds});
   const auto all =
-    ask_all(api, request, ops::node_report{ops::report_kind::samples, seconds});
+    ask_all(api, request,
+            ops::node_report{ops::report_kind::samples,
+                             totals.rows.empty()
+                               ? seconds
+                               : std::min(seconds, sampler::uncollected_s)});
   if (all.failure)
     return to_api(*all.failure);
-  // All nodes take theirs at full ten seconds.
-  std::map<std::int64_t, json::object> by_time;
-  for (const auto& x : all.rows) {
-    const auto at = x.at("time_stamp").to_number<std::int64_t>();
-    auto& to = by_time[at];
-    to["time_stamp"] = at;
-    add_numbers(to, x.as_object());
-  }
-  json::array rows;
-  for (auto& [at, x] : by_time)
-    rows.push_back(std::move(x));
+  cluster_history merged;
+  merged.add_totals(totals.rows);
+  merged.add_samples(all.rows);
+  auto rows = merged.totals(0);
+  for (auto& row : rows)
+    row.as_object().erase("nodes");
   return naming_missing(json::value(std::move(rows)), all);
 }
 
