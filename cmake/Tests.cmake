@@ -26,7 +26,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_library(troupe_test_options INTERFACE)
 target_link_libraries(troupe_test_options INTERFACE troupe_options)
 target_compile_definitions(troupe_test_options INTERFACE BOOST_TEST_DYN_LINK)
-target_compile_options(troupe_test_options INTERFACE $<$<CONFIG:Release>:-Og -g0>)
+target_compile_options(troupe_test_options INTERFACE -Og $<$<CONFIG:Release>:-g0>)
 
 set(TROUPE_TEST_ENVIRONMENT
   PYTHONDONTWRITEBYTECODE=1
