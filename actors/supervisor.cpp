@@ -2,6 +2,7 @@
 
 #include "actors/node.hpp"
 #include "actors/observation/trace_event.hpp"
+#include "base/version.hpp"
 
 #include <caf/all.hpp>
 

@@ -1,5 +1,7 @@
 #include "admin/pages.hpp"
 
+#include "base/version.hpp"
+
 #include <boost/json.hpp>
 
 #include <algorithm>

@@ -1,5 +1,6 @@
 #include "cli/manual.hpp"
 
+#include "base/version.hpp"
 #include "server/process/exit_codes.hpp"
 
 #include <fmt/format.h>

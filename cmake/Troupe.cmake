@@ -17,8 +17,12 @@ target_compile_options(troupe_options INTERFACE
   -Wcast-qual -Wunused -Woverloaded-virtual -Wnull-dereference)
 target_compile_definitions(troupe_options INTERFACE
   BOOST_ASIO_NO_DEPRECATED BOOST_ASIO_SEPARATE_COMPILATION
-  BOOST_BEAST_SEPARATE_COMPILATION
-  TROUPE_VERSION="${PROJECT_VERSION}")
+  BOOST_BEAST_SEPARATE_COMPILATION)
+
+# The version is in a header, so that a new one rebuilds only the sources that name it.
+file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/base/version.hpp
+  CONTENT "#pragma once\n#define TROUPE_VERSION \"${PROJECT_VERSION}\"\n")
+target_include_directories(troupe_options SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/generated)
 
 # A warning of a compiler that the project is not tested with must not stop a
 # user's build.

@@ -1,6 +1,7 @@
 #include "admin/api/api_document.hpp"
 
 #include "admin/api/api_path.hpp"
+#include "base/version.hpp"
 
 #include <boost/json.hpp>
 

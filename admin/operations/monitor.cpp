@@ -1,5 +1,6 @@
 #include "admin/operations/monitor.hpp"
 
+#include "base/version.hpp"
 #include "server/monitoring/process_figures.hpp"
 
 #include <boost/json.hpp>

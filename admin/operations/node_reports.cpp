@@ -4,6 +4,7 @@
 #include "actors/operations/operations.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
+#include "base/version.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/monitoring/metrics.hpp"

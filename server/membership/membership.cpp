@@ -1,5 +1,6 @@
 #include "server/membership/membership.hpp"
 
+#include "base/version.hpp"
 #include "cluster/links/setting_list.hpp"
 #include "config/cluster_nodes.hpp"
 #include "config/text.hpp"

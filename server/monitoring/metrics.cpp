@@ -1,5 +1,6 @@
 #include "server/monitoring/metrics.hpp"
 
+#include "base/version.hpp"
 #include "server/monitoring/rule_metrics.hpp"
 
 #include <fmt/format.h>

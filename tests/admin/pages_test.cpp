@@ -1,5 +1,6 @@
 // What is answered over HTTP and printed in tables, without sockets.
 #include "admin/pages.hpp"
+#include "base/version.hpp"
 #include "server/process/start_wait.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"

@@ -7,6 +7,7 @@
 #include "admin/operations/audit_log.hpp"
 #include "admin/operations/login_limits.hpp"
 #include "admin/operations/users.hpp"
+#include "base/version.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"

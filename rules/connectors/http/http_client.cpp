@@ -1,5 +1,6 @@
 #include "rules/connectors/http/http_client.hpp"
 
+#include "base/version.hpp"
 #include "rules/connectors/failure.hpp"
 
 #include <curl/curl.h>
