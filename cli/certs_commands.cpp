@@ -71,33 +71,37 @@ std::string read(const fs::path& file) {
 
 void certs_commands::add_to(CLI::App& app) {
   certs_ = app.add_subcommand(
-    "certs", "Make an authority and certificates for trying TLS; its key lies "
-             "open beside them, so it is not for production");
-  certs_->add_option("DIR", directory_, "Where; is made if it is not there")
+    "certs", "Create a certificate authority (CA) and certificates for trying "
+             "TLS. The CA's key is stored unprotected beside them, so do not "
+             "use them in production");
+  certs_
+    ->add_option("DIR", directory_,
+                 "The output directory, which is created if it is missing")
     ->required();
   certs_
     ->add_option("--name", names_,
-                 "A host name or address of the server; localhost, 127.0.0.1 "
-                 "and ::1 without any")
+                 "A host name or address of the server (default: localhost, "
+                 "127.0.0.1 and ::1)")
     ->type_name("NAME")
     ->take_all();
   certs_
     ->add_option("--client", clients_,
-                 "Makes NAME.pem and NAME.key for a client")
+                 "Create NAME.pem and NAME.key for a client")
     ->type_name("NAME")
     ->take_all();
   certs_
     ->add_option("--node", nodes_,
-                 "Makes NAME.pem and NAME.key for a node of a cluster, whose "
-                 "node.name it is")
+                 "Create NAME.pem and NAME.key for the cluster node whose "
+                 "node.name is NAME")
     ->type_name("NAME")
     ->take_all();
   certs_
     ->add_option("--revoke", revoke_,
-                 "Puts the certificate NAME.pem on the list crl.pem")
+                 "Add the certificate NAME.pem to the revocation list crl.pem")
     ->type_name("NAME")
     ->take_all();
-  certs_->add_option("--days", days_, "How long new certificates are good")
+  certs_
+    ->add_option("--days", days_, "How many days new certificates are valid")
     ->type_name("N")
     ->check(CLI::Range(1U, authority_days))
     ->capture_default_str();

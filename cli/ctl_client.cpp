@@ -161,7 +161,7 @@ void ctl_client::add_to(CLI::App& ctl) {
                "named, and the exit code is 4");
   ctl
     .add_option("--node", node_,
-                "Ask the node of this name in place of the one here")
+                "Ask the node with this name instead of the local one")
     ->type_name("NAME");
   ctl.require_subcommand(1);
   ctl.fallthrough();
@@ -179,8 +179,9 @@ void ctl_client::add_to(CLI::App& ctl) {
         x);
   }
   auto* recover = groups.at("cluster")->add_subcommand(
-    "recover", "Go on with one node that is stopped, when a majority is lost "
-               "for good; says what may be lost before it does anything");
+    "recover",
+    "Recover from one stopped node after the quorum is lost permanently. It "
+    "says what may be lost before it changes anything");
   recover->callback([this] { recovers_ = true; });
   recover->add_flag("--accept-loss", accepts_loss_, "Do it");
 }

@@ -94,8 +94,9 @@ int main(int argc, char** argv) {
   auto* config =
     app.add_subcommand("config", "Check, show or compare the configuration");
   config->require_subcommand(1);
-  auto* check = config->add_subcommand(
-    "check", "Report every mistake, also in the files that it names");
+  auto* check =
+    config->add_subcommand("check", "Report every error, including those in "
+                                    "the files that the configuration names");
   from.add_to(*check);
   auto* show =
     config->add_subcommand("show", "Print the value of every setting");
@@ -119,12 +120,12 @@ int main(int argc, char** argv) {
     app.add_subcommand("metrics", "Describe the metrics of a broker");
   metrics->require_subcommand(1);
   metrics->add_subcommand("docs", "Print the reference of all metrics");
-  auto* data = app.add_subcommand(
-    "data", "Check or show the data of a broker that does not run");
+  auto* data =
+    app.add_subcommand("data", "Check or show the data of a stopped broker");
   data->require_subcommand(1);
   auto* data_check = data->add_subcommand(
     "check",
-    "Read all data, and compare checksums and how rows refer to each other");
+    "Read all data, and verify its checksums and the references between rows");
   from.add_files_to(*data_check);
   auto* data_show = data->add_subcommand(
     "show", "Print how many rows of each kind each shard has");
@@ -132,13 +133,13 @@ int main(int argc, char** argv) {
   bool data_json = false;
   data_show->add_flag("--json", data_json, "Print JSON, for programs");
   auto* restore = app.add_subcommand(
-    "restore", "Make an empty data directory a copy of a backup");
+    "restore", "Restore a backup into an empty data directory");
   std::string backup;
   restore
     ->add_option("BACKUP", backup, "The directory that troupe ctl backup made")
     ->required();
   from.add_files_to(*restore);
-  auto* ctl = app.add_subcommand("ctl", "Ask or change a running broker");
+  auto* ctl = app.add_subcommand("ctl", "Inspect or change a running broker");
   from.add_files_to(*ctl);
   std::string socket;
   ctl

@@ -76,50 +76,47 @@ std::string section_of(const command_node& x) {
 }
 
 constexpr std::pair<server::exit_code, std::string_view> exit_texts[] = {
-  {server::exit_success, "It was done; a broker ended in order."},
+  {server::exit_success,
+   "The command succeeded, or the broker shut down gracefully."},
   {server::exit_failure,
-   "Something went wrong while it ran: an ordered end took "
-   "longer than node.shutdown_timeout, a part failed that all "
-   "clients need, or the broker could not do what troupe ctl "
-   "asked."},
+   "The command failed while it ran: a graceful shutdown exceeded "
+   "node.shutdown_timeout, an essential part of the broker failed, or the "
+   "broker could not carry out a troupe ctl command."},
   {server::exit_usage, "The command line is wrong."},
   {server::exit_configuration,
-   "The configuration is wrong; every problem was named."},
-  {server::exit_unavailable, "An address, a file or a broker cannot be had."},
-  {server::exit_storage,
-   "The data cannot be read, or a write to the disk failed: "
-   "nothing was acknowledged since."},
+   "The configuration is wrong. Every error was reported."},
+  {server::exit_unavailable, "An address, a file or a broker is unavailable."},
+  {server::exit_storage, "The data cannot be read, or a disk write failed. "
+                         "Nothing was acknowledged after the failure."},
 };
 
 constexpr std::pair<std::string_view, std::string_view> signal_texts[] = {
   {"SIGTERM, SIGINT",
-   "Ends the broker in order: clients are told, what is under way is written. "
-   "After node.shutdown_timeout it ends regardless, with exit code 1. A "
-   "second one ends it at once; nothing that was acknowledged is lost by "
-   "that."},
+   "Shuts the broker down gracefully: clients are notified and pending writes "
+   "are finished. After node.shutdown_timeout the broker exits regardless, "
+   "with exit code 1. A second signal ends it immediately, and no acknowledged "
+   "message is lost."},
   {"SIGHUP",
-   "Reads the configuration, users, rules and certificates again. All of it "
-   "takes effect, for clients that are connected as well, or nothing if there "
-   "is a mistake; the log says which, and names settings that wait for a "
-   "restart."},
+   "Reloads the configuration, users, ACL rules and certificates. Either all "
+   "changes take effect, also for connected clients, or none does if there is "
+   "an error. The log says which, and names the settings that need a restart."},
 };
 
 constexpr std::pair<std::string_view, std::string_view> file_texts[] = {
   {"/etc/troupe/troupe.toml", "The configuration of the service."},
   {"/var/lib/troupe", "The data of the service: node.data_dir."},
   {"/run/troupe/troupe.sock",
-   "The socket of the service for troupe ctl, which asks there if it is told "
-   "no other place and there is none in ./data. Whoever is in the group "
-   "troupe may use it."},
+   "The service's socket for troupe ctl, which uses it if no other is named "
+   "and ./data has none. Members of the group troupe may use it."},
   {"/usr/share/doc/troupe/docs",
-   "The documents that are named as docs/... elsewhere."},
+   "The manual, which messages refer to as docs/..."},
 };
 
 constexpr std::pair<std::string_view, std::string_view> variable_texts[] = {
   {"TROUPE_SECTION__KEY", "A setting, see troupe.toml(5)."},
   {"NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID",
-   "Where the service manager hears of start, reload and end of the broker, "
-   "and how often of its life: see sd_notify(3)."},
+   "Where the broker notifies the service manager of its start, reload and "
+   "shutdown, and how often it sends a watchdog signal. See sd_notify(3)."},
 };
 
 template <class Rows>
@@ -188,13 +185,14 @@ std::string row_roff(const std::vector<std::string>& cells) {
 
 std::string command_manual(const command_node& of) {
   auto page = heading("troupe", 1, "an MQTT broker");
-  page += ".SH SYNOPSIS\n.B troupe\n\\fICOMMAND\\fR [\\fIOPTIONS\\fR]\n"
-          ".SH DESCRIPTION\n"
-          + roff(of.help) + ".\n.PP\n"
-          + roff("troupe serve runs a broker, which starts without any "
-                 "configuration and is open to this machine only. The other "
-                 "commands look at a broker, its configuration and its data.")
-          + "\n.SH COMMANDS\n";
+  page +=
+    ".SH SYNOPSIS\n.B troupe\n\\fICOMMAND\\fR [\\fIOPTIONS\\fR]\n"
+    ".SH DESCRIPTION\n"
+    + roff(of.help) + ".\n.PP\n"
+    + roff("troupe serve runs a broker. It needs no configuration, and by "
+           "default only this machine can connect to it. The other commands "
+           "inspect or change a broker, its configuration and its data.")
+    + "\n.SH COMMANDS\n";
   for_each_command(of, [&](const command_node& x) {
     if (&x != &of)
       page += section_of(x);

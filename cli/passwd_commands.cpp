@@ -89,7 +89,7 @@ void write(const std::string& file, const auth::user_edit& edit) try {
 } // namespace
 
 void passwd_commands::add_file(CLI::App& to) {
-  to.add_option("FILE", file_, "The file of users")->required();
+  to.add_option("FILE", file_, "The password file")->required();
 }
 
 void passwd_commands::add_hashing(CLI::App& to) {
@@ -107,18 +107,19 @@ void passwd_commands::add_hashing(CLI::App& to) {
     ->capture_default_str();
   to.add_option("--crypt-rounds", cost_.crypt_rounds, "sha512-crypt: rounds")
     ->capture_default_str();
-  to.add_flag("--no-scram", no_scram_,
-              "Leave out the keys for SCRAM-SHA-256. With them, whoever "
-              "steals the file can try passwords at their price, which is "
-              "below that of argon2id: clients compute it");
-  to.add_option("--scram-iterations", scram_iterations_,
-                "What each client computes when it connects by SCRAM")
+  to.add_flag(
+    "--no-scram", no_scram_,
+    "Omit the keys for SCRAM-SHA-256. If the file is stolen, passwords are "
+    "cheaper to guess against these keys than against argon2id");
+  to.add_option(
+      "--scram-iterations", scram_iterations_,
+      "SCRAM: iterations, which each client computes when it connects")
     ->capture_default_str();
-  to.add_flag("--replace", replace_, "Also change users who are there already");
+  to.add_flag("--replace", replace_, "Also change users who already exist");
 }
 
 void passwd_commands::add_to(CLI::App& app) {
-  passwd_ = app.add_subcommand("passwd", "Work on a file of users");
+  passwd_ = app.add_subcommand("passwd", "Manage a password file");
   passwd_->require_subcommand(1);
 
   add_ = passwd_->add_subcommand(
@@ -136,11 +137,11 @@ void passwd_commands::add_to(CLI::App& app) {
                               "For a user who is recognised by a certificate");
   from->excludes(generate)->excludes(none);
   generate->excludes(none);
-  auto* super =
-    add_->add_flag("--superuser", superuser_, "May do whatever ACLs forbid");
+  auto* super = add_->add_flag("--superuser", superuser_,
+                               "Exempt the user from all ACL rules");
   add_
     ->add_flag("--no-superuser", no_superuser_,
-               "With --replace: is no superuser any more")
+               "With --replace: remove the user's superuser status")
     ->excludes(super);
   add_hashing(*add_);
 
@@ -154,8 +155,9 @@ void passwd_commands::add_to(CLI::App& app) {
               "password, salt, is_superuser)");
   add_file(*import_);
   import_->add_option("FROM", from_, "The file to import")->required();
-  import_->add_flag("--plain", plain_,
-                    "Its lines are user:password, not user:hash");
+  import_->add_flag(
+    "--plain", plain_,
+    "The lines of the file are user:password instead of user:hash");
   import_
     ->add_option("--hashed-with", hashed_with_,
                  "How the hashes of EMQX were made: sha256-suffix, "
@@ -167,7 +169,7 @@ void passwd_commands::add_to(CLI::App& app) {
   add_file(*check_);
   auto* list = passwd_->add_subcommand("list", "Print the users of a file");
   add_file(*list);
-  list->add_flag("--json", json_, "For programs");
+  list->add_flag("--json", json_, "Print JSON, for programs");
 }
 
 int passwd_commands::run() const try {

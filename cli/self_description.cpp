@@ -9,8 +9,8 @@
 namespace troupe::cli {
 
 self_description::self_description(CLI::App& app) : app_(app) {
-  auto* completion = app.add_subcommand(
-    "completion", "Print a script that completes words in a shell");
+  auto* completion =
+    app.add_subcommand("completion", "Print a shell completion script");
   completion->require_subcommand(1);
   for (const auto* shell : {"bash", "zsh", "fish"})
     completion->add_subcommand(shell, std::string{"For "} + shell);

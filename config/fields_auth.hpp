@@ -9,20 +9,19 @@ namespace troupe::config {
 
 template <>
 inline constexpr std::string_view about<auth> =
-  "Which clients may connect. The sources below are asked in turn: "
-  "certificates, then the file of users; the first that knows a client "
+  "Authentication of clients. The broker checks the client certificate first "
+  "and then the password file, and the first one that knows the client "
   "decides. See docs/operating/security.md.";
 
 template <>
 inline const auto fields<auth> = field_list{
   field{&auth::test_method, "test_method", reload::hot,
-        "Has no effect and can be removed: it was for tests of the broker."},
+        "This setting has no effect and can be removed."},
   field{&auth::timeout,
         "timeout",
         {100ms, 10min},
         reload::hot,
-        "How long it may take to find out who a client is; then it is "
-        "refused."}};
+        "A client is refused if its authentication takes longer than this."}};
 
 template <>
 inline constexpr std::string_view about<auth_users> =
@@ -34,52 +33,52 @@ inline const auto fields<auth_users> = field_list{
         "file",
         {0, 4'096, "bytes"},
         reload::hot,
-        "The file of users. Empty: there are none."},
+        "Path of the password file. There is none if this is empty."},
   field{&auth_users::unknown, "unknown", reload::cold,
-        "The decision about a name that is not in the file: the next "
-        "authenticator is asked, or the client is refused at once."},
+        "What happens to a user name that is not in the file: the next "
+        "authenticator is asked, or the client is refused."},
   field{&auth_users::scram, "scram", reload::hot,
-        "Whether clients may log in by SCRAM-SHA-256, which never shows the "
-        "password (MQTT 5.0 enhanced authentication)."},
+        "Whether clients may log in with SCRAM-SHA-256 (MQTT 5.0 enhanced "
+        "authentication), which never sends the password."},
   field{&auth_users::hash_threads,
         "hash_threads",
         {1, 64, "threads"},
         reload::cold,
-        "Threads that compare passwords, with low priority: as many cores can "
-        "be kept busy by wrong ones."},
+        "Number of low-priority threads that verify passwords. Wrong passwords "
+        "can keep at most this many cores busy."},
   field{&auth_users::hash_queue,
         "hash_queue",
         {1, 1'000'000, "clients"},
         reload::cold,
-        "Clients whose passwords wait to be compared; further ones are "
-        "refused with 0x89 (Server busy)."},
+        "Maximum number of clients that wait for password verification. "
+        "Further clients are refused with 0x89 (Server busy)."},
   field{&auth_users::cache_entries,
         "cache_entries",
         {0, 100'000'000, "passwords"},
         reload::cold,
-        "Passwords that are known to have been right, so that a client that "
-        "comes back costs a microsecond; 17 bytes each, no password among "
-        "them."}};
+        "Number of successful verifications that are cached, so that a client "
+        "that reconnects needs no password hash. An entry takes 17 bytes and "
+        "does not contain the password."}};
 
 template <>
 inline constexpr std::string_view about<auth_certificate> =
-  "Users by the certificates of TLS clients. The listener asks for them with "
-  "ssl_options.verify.";
+  "Authentication with TLS client certificates. The listener must request them "
+  "with ssl_options.verify.";
 
 template <>
 inline const auto fields<auth_certificate> = field_list{
   field{&auth_certificate::enable, "enable", reload::hot,
-        "Whether a verified certificate says who a client is; it needs no "
-        "password then."},
+        "Whether a verified certificate authenticates a client, which then "
+        "needs no password."},
   field{&auth_certificate::user_name, "user_name", reload::hot,
-        "Which part of it is the user name: the common name, the whole "
-        "subject, or the SHA-256 of the certificate."},
+        "Which part of the certificate is the user name: the common name, the "
+        "whole subject, or the SHA-256 of the certificate."},
   field{&auth_certificate::user_must_exist, "user_must_exist", reload::hot,
-        "Whether only names that are in auth.users.file are taken."}};
+        "Whether only user names that are in auth.users.file are accepted."}};
 
 template <>
 inline constexpr std::string_view about<auth_guard> =
-  "Against the trying of passwords.";
+  "Protection against password guessing by MQTT clients.";
 
 template <>
 inline const auto fields<auth_guard> = field_list{
@@ -87,30 +86,32 @@ inline const auto fields<auth_guard> = field_list{
         "max_failures",
         {1, 1'000'000, "logins"},
         reload::hot,
-        "Wrong logins of one address for one user in the window, after which "
-        "both together are refused."},
-  field{&auth_guard::max_address_failures,
-        "max_address_failures",
-        {1, 1'000'000'000, "logins"},
-        reload::hot,
-        "Wrong logins of one address for any users, after which users that did "
-        "not log in there lately have one try each."},
+        "After this many failed logins for one user from one address within "
+        "the window, that user is locked for that address."},
+  field{
+    &auth_guard::max_address_failures,
+    "max_address_failures",
+    {1, 1'000'000'000, "logins"},
+    reload::hot,
+    "After this many failed logins from one address within the window, each "
+    "user who has not recently logged in from there gets only one attempt."},
   field{&auth_guard::window,
         "window",
         {1s, 24h},
         reload::hot,
-        "The time in which they are counted."},
-  field{&auth_guard::lock,
-        "lock",
-        {1s, 24h},
-        reload::hot,
-        "How long is refused, with 0x8A (Banned)."}};
+        "The period in which failed logins are counted."},
+  field{
+    &auth_guard::lock,
+    "lock",
+    {1s, 24h},
+    reload::hot,
+    "How long a lock lasts. Locked clients are refused with 0x8A (Banned)."}};
 
 template <>
 inline constexpr std::string_view about<auth_acl> =
-  "Which clients may publish and subscribe to which topics. "
-  "docs/operating/security.md "
-  "describes the file. Without one everything is allowed.";
+  "The access control list (ACL) decides which topics clients may publish and "
+  "subscribe to. Without ACL rules everything is allowed. See "
+  "docs/operating/security.md.";
 
 template <>
 inline const auto fields<auth_acl> = field_list{
@@ -118,43 +119,46 @@ inline const auto fields<auth_acl> = field_list{
         "file",
         {0, 4'096, "bytes"},
         reload::hot,
-        "The file of rules. Empty: there are none."},
+        "Path of the ACL file. There is none if this is empty."},
   field{&auth_acl::deny, "deny_action", reload::hot,
-        "The consequence for a client whose publication is not allowed: it is "
-        "told (0x87 in MQTT 5.0), or disconnected with that reason."},
+        "What happens when a client publishes to a topic that is not allowed: "
+        "the message is refused (0x87 in MQTT 5.0), or the client is "
+        "disconnected with that reason."},
   field{&auth_acl::cache_entries,
         "cache_entries",
         {0, 65'536, "decisions"},
         reload::hot,
-        "Decisions that are kept for each client until the rules change."},
-  field{&auth_acl::cache_ttl,
-        "cache_ttl",
-        {0ms, 24h},
-        reload::hot,
-        "How long decisions are kept that come of elsewhere than the file."}};
+        "Number of ACL decisions that are cached for each client until the ACL "
+        "rules change."},
+  field{
+    &auth_acl::cache_ttl,
+    "cache_ttl",
+    {0ms, 24h},
+    reload::hot,
+    "How long a decision is cached if it does not come from the ACL file."}};
 
 template <>
 inline constexpr std::string_view about<flapping_detect> =
-  "Clients that connect and go, over and over.";
+  "Detection of clients that connect and disconnect repeatedly.";
 
 template <>
-inline const auto fields<flapping_detect> =
-  field_list{field{&flapping_detect::enable, "enable", reload::hot,
-                   "Whether such clients are banned for a time."},
-             field{&flapping_detect::max_count,
-                   "max_count",
-                   {1, 1'000'000, "disconnections"},
-                   reload::hot,
-                   "How often a client may go in the time."},
-             field{&flapping_detect::window_time,
-                   "window_time",
-                   {1s, 24h},
-                   reload::hot,
-                   "The time in which that is counted."},
-             field{&flapping_detect::ban_time,
-                   "ban_time",
-                   {1s, 8'760h},
-                   reload::hot,
-                   "How long such a client is banned."}};
+inline const auto fields<flapping_detect> = field_list{
+  field{&flapping_detect::enable, "enable", reload::hot,
+        "Whether flapping clients are banned temporarily."},
+  field{&flapping_detect::max_count,
+        "max_count",
+        {1, 1'000'000, "disconnections"},
+        reload::hot,
+        "Maximum number of disconnections of one client within window_time."},
+  field{&flapping_detect::window_time,
+        "window_time",
+        {1s, 24h},
+        reload::hot,
+        "The period in which disconnections are counted."},
+  field{&flapping_detect::ban_time,
+        "ban_time",
+        {1s, 8'760h},
+        reload::hot,
+        "How long a flapping client is banned."}};
 
 } // namespace troupe::config

@@ -9,9 +9,10 @@ namespace troupe::config {
 
 template <>
 inline constexpr std::string_view about<cluster> =
-  "Several nodes that serve as one broker. Each keeps everything, and an "
-  "acknowledgement waits until a majority of them has it. What is acknowledged "
-  "outlives the loss of any node as long as a majority is left.";
+  "A cluster is several nodes that act as one broker. Each node stores all "
+  "data, and a message is acknowledged once a quorum (a majority) of the nodes "
+  "has it. Acknowledged messages survive the loss of any minority of the "
+  "nodes.";
 
 template <>
 inline const auto fields<cluster> = field_list{
@@ -27,61 +28,61 @@ inline const auto fields<cluster> = field_list{
         "number",
         {0, 4'095},
         reload::cold,
-        "Number of this node in cluster.nodes. 0: that of the node with the "
-        "name node.name, so that all nodes can have the same file."},
-  field{&cluster::nodes, "nodes", reload::cold,
-        "The nodes that the cluster begins with, this one included: number, "
-        "name (node.name of that node) and address of each, such as `\"1 a "
-        "192.0.2.1:7883\"`. The first one begins it, with its data if it has "
-        "any, and the others join. Later the cluster has its own list (`troupe "
-        "ctl cluster join`), and this one says whom to ask first. Three nodes "
-        "go on without one of them, five without two."},
+        "Number of this node in cluster.nodes. With 0 the node finds its "
+        "number by node.name, so that all nodes can use the same file."},
+  field{
+    &cluster::nodes, "nodes", reload::cold,
+    "The initial members, including this node. Each has a number, its "
+    "node.name and its address, such as `\"1 a 192.0.2.1:7883\"`. The first "
+    "node founds the cluster, with its existing data if it has any, and the "
+    "others join. After that the cluster keeps its own member list (`troupe "
+    "ctl cluster join`), and this list only says which nodes to contact first. "
+    "Three nodes tolerate one failure, and five tolerate two."},
   field{
     &cluster::discovery,
     "discovery",
     {0, 253, "characters"},
     reload::cold,
-    "In place of `nodes`: a DNS name with an SRV record for each node, such "
-    "as `_cluster._tcp.troupe`, or with the nodes as hosts under it, such as "
-    "`troupe`, which has `troupe-0.troupe`; their port is that of `bind`. The "
-    "first label of each is the name of that node (node.name), and ends with a "
-    "number: `troupe-0` is node 1 and begins the cluster, `troupe-1` is node "
-    "2."},
-  field{
-    &cluster::discovery_nodes,
-    "discovery_nodes",
-    {1, 4'095},
-    reload::cold,
-    "How many nodes the DNS has to have before one starts for the first time. "
-    "Equal on all nodes."},
-  field{&cluster::discovery_server,
-        "discovery_server",
-        {0, 64, "characters"},
+    "An alternative to `nodes`: a DNS name with an SRV record for each node, "
+    "such as `_cluster._tcp.troupe`, or a domain with the nodes as hosts, such "
+    "as `troupe` for `troupe-0.troupe`, which then use the port of `bind`. The "
+    "first label of a host is its node.name and must end with a number: "
+    "`troupe-0` is node 1 and founds the cluster, and `troupe-1` is node 2."},
+  field{&cluster::discovery_nodes,
+        "discovery_nodes",
+        {1, 4'095},
         reload::cold,
-        "IPv4 address and port of the DNS server that knows this name and its "
-        "targets, such as `127.0.0.1:8600`. Empty: the servers that this "
-        "machine asks."},
+        "How many nodes DNS must list before a node starts for the first time. "
+        "It must be equal on all nodes."},
+  field{
+    &cluster::discovery_server,
+    "discovery_server",
+    {0, 64, "characters"},
+    reload::cold,
+    "IPv4 address and port of the DNS server for cluster.discovery, such as "
+    "`127.0.0.1:8600`. The system's resolvers are used if this is empty."},
   field{&cluster::bind, "bind", reload::cold,
-        "Where this node awaits the others."},
+        "Address and port on which this node accepts connections from other "
+        "nodes."},
   field{&cluster::cacertfile,
         "cacertfile",
         {0, 4'096, "bytes"},
         reload::cold,
-        "PEM file with the authority that signs the nodes' certificates. A "
-        "cluster is known by its name and the first certificate in this file "
-        "on the day it begins."},
+        "PEM file with the certificate authority (CA) that signs the nodes' "
+        "certificates. A cluster is identified by its name and by the first "
+        "certificate that this file had when the cluster was founded."},
   field{&cluster::certfile,
         "certfile",
         {0, 4'096, "bytes"},
         reload::cold,
-        "PEM file with this node's certificate: for servers and clients, and "
-        "for the DNS name node.name. `troupe certs DIR --node NAME` makes "
-        "one. A renewed file is read with the next reload."},
+        "PEM file with this node's certificate, which must be valid for server "
+        "and client use and for the DNS name node.name. `troupe certs DIR "
+        "--node NAME` creates one. A reload reads a renewed file."},
   field{&cluster::keyfile,
         "keyfile",
         {0, 4'096, "bytes"},
         reload::cold,
-        "PEM file with the key of that certificate."},
+        "PEM file with the private key of cluster.certfile."},
   secret(field{&cluster::password,
                "password",
                {0, 1'024, "bytes"},
@@ -91,17 +92,17 @@ inline const auto fields<cluster> = field_list{
         "election_timeout",
         {200ms, 1min},
         reload::cold,
-        "How long nothing is heard of a leader before another one is elected; "
-        "up to twice as long, by chance. Has to be longer than a slow write "
-        "to the disk."},
+        "How long a leader may be silent before another one is elected. The "
+        "actual timeout is random, up to twice this value. It must be longer "
+        "than a slow disk write."},
   field{&cluster::node_timeout,
         "node_timeout",
         {1s, 10min},
         reload::cold,
-        "A node that reaches no majority for so long disconnects its clients. "
-        "One that the others hear nothing of for longer is given up: its "
-        "clients are gone, their Wills are published, and it begins again when "
-        "it is back. Equal on all nodes, and at least eight times "
-        "election_timeout."}};
+        "A node that cannot reach a quorum for this long disconnects its "
+        "clients. A node that is silent for longer is declared dead: its "
+        "clients count as disconnected, their Wills are published, and the "
+        "node restarts itself when it returns. The value must be equal on all "
+        "nodes and at least eight times election_timeout."}};
 
 } // namespace troupe::config

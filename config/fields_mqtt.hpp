@@ -9,8 +9,8 @@ namespace troupe::config {
 
 template <>
 inline constexpr std::string_view about<mqtt> =
-  "Choices that the MQTT standards leave to a server, and limits. A change "
-  "concerns connections that are made after it.";
+  "Limits, and the choices that the MQTT standards leave to a server. A change "
+  "applies to new connections.";
 
 template <>
 inline const auto fields<mqtt> = field_list{
@@ -19,54 +19,57 @@ inline const auto fields<mqtt> = field_list{
         {10ms, 24h},
         reload::hot,
         "How long a new connection may take to send its CONNECT packet."},
-  field{&mqtt::max_packet_size,
-        "max_packet_size",
-        {byte_size{32}, 256_MB},
-        reload::hot,
-        "Largest packet that a client may send, fixed header included. MQTT "
-        "5 clients are told; a larger packet ends the connection."},
+  field{
+    &mqtt::max_packet_size,
+    "max_packet_size",
+    {byte_size{32}, 256_MB},
+    reload::hot,
+    "Maximum size of a packet from a client, including the fixed header. MQTT "
+    "5 clients are told the limit. A larger packet closes the connection."},
   field{&mqtt::max_connect_size,
         "max_connect_size",
         {1_KB, 256_MB},
         reload::hot,
-        "Largest CONNECT, its Will included, if max_packet_size allows as "
-        "much: so much memory may a client take that has not logged in."},
+        "Maximum size of a CONNECT packet, including its Will; "
+        "mqtt.max_packet_size applies as well. It limits the memory that an "
+        "unauthenticated client can use."},
   field{&mqtt::max_clientid_len,
         "max_clientid_len",
         {23, 65'535, "bytes"},
         reload::hot,
-        "Longest client identifier."},
+        "Maximum length of a client identifier."},
   field{&mqtt::max_topic_levels,
         "max_topic_levels",
         {1, 65'535, "levels"},
         reload::hot,
-        "Most levels in a topic name or a topic filter."},
+        "Maximum number of levels in a topic name or a topic filter."},
   field{&mqtt::max_topic_alias,
         "max_topic_alias",
         {0, 65'535, "aliases"},
         reload::hot,
-        "Topic Alias Maximum told to MQTT 5 clients: how many aliases a "
-        "client may set up. 0 turns them off."},
-  field{&mqtt::max_topic_alias_bytes,
-        "max_topic_alias_bytes",
-        {1_KB, 256_MB},
-        reload::hot,
-        "Most memory for the topic names behind one connection's aliases: "
-        "clients are told a maximum that keeps within it, 65,535 bytes for "
-        "each."},
-  field{&mqtt::max_topic_alias_out,
-        "max_topic_alias_out",
-        {0, 65'535, "aliases"},
-        reload::hot,
-        "Most aliases that the broker sets up itself on a connection whose "
-        "client allows them. 0: always send the full topic name."},
+        "The Topic Alias Maximum for MQTT 5 clients, which is the number of "
+        "aliases that a client may define. 0 disables topic aliases."},
+  field{
+    &mqtt::max_topic_alias_bytes,
+    "max_topic_alias_bytes",
+    {1_KB, 256_MB},
+    reload::hot,
+    "Maximum memory for the topic aliases of one connection. The Topic Alias "
+    "Maximum is lowered to fit, counting 65,535 bytes for each alias."},
+  field{
+    &mqtt::max_topic_alias_out,
+    "max_topic_alias_out",
+    {0, 65'535, "aliases"},
+    reload::hot,
+    "Maximum number of topic aliases that the broker defines on a connection "
+    "whose client allows them. With 0 it always sends the full topic name."},
   field{&mqtt::empty_clientid_allowed, "empty_clientid_allowed", reload::hot,
-        "Whether a client may leave its identifier empty and be given one. "
-        "If not, it is refused as the standards say."},
+        "Whether a client may connect with an empty identifier and have one "
+        "assigned. Otherwise it is refused as the standards specify."},
   field{&mqtt::strict_clientid_length_3_1, "strict_clientid_length_3_1",
         reload::hot,
-        "Whether MQTT 3.1 clients are held to identifiers of 1 to 23 "
-        "characters, as that version demands."},
+        "Whether the identifiers of MQTT 3.1 clients must have 1 to 23 "
+        "characters, as that version requires."},
   field{&mqtt::retain_available, "retain_available", reload::hot,
         "Whether clients may publish retained messages."},
   field{&mqtt::wildcard_subscription, "wildcard_subscription", reload::hot,
@@ -78,43 +81,45 @@ inline const auto fields<mqtt> = field_list{
         "client at a time can hold."},
   field{&mqtt::shared_subscription_strategy, "shared_subscription_strategy",
         reload::hot,
-        "Which member of a group receives a message: a random one; each in "
-        "turn, per publisher (round_robin) or over the whole group "
-        "(round_robin_per_group); one until it leaves (sticky); one on the "
-        "publisher's reactor if there is any (local); or always the same for "
-        "a publisher (hash_clientid) or a topic (hash_topic)."},
+        "How a shared subscription chooses the member that receives a message. "
+        "random: any member. round_robin: each in turn, per publisher. "
+        "round_robin_per_group: each in turn, across the group. sticky: the "
+        "same member until it leaves. local: one on the publisher's reactor, "
+        "if there is one. hash_clientid and hash_topic: always the same member "
+        "for a publisher or for a topic."},
   field{&mqtt::ignore_loop_deliver, "ignore_loop_deliver", reload::hot,
-        "Whether a client of MQTT 3.1 or 3.1.1 is spared its own "
-        "publications, as No Local does in MQTT 5."},
+        "Whether MQTT 3.1 and 3.1.1 clients do not receive their own messages, "
+        "as with No Local in MQTT 5."},
   field{&mqtt::server_keepalive,
         "server_keepalive",
         {1, 65'535, "seconds"},
         reload::hot,
-        "Keep alive that MQTT 5 clients are told to use instead of their "
-        "own.",
+        "The Server Keep Alive, which MQTT 5 clients must use instead of their "
+        "own Keep Alive.",
         "disabled"},
   field{&mqtt::keepalive_multiplier,
         "keepalive_multiplier",
         {1.0, 10.0, "keep alive intervals"},
         reload::hot,
-        "How long a client may be silent. The standards say 1.5."},
+        "How long a client may be silent before it is disconnected, as a "
+        "multiple of its Keep Alive. The standards specify 1.5."},
   field{&mqtt::session_expiry_interval,
         "session_expiry_interval",
         {0s, 4'294'967'294s},
         reload::hot,
-        "How long the session of a client of MQTT 3.1 or 3.1.1 without "
-        "clean session is kept while the client is away."},
+        "How long the session of an offline MQTT 3.1 or 3.1.1 client is kept, "
+        "if the client connected without Clean Session."},
   field{&mqtt::max_session_expiry_interval,
         "max_session_expiry_interval",
         {0s, 4'294'967'294s},
         reload::hot,
-        "Longest Session Expiry Interval that an MQTT 5 client is granted; "
-        "one that asks for more is told."},
+        "Maximum Session Expiry Interval for MQTT 5 clients. A client that "
+        "asks for more is told the granted value."},
   field{&mqtt::session_owner_check, "session_owner_check", reload::hot,
-        "Whether a session belongs to the user who made it, behind the same "
-        "mountpoint: other users are refused with its Client Identifier. For "
-        "fleets whose user names change, false lets them take it over; behind "
-        "another mountpoint they begin a new one."},
+        "Whether a session belongs to the user and mountpoint that created it, "
+        "so that other users are refused with its client identifier. Set this "
+        "to false if the user names of devices change: another user then takes "
+        "the session over, or starts a new one behind another mountpoint."},
   field{&mqtt::message_expiry_interval,
         "message_expiry_interval",
         {1s, 4'294'967'295s},
@@ -125,60 +130,60 @@ inline const auto fields<mqtt> = field_list{
         "max_qos_allowed",
         {0, 2},
         reload::hot,
-        "Highest QoS that clients may publish with. Subscriptions are "
-        "granted no more."},
-  field{&mqtt::upgrade_qos, "upgrade_qos", reload::hot,
-        "Whether messages are delivered with the QoS of the subscription "
-        "even where they were published with a lower one. The standards say "
-        "no."},
+        "Maximum QoS with which clients may publish. Subscriptions are granted "
+        "at most this QoS."},
+  field{
+    &mqtt::upgrade_qos, "upgrade_qos", reload::hot,
+    "Whether a message is delivered with the QoS of the subscription even if "
+    "it was published with a lower QoS. This deviates from the standards."},
   field{&mqtt::receive_maximum,
         "receive_maximum",
         {1, 65'535, "publications"},
         reload::hot,
-        "Receive Maximum told to MQTT 5 clients: how many publications of "
-        "QoS 1 and 2 one client may have unacknowledged."},
+        "The Receive Maximum for MQTT 5 clients, which is the number of "
+        "unacknowledged QoS 1 and 2 messages that one client may publish."},
   field{&mqtt::max_awaiting_rel,
         "max_awaiting_rel",
         {1, 65'535, "publications"},
         reload::hot,
-        "How many publications of QoS 2 of one MQTT 5 client may wait for "
-        "their PUBREL. It is told the smaller of this and "
-        "mqtt.receive_maximum; clients before MQTT 5 cannot be told, and are "
-        "held to neither."},
-  field{&mqtt::max_inflight,
-        "max_inflight",
-        {1, 65'535, "messages"},
-        reload::hot,
-        "Most messages of QoS 1 and 2 on the way to one client and not "
-        "acknowledged. A smaller Receive Maximum of the client counts."},
+        "Maximum number of QoS 2 messages from one MQTT 5 client that may wait "
+        "for their PUBREL. The client is told the smaller of this and "
+        "mqtt.receive_maximum. Neither limit applies to older clients, which "
+        "cannot be told."},
+  field{
+    &mqtt::max_inflight,
+    "max_inflight",
+    {1, 65'535, "messages"},
+    reload::hot,
+    "Maximum number of unacknowledged QoS 1 and 2 messages in flight to one "
+    "client. A smaller Receive Maximum of the client takes precedence."},
   field{&mqtt::max_mqueue_len,
         "max_mqueue_len",
         {1, 10'000'000, "messages"},
         reload::hot,
-        "Most messages that wait in memory for one connected client. Beyond "
-        "it the oldest is dropped, of QoS 0 first; a durable session drops "
-        "nothing that is kept for it and reads it later."},
+        "Maximum number of messages queued in memory for one connected client. "
+        "At the limit the oldest message is dropped, QoS 0 first. A durable "
+        "session loses no stored message: it reads it from storage later."},
   field{&mqtt::max_mqueue_bytes,
         "max_mqueue_bytes",
         {1_KB, 65'536_MB},
         reload::hot,
-        "Most bytes that wait for one client, with topics and payloads. "
-        "Dropping is as for max_mqueue_len."},
+        "Maximum size of one client's queue, counting topics and payloads. "
+        "Messages are dropped as for mqtt.max_mqueue_len."},
   field{&mqtt::mqueue_store_qos0, "mqueue_store_qos0", reload::hot,
-        "Whether messages of QoS 0 wait for a connected client that is "
-        "slow. If not, they are dropped. For a client that is away they are "
-        "never kept, unless retained."},
+        "Whether QoS 0 messages are queued for a slow connected client instead "
+        "of being dropped. They are never queued for an offline client."},
   field{&mqtt::max_subscriptions,
         "max_subscriptions",
         {1, 1'000'000'000, "subscriptions"},
         reload::hot,
-        "Most subscriptions of one client; further ones are answered quota "
-        "exceeded (0x97)."},
+        "Maximum number of subscriptions of one client. Further subscriptions "
+        "are refused with 0x97 (Quota exceeded)."},
   field{&mqtt::response_information,
         "response_information",
         {0, 65'535, "bytes"},
         reload::hot,
-        "Response Information for MQTT 5 clients that ask for it, usually "
-        "the first part of their response topics. Empty: none is sent."}};
+        "The Response Information for MQTT 5 clients that request it, usually "
+        "the prefix of their response topics. None is sent if this is empty."}};
 
 } // namespace troupe::config

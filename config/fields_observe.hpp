@@ -9,82 +9,86 @@ namespace troupe::config {
 
 template <>
 inline constexpr std::string_view about<overload> =
-  "The steps that the node takes when more data waits in it than it can carry: "
-  "it drops QoS 0 to slow readers, then slows publishers down, then refuses "
-  "connections.";
+  "Overload protection. When too much data waits in the node, it first drops "
+  "QoS 0 messages to slow subscribers, then applies backpressure to "
+  "publishers, and finally refuses connections.";
 
 template <>
 inline const auto fields<overload> = field_list{
   field{&overload::enable, "enable", reload::hot,
-        "Whether it does any of this."},
+        "Whether overload protection is enabled."},
   field{&overload::node_bytes,
         "node_bytes",
         {1_MB, 1'048'576_MB},
         reload::hot,
-        "Bytes that may wait in the node: to be committed, in the queues of "
-        "connected clients and for sockets that take no more. Beyond it "
-        "publishers are not read; at one and a half of it connections are "
-        "refused."},
+        "Maximum amount of data that waits in the node for a commit, in the "
+        "queues of connected clients, or for blocked sockets. Above it the "
+        "broker stops reading from publishers, and at 1.5 times this value it "
+        "refuses connections."},
   field{&overload::connection_bytes,
         "connection_bytes",
         {64_KB, 1'048'576_MB},
         reload::hot,
-        "Bytes of one client's publications that may wait to be committed. "
-        "Beyond it the client is not read until half of them are."},
+        "Maximum size of one client's messages that wait for a commit. Above "
+        "it the broker stops reading from the client until half of them are "
+        "committed."},
   field{&overload::shed_part,
         "shed_part",
         {0.05, 1.0, "of node_bytes"},
         reload::hot,
-        "From where QoS 0 to readers that do not keep up is dropped."},
+        "The fraction of overload.node_bytes above which QoS 0 messages to "
+        "slow subscribers are dropped."},
   field{&overload::memory_high,
         "memory_high",
         {0.1, 1.0, "of the memory"},
         reload::hot,
-        "Memory of the process from which all steps are taken and connections "
-        "are refused."},
+        "The fraction of the memory above which all overload measures apply "
+        "and connections are refused."},
   field{&overload::memory_limit,
         "memory_limit",
         {32_MB, 1'048'576_MB},
         reload::hot,
-        "The memory that this and alarms.memory_high are parts of. Without "
-        "it, that of the machine, or of the process's cgroup if it has less.",
+        "The memory that overload.memory_high and alarms.memory_high refer to. "
+        "By default it is the machine's memory, or the limit of the process's "
+        "cgroup if that is smaller.",
         "machine"},
   field{&overload::max_handshakes,
         "max_handshakes",
         {0, 1'000'000, "handshakes"},
         reload::hot,
-        "TLS handshakes under way on one reactor; others wait for their turn. "
-        "0: no limit."}};
+        "Maximum number of concurrent TLS handshakes on one reactor. Further "
+        "handshakes wait. 0 means no limit."}};
 
 template <>
 inline constexpr std::string_view about<slow_subs> =
-  "Which subscribers take long: from when a message was received until they "
-  "acknowledged it, or with QoS 0 until it was sent.";
+  "Tracking of slow subscribers. The latency of a message is the time from its "
+  "arrival until the subscriber acknowledges it, or until it is sent at QoS 0.";
 
 template <>
-inline const auto fields<slow_subs> =
-  field_list{field{&slow_subs::enable, "enable", reload::hot,
-                   "Whether it is looked after."},
-             field{&slow_subs::threshold,
-                   "threshold",
-                   {1ms, 24h},
-                   reload::hot,
-                   "Deliveries that took longer are slow."},
-             field{&slow_subs::top,
-                   "top",
-                   {1, 1'000, "entries"},
-                   reload::hot,
-                   "The slowest pairs of client and topic that are kept."},
-             field{&slow_subs::expire,
-                   "expire",
-                   {1s, 24h},
-                   reload::hot,
-                   "A pair that was not slow for so long is forgotten."}};
+inline const auto fields<slow_subs> = field_list{
+  field{&slow_subs::enable, "enable", reload::hot,
+        "Whether slow subscribers are tracked."},
+  field{&slow_subs::threshold,
+        "threshold",
+        {1ms, 24h},
+        reload::hot,
+        "A delivery that takes longer than this is slow."},
+  field{&slow_subs::top,
+        "top",
+        {1, 1'000, "entries"},
+        reload::hot,
+        "Number of the slowest pairs of client and topic that are listed."},
+  field{&slow_subs::expire,
+        "expire",
+        {1s, 24h},
+        reload::hot,
+        "An entry is removed after this long without a slow delivery."}};
 
 template <>
 inline constexpr std::string_view about<alarms> =
-  "When something is wrong enough to say so: in the log, as metric, below "
-  "`$SYS/` and by `troupe ctl alarms`. The disk's are at `[storage]`.";
+  "The thresholds of alarms. An alarm appears in the log, in the metrics, "
+  "below `$SYS/` and in `troupe ctl alarms`. The thresholds for the disk are "
+  "in `[storage]`.";
 
 template <>
 inline const auto fields<alarms> = field_list{
@@ -92,41 +96,48 @@ inline const auto fields<alarms> = field_list{
         "files_high",
         {0.1, 1.0, "of the limit"},
         reload::hot,
-        "Open files and sockets of the process."},
+        "An alarm is raised when the process has this fraction of its allowed "
+        "files and sockets open."},
   field{&alarms::memory_high,
         "memory_high",
         {0.1, 1.0, "of the memory"},
         reload::hot,
-        "Memory of the process; see overload.memory_limit."},
-  field{&alarms::certificate_expiry,
-        "certificate_expiry",
-        {0s, 87'600h},
-        reload::hot,
-        "How long before its end a certificate of a listener is an alarm."},
+        "An alarm is raised when the process uses this fraction of "
+        "overload.memory_limit."},
+  field{
+    &alarms::certificate_expiry,
+    "certificate_expiry",
+    {0s, 87'600h},
+    reload::hot,
+    "An alarm is raised this long before a listener's certificate expires."},
   field{&alarms::queued_bytes,
         "queued_bytes",
         {1_MB, 1'048'576_MB},
         reload::hot,
-        "Bytes that wait in the node, as for overload.node_bytes."},
+        "An alarm is raised when this much data waits in the node, counted as "
+        "for overload.node_bytes."},
   field{&alarms::blocked_connections,
         "blocked_connections",
         {1, 100'000'000, "connections"},
         reload::hot,
-        "Clients whose sockets take no more."},
+        "An alarm is raised when this many clients have stopped reading from "
+        "their sockets."},
   field{&alarms::clock_jump,
         "clock_jump",
         {100ms, 24h},
         reload::hot,
-        "By how much the wall clock has to jump; it is shown for ten minutes."},
+        "An alarm is raised for ten minutes when the system clock jumps by "
+        "this much."},
   field{&alarms::reactor_stall,
         "reactor_stall",
         {10ms, 1h},
         reload::hot,
-        "How late a reactor has to be; it is shown for a minute."},
+        "An alarm is raised for one minute when a reactor's event loop is "
+        "delayed by this much."},
   field{&alarms::history,
         "history",
         {0, 100'000, "alarms"},
         reload::hot,
-        "Alarms that are over and still shown."}};
+        "Number of past alarms that are kept."}};
 
 } // namespace troupe::config

@@ -9,14 +9,14 @@ namespace troupe::config {
 
 template <>
 inline constexpr std::string_view about<settings::top_level> =
-  "Keys above all sections of the file.";
+  "Settings that come before the first section of the file.";
 
 template <>
-inline const auto fields<settings::top_level> = field_list{field{
-  &settings::top_level::allow_anonymous, "allow_anonymous", reload::hot,
-  "Whether clients without a user name or certificate may connect. As long as "
-  "neither users nor certificates are configured, loopback addresses and Unix "
-  "sockets take them without this permission; other addresses do not."}};
+inline const auto fields<settings::top_level> = field_list{
+  field{&settings::top_level::allow_anonymous, "allow_anonymous", reload::hot,
+        "Whether clients without a user name or certificate may connect. While "
+        "neither users nor certificates are configured, loopback addresses and "
+        "Unix sockets accept such clients regardless of this setting."}};
 
 template <>
 inline constexpr std::string_view about<retainer> = "Retained messages.";
@@ -35,90 +35,94 @@ inline const auto fields<retainer> = field_list{
         "max_retained_messages",
         {0, 1'000'000'000'000, "messages"},
         reload::hot,
-        "Most topics with a retained message; further ones are not "
-        "retained. 0: no limit."}};
+        "Maximum number of retained messages. Messages on further topics are "
+        "not retained. 0 means no limit."}};
 
 template <>
 inline constexpr std::string_view about<delayed> =
   "Publications to `$delayed/{seconds}/{topic}`.";
 
 template <>
-inline const auto fields<delayed> = field_list{
-  field{&delayed::enable, "enable", reload::hot,
-        "Whether such publications are taken and published to the topic "
-        "after the time."},
-  field{&delayed::max_delayed_messages,
-        "max_delayed_messages",
-        {0, 1'000'000'000'000, "messages"},
-        reload::hot,
-        "Most messages that wait for their time; further ones are refused. "
-        "0: no limit."}};
+inline const auto fields<delayed> =
+  field_list{field{&delayed::enable, "enable", reload::hot,
+                   "Whether delayed messages are accepted, and published to "
+                   "their topic after the delay."},
+             field{&delayed::max_delayed_messages,
+                   "max_delayed_messages",
+                   {0, 1'000'000'000'000, "messages"},
+                   reload::hot,
+                   "Maximum number of delayed messages. Further ones are "
+                   "refused. 0 means no limit."}};
 
 template <>
 inline constexpr std::string_view about<sys_topics> =
   "Messages that the broker publishes about itself below `$SYS/`.";
 
 template <>
-inline const auto fields<sys_topics> =
-  field_list{field{&sys_topics::sys_msg_interval,
-                   "sys_msg_interval",
-                   {1s, 24h},
-                   reload::hot,
-                   "Time between two publications of the counters.",
-                   "disabled"},
-             field{&sys_topics::sys_heartbeat_interval,
-                   "sys_heartbeat_interval",
-                   {1s, 24h},
-                   reload::hot,
-                   "Time between two publications of uptime and date.",
-                   "disabled"},
-             field{&sys_topics::client_connected,
-                   "sys_event_messages.client_connected", reload::hot,
-                   "Whether each client that connects is published to "
-                   "`$SYS/brokers/NODE/clients/CLIENTID/connected`, with what "
-                   "is known of it as JSON."},
-             field{&sys_topics::client_disconnected,
-                   "sys_event_messages.client_disconnected", reload::hot,
-                   "Likewise each client whose connection ends, to "
-                   "`…/disconnected`, with the reason."}};
+inline const auto fields<sys_topics> = field_list{
+  field{&sys_topics::sys_msg_interval,
+        "sys_msg_interval",
+        {1s, 24h},
+        reload::hot,
+        "Time between two publications of the counters.",
+        "disabled"},
+  field{&sys_topics::sys_heartbeat_interval,
+        "sys_heartbeat_interval",
+        {1s, 24h},
+        reload::hot,
+        "Time between two publications of uptime and date.",
+        "disabled"},
+  field{
+    &sys_topics::client_connected, "sys_event_messages.client_connected",
+    reload::hot,
+    "Whether a JSON message is published to "
+    "`$SYS/brokers/NODE/clients/CLIENTID/connected` when a client connects."},
+  field{&sys_topics::client_disconnected,
+        "sys_event_messages.client_disconnected", reload::hot,
+        "Whether a JSON message with the reason is published to "
+        "`$SYS/brokers/NODE/clients/CLIENTID/disconnected` when a connection "
+        "ends."}};
 
 template <>
 inline constexpr std::string_view about<durable> =
-  "Messages that are kept for absent durable sessions.";
+  "Limits on the messages that are stored for durable sessions.";
 
 template <>
 inline const auto fields<durable> = field_list{
-  field{&durable::max_bytes,
-        "max_bytes",
-        {1_MB, 1'048'576_MB},
-        reload::cold,
-        "Most bytes of messages, topics and payloads, that are kept for one "
-        "topic filter in one shard, however many sessions hold it. Beyond it "
-        "the oldest give way, some at once, and are counted as dropped; that "
-        "is looked after every storage.sweep_interval. A filter without "
-        "wildcards is in one shard, others are in all. Without storage it is "
-        "the most for all filters together, at any time."},
+  field{
+    &durable::max_bytes,
+    "max_bytes",
+    {1_MB, 1'048'576_MB},
+    reload::cold,
+    "Maximum size of the messages, counting topics and payloads, that one "
+    "shard stores for one topic filter, however many sessions subscribe to it. "
+    "The limit is enforced every storage.sweep_interval: the oldest messages "
+    "are removed in batches and counted as dropped. A filter without wildcards "
+    "is in one shard, and other filters are in all shards. Without storage the "
+    "limit applies to all filters together, at all times."},
   field{&durable::max_age,
         "max_age",
         {1min, 87'600h},
         reload::cold,
-        "Messages that wait for longer are dropped, some at once, and counted "
-        "as expired, whatever their Message Expiry Interval. Needs storage."},
+        "Messages that have waited longer than this are removed in batches and "
+        "counted as expired, whatever their Message Expiry Interval. Requires "
+        "storage."},
   field{&durable::client_share,
         "client_share",
         {0.01, 1.0, "of the room"},
         reload::cold,
-        "While less than storage.low_space is free: the most that messages for "
-        "one durable session, or for one shared group, may take of the room "
-        "that messages have, used and free. Further ones that nobody else "
-        "wants are refused with 0x97 (Quota exceeded); others are stored for "
-        "the others only, and counted as dropped. 1: no limit."},
-  field{&durable::user_share,
-        "user_share",
-        {0.01, 1.0, "of the room"},
-        reload::cold,
-        "Likewise for all sessions of one user name. Beyond it those that have "
-        "most are cut first."},
+        "While less than storage.low_space is free, one durable session or "
+        "shared group may use at most this fraction of the space for messages, "
+        "used and free together. A further message is refused with 0x97 (Quota "
+        "exceeded) if it has no other receiver. Otherwise it is stored for the "
+        "other receivers only and counted as dropped. 1 means no limit."},
+  field{
+    &durable::user_share,
+    "user_share",
+    {0.01, 1.0, "of the room"},
+    reload::cold,
+    "The same limit as durable.client_share, for all sessions of one user name "
+    "together. The sessions with the largest backlogs are limited first."},
   field{&durable::dead_letter_max_bytes,
         "dead_letter_max_bytes",
         {1_KB, 16'384_MB},
@@ -130,16 +134,16 @@ inline const auto fields<durable> = field_list{
 
 template <>
 inline constexpr std::string_view about<http> =
-  "HTTP: `/status` and `/metrics`, which ask for no password, and the API "
-  "below "
-  "`/api/v5`.";
+  "The HTTP listener. It serves the API below `/api/v5`, and `/status` and "
+  "`/metrics`, which need no authentication.";
 
 template <>
 inline const auto fields<http> = field_list{
   field{&http::enable, "enable", reload::cold,
         "Whether the listener is opened."},
-  field{&http::bind, "bind", reload::cold,
-        "Where to listen, as for listeners of MQTT."},
+  field{
+    &http::bind, "bind", reload::cold,
+    "Address and port to listen on, in the same form as for MQTT listeners."},
   field{&http::max_connections,
         "max_connections",
         {8, 10'000, "connections"},
@@ -150,11 +154,11 @@ inline const auto fields<http> = field_list{
         "max_body_size",
         {4_KB, 256_MB},
         reload::cold,
-        "Largest body of a request to the API."},
+        "Maximum size of the body of an API request."},
   field{&http::client_list_rate_limit, "client_list_rate_limit", reload::cold,
-        "Most pages of `GET /api/v5/clients` for one API key or user on each "
-        "node; further requests get status 429. The whole count may be used at "
-        "once. Requests that name a `clientid` are not counted.",
+        "Rate limit for pages of `GET /api/v5/clients`, per API key or user "
+        "and per node. Further requests get status 429. The whole count may be "
+        "used in one burst. Requests that name a `clientid` are not counted.",
         "infinity"},
   field{
     &http::consumer_max_deliveries,
@@ -177,21 +181,22 @@ inline const auto fields<http> = field_list{
 
 template <>
 inline constexpr std::string_view about<https> =
-  "The same over TLS. `http.max_connections` holds for each of the two, and "
-  "`http.max_body_size` for both.";
+  "The HTTPS listener, which serves the same as the HTTP listener. "
+  "`http.max_connections` and `http.max_body_size` apply to each of the two.";
 
 template <>
-inline const auto fields<https> =
-  field_list{field{&https::enable, "enable", reload::cold,
-                   "Whether the listener is opened; `https.ssl_options` has "
-                   "its certificate."},
-             field{&https::bind, "bind", reload::cold,
-                   "Where to listen, as for listeners of MQTT."}};
+inline const auto fields<https> = field_list{
+  field{&https::enable, "enable", reload::cold,
+        "Whether the listener is opened; `https.ssl_options` has "
+        "its certificate."},
+  field{
+    &https::bind, "bind", reload::cold,
+    "Address and port to listen on, in the same form as for MQTT listeners."}};
 
 template <>
 inline constexpr std::string_view about<api_key> =
-  "Keys that programs use the HTTP API with; `troupe ctl api-key create` makes "
-  "them.";
+  "API keys authenticate programs to the HTTP API. `troupe ctl api-key create` "
+  "creates one.";
 
 template <>
 inline const auto fields<api_key> = field_list{
@@ -200,7 +205,8 @@ inline const auto fields<api_key> = field_list{
         "`key:secret:role`, the role being administrator (the default), viewer "
         "or publisher. They cannot be changed over the API."},
   field{&api_key::rate_limit, "rate_limit", reload::cold,
-        "Most calls with one key on each node; further ones get status 429.",
+        "Rate limit for requests with one API key, per node. Further requests "
+        "get status 429.",
         "infinity"}};
 
 template <>
@@ -209,22 +215,23 @@ inline constexpr std::string_view about<log> = "The log.";
 template <>
 inline const auto fields<log> = field_list{
   field{&log::level, "level", reload::hot,
-        "The least important lines that are written. Changes by troupe ctl are "
-        "written at every level."},
+        "The minimum level of log lines. Changes made with troupe ctl are "
+        "logged at every level."},
   field{&log::format, "format", reload::cold,
-        "Lines for people, or one JSON object per line."},
+        "Whether the log has lines of plain text or one JSON object per line."},
   field{&log::file,
         "file",
         {0, 4'096, "bytes"},
         reload::cold,
-        "File to append to. Empty: standard error."},
+        "The file that the log is appended to. The log goes to standard error "
+        "if this is empty."},
   field{&log::rate_limit, "rate_limit", reload::hot,
-        "Most lines of one cause in a time; those left out are counted in "
-        "the next line of that cause."},
+        "Rate limit for log lines with the same cause. The next line of that "
+        "cause says how many were suppressed."},
   field{&log::clients, "clients", reload::hot,
-        "Clients whose connections are lines of level info: `all`, as they "
-        "connect and as they end; those that the broker `dropped`, with the "
-        "reason; or `none`."}};
+        "Which client connections are logged at level info: `all` logs every "
+        "connect and disconnect, `dropped` logs those that the broker closed, "
+        "with the reason, and `none` logs neither."}};
 
 template <>
 inline constexpr std::string_view about<ctl> =
@@ -237,23 +244,22 @@ inline const auto fields<ctl> = field_list{
         "socket",
         {1, 107, "bytes"},
         reload::cold,
-        "Path of the Unix socket, below node.data_dir unless it begins with "
-        "a slash."},
+        "Path of the Unix socket. A relative path starts in node.data_dir."},
   field{&ctl::group_access, "group_access", reload::cold,
         "Whether the group of the user that runs the broker may use the "
         "socket as well (mode 0660 instead of 0600)."}};
 
 template <>
 inline constexpr std::string_view about<dashboard> =
-  "The pages at `/` of the HTTP listener.";
+  "The dashboard, which the HTTP listener serves at `/`.";
 
 template <>
-inline const auto fields<dashboard> = field_list{
-  field{&dashboard::root,
-        "root",
-        {0, 4'096, "bytes"},
-        reload::cold,
-        "Folder whose files are served in place of those in the program, for "
-        "work on the pages. Empty: none."}};
+inline const auto fields<dashboard> = field_list{field{
+  &dashboard::root,
+  "root",
+  {0, 4'096, "bytes"},
+  reload::cold,
+  "Directory whose files are served instead of the built-in dashboard, for "
+  "developing the dashboard. The built-in files are served if this is empty."}};
 
 } // namespace troupe::config

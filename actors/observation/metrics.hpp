@@ -16,189 +16,227 @@ namespace troupe::actors {
 #define TROUPE_COUNTERS(X)                                                     \
   X(bytes_received, "bytes.received", "Bytes read from clients")               \
   X(bytes_sent, "bytes.sent", "Bytes written to clients")                      \
-  X(packets_received, "packets.received", "Control Packets read")              \
-  X(packets_sent, "packets.sent", "Control Packets put out")                   \
-  X(connect_received, "packets.connect.received", "CONNECT read")              \
-  X(connack_sent, "packets.connack.sent", "CONNACK sent")                      \
-  X(connack_error, "packets.connack.error", "CONNACK with a refusal sent")     \
+  X(packets_received, "packets.received", "MQTT packets received")             \
+  X(packets_sent, "packets.sent", "MQTT packets sent")                         \
+  X(connect_received, "packets.connect.received", "CONNECT packets received")  \
+  X(connack_sent, "packets.connack.sent", "CONNACK packets sent")              \
+  X(connack_error, "packets.connack.error",                                    \
+    "CONNACK packets that refused a connection")                               \
   X(connack_auth_error, "packets.connack.auth_error",                          \
-    "CONNACK that refuses an authentication")                                  \
-  X(publish_received, "packets.publish.received", "PUBLISH read")              \
-  X(publish_sent, "packets.publish.sent", "PUBLISH sent")                      \
-  X(publish_error, "packets.publish.error", "PUBLISH that broke the rules")    \
+    "CONNACK packets that reported a failed authentication")                   \
+  X(publish_received, "packets.publish.received", "PUBLISH packets received")  \
+  X(publish_sent, "packets.publish.sent", "PUBLISH packets sent")              \
+  X(publish_error, "packets.publish.error",                                    \
+    "PUBLISH packets that violated the protocol")                              \
   X(publish_auth_error, "packets.publish.auth_error",                          \
-    "PUBLISH to a topic that clients may not publish to")                      \
+    "PUBLISH packets to a topic that the client may not publish to")           \
   X(publish_quota, "packets.publish.quota_exceeded",                           \
-    "PUBLISH beyond Receive Maximum or another limit")                         \
-  X(puback_received, "packets.puback.received", "PUBACK read")                 \
-  X(puback_sent, "packets.puback.sent", "PUBACK sent")                         \
-  X(puback_missed, "packets.puback.missed", "PUBACK for nothing in flight")    \
-  X(pubrec_received, "packets.pubrec.received", "PUBREC read")                 \
-  X(pubrec_sent, "packets.pubrec.sent", "PUBREC sent")                         \
-  X(pubrec_missed, "packets.pubrec.missed", "PUBREC for nothing in flight")    \
-  X(pubrel_received, "packets.pubrel.received", "PUBREL read")                 \
-  X(pubrel_sent, "packets.pubrel.sent", "PUBREL sent")                         \
-  X(pubrel_missed, "packets.pubrel.missed", "PUBREL for no PUBLISH")           \
-  X(pubcomp_received, "packets.pubcomp.received", "PUBCOMP read")              \
-  X(pubcomp_sent, "packets.pubcomp.sent", "PUBCOMP sent")                      \
-  X(pubcomp_missed, "packets.pubcomp.missed", "PUBCOMP for nothing in flight") \
-  X(subscribe_received, "packets.subscribe.received", "SUBSCRIBE read")        \
-  X(subscribe_error, "packets.subscribe.error", "Filters refused")             \
-  X(suback_sent, "packets.suback.sent", "SUBACK sent")                         \
-  X(unsubscribe_received, "packets.unsubscribe.received", "UNSUBSCRIBE read")  \
-  X(unsuback_sent, "packets.unsuback.sent", "UNSUBACK sent")                   \
-  X(pingreq_received, "packets.pingreq.received", "PINGREQ read")              \
-  X(pingresp_sent, "packets.pingresp.sent", "PINGRESP sent")                   \
-  X(disconnect_received, "packets.disconnect.received", "DISCONNECT read")     \
-  X(disconnect_sent, "packets.disconnect.sent", "DISCONNECT sent")             \
-  X(auth_received, "packets.auth.received", "AUTH read")                       \
-  X(auth_sent, "packets.auth.sent", "AUTH sent")                               \
-  X(malformed, "packets.malformed", "Packets that closed their connection")    \
-  X(messages_received, "messages.received", "Messages accepted of clients")    \
-  X(qos0_received, "messages.qos0.received", "Of these with QoS 0")            \
-  X(qos1_received, "messages.qos1.received", "Of these with QoS 1")            \
-  X(qos2_received, "messages.qos2.received", "Of these with QoS 2")            \
+    "PUBLISH packets that exceeded Receive Maximum or another limit")          \
+  X(puback_received, "packets.puback.received", "PUBACK packets received")     \
+  X(puback_sent, "packets.puback.sent", "PUBACK packets sent")                 \
+  X(puback_missed, "packets.puback.missed",                                    \
+    "PUBACK packets whose packet identifier was not in flight")                \
+  X(pubrec_received, "packets.pubrec.received", "PUBREC packets received")     \
+  X(pubrec_sent, "packets.pubrec.sent", "PUBREC packets sent")                 \
+  X(pubrec_missed, "packets.pubrec.missed",                                    \
+    "PUBREC packets whose packet identifier was not in flight")                \
+  X(pubrel_received, "packets.pubrel.received", "PUBREL packets received")     \
+  X(pubrel_sent, "packets.pubrel.sent", "PUBREL packets sent")                 \
+  X(pubrel_missed, "packets.pubrel.missed",                                    \
+    "PUBREL packets without a matching PUBLISH")                               \
+  X(pubcomp_received, "packets.pubcomp.received", "PUBCOMP packets received")  \
+  X(pubcomp_sent, "packets.pubcomp.sent", "PUBCOMP packets sent")              \
+  X(pubcomp_missed, "packets.pubcomp.missed",                                  \
+    "PUBCOMP packets whose packet identifier was not in flight")               \
+  X(subscribe_received, "packets.subscribe.received",                          \
+    "SUBSCRIBE packets received")                                              \
+  X(subscribe_error, "packets.subscribe.error",                                \
+    "Topic filters that were refused in a SUBACK")                             \
+  X(suback_sent, "packets.suback.sent", "SUBACK packets sent")                 \
+  X(unsubscribe_received, "packets.unsubscribe.received",                      \
+    "UNSUBSCRIBE packets received")                                            \
+  X(unsuback_sent, "packets.unsuback.sent", "UNSUBACK packets sent")           \
+  X(pingreq_received, "packets.pingreq.received", "PINGREQ packets received")  \
+  X(pingresp_sent, "packets.pingresp.sent", "PINGRESP packets sent")           \
+  X(disconnect_received, "packets.disconnect.received",                        \
+    "DISCONNECT packets received")                                             \
+  X(disconnect_sent, "packets.disconnect.sent", "DISCONNECT packets sent")     \
+  X(auth_received, "packets.auth.received", "AUTH packets received")           \
+  X(auth_sent, "packets.auth.sent", "AUTH packets sent")                       \
+  X(malformed, "packets.malformed",                                            \
+    "Malformed packets, which closed their connection")                        \
+  X(messages_received, "messages.received", "Messages accepted from clients")  \
+  X(qos0_received, "messages.qos0.received",                                   \
+    "QoS 0 messages accepted from clients")                                    \
+  X(qos1_received, "messages.qos1.received",                                   \
+    "QoS 1 messages accepted from clients")                                    \
+  X(qos2_received, "messages.qos2.received",                                   \
+    "QoS 2 messages accepted from clients")                                    \
   X(qos2_duplicates, "messages.qos2.duplicates",                               \
     "QoS 2 messages that had been received before")                            \
   X(qos0_sent, "messages.qos0.sent", "QoS 0 messages sent")                    \
-  X(qos1_sent, "messages.qos1.sent", "QoS 1 messages sent the first time")     \
-  X(qos2_sent, "messages.qos2.sent", "QoS 2 messages sent the first time")     \
-  X(messages_resent, "messages.resent", "Sent again on a resumed session")     \
+  X(qos1_sent, "messages.qos1.sent", "QoS 1 messages sent for the first time") \
+  X(qos2_sent, "messages.qos2.sent", "QoS 2 messages sent for the first time") \
+  X(messages_resent, "messages.resent",                                        \
+    "Messages sent again after a session was resumed")                         \
   X(messages_delivered, "messages.delivered", "Messages sent to receivers")    \
   X(messages_acked, "messages.acked", "Messages that receivers acknowledged")  \
   X(messages_delayed, "messages.delayed", "`$delayed` messages accepted")      \
   X(retained_refused, "messages.retained.refused",                             \
-    "Messages delivered but not retained: too large, or no room for more")     \
+    "Messages that were delivered but not retained because of a size or "      \
+    "count limit")                                                             \
   X(delayed_refused, "messages.delayed.refused",                               \
-    "`$delayed` messages refused: no room for more")                           \
+    "`$delayed` messages refused at delayed.max_delayed_messages")             \
   X(share_refused, "messages.share.refused",                                   \
-    "Messages refused since their receivers have their share of a full disk")  \
+    "Messages refused because their receivers have used their share of a "     \
+    "nearly full disk")                                                        \
   X(accepted_routed, "messages.publish.routed",                                \
-    "Accepted messages that matched somebody")                                 \
+    "Accepted messages that matched at least one subscription")                \
   X(accepted_unrouted, "messages.dropped.no_subscribers",                      \
-    "Accepted messages that nobody was to have")                               \
+    "Accepted messages that matched no subscription")                          \
   X(accepted_refused, "messages.publish.refused",                              \
     "Messages refused with a Reason Code")                                     \
   X(accepted_too_late, "messages.dropped.taken_over",                          \
-    "Not published: their client went on at another node first")               \
+    "Messages that were not published because their client had already "       \
+    "reconnected to another node")                                             \
   X(acked_committed, "messages.publish.acked.committed",                       \
-    "PUBACK and PUBREC that waited for a commit")                              \
+    "PUBACK and PUBREC packets that waited for a commit")                      \
   X(acked_direct, "messages.publish.acked.direct",                             \
-    "PUBACK and PUBREC of messages that only connected clients were to have")  \
-  X(routed, "delivery.routed", "Deliveries begun, one per matching receiver")  \
+    "PUBACK and PUBREC packets for messages without a durable receiver")       \
+  X(routed, "delivery.routed",                                                 \
+    "Deliveries started, one for each matching subscriber")                    \
   X(drop_queue_full, "delivery.dropped.queue_full",                            \
-    "Dropped: the queue of a slow receiver was full")                          \
+    "Deliveries dropped because the subscriber's queue was full")              \
   X(drop_qos0, "delivery.dropped.qos0_msg",                                    \
-    "Dropped: QoS 0 for a receiver that does not keep up")                     \
+    "QoS 0 deliveries dropped because the subscriber was too slow")            \
   X(drop_expired, "delivery.dropped.expired",                                  \
-    "Dropped: Message Expiry Interval ran out")                                \
+    "Deliveries dropped because the message had expired")                      \
   X(drop_too_large, "delivery.dropped.too_large",                              \
-    "Dropped: over the receiver's Maximum Packet Size")                        \
+    "Deliveries dropped because the message exceeded the subscriber's "        \
+    "Maximum Packet Size")                                                     \
   X(drop_no_local, "delivery.dropped.no_local",                                \
-    "Not delivered to the publisher itself")                                   \
+    "Deliveries to the publisher itself that were skipped because of No "      \
+    "Local")                                                                   \
   X(drop_session_ended, "delivery.dropped.session_ended",                      \
-    "Dropped: the session ended first")                                        \
+    "Deliveries dropped because the session ended")                            \
   X(drop_refused, "delivery.dropped.refused",                                  \
-    "Dropped: the receiver refused it with a Reason Code")                     \
+    "Deliveries that the subscriber refused with a Reason Code")               \
   X(drop_share_member_gone, "delivery.dropped.share_member_gone",              \
-    "Dropped: QoS 2 of a shared group whose member's session ended")           \
+    "QoS 2 deliveries of a shared subscription dropped because the member's "  \
+    "session ended")                                                           \
   X(drop_not_allowed, "delivery.dropped.not_allowed",                          \
-    "Dropped: the receiver may not have it any more")                          \
+    "Deliveries dropped because the ACL no longer allows them")                \
   X(drop_over_share, "delivery.dropped.over_share",                            \
-    "Not stored for a receiver that has its share of a full disk")             \
+    "Deliveries that were not stored because the subscriber has used its "     \
+    "share of a nearly full disk")                                             \
   X(handed_over, "delivery.handed_over",                                       \
-    "Left a session for another member of its group, or for its shard")        \
+    "Deliveries that a session handed to another member of its group or back " \
+    "to its shard")                                                            \
   X(suspended, "delivery.suspended",                                           \
-    "Kept with a durable session that went offline")                           \
-  X(resumed, "delivery.resumed", "Taken up again by a resumed session")        \
+    "Deliveries kept for a durable session that went offline")                 \
+  X(resumed, "delivery.resumed",                                               \
+    "Deliveries that a resumed session continued")                             \
   X(catch_up_skipped, "delivery.catch_up_skipped",                             \
-    "Live copies skipped by a session that reads from its shard")              \
+    "Live deliveries that a session skipped because it was reading its "       \
+    "backlog from storage")                                                    \
   X(shared_redelivered, "messages.shared.redelivered",                         \
     "Messages given to another member of their group")                         \
-  X(client_connect, "client.connect", "CONNECT packets looked at")             \
+  X(client_connect, "client.connect", "CONNECT packets processed")             \
   X(client_connected, "client.connected", "Connections accepted")              \
-  X(client_disconnected, "client.disconnected", "Accepted connections ended")  \
-  X(client_subscribe, "client.subscribe", "Filters subscribed")                \
-  X(client_unsubscribe, "client.unsubscribe", "Filters unsubscribed")          \
-  X(session_created, "session.created", "Sessions made")                       \
+  X(client_disconnected, "client.disconnected",                                \
+    "Accepted connections that have ended")                                    \
+  X(client_subscribe, "client.subscribe",                                      \
+    "Topic filters that clients subscribed to")                                \
+  X(client_unsubscribe, "client.unsubscribe",                                  \
+    "Topic filters that clients unsubscribed from")                            \
+  X(session_created, "session.created", "Sessions created")                    \
   X(session_resumed, "session.resumed", "Sessions resumed")                    \
   X(session_takenover, "session.takenover", "Sessions taken over")             \
   X(session_discarded, "session.discarded", "Sessions ended by Clean Start")   \
   X(session_terminated, "session.terminated", "Sessions ended")                \
   X(authentication_success, "authentication.success",                          \
-    "Log-ins that were accepted")                                              \
+    "Successful authentications")                                              \
   X(authentication_anonymous, "authentication.success.anonymous",              \
-    "Of these without a name that anybody knew")                               \
+    "Successful authentications of anonymous clients")                         \
   X(connect_banned, "client.refused.banned",                                   \
-    "CONNECT refused because of a ban")                                        \
+    "Connections refused because of a ban")                                    \
   X(connect_locked, "client.refused.locked",                                   \
-    "CONNECT refused after too many wrong passwords")                          \
+    "Connections refused after too many wrong passwords")                      \
   X(connect_other_user, "client.refused.other_user",                           \
-    "CONNECT refused since the session is another user's")                     \
+    "Connections refused because the session belongs to another user")         \
   X(authorization_denied_publish, "authorization.deny.publish",                \
-    "Publications and wills that the rules do not allow")                      \
+    "Messages and Wills that the ACL denied")                                  \
   X(authorization_denied_subscribe, "authorization.deny.subscribe",            \
-    "Topic filters that the rules do not allow")                               \
+    "Subscriptions that the ACL denied")                                       \
   X(authorization_cache_hit, "authorization.cache_hit",                        \
-    "Questions that were answered before")                                     \
+    "ACL checks answered from the cache")                                      \
   X(authorization_cache_miss, "authorization.cache_miss",                      \
-    "Questions that the rules were asked")                                     \
+    "ACL checks that evaluated the ACL rules")                                 \
   X(ended_banned, "client.ended.banned", "Connections ended by a new ban")     \
   X(ended_account, "client.ended.account",                                     \
-    "Connections ended since their account was changed")                       \
+    "Connections closed because their user was changed or deleted")            \
   X(ended_subscription, "client.ended.subscription",                           \
-    "Connections ended since a subscription is not allowed any more")          \
-  X(flapping, "client.flapping", "Clients banned for coming and going")        \
-  X(paced, "client.paced", "Times a client was faster than it may be")         \
+    "Connections closed because the ACL no longer allows one of their "        \
+    "subscriptions")                                                           \
+  X(flapping, "client.flapping", "Clients banned for reconnecting too often")  \
+  X(paced, "client.paced", "Times that a client reached a rate limit")         \
   X(authentication_failure, "authentication.failure",                          \
-    "Log-ins that were refused")                                               \
+    "Failed authentications")                                                  \
   X(overload_shed, "overload.shed",                                            \
-    "QoS 0 messages to slow readers dropped since too much waits in the node") \
+    "QoS 0 messages to slow subscribers dropped because of overload")          \
   X(overload_slowed, "overload.slowed",                                        \
-    "Times a client was not read since too much waits")                        \
+    "Times that reading from a client was paused because of overload "         \
+    "(backpressure)")                                                          \
   X(overload_refused, "overload.refused",                                      \
-    "CONNECT refused since too much waits, or memory is short")                \
+    "Connections refused because of overload or low memory")                   \
   X(slow_deliveries, "slow_subs.deliveries",                                   \
     "Deliveries that took longer than slow_subs.threshold")                    \
-  X(close_idle, "connections.closed.no_connect", "Closed: no CONNECT in time") \
-  X(close_keepalive, "connections.closed.keep_alive", "Closed: Keep Alive")    \
+  X(close_idle, "connections.closed.no_connect",                               \
+    "Connections closed because no CONNECT arrived in time")                   \
+  X(close_keepalive, "connections.closed.keep_alive",                          \
+    "Connections closed because their Keep Alive expired")                     \
   X(close_send_timeout, "connections.closed.send_timeout",                     \
-    "Closed: the client did not read")                                         \
-  X(close_error, "connections.closed.socket_error", "Closed: socket errors")   \
+    "Connections closed because the client stopped reading")                   \
+  X(close_error, "connections.closed.socket_error",                            \
+    "Connections closed because of a socket error")                            \
   X(accept_total, "connections.accepted", "TCP connections accepted")          \
   X(tls_full, "connections.tls.full", "TLS handshakes with a new session")     \
   X(tls_resumed, "connections.tls.resumed",                                    \
     "TLS handshakes that resumed a session")                                   \
   X(handshake_failed, "connections.handshake.failed",                          \
-    "Connections that failed before MQTT: TLS, WebSocket, PROXY")              \
+    "Connections whose TLS, WebSocket or PROXY handshake failed")              \
   X(handshake_timeout, "connections.handshake.timeout",                        \
-    "Connections that did not come to MQTT in time")                           \
+    "Connections whose TLS, WebSocket or PROXY handshake timed out")           \
   X(ocsp_good, "ocsp.response.received",                                       \
     "OCSP responses that were fetched and are stapled")                        \
   X(ocsp_failed, "ocsp.response.failed",                                       \
     "OCSP responses that could not be fetched or used")                        \
   X(transport_failed, "connections.transport.failed",                          \
-    "Connections whose TLS or WebSocket broke a rule")                         \
+    "Connections closed because of a TLS or WebSocket protocol error")         \
   X(accept_refused_limit, "connections.refused.limit",                         \
-    "TCP connections refused: max_connections")                                \
+    "TCP connections refused because of max_connections")                      \
   X(accept_refused_rate, "connections.refused.rate",                           \
-    "TCP connections put off: max_conn_rate")                                  \
+    "TCP connections delayed because of max_conn_rate")                        \
   X(accept_failed, "connections.refused.resources",                            \
-    "TCP connections refused: no file descriptors or memory")                  \
+    "TCP connections refused for lack of file descriptors or memory")          \
   X(reads, "reactor.reads", "Reads of client sockets")                         \
   X(writes, "reactor.writes", "Writes to client sockets")                      \
-  X(write_blocked, "reactor.writes.blocked", "Writes that met a full socket")  \
+  X(write_blocked, "reactor.writes.blocked",                                   \
+    "Writes that found the socket's buffer full")                              \
   X(batches_sent, "reactor.batches.sent", "Batches sent to other reactors")    \
-  X(batch_items_sent, "reactor.batches.items", "Items in these batches")       \
+  X(batch_items_sent, "reactor.batches.items",                                 \
+    "Items in the batches sent to other reactors")                             \
   X(credit_stalls, "reactor.credit.stalls",                                    \
-    "Turns in which sockets were not read for want of credit")                 \
+    "Event loop iterations that read no sockets because of backpressure from " \
+    "another reactor")                                                         \
   X(mails, "actors.mails", "Messages taken from mailboxes of pinned actors")   \
   X(match_cache_hits, "index.cache.hits", "Topics found in the match cache")   \
-  X(match_cache_misses, "index.cache.misses", "Topics matched anew")           \
+  X(match_cache_misses, "index.cache.misses",                                  \
+    "Topics that were not in the match cache")                                 \
   X(shard_commands, "shard.commands", "Commands applied to shards")            \
   X(shard_entries, "shard.entries", "Log entries committed")                   \
   X(shard_unlogged, "shard.commands.unlogged",                                 \
-    "Commands applied without the log")
+    "Commands applied to shards without a log entry")
 
 /// Pinned actors whose mailboxes carry work, for their own figures.
 enum class actor_kind : std::uint8_t {

@@ -89,9 +89,9 @@ std::vector<cluster_fault> faults_of(const view& now,
     all.push_back(
       {"shard_without_leader",
        name_shards(leaderless) + (leaderless.size() == 1 ? " has" : " have")
-         + " no leader with a majority, as this node sees it: what belongs "
-           "there waits, and nothing is lost"
-         + (few ? ". Too few nodes are there: start those that are missing"
+         + " no leader with a majority, as this node sees it: the affected "
+           "messages and sessions wait, and nothing is lost"
+         + (few ? ". Too few nodes are running: start those that are missing"
                 : ""),
        {{"shards", std::to_string(leaderless.size())}},
        milliseconds{3'000}});
@@ -116,9 +116,9 @@ std::vector<cluster_fault> faults_of(const view& now,
       all.push_back(
         {"clock_differs:" + x.name,
          fmt::format(
-           "the clock of {} is {:.1f} s {} this one: set both by NTP. "
-           "Messages and sessions expire by the time of shards' "
-           "leaders; ends of bans and certificates go by each clock",
+           "the clock of {} is {:.1f} s {} this one: synchronize both with "
+           "NTP. Messages and sessions expire by the clocks of the shards' "
+           "leaders, but bans and certificates by each node's own clock",
            name_of(x), seconds(std::chrono::abs(x.clock_ahead)),
            x.clock_ahead.count() > 0 ? "ahead of" : "behind"),
          {{"node", x.name},
@@ -132,8 +132,7 @@ std::vector<cluster_fault> faults_of(const view& now,
     all.push_back(
       {"replica_behind:" + x->name,
        fmt::format("{} is {:.0f} s behind in {}: it catches up by itself; if "
-                   "that does not end, its disk or its processor is slower "
-                   "than what is published",
+                   "the lag persists, its disk or CPU is too slow for the load",
                    name_of(*x), seconds(what.second), name_shards(what.first)),
        {{"node", x->name},
         {"seconds", fmt::format("{:.0f}", seconds(what.second))},

@@ -51,9 +51,9 @@ health_rules::look(const health_figures& now) {
   all.push_back({"wrong_passwords",
                  !now.locked_address.empty(),
                  "too many wrong passwords come from " + now.locked_address
-                   + ": users that did not log in from there lately have one "
-                     "try each; login.locked in the log tells more, and troupe "
-                     "ctl ban unlock lifts it",
+                   + ": each user who has not recently logged in from there "
+                     "gets one attempt. See login.locked in the log; troupe "
+                     "ctl ban unlock lifts the lock",
                  {{"address", now.locked_address}}});
   certificates(now, all);
   return all;
@@ -64,8 +64,8 @@ health_rules::finding health_rules::files(const health_figures& now) {
   return {"files",
           files_.look(part, how_.files_high),
           percent(part)
-            + " of the files that this process may have are open: raise the "
-              "limit (LimitNOFILE, ulimit -n) before clients are refused",
+            + " of the allowed files are open: raise the limit (LimitNOFILE, "
+              "ulimit -n) before clients are refused",
           {{"open", std::to_string(now.files)},
            {"limit", std::to_string(now.files_max)}}};
 }
@@ -85,13 +85,14 @@ health_rules::finding health_rules::pressure(const health_figures& now) {
                                    static_cast<double>(how_.queued_bytes));
   const bool blocked = blocked_.look(static_cast<double>(now.blocked),
                                      static_cast<double>(how_.blocked));
-  return {"queue_pressure",
-          queued || blocked,
-          print_bytes(now.waiting) + " wait in the node, and "
-            + std::to_string(now.blocked)
-            + " sockets take no more: find slow readers with troupe ctl top",
-          {{"waiting_bytes", std::to_string(now.waiting)},
-           {"blocked", std::to_string(now.blocked)}}};
+  return {
+    "queue_pressure",
+    queued || blocked,
+    print_bytes(now.waiting) + " wait in the node, and "
+      + std::to_string(now.blocked)
+      + " sockets are blocked: find the slow subscribers with troupe ctl top",
+    {{"waiting_bytes", std::to_string(now.waiting)},
+     {"blocked", std::to_string(now.blocked)}}};
 }
 
 health_rules::finding health_rules::clock(const health_figures& now) {
@@ -113,8 +114,8 @@ health_rules::finding health_rules::clock(const health_figures& now) {
     "clock_jump",
     jump_.count() != 0,
     "the clock of this machine jumped by " + seconds
-      + " s: sessions and messages still expire in time, but times in the "
-        "log, ends of bans and certificates go by that clock",
+      + " s. Sessions and messages still expire on time, but log timestamps "
+        "and the expiry of bans and certificates follow that clock",
     {{"seconds", seconds}}};
 }
 
@@ -129,13 +130,13 @@ health_rules::finding health_rules::stall(const health_figures& now) {
              && now.steady - stalled_at_ > stall_remembered) {
     stall_ = {};
   }
-  return {"reactor_stall",
-          stall_.count() != 0,
-          "a reactor did not take its turn for "
-            + std::to_string(stall_.count())
-            + " ms: its clients waited. The machine may be short of "
-              "processors",
-          {{"milliseconds", std::to_string(stall_.count())}}};
+  return {
+    "reactor_stall",
+    stall_.count() != 0,
+    "the event loop of a reactor was delayed by "
+      + std::to_string(stall_.count())
+      + " ms, so its clients had to wait. The machine may be short of CPU",
+    {{"milliseconds", std::to_string(stall_.count())}}};
 }
 
 void health_rules::certificates(const health_figures& now,

@@ -96,15 +96,15 @@ void add_counters(metric_table& to) {
 void add_gauges(metric_table& to) {
   to.of_node("connections", &numbers::connections, "Clients connected now");
   to.of_node("sessions", &numbers::sessions,
-             "Sessions, those without a connection included");
+             "Sessions, including those of offline clients");
   to.of_node("sessions_offline", &numbers::offline_sessions,
-             "Sessions without a connection");
+             "Sessions of offline clients");
   to.of_node("subscriptions", &numbers::subscriptions,
              "Subscriptions of sessions that are connected");
   to.of_node("topics", &numbers::filters, "Topic filters in the index");
   to.of_node("retained", &numbers::retained, "Retained messages");
   to.of_node("delayed", &numbers::delayed,
-             "Messages to `$delayed` that wait for their time");
+             "`$delayed` messages that are not yet due");
   to.of_node("messages_stored", &numbers::stored,
              "Messages kept for durable sessions and groups");
   to.of_node("messages_inflight", &numbers::in_flight,
@@ -117,49 +117,50 @@ void add_reactors(metric_table& to) {
   constexpr auto counter = metric_type::counter;
   constexpr auto gauge = metric_type::gauge;
   to.of_reactors("turns_total", counter, &of_reactor::turns,
-                 "Turns that had something to do");
+                 "Event loop iterations of the reactor that did some work");
   to.of_reactors("turn_seconds_total", counter, &of_reactor::turn_nanoseconds,
-                 "Time these turns took", 1e9);
+                 "Total time of the reactor's event loop iterations", 1e9);
   to.of_reactors("longest_turn_seconds", gauge,
                  &of_reactor::longest_turn_nanoseconds,
-                 "The longest turn since the start", 1e9);
+                 "Longest event loop iteration since the start", 1e9);
   to.of_reactors("socket_events_total", counter, &of_reactor::socket_events,
                  "Sockets that were found ready");
   to.of_reactors("wake_ups_total", counter, &of_reactor::wake_ups,
-                 "Times it was woken by another thread");
+                 "Times that another thread woke the reactor");
   to.of_reactors("mails_total", counter, &of_reactor::mails,
-                 "Messages taken from the mailboxes of its actors");
+                 "Messages taken from the mailboxes of the reactor's actors");
   to.of_reactors("batches_total", counter, &of_reactor::batches,
                  "Batches sent to other reactors");
   to.of_reactors("batch_items_total", counter, &of_reactor::batch_items,
-                 "Items in these batches");
+                 "Items in the batches sent to other reactors");
   to.of_reactors("credit_stalls_total", counter, &of_reactor::credit_stalls,
-                 "Turns in which sockets were not read for want of credit");
+                 "Event loop iterations that read no sockets because of "
+                 "backpressure from another reactor");
   to.of_reactors("connections", gauge, &of_reactor::connections,
-                 "Clients connected to it now");
+                 "Clients that are connected to the reactor");
   to.of_reactors("credit_used", gauge, &of_reactor::credit_used,
                  "Items on the way to other reactors");
   to.of_reactors("helped_total", counter, &of_reactor::helped,
-                 "Turns that another reactor's thread took while it slept");
+                 "Event loop iterations that another reactor's thread ran "
+                 "while this reactor slept");
   to.of_kinds("runs_total", counter, &of_kind::runs,
-              "Times that an actor of the kind had mail");
+              "Times that an actor of this kind was run");
   to.of_kinds("mails_total", counter, &of_kind::mails,
-              "Messages that it found, in all");
+              "Messages that actors of this kind processed");
   to.of_kinds("mailbox_deepest", gauge, &of_kind::deepest,
-              "Most messages found in one mailbox since the start");
+              "Largest number of messages in one mailbox since the start");
   to.of_kinds("run_seconds_total", counter, &of_kind::nanoseconds,
-              "Time spent on them", 1e9);
+              "Time that actors of this kind have run", 1e9);
 }
 
 void add_hops(metric_table& to) {
   to.rows.push_back(
     {"troupe_hop_seconds", metric_type::histogram,
-     "How long messages take: `routed` (received, until their receivers' "
-     "reactors have them, without a shard), `committed` (received, until they "
-     "are in the log), `written` (taken by a receiver's session, until the "
-     "socket has them), `whole` (received, until the socket has them; QoS 0 "
-     "and 1); and `turn`, the turns of reactors. `troupe ctl hops` has finer "
-     "figures",
+     "Latency by stage. `routed`: from arrival until the subscribers' reactors "
+     "have a message that needs no shard. `committed`: from arrival until the "
+     "commit. `written`: from a subscriber's session to its socket. `whole`: "
+     "from arrival to the subscriber's socket, for QoS 0 and 1. `turn`: one "
+     "event loop iteration. `troupe ctl hops` shows more detail",
      "hop, le", [](const observation& of, std::vector<sample>& out) {
        using std::chrono::microseconds;
        static constexpr std::int64_t ends[] = {
@@ -196,12 +197,14 @@ void add_waiting(metric_table& to) {
   add("queue_bytes", &waiting::queued_bytes,
       "Bytes in the queues of connected clients");
   add("socket_bytes", &waiting::unsent_bytes,
-      "Bytes for sockets that take no more");
-  add("sockets", &waiting::blocked, "Sockets that take no more");
+      "Bytes of output that wait for blocked sockets");
+  add("sockets", &waiting::blocked,
+      "Sockets that are blocked because their client does not read");
   to.add(
     "troupe_overload_level", metric_type::gauge,
-    "0: none; 1: QoS 0 to slow readers is dropped; 2: publishers are "
-    "slowed down, too; 3: connections are refused, too",
+    "The overload level. 0: none; 1: QoS 0 messages to slow subscribers are "
+    "dropped; 2: publishers also get backpressure; 3: connections are also "
+    "refused",
     [](const observation& of) { return static_cast<int>(of.waiting.level); });
   to.rows.push_back({"troupe_alarm_active", metric_type::gauge,
                      "1 for each alarm that is active; others are not shown",
@@ -233,9 +236,9 @@ void add_cluster(metric_table& to) {
       add(name, type, help,
           [member](const view& x) { return x.counters.*member; });
     };
-  add("nodes", gauge, "Nodes that the cluster has",
+  add("nodes", gauge, "Members of the cluster",
       [](const view& x) { return x.nodes.size(); });
-  add("nodes_up", gauge, "Those that this node hears of, itself included",
+  add("nodes_up", gauge, "Members that this node can reach, including itself",
       [](const view& x) {
         return std::count_if(x.nodes.begin(), x.nodes.end(),
                              [](const auto& one) { return one.up; });
@@ -254,18 +257,17 @@ void add_cluster(metric_table& to) {
   counted("elections_total", counter, &counters::elections,
           "Elections that this node won");
   counted("terms_total", counter, &counters::terms,
-          "Terms that began, of all shards: more than transfers and restarts "
-          "explain are elections for want of a leader");
+          "Raft terms started in all shards. An increase without restarts or "
+          "leadership transfers means that leaders timed out");
   counted("transfers_total", counter, &counters::transfers,
-          "Leads of shards that this node gave away, so that all lead as many");
-  counted(
-    "states_sent_total", counter, &counters::states_sent,
-    "States of shards that were sent to nodes too far behind for entries");
+          "Leadership transfers that this node made to balance the leaders");
+  counted("states_sent_total", counter, &counters::states_sent,
+          "Snapshots sent to replicas that were too far behind for the log");
   counted("states_received_total", counter, &counters::states_received,
-          "States of shards that this node got");
+          "Snapshots that this node received");
   counted("proposals_outstanding", gauge, &counters::outstanding,
-          "Entries that this node has proposed and that are not committed; one "
-          "a shard at most");
+          "Log entries that this node has proposed and that are not yet "
+          "committed, at most one for each shard");
 
   const auto of_nodes = [&](std::string_view name, metric_type type,
                             std::string_view help, auto read) {
@@ -279,20 +281,21 @@ void add_cluster(metric_table& to) {
                           static_cast<double>(read(*of.cluster, x))});
        }});
   };
-  of_nodes("replica_lag_entries", gauge,
-           "Entries that leaders have applied and this node has not, in the "
-           "shard where it lacks most. Reports are a second old, so some are "
-           "normal under load",
-           [](const view& of, const view::node& x) {
-             std::uint64_t most = 0;
-             for (const auto& shard : of.shards)
-               for (const auto& one : shard.replicas)
-                 if (one.on == x.number)
-                   most = std::max(most, one.behind);
-             return most;
-           });
+  of_nodes(
+    "replica_lag_entries", gauge,
+    "The largest number of entries by which a replica on this node lags behind "
+    "its leader. Reports are a second old, so a small lag is normal under load",
+    [](const view& of, const view::node& x) {
+      std::uint64_t most = 0;
+      for (const auto& shard : of.shards)
+        for (const auto& one : shard.replicas)
+          if (one.on == x.number)
+            most = std::max(most, one.behind);
+      return most;
+    });
   of_nodes("replica_lag_seconds", gauge,
-           "How long ago a leader was where this node is; up to 2 is none",
+           "The time by which this node's replicas lag behind their leaders. "
+           "Values up to 2 are normal",
            [](const view& of, const view::node& x) {
              std::chrono::milliseconds most{0};
              for (const auto& shard : of.shards)
@@ -328,16 +331,18 @@ void add_cluster(metric_table& to) {
        }});
   };
   using lane = cluster::links::lane_status;
-  of_lanes("up", gauge, "1: this node is connected there",
+  of_lanes("up", gauge, "1 if the channel to the other node is connected",
            [](const lane& x) { return x.up ? 1 : 0; });
-  of_lanes("connections_total", counter,
-           "Connections that came up; those after the first are reconnects",
-           [](const lane& x) { return x.connections; });
+  of_lanes(
+    "connections_total", counter,
+    "Connections established on the channel; all but the first are reconnects",
+    [](const lane& x) { return x.connections; });
   of_lanes("failures_total", counter, "Attempts to connect that failed",
            [](const lane& x) { return x.failures; });
   of_lanes("waiting_bytes", gauge, "Bytes that wait to be sent",
            [](const lane& x) { return x.waiting; });
-  of_lanes("round_trip_seconds", gauge, "Time of the last ping; 0: none yet",
+  of_lanes("round_trip_seconds", gauge,
+           "Round-trip time of the last ping, or 0 before the first",
            [](const lane& x) {
              return static_cast<double>(x.round_trip.count()) / 1e6;
            });
@@ -346,8 +351,8 @@ void add_cluster(metric_table& to) {
   of_lanes("received_bytes_total", counter, "Bytes received, with TLS",
            [](const lane& x) { return x.bytes_received; });
   of_lanes("dropped_messages_total", counter,
-           "Messages dropped since the lane was down or had too much waiting; "
-           "they are repeated",
+           "Peer messages dropped because the channel was down or congested; "
+           "they are sent again",
            [](const lane& x) { return x.messages_dropped; });
 }
 
@@ -366,10 +371,11 @@ void add_storage(metric_table& to) {
   add("log_groups_total", counter, &of_storage::log_groups,
       "Writes to the log, each with the entries of all shards");
   add("log_entries_total", counter, &of_storage::log_entries,
-      "Entries of shards in these");
-  add("log_bytes_total", counter, &of_storage::log_bytes, "Bytes of these");
+      "Log entries written");
+  add("log_bytes_total", counter, &of_storage::log_bytes,
+      "Bytes written to this database");
   add("log_write_seconds_total", counter, &of_storage::log_write_nanoseconds,
-      "Time these writes took, until they were on the disk", 1e9);
+      "Total time of log writes, including fsync", 1e9);
   add("log_longest_write_seconds", gauge,
       &of_storage::log_longest_write_nanoseconds,
       "The longest write to the log since the start", 1e9);
@@ -379,12 +385,14 @@ void add_storage(metric_table& to) {
       "Bytes of the log's files");
   add("state_writes_total", counter, &of_storage::state_writes,
       "Writes of changed rows of a shard to the state database");
-  add("state_rows_total", counter, &of_storage::state_rows, "Rows in these");
-  add("state_bytes_total", counter, &of_storage::state_bytes, "Bytes of these");
+  add("state_rows_total", counter, &of_storage::state_rows,
+      "Rows written to the state database");
+  add("state_bytes_total", counter, &of_storage::state_bytes,
+      "Bytes written to this database");
   add("state_syncs_total", counter, &of_storage::state_syncs,
       "Times the state database was synced");
   add("state_sync_seconds_total", counter, &of_storage::state_sync_nanoseconds,
-      "Time these took", 1e9);
+      "Total time of the state database's syncs", 1e9);
   add("state_writes_queued", gauge, &of_storage::state_queued,
       "Writes to the state database that are waiting");
   add("state_disk_bytes", gauge, &of_storage::state_disk_bytes,
@@ -394,19 +402,20 @@ void add_storage(metric_table& to) {
   add("disk_level", gauge, &of_storage::space,
       "0: enough room; 1: below storage.low_space; 2: below "
       "storage.full_space, so that requests that need the disk are refused");
-  add("backlog_bytes", gauge, &of_storage::backlog_bytes,
-      "Bytes of stored messages in the state database, finished ones that are "
-      "not cleaned away included; `troupe ctl backlog` shows their holders");
+  add(
+    "backlog_bytes", gauge, &of_storage::backlog_bytes,
+    "Bytes of stored messages in the state database, including delivered ones "
+    "that are not yet removed. `troupe ctl backlog` shows their subscribers");
   add("resident_rows", gauge, &of_storage::resident_rows,
-      "Rows of the state that are in memory: needed lately, or not written");
+      "Rows of the state that are in memory because they were used recently or "
+      "are not yet written");
   add("exact_filter_bytes", gauge, &of_storage::exact_filter_bytes,
       "Memory of the set of durable filters without wildcards");
   add("cache_bytes", gauge, &of_storage::cache_bytes,
-      "Memory of both databases: rows not in sorted files yet, and blocks read "
-      "of these");
+      "Memory of the memtables and block caches of both databases");
   add("clock_jump_seconds", gauge, &of_storage::clock_jump_ms,
-      "How far the wall clock was beyond durability.max_clock_jump at the "
-      "start; above 0, see the log",
+      "By how much the system clock exceeded durability.max_clock_jump at the "
+      "start. The log explains a value above 0",
       1e3);
 }
 
@@ -419,7 +428,7 @@ void add_process(metric_table& to) {
   to.add("process_virtual_memory_bytes", gauge, "Address space in use",
          [](const observation& of) { return of.process.virtual_bytes; });
   to.add("process_cpu_seconds_total", metric_type::counter,
-         "Time of processors, in user and kernel mode",
+         "CPU time in user and kernel mode",
          [](const observation& of) { return of.process.cpu_seconds; });
   to.add("process_threads", gauge, "Threads",
          [](const observation& of) { return of.process.threads; });
@@ -427,12 +436,12 @@ void add_process(metric_table& to) {
          "Open files and sockets; with `node.own_file_tables` those of the "
          "main thread",
          [](const observation& of) { return of.process.open_files; });
-  to.add("process_max_fds", gauge, "Most open files and sockets allowed",
+  to.add("process_max_fds", gauge, "Maximum number of open files and sockets",
          [](const observation& of) { return of.process.max_files; });
   to.add("troupe_uptime_seconds", gauge, "Time since the start",
          [](const observation& of) { return of.uptime.count(); });
   to.rows.push_back({"troupe_build_info", gauge,
-                     "Always 1; the label says which program", "version",
+                     "Always 1; the label identifies the build", "version",
                      [](const observation&, std::vector<sample>& out) {
                        out.push_back({"version=\"" TROUPE_VERSION "\"", 1});
                      }});
