@@ -130,8 +130,8 @@ class OneNode(Case):
             client.publish_acked("t/1", b"\xff%d" % n)
         self.counted({"actions.failed": 5})
         path = "/dead_letters/republish"
-        eventually(lambda: self.broker.ask("dead-letters", "list")["data"]
-                   and self.expect(200, "GET", path)["meta"]["count"] == 5, self.broker.log)
+        eventually(lambda: [x["count"] for x in self.broker.ask("dead-letters", "list")["data"]]
+                   == [5], self.broker.log)
         first = self.expect(200, "GET", f"{path}?limit=2")
         rest = self.expect(200, "GET", f"{path}?after={first['meta']['cursor']}")
         self.assertEqual([(len(x["data"]), x["meta"]["hasnext"]) for x in (first, rest)],
@@ -212,6 +212,32 @@ class OneNode(Case):
                       self.broker.ctl("rules", "skip", ACTION, "--count", "9").stdout)
         self.takes(4)
         self.assertRegex(self.letters(3)[0]["reason"], "skipped by an operator.*no 1")
+
+    def test_an_operator_skips_a_message_that_waits_for_its_schema(self) -> None:
+        registry = self.enterContext(web_server(lambda _: (503, "the registry is down")))
+        self.expect(201, "POST", "/schema_registry_external",
+                    {"name": "far", "url": f"http://127.0.0.1:{registry.port}"})
+        reader = self.reader()
+        self.rule("""SELECT CASE WHEN payload = '[1]' THEN avro_decode('far', payload, 1)
+                     ELSE payload END AS x FROM "t/#" """)
+        self.publish([1], [2])
+        eventually(lambda: self.broker.ctl("rules", "skip", "republish").returncode == 0,
+                   self.broker.log)
+        self.assertEqual(self.outputs(reader, 1), [{"x": "[2]"}])
+        letter, = self.broker.ask("dead-letters", "show", "republish")
+        self.assertEqual(letter["payload"], "[1]")
+
+    def test_thousands_of_letters_are_replayed_from_the_disk_in_their_order(self) -> None:
+        sql = 'FOREACH payload DO item, \'{}\' AS place FROM "t/#"'
+        self.rule(sql.format("#"), actions=[republish("${place}")])
+        self.publish(*(list(range(n, n + 50)) for n in range(0, 2_000, 50)))
+        eventually(lambda: [x["count"] for x in self.broker.ask("dead-letters", "list")["data"]]
+                   == [2_000], self.broker.log)
+        self.restart(signal.SIGTERM)
+        reader = self.reader()
+        self.expect(200, "PUT", "/rules/r", {"sql": sql.format("out")})
+        self.assertEqual(self.broker.ask("dead-letters", "replay", "republish")["replayed"], 2_000)
+        self.assertEqual([x["item"] for x in self.outputs(reader, 2_000)], list(range(2_000)))
 
 
 @unittest.skipIf(os.environ.get("TROUPE_TEST_RAFT") == "0", "built without clusters")

@@ -35,7 +35,8 @@ keyfile {tls.key}
 cafile {tls.ca}
 require_certificate true
 """
-ACL = "topic readwrite #\nuser bridge\ntopic {} #\n"
+# Mosquitto 2.0.11 applies only patterns to the sessions that it restores at a start.
+ACL = "pattern read #\ntopic readwrite #\nuser bridge\ntopic {} #\n"
 
 
 def subscriber(port: int | None, topic_filter: str) -> Client:
