@@ -221,7 +221,7 @@ class OneNode(Case):
         self.rule("""SELECT CASE WHEN payload = '[1]' THEN avro_decode('far', payload, 1)
                      ELSE payload END AS x FROM "t/#" """)
         self.publish([1], [2])
-        eventually(lambda: self.broker.ctl("rules", "skip", "republish").returncode == 0,
+        eventually(lambda: not self.broker.ctl("rules", "skip", "republish").returncode,
                    self.broker.log)
         self.assertEqual(self.outputs(reader, 1), [{"x": "[2]"}])
         letter, = self.broker.ask("dead-letters", "show", "republish")
