@@ -155,6 +155,16 @@ bool api_callers::is_cross_site(const http_request& request,
                                 const api_call& call) const {
   if (call.access == api_access::anybody && call.method == api_method::get)
     return false;
+  // This GET can consume messages. Over plain HTTP a browser does not say which
+  // site has caused a GET, but another site cannot add a header to it.
+  const auto lacks = [&](std::string_view name) {
+    return request.headers.find(name).empty();
+  };
+  if (call.path == "/messages/stream"
+      && request.headers.find("User-Agent").starts_with("Mozilla/")
+      && lacks("Sec-Fetch-Site") && lacks("Origin") && lacks("X-Requested-With")
+      && !credentials_in(request.headers.find("Authorization"), "Bearer"))
+    return true;
   const auto origin = origin_of(request, allowed_origins_);
   if (origin != page_origin::other_host)
     return origin == page_origin::foreign;

@@ -2,6 +2,7 @@
 
 #include "admin/api/api_call.hpp"
 #include "admin/operations/api_scopes.hpp"
+#include "rules/sinks/figures.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/algorithm/string/predicate.hpp>
@@ -44,6 +45,16 @@ std::size_t sql_token_size(std::string_view sql) {
     1, static_cast<std::size_t>(word_end - sql.begin()));
 }
 
+/// Hides the part of a reason or an alarm that can quote a record.
+std::string without_send_error(std::string_view text) {
+  constexpr auto mark = rules::sinks::send_error_mark;
+  const auto at = text.find(mark);
+  if (at == text.npos)
+    return std::string{text};
+  return std::string{text.substr(0, at + mark.size())}.append(
+    needs_payloads_scope);
+}
+
 void redact_json(json::value& value, bool sees_payloads) {
   if (auto* items = value.if_array())
     for (auto& item : *items)
@@ -59,6 +70,8 @@ void redact_json(json::value& value, bool sees_payloads) {
     else if (field.key() == "last_failure" && content.is_string()
              && !sees_payloads)
       content = needs_payloads_scope;
+    else if (content.is_string() && !sees_payloads)
+      content = without_send_error(content.get_string());
     else
       redact_json(content, sees_payloads);
   }
@@ -105,7 +118,8 @@ void redact_answer(const api_request& request, api_result& result) {
   if (request.who.role == api_role::administrator || !result.body)
     return;
   const auto scope = scope_of(request.call->path);
-  if (scope == "data_integration" || scope == "system")
+  if (scope == "data_integration" || scope == "system"
+      || request.call->path == "/alarms")
     redact_json(*result.body, request.who.sees_payloads);
 }
 
@@ -116,10 +130,13 @@ std::string log_line_without_payloads(const std::string& line) {
   if (fields == nullptr)
     return {};
   const auto cause = server::text_in(*fields, "cause");
-  if (cause != "rule.console" && cause != "rule.failed"
-      && cause != "action.failed" && cause != "source.failed")
+  if (cause == "alarm" || cause == "action.waits")
+    (*fields)["text"] = without_send_error(server::text_in(*fields, "text"));
+  else if (cause == "rule.console" || cause == "rule.failed"
+           || cause == "action.failed" || cause == "source.failed")
+    (*fields)["text"] = needs_payloads_scope;
+  else
     return line;
-  (*fields)["text"] = needs_payloads_scope;
   return json::serialize(parsed);
 }
 

@@ -35,6 +35,10 @@ struct dead_letter_stats {
   bool full() const noexcept { return bytes >= max_bytes; }
 };
 
+/// In a reason, this precedes the error of a target that is up. Such an error
+/// can quote a record.
+inline constexpr std::string_view send_error_mark = "the last send failed: ";
+
 struct figures {
   struct row {
     subject of = subject::rule;

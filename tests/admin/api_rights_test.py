@@ -202,6 +202,11 @@ class OtherSites(RightsCase):
                 self.assertEqual("CROSS_SITE_REQUEST", answer["code"])
         self.assertTrue(api.get("/listeners/tcp:default")["status"]["running"])
 
+    def test_a_link_on_another_site_consumes_nothing_over_plain_http(self) -> None:
+        status, answer, _ = self.key("administrator").ask(
+            "GET", "/messages/stream?topic=$share/billing/t", headers={"User-Agent": "Mozilla/5.0"})
+        self.assertEqual((403, "CROSS_SITE_REQUEST"), (status, answer["code"]))
+
     def test_curl_the_dashboard_and_allowed_origins_are_served(self) -> None:
         api = self.key("publisher")
         message = {"topic": "t", "payload": ""}

@@ -42,7 +42,7 @@ export function withQuery(to: string, query: Query): string {
 
 async function send(method: string, to: string, body?: unknown, signal?: AbortSignal,
   proof = session.get()?.proof) {
-  const headers: Record<string, string> = {};
+  const headers: Record<string, string> = { "X-Requested-With": "dashboard" };
   if (proof) headers.Authorization = proof;
   if (body !== undefined) headers["Content-Type"] = "application/json";
   const response = await fetch(`api/v5/${to}`, {

@@ -1,5 +1,6 @@
 #include "rules/sinks/delivery/lane.hpp"
 
+#include "rules/sinks/figures.hpp"
 #include "shard/sink_names.hpp"
 
 #include <numeric>
@@ -270,7 +271,7 @@ void lane::send() {
   const auto next = retries_.answered(sent, left, answer.what, seen);
   if (next.what != retry_policy::verdict::give_up)
     plan_.count(&delivery_counters::retried, left);
-  follow(next, answer);
+  follow(next, answer, seen.reachable);
 }
 
 std::size_t lane::acknowledge(std::size_t sent, const outcome& answer) {
@@ -301,8 +302,12 @@ std::size_t lane::sort_out(std::size_t sent, const outcome& answer) {
   return culprits.size() - overtaken;
 }
 
-void lane::follow(const retry_policy::step& next, const outcome& answer) {
+void lane::follow(const retry_policy::step& next, const outcome& answer,
+                  bool reachable) {
   using verdict = retry_policy::verdict;
+  const auto marked = [&] {
+    return std::string{send_error_mark} + answer.reason;
+  };
   retry_at_ = clock::now() + next.wait;
   if (next.what == verdict::give_up)
     batch_.give_up(answer.reason);
@@ -311,13 +316,14 @@ void lane::follow(const retry_policy::step& next, const outcome& answer) {
                    + std::to_string(sink_history::failing_max)
                    + " different messages in a row and accepted none, so the "
                      "action keeps its messages and retries. Fix the target, "
-                     "or skip the record if it is at fault: "
-                   + answer.reason,
+                     "or skip the record if it is at fault; "
+                   + marked(),
                  stop_alarm_delay);
   else if (next.what == verdict::wait)
-    note_trouble(answer.reason, answer.what == outcome::kind::misconfigured
-                                  ? std::chrono::seconds{0}
-                                  : patience);
+    note_trouble(reachable ? marked() : answer.reason,
+                 answer.what == outcome::kind::misconfigured
+                   ? std::chrono::seconds{0}
+                   : patience);
   else
     clear_trouble();
 }

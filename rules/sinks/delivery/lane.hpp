@@ -66,8 +66,8 @@ private:
   std::size_t acknowledge(std::size_t sent, const connectors::outcome& answer);
   /// Likewise, for a target that has named the records it has not taken.
   std::size_t sort_out(std::size_t sent, const connectors::outcome& answer);
-  void follow(const retry_policy::step& next,
-              const connectors::outcome& answer);
+  void follow(const retry_policy::step& next, const connectors::outcome& answer,
+              bool reachable);
   /// Shows why the messages wait.
   void note_trouble(const std::string& why, clock::duration alarm_after);
   void clear_trouble();

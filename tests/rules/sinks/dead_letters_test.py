@@ -164,6 +164,28 @@ class OneNode(Case):
             viewer.delete(QUEUE, 403)
             viewer.post(f"{QUEUE}/replay", None, 403)
 
+    def test_a_viewer_sees_no_record_in_the_error_of_a_stalled_action(self) -> None:
+        self.create()
+        self.bad = {f"pin-{n}": 400 for n in range(3)}
+        self.publish(*[[x] for x in self.bad])
+        self.trouble("no pin-2")
+        self.has_alarms(f"dead_letters:{ACTION}", f"sink_stalled:{ACTION}")
+        key = self.broker.ctl("api-key", "create", "v", "--role", "viewer").stdout.strip()
+        with Api(self.broker, key) as viewer:
+            for path in ("/actions", "/rules/r", "/bridges", "/alarms?activated=true"):
+                self.assertNotIn("pin-", json.dumps(viewer.get(path)), path)
+            self.assertIn("rejected 3", viewer.get(f"/actions/{ACTION}")["status_reason"])
+
+    def test_a_purge_leaves_no_payload_in_the_audit_log(self) -> None:
+        self.create()
+        self.bad = {"pin-1": 400}
+        self.publish(["pin-1"])
+        self.letters(1)
+        self.expect(200, "DELETE", QUEUE)
+        purge, = eventually(lambda: self.expect(
+            200, "GET", "/audit?kind=change&path=dead_letters")["data"])
+        self.assertEqual((purge["before"], purge["after"]), (None, {"purged": 1}))
+
     def test_an_action_waits_while_the_store_is_full(self) -> None:
         self.restart(signal.SIGTERM, "durable.dead_letter_max_bytes=1KB")
         self.create()
