@@ -246,8 +246,8 @@ bool shard_actor::is_denied(const shard::publish_command::will_source& of,
 void shard_actor::forwarded(std::uint16_t from, std::uint64_t sequence) {
   // In a cluster the sender confirms, since a shard may have no leader when the
   // entry is applied. If the sender dies, the next leader of `from` sends
-  // again.
-  if (here().shared().clustered() ? applies_own_ : acts())
+  // again. The leader confirms too, because a sender of version 0.2.0 does not.
+  if (acts() || (here().shared().clustered() && applies_own_))
     shard::sequence_of(to_confirm_, from) = sequence;
 }
 
