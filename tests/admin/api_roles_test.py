@@ -62,18 +62,19 @@ def example_of(schema: dict[str, Any], name: str = "") -> Any:
     return True if kind == "boolean" else TOPIC if name == "topic" else NAME
 
 
-def placeholder_of(template: str, name: str) -> str:
+def placeholder_of(template: str, name: str, delayed_id: str) -> str:
     if name == "id" and template.startswith("/authentication"):
         return AUTHENTICATOR
     if name == "id" and template.startswith("/listeners"):
         return "tcp:default"
-    return {"topic": TOPIC, "node": "here", "as": "clientid"}.get(name, NAME)
+    return {"topic": TOPIC, "node": "here", "as": "clientid", "queue": "group:failing",
+            "msgid": delayed_id}.get(name, NAME)
 
 
-def requests_of(document: dict[str, Any]) -> Iterator[Request]:
+def requests_of(document: dict[str, Any], delayed_id: str) -> Iterator[Request]:
     for template, operations in document["paths"].items():
         path = re.sub(r"\{(\w+)\}", lambda found: urllib.parse.quote(
-            placeholder_of(template, found[1]), safe=":"), template)
+            placeholder_of(template, found[1], delayed_id), safe=":"), template)
         for method, operation in operations.items():
             query = {x["name"]: example_of(x["schema"], x["name"])
                      for x in operation.get("parameters", [])
@@ -94,21 +95,29 @@ class EveryRoute(unittest.TestCase):
     def setUp(self) -> None:
         self.broker = self.enterContext(Broker("node.name=here", "allow_anonymous=true", http=True))
         self.root = self.enterContext(log_in(self.broker))
-        self.requests = list(requests_of(self.root.get("/openapi.json")))
         self.create_objects()
+        delayed, = self.root.get("/mqtt/delayed/messages")["data"]
+        self.requests = list(requests_of(self.root.get("/openapi.json"), delayed["msgid"]))
 
     def create_objects(self) -> None:
         root = self.root
         with Client(self.broker.port).connect(NAME, clean=False, expiry=3600) as client:
             client.subscribe(f"{NAME}/#", options=1)
         wait_until(lambda: not root.get(f"/clients/{NAME}")["connected"])
-        self.assertEqual(0, self.broker.ctl("groups", "create", NAME, f"{NAME}/#").returncode)
+        for group in (NAME, "failing"):
+            self.broker.ask("groups", "create", group, f"{NAME}/#")
         root.post("/rules", {"id": NAME, "actions": [{"function": "console"}], "sql": (
             f"SELECT payload, hmac('sha256', '{SQL_KEY}', payload) AS mac FROM \"{NAME}/#\"")}, 201)
         root.post("/trace", {"name": NAME, "type": "topic", "topic": f"{NAME}/#",
                              "payload_encode": "text"})
         root.post("/publish", {"topic": TOPIC, "payload": PAYLOAD.decode(), "qos": 1,
                                "retain": True})
+        root.ask("POST", "/publish", {"topic": f"$delayed/3600/{TOPIC}", "qos": 1,
+                                      "payload": PAYLOAD.decode()})
+        failed, = root.post("/groups/failing/fetch", {
+            "topic": f"{NAME}/#", "wait": 30, "max_deliveries": 1})["data"]
+        root.post("/groups/failing/return", {"ids": [failed["id"]]})
+        wait_until(lambda: root.ask("GET", "/dead_letters/group:failing")[1].get("data"))
         root.post("/banned", {"as": "username", "who": NAME})
         root.post("/api_key", {"name": NAME, "role": "viewer"})
         root.post("/users", {"username": NAME, "password": "long enough"})
@@ -128,7 +137,10 @@ class EveryRoute(unittest.TestCase):
             "changes": self.root.get("/audit?kind=change")["meta"]["count"],
             "queue": pick(f"/clients/{NAME}/mqueue_messages", "topic", "payload"),
             "subscriptions": pick(f"/clients/{NAME}/subscriptions", "topic"),
-            "groups": pick("/groups", "group", "topic", "consumers"),
+            "groups": [x for x in pick("/groups", "group", "topic", "consumers")
+                       if x[0] != "failing"],  # its HTTP consumer leaves when it is idle
+            "dead letters": pick("/dead_letters/group:failing", "id"),
+            "delayed": pick("/mqtt/delayed/messages", "msgid"),
             "retained": pick("/mqtt/retainer/messages", "topic", "publish_at"),
             "rules": pick("/rules", "id", "sql", "enable"),
             "traces": pick("/trace", "name", "status"),
@@ -196,6 +208,8 @@ class EveryRoute(unittest.TestCase):
             if "payloads" in ALLOWED[who]:
                 self.assertLessEqual({"GET /messages/stream", "GET /log/stream",
                                       "GET /mqtt/retainer/message/{topic}",
+                                      "GET /dead_letters/{queue}",
+                                      "GET /mqtt/delayed/messages/{node}/{msgid}",
                                       "GET /clients/{clientid}/mqueue_messages"}, with_payload, who)
             else:
                 self.assertEqual(set(), with_payload, who)
