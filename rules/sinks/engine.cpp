@@ -169,8 +169,10 @@ void engine::state::turn(bool changed) {
   // Alarms follow a change at once, but during a series of changes the
   // statistics of all rules get at most a tenth of the time.
   const auto started = clock::now();
-  if (started - measured_at
-      < (changed ? 10 * measuring_took : clock::duration{figure_interval}))
+  const auto pause = !changed        ? clock::duration{figure_interval}
+                     : rates.empty() ? clock::duration{} // or the thread sleeps
+                                     : 10 * measuring_took;
+  if (started - measured_at < pause)
     return;
   const auto seen = look();
   take_rates(*seen,

@@ -227,8 +227,6 @@ private:
     }
     auto again = *sources_[next_].letter;
     const auto item = records_[next_].at.item;
-    if (again.first_item != again.last_item && !again.key.empty())
-      again.key += '/' + std::to_string(item);
     again.first_item = again.last_item = item;
     again.reason = answer.reason;
     if (store_again(std::move(again), answer.reason))
@@ -249,6 +247,11 @@ private:
   /// The size limit does not apply, or a full store could not be replayed.
   bool store_again(dead_letter letter, const std::string& why) {
     letter.failed_ms = port_.wall_ms();
+    // After an interruption an SQL target's cursor may pass over the original,
+    // so the copy must not count as its duplicate.
+    if (!letter.key.empty())
+      letter.key = sink_id_ + '@' + std::to_string(letter.id) + '/'
+                   + std::to_string(letter.first_item);
     if (const auto stored = queue_.append({&letter, 1}, stop_); !stored) {
       error_ = stored.error();
       return false;

@@ -139,6 +139,15 @@ void feed::done(std::uint16_t shard, std::uint64_t sequence) {
   x.done = std::max(x.done, sequence);
 }
 
+void feed::done_before(
+  const std::map<std::uint16_t, std::uint64_t>& first_waiting) {
+  for (auto& x : cursors_) {
+    const auto at = first_waiting.find(x.shard);
+    x.done =
+      std::max(x.done, at == first_waiting.end() ? x.taken : at->second - 1);
+  }
+}
+
 void feed::all_done() {
   // Under load at once: a shard writes to pages what it does not know to be
   // done.

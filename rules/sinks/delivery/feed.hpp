@@ -5,6 +5,7 @@
 #include "rules/sinks/delivery/sink_inbox.hpp"
 
 #include <deque>
+#include <map>
 
 namespace troupe::rules::sinks {
 
@@ -38,6 +39,8 @@ public:
   void done(std::uint16_t shard, std::uint64_t sequence);
   /// Likewise with all that `next` has given.
   void all_done();
+  /// Everything that was taken is done, up to these sequences of these shards.
+  void done_before(const std::map<std::uint16_t, std::uint64_t>& first_waiting);
   /// Whether the shards have yet to hear of that.
   bool is_ahead() const;
   void advance();

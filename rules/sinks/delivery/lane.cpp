@@ -175,6 +175,14 @@ void lane::take(item&& what) {
 void lane::hand_over_dead_letters() {
   const auto handed = batch_.hand_over_dead_letters(stop_);
   if (handed) {
+    // The cursors pass the letters now. Otherwise the next lane would send
+    // their messages, and a replay would send them a second time.
+    std::map<std::uint16_t, std::uint64_t> first_waiting;
+    for (const auto& x : batch_.records())
+      if (x.at.sequence != 0)
+        first_waiting.try_emplace(x.at.shard, x.at.sequence);
+    feed_.done_before(first_waiting);
+    feed_.advance();
     clear_trouble();
     return;
   }

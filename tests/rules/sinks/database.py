@@ -1,9 +1,11 @@
 """What the tests of PostgreSQL and MariaDB share."""
 
+import signal
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.rules.sinks import suite
 from tests.rules.sinks.sink import Sink
+from tests.support.broker import Broker
 from tests.support.targets.database import CLIENT_HELLO, Database
 from tests.support.waiting import eventually
 
@@ -109,6 +111,38 @@ class Suite(suite.Suite):
             network.heal()
             self.assertEqual(replay.result()["replayed"], 1)
             self.assertEqual(self.target.sql("SELECT n FROM replayed"), [["1"]])
+
+    def test_a_restarted_action_does_not_send_what_became_a_dead_letter(self) -> None:
+        with self.sink("restarted", self.target.prepare("restarted")) as sink:
+            with self.target.rejecting("restarted"):
+                sink.publish(*({"n": n, "text": ""} for n in range(1, 6)))
+                sink.wait_for_trouble("rejected 3")
+                self.operator.expect(204, "PUT", f"/actions/{sink.id}/enable/false")
+            self.operator.expect(204, "PUT", f"/actions/{sink.id}/enable/true")
+            query = "SELECT n FROM restarted ORDER BY n"
+            self.expect_rows(sink, query, [["3"], ["4"], ["5"]])
+            self.assertEqual(sink.replay()["replayed"], 2)
+            self.assertEqual(self.target.sql(query), [[str(n)] for n in range(1, 6)])
+
+    def test_a_crash_during_a_replay_keeps_the_letter_that_failed_again(self) -> None:
+        self.target.prepare("crashed")
+        statement = "INSERT INTO crashed (n, t) VALUES (${n} + 0, ${text})"
+        network = self.target.network
+        with self.sink("crashed", {"sql": statement}) as sink, ThreadPoolExecutor() as threads:
+            with self.target.rejecting("crashed"):
+                sink.publish({"n": 1, "text": self.target.rejected_text("crashed")},
+                             {"n": 2, "text": ""})
+                sink.dead_letters(2)
+            lost = network.proxy.back.swallowed
+            network.call(lambda: network.proxy.swallow_answers_to(b"COMMIT"))
+            threads.submit(sink.replay)
+            eventually(lambda: network.proxy.back.swallowed > lost, sink.state)
+            self.operator.broker.end(signal.SIGKILL)
+            network.heal()
+            self.operator.broker = Broker(directory=self.operator.broker.directory, http=True)
+            sink.replay()
+            self.assertEqual(self.target.sql("SELECT n FROM crashed"), [["2"]])
+            self.assertEqual(len(sink.stored_dead_letters()), 1)
 
     def test_an_idle_action_tells_that_its_table_is_missing(self) -> None:
         with self.sink("idle", self.target.prepare("idle")) as sink:
