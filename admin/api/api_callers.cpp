@@ -160,9 +160,10 @@ bool api_callers::is_cross_site(const http_request& request,
   const auto lacks = [&](std::string_view name) {
     return request.headers.find(name).empty();
   };
-  if (call.path == "/messages/stream"
-      && request.headers.find("User-Agent").starts_with("Mozilla/")
-      && lacks("Sec-Fetch-Site") && lacks("Origin") && lacks("X-Requested-With")
+  const auto agent = request.headers.find("User-Agent");
+  if (call.path == "/messages/stream" && agent.starts_with("Mozilla/")
+      && agent.find("PowerShell/") == agent.npos && lacks("Sec-Fetch-Site")
+      && lacks("Origin") && lacks("X-Requested-With")
       && !credentials_in(request.headers.find("Authorization"), "Bearer"))
     return true;
   const auto origin = origin_of(request, allowed_origins_);
