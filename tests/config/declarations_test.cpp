@@ -61,6 +61,7 @@ std::string other_value(const setting& s) {
                                                       "\"quorum-memory\"",
                                                       "\"9KB/s\"",
                                                       "[\"3.1\"]",
+                                                      "[\"https://a.example\"]",
                                                       "\"verify_peer\"",
                                                       "\"tlsv1.3\"",
                                                       "\"tlsv1.2\"",

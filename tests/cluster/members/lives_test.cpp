@@ -78,17 +78,19 @@ BOOST_AUTO_TEST_CASE(a_takeover_reaches_a_client_that_waits_for_its_old_will) {
     device.id += 'x';
   while (troupe::shard::shard_of(device.will_topic, 4) != 0)
     device.will_topic += 'x';
-  // The node that forwards the Will does not learn that it is committed.
+  // The leader of the Will's shard is slow, so the Will waits for its commit.
   const auto home = all.leader(troupe::shard::shard_of(device.id, 4));
+  const auto slow = all.leader(0);
+  BOOST_TEST_REQUIRE(slow != home);
   all.connect(home, device);
-  all.hold_back(home);
+  all.slow_down(slow, 100ms);
   auto& second = all.begin_connect(home, {.id = device.id});
   all.advance(20ms);
   auto& third = all.begin_connect(home, {.id = device.id});
   all.advance(20ms);
   BOOST_TEST(second.connacks + third.connacks == 0U);
-  all.hold_back(0);
-  all.advance(100ms);
+  all.slow_down(slow, 0ms);
+  all.advance(1s);
   BOOST_TEST((second.disconnected == reason_code::session_taken_over));
   BOOST_TEST((third.connacks == 1U && third.live()));
 }
