@@ -78,18 +78,17 @@ BOOST_AUTO_TEST_CASE(a_takeover_reaches_a_client_that_waits_for_its_old_will) {
     device.id += 'x';
   while (troupe::shard::shard_of(device.will_topic, 4) != 0)
     device.will_topic += 'x';
-  // The leader of the Will's shard is slow, so the Will waits for its commit.
+  // The Will is slow to reach the leader of its shard, which is another node.
   const auto home = all.leader(troupe::shard::shard_of(device.id, 4));
-  const auto slow = all.leader(0);
-  BOOST_TEST_REQUIRE(slow != home);
+  BOOST_TEST_REQUIRE(all.leader(0) != home);
   all.connect(home, device);
-  all.slow_down(slow, 100ms);
+  all.slow_down(home, 100ms);
   auto& second = all.begin_connect(home, {.id = device.id});
   all.advance(20ms);
   auto& third = all.begin_connect(home, {.id = device.id});
   all.advance(20ms);
   BOOST_TEST(second.connacks + third.connacks == 0U);
-  all.slow_down(slow, 0ms);
+  all.slow_down(home, 0ms);
   all.advance(1s);
   BOOST_TEST((second.disconnected == reason_code::session_taken_over));
   BOOST_TEST((third.connacks == 1U && third.live()));

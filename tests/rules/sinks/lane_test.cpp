@@ -270,7 +270,7 @@ BOOST_FIXTURE_TEST_CASE(for_a_target_that_is_away_one_page_is_read, stage) {
     store(static_cast<std::uint16_t>(i % 2), "[1]");
   run(4);
   BOOST_TEST(port.messages_read == 1'000U);
-  BOOST_TEST(its->look().trouble == "away");
+  BOOST_TEST(its->look().trouble == "the last send failed: away");
   BOOST_TEST((its->look().alarm_at > clock::now()));
   its.reset();
   BOOST_TEST(port.all[0].cursor + port.all[1].cursor == 0U);

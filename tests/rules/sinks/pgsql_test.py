@@ -93,10 +93,10 @@ class Tests(database.Suite):
             self.expect_rows(sink, query, [["COPY"], ["INSERT"]])
 
     def test_a_view_takes_rows(self) -> None:
-        self.target.sql("CREATE TABLE behind (n INT); CREATE VIEW front AS TABLE behind")
+        self.target.sql("CREATE TABLE beneath (n INT); CREATE VIEW front AS TABLE beneath")
         with self.sink("front", {"sql": "INSERT INTO front (n) VALUES (${n})"}) as sink:
             sink.publish({"n": 1})
-            self.expect_rows(sink, "TABLE behind", [["1"]])
+            self.expect_rows(sink, "TABLE beneath", [["1"]])
 
     def test_a_text_is_not_cut_at_a_zero_byte(self) -> None:
         by_insert = {"sql": "INSERT INTO zero_by_insert (n, t) SELECT ${n}, ${text}"}
