@@ -10,6 +10,7 @@ import tempfile
 import unittest
 
 from tests.support import authority
+from tests.support.api import Api, administrator
 from tests.support.broker import ConfiguredBroker
 from tests.support.client import tls_context
 from tests.support.waiting import wait_until
@@ -54,8 +55,8 @@ class HttpsTest(unittest.TestCase):
         self.addCleanup(made.close)
         return made
 
-    def ask(self, by, path="/status", body=None):
-        by.request("POST" if body else "GET", path, body)
+    def ask(self, by, path="/status", body=None, headers=None):
+        by.request("POST" if body else "GET", path, body, headers or {})
         answer = by.getresponse()
         return answer.status, answer.read()
 
@@ -78,7 +79,8 @@ class HttpsTest(unittest.TestCase):
         self.assertGreater(len(document), 64 * 1024)
         socket_then = by.sock
         # Longer than a record, and than what is read at once.
-        status, answer = self.ask(by, "/api/v5/login", b"x" * 100_000)
+        credentials = Api(self.broker, administrator(self.broker)).headers
+        status, answer = self.ask(by, "/api/v5/publish", b"x" * 100_000, credentials)
         self.assertEqual(status, 400, answer)
         self.assertEqual(self.ask(by)[0], 200)
         self.assertIs(by.sock, socket_then)

@@ -147,7 +147,7 @@ class UsersTest(Access):
             self.client(user=f"guess-{i}", password="x", code=BAD_LOGIN)
         self.client(user="another", password="x", code=BANNED)
         self.client().ping()
-        self.assertIn("gets one attempt", self.broker.log())
+        self.assertIn("have one try each", self.broker.log())
 
         def alarms():
             return [x["message"] for x in self.broker.ask("alarms")

@@ -140,8 +140,8 @@ class Access(Pages):
         self.browser.fill("dialog textarea[name=groups]", "ledger")
         self.browser.click(self.texts["key.add"], "dialog button")
         self.browser.wait_for_text("cash/#, front desk/+, ledger")
-        self.addCleanup(self.api.expect, 204, "DELETE", "/api_key/billing")
-        made = self.api.get("/api_key/billing")
+        self.addCleanup(self.broker.ctl, "api-key", "delete", "billing")
+        made, = [x for x in self.broker.ask("api-key", "list") if x["name"] == "billing"]
         self.assertEqual(("consumer", ["cash/#", "front desk/+"], ["ledger"]),
                          (made["role"], made["topics"], made["groups"]))
         self.browser.click(self.texts["act.close"])
