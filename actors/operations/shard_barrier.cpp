@@ -42,10 +42,12 @@ bool apply_and_wait(node& of, commands_by_shard commands) {
     return false;
   std::vector<std::future<void>> applied;
   applied.reserve(commands.size());
-  for (auto& [index, of_shard] : commands) {
+  while (!commands.empty()) {
+    auto of_shard = commands.extract(commands.begin());
     const auto done = std::make_shared<std::promise<void>>();
     applied.push_back(done->get_future());
-    propose_then(of, index, std::move(of_shard), [done] { done->set_value(); });
+    propose_then(of, of_shard.key(), std::move(of_shard.mapped()),
+                 [done] { done->set_value(); });
   }
   const auto until = std::chrono::steady_clock::now() + operations::patience;
   // In steps, since the node may be about to stop.
