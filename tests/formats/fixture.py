@@ -27,7 +27,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from tests.formats import waiting_rule
+from tests.formats import failed_messages, waiting_rule
 from tests.formats.device import (FOREVER, IDENTIFIER, USER_PROPERTY, Device, Message, Owed,
                                   Publication)
 from tests.support.broker import Broker, troupe
@@ -255,6 +255,7 @@ class Maker:
             early.happen()
             waiting_rule.make(broker)
             ruled = waiting_rule.feed(broker, "early")
+            failed_messages.make(broker, "early")
             broker.ask("ban", "add", "clientid", "thief", "--reason", "why")
             wait_until_flushed(broker)
         held = self.subscribe_until_killed()
@@ -265,6 +266,7 @@ class Maker:
             late = Story(broker, "late")
             late.happen()
             ruled += waiting_rule.feed(broker, "late")
+            failed_messages.make(broker, "late")
         entries = self.rows()["last_entry"] - settled["last_entry"]
         assert entries > 100, f"the log has {entries} entries more"
         assert self.rows() == settled | {"last_entry": settled["last_entry"]
@@ -279,6 +281,7 @@ class Maker:
             "banned": ["thief"],
             "restless": held,
             "ruled": ruled,
+            "failed": ["early", "late"],
         }
 
 

@@ -12,7 +12,7 @@ import time
 import unittest
 from typing import Any
 
-from tests.formats import waiting_rule
+from tests.formats import failed_messages, waiting_rule
 from tests.formats.device import FOREVER, Device, Message, Owed, Publication
 from tests.support.broker import Broker, troupe
 
@@ -90,6 +90,8 @@ class FixtureTest(unittest.TestCase):
         self.exclusive(data, broker)
         if ruled := data.known.get("ruled"):
             self.assertCountEqual(ruled, waiting_rule.take(broker, len(ruled)))
+        if parts := data.known.get("failed"):
+            failed_messages.check(broker, parts)
         # Nobody is served a second time, whatever happens to the broker. For
         # QoS 1 that holds from the end of a connection on: these take over.
         data.connect_all(broker)
