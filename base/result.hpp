@@ -31,30 +31,16 @@ struct error {
 template <class T>
 class [[nodiscard]] result {
 public:
-  result(T value) : outcome_(std::in_place_index<0>, std::move(value)) {
-  }
+  result(T value) : outcome_(std::in_place_index<0>, std::move(value)) {}
   result(base::error failure)
-    : outcome_(std::in_place_index<1>, std::move(failure)) {
-  }
+    : outcome_(std::in_place_index<1>, std::move(failure)) {}
 
-  explicit operator bool() const noexcept {
-    return outcome_.index() == 0;
-  }
-  T& operator*() {
-    return std::get<0>(outcome_);
-  }
-  const T& operator*() const {
-    return std::get<0>(outcome_);
-  }
-  T* operator->() {
-    return &**this;
-  }
-  const T* operator->() const {
-    return &**this;
-  }
-  const base::error& error() const {
-    return std::get<1>(outcome_);
-  }
+  explicit operator bool() const noexcept { return outcome_.index() == 0; }
+  T& operator*() { return std::get<0>(outcome_); }
+  const T& operator*() const { return std::get<0>(outcome_); }
+  T* operator->() { return &**this; }
+  const T* operator->() const { return &**this; }
+  const base::error& error() const { return std::get<1>(outcome_); }
 
 private:
   std::variant<T, base::error> outcome_;
@@ -65,12 +51,9 @@ template <>
 class [[nodiscard]] result<void> {
 public:
   result() = default;
-  result(base::error failure) : failure_(std::move(failure)) {
-  }
+  result(base::error failure) : failure_(std::move(failure)) {}
 
-  explicit operator bool() const noexcept {
-    return !failure_;
-  }
+  explicit operator bool() const noexcept { return !failure_; }
   const base::error& error() const {
     assert(failure_);
     return *failure_;

@@ -68,7 +68,8 @@ BOOST_AUTO_TEST_CASE(a_change_leaves_the_earlier_rules_as_they_were) {
   auto before = auth::subject_acl{}.with(std::move(added));
   auth::subject_acl::changes removed;
   removed.users["ann"].clear();
-  BOOST_TEST(before.with(std::move(removed)).empty());
+  const auto after = before.with(std::move(removed));
+  BOOST_TEST(after.empty());
   const auto ann = client("c", "ann");
   BOOST_TEST(to_text(before.authorize(ann.view(), publish("a"), {})) == "deny");
 }

@@ -182,8 +182,8 @@ class OneNode(Case):
         self.publish(["pin-1"])
         self.letters(1)
         self.expect(200, "DELETE", QUEUE)
-        purge, = eventually(lambda: self.expect(
-            200, "GET", "/audit?kind=change&path=dead_letters")["data"])
+        purge, = eventually(lambda: list(self.expect(
+            200, "GET", "/audit?kind=change&path=dead_letters")["data"]))
         self.assertEqual((purge["before"], purge["after"]), (None, {"purged": 1}))
 
     def test_an_action_waits_while_the_store_is_full(self) -> None:
