@@ -100,7 +100,7 @@ BOOST_AUTO_TEST_CASE(a_silent_network_is_noticed_by_both_within_the_time_out) {
   BOOST_TEST((took < 5s));
   // Nobody answers there now, which is no proof that the process is dead.
   BOOST_TEST(a.wait([&] { return !a.unreachable.empty(); }));
-  BOOST_TEST((a.unreachable[0].why != cause::connection_refused));
+  BOOST_TEST((a.first_unreachable().why != cause::connection_refused));
 }
 
 BOOST_AUTO_TEST_CASE(strangers_are_closed_and_fill_neither_memory_nor_log) {

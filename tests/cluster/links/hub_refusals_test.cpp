@@ -23,9 +23,9 @@ void check_refused(test_node& a, test_node& b, cause why,
                    const std::string& words) {
   a.hub->set_peers({{b.id() == a.id() ? node_id{99} : b.id(), b.address()}});
   BOOST_TEST(a.wait([&] { return !a.unreachable.empty(); }));
-  BOOST_TEST(name_of(a.unreachable[0].why) == name_of(why));
-  BOOST_TEST(a.unreachable[0].text.find(words) != std::string::npos,
-             a.unreachable[0].text);
+  BOOST_TEST(name_of(a.first_unreachable().why) == name_of(why));
+  BOOST_TEST(a.first_unreachable().text.find(words) != std::string::npos,
+             a.first_unreachable().text);
   BOOST_TEST(b.wait_log(words));
   BOOST_TEST(a.up.empty());
   BOOST_TEST(b.up.empty());
@@ -64,7 +64,7 @@ BOOST_AUTO_TEST_CASE(a_copy_of_a_node_that_is_connected) {
   test_node copy{files, 2};
   copy.hub->set_peers({{a.id(), a.address()}});
   BOOST_TEST(copy.wait([&] { return !copy.unreachable.empty(); }));
-  BOOST_TEST((copy.unreachable[0].why == cause::clone));
+  BOOST_TEST((copy.first_unreachable().why == cause::clone));
   BOOST_TEST(a.wait_log("two processes"));
   const std::lock_guard lock(a.mutex);
   BOOST_TEST(a.up.size() == 2);
@@ -77,7 +77,7 @@ BOOST_AUTO_TEST_CASE(an_earlier_start_of_a_node) {
   test_node b{files, 2, [](hub_options& x) { x.own.incarnation = 5; }};
   a.hub->set_peers({{b.id(), b.address(), 6}});
   BOOST_TEST(a.wait([&] { return !a.unreachable.empty(); }));
-  BOOST_TEST((a.unreachable[0].why == cause::older_incarnation));
+  BOOST_TEST((a.first_unreachable().why == cause::older_incarnation));
   BOOST_TEST(b.wait_log("has seen number 6"));
 }
 
@@ -105,7 +105,7 @@ BOOST_AUTO_TEST_CASE(a_certificate_of_another_authority) {
     auto& to = dials ? b : a;
     from.hub->set_peers({{to.id(), to.address()}});
     BOOST_TEST(from.wait([&] { return !from.unreachable.empty(); }));
-    BOOST_TEST((from.unreachable[0].why == cause::wrong_certificate));
+    BOOST_TEST((from.first_unreachable().why == cause::wrong_certificate));
     BOOST_TEST(from.wait_log("has to be issued by the cluster's authority"));
     BOOST_TEST(to.wait_log("does not accept this node's certificate"));
   }

@@ -52,6 +52,11 @@ public:
   }
   cluster::links::node_id id() const { return options.own.node; }
   bool is_up(const test_node& peer, cluster::links::lane x) const;
+  /// Returns a copy, because the hub goes on dialling and adding events.
+  event first_unreachable() const {
+    const std::lock_guard lock(mutex);
+    return unreachable.at(0);
+  }
 
   /// Waits until `holds`, which is asked under the lock after each event.
   /// @returns false after 20 seconds.

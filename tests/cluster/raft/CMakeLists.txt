@@ -11,4 +11,4 @@ troupe_test(cluster_raft_chaos TIER chaos COMMAND cluster_raft_test --color_outp
   --log_level=message
   --run_test=simulation_test/raft/what_is_committed_stays_and_replicas_agree)
 # It takes minutes under the sanitizers.
-set_tests_properties(cluster_raft_simulation PROPERTIES TIMEOUT 900)
+set_tests_properties(cluster_raft_simulation PROPERTIES TIMEOUT 1500)
