@@ -1,5 +1,6 @@
 #include "rules/sinks/dead_letters/dead_letter.hpp"
 
+#include "actors/rules/rule_taps.hpp"
 #include "base/secrets.hpp"
 #include "protocol/hash.hpp"
 #include "protocol/origin.hpp"
@@ -48,17 +49,8 @@ protocol::message_ptr encode_dead_letter(const dead_letter& letter,
     {"qos", static_cast<int>(original.qos())},
     {"retain", original.retain()},
     {"origin", base::to_base64(original.origin(), base::base64::padded)}});
-  const auto origin =
-    protocol::encode_origin({.subject = original.topic(), .facts = facts});
-  auto parts = original.parts();
-  parts.topic = topic;
-  parts.qos = protocol::qos::at_least_once;
-  parts.retain = false;
-  parts.received_at = now;
-  parts.received_part = 0;
-  parts.publisher = 0;
-  parts.origin = origin;
-  return protocol::message::make(parts);
+  return actors::copy_for_rule(
+    topic, &original, {.subject = original.topic(), .facts = facts}, now);
 }
 
 dead_letter decode_dead_letter(const protocol::message& stored,
