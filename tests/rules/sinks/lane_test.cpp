@@ -136,6 +136,9 @@ struct stage {
                      .dead_letter_topic = "dead",
                      .batch_size = 8,
                      .retries = retries});
+    // What a lane reports depends on the pool's first health check.
+    while (!plan.action->pool->health())
+      std::this_thread::yield();
     follow_rule("'t'");
   }
   void follow_rule(const std::string& from) {
@@ -172,8 +175,6 @@ struct stage {
         taken += *x.parts[0];
       return outcome{};
     };
-    while (!plan.action->pool->health())
-      std::this_thread::yield();
   }
   /// Stores one message for each digit.
   void store_each(std::uint16_t shard, std::string_view digits) {
