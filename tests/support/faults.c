@@ -1,6 +1,7 @@
 // Loaded into a broker before its libraries (LD_PRELOAD): a wall clock that is
-// wrong, and a disk that is slow. The file that TROUPE_TEST_FAULTS names holds
-// a `struct faults`, which the test changes while the broker runs.
+// wrong, and a disk that is slow or full. The file that TROUPE_TEST_FAULTS
+// names holds a `struct faults`, which the test changes while the broker runs.
+// Fields beyond the end of a shorter file read as 0.
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -8,6 +9,8 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -15,6 +18,8 @@ struct faults {
   int64_t clock_ahead_s; ///< of CLOCK_REALTIME
   int64_t sync_delay_ms; ///< of each sync
   int64_t slow_syncs;    ///< counts them; written here
+  int64_t free_bytes;    ///< if positive, statvfs reports this value
+  int64_t no_space;      ///< if not 0, writes to files fail with ENOSPC
 };
 
 static volatile struct faults* shared(void) {
@@ -44,14 +49,24 @@ int clock_gettime(clockid_t clock, struct timespec* out) {
   return result;
 }
 
+static int64_t monotonic_us(void) {
+  struct timespec now;
+  clock_gettime(CLOCK_MONOTONIC, &now);
+  return now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
+/// Reads the delay again and again, so that a test can end a sync that hangs.
 static void wait_for_disk(void) {
   volatile struct faults* now = shared();
-  const int64_t delay = now->sync_delay_ms;
-  if (delay <= 0)
+  if (now->sync_delay_ms <= 0)
     return;
-  struct timespec left = {delay / 1000, delay % 1000 * 1000000};
-  while (nanosleep(&left, &left) != 0 && errno == EINTR)
-    continue;
+  const int64_t began = monotonic_us();
+  int64_t left_us;
+  while ((left_us = began + now->sync_delay_ms * 1000 - monotonic_us()) > 0) {
+    const struct timespec step = {0,
+                                  (left_us < 50000 ? left_us : 50000) * 1000};
+    nanosleep(&step, NULL);
+  }
   __atomic_add_fetch(&now->slow_syncs, 1, __ATOMIC_RELAXED);
 }
 
@@ -68,3 +83,43 @@ SLOW(fsync, (int file), (file))
 SLOW(fdatasync, (int file), (file))
 SLOW(sync_file_range, (int file, off64_t from, off64_t size, unsigned flags),
      (file, from, size, flags))
+
+/// Standard output and standard error stay writable, since tests read the log.
+static int has_no_space(int file) {
+  struct stat status;
+  if (shared()->no_space == 0 || file <= STDERR_FILENO
+      || fstat(file, &status) != 0 || !S_ISREG(status.st_mode))
+    return 0;
+  errno = ENOSPC;
+  return 1;
+}
+
+#define FULL(type, name, failure, parameters, arguments)                       \
+  type name parameters {                                                       \
+    static type(*real) parameters;                                             \
+    if (real == NULL)                                                          \
+      real = (type(*) parameters)dlsym(RTLD_NEXT, #name);                      \
+    return has_no_space(file) ? (failure) : real arguments;                    \
+  }
+
+FULL(ssize_t, write, -1, (int file, const void* bytes, size_t size),
+     (file, bytes, size))
+FULL(ssize_t, pwrite, -1, (int file, const void* bytes, size_t size, off_t at),
+     (file, bytes, size, at))
+FULL(int, fallocate, -1, (int file, int mode, off_t from, off_t size),
+     (file, mode, from, size))
+FULL(int, posix_fallocate, ENOSPC, (int file, off_t from, off_t size),
+     (file, from, size))
+
+int statvfs(const char* path, struct statvfs* out) {
+  static int (*real)(const char*, struct statvfs*);
+  if (real == NULL)
+    real = (int (*)(const char*, struct statvfs*))dlsym(RTLD_NEXT, "statvfs");
+  const int result = real(path, out);
+  const int64_t free_bytes = shared()->free_bytes;
+  if (result == 0 && shared()->no_space != 0)
+    out->f_bavail = out->f_bfree = 0;
+  else if (result == 0 && free_bytes > 0)
+    out->f_bavail = out->f_bfree = (fsblkcnt_t)free_bytes / out->f_frsize;
+  return result;
+}
