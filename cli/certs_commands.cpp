@@ -29,11 +29,12 @@ std::string trouble_of(const std::string& name) {
   if (name.empty() || name.size() > 64 || name.front() == '.'
       || name.front() == '-' || !std::all_of(name.begin(), name.end(), good))
     return '"' + name
-           + "\" is no name for a certificate here: up to 64 letters, digits "
-             "and "
-             "-_.@, not beginning with - or .";
+           + "\" is not a valid certificate name: use up to 64 letters, digits "
+             "and -_.@, and do not begin with - or .";
   if (name == "ca" || name == "server" || name == "crl")
-    return '"' + name + "\" is the name of other files here";
+    return '"' + name
+           + "\" is reserved for the files of the CA and the server: choose "
+             "another name";
   return {};
 }
 
@@ -132,21 +133,22 @@ void certs_commands::check() const {
     for (const auto& file : {certificate_of(at, name), key_of(at, name)})
       if (fs::exists(file))
         wrong(file.string()
-              + " is there already; move it away to have another one made");
+              + " exists already; move it away to create a new one");
   };
   for (const auto& one : names_)
     if (!net::is_server_name(one))
-      wrong('"' + one + "\" is neither a name of a host nor an address");
+      wrong('"' + one + "\" is neither a host name nor an IP address");
   if (!names_.empty())
     taken("server");
   auto all = clients_;
   all.insert(all.end(), nodes_.begin(), nodes_.end());
   std::sort(all.begin(), all.end());
   if (std::adjacent_find(all.begin(), all.end()) != all.end())
-    wrong("a client or node is there twice");
+    wrong("a client or a node is named twice");
   for (const auto& one : nodes_)
     if (!net::is_server_name(one))
-      wrong('"' + one + "\" is no name for a node: it has to be one of a host");
+      wrong('"' + one
+            + "\" is not valid for --node: it has to be a valid host name");
   for (const auto& one : all) {
     const auto trouble = trouble_of(one);
     wrong(trouble);
@@ -157,13 +159,13 @@ void certs_commands::check() const {
     if (one != "server" && !trouble_of(one).empty())
       wrong(trouble_of(one));
     else if (!fs::exists(certificate_of(at, one)))
-      wrong(certificate_of(at, one).string() + " is not there");
+      wrong(certificate_of(at, one).string() + " does not exist");
   const bool has_ca = fs::exists(at / "ca.pem");
   for (const auto* file : {"ca.key", "crl.pem"})
     if (fs::exists(at / file) != has_ca)
-      wrong((at / file).string() + (has_ca ? " is missing" : " is there")
-            + (has_ca ? ", although ca.pem is there" : " without ca.pem")
-            + "; take another directory, or put the files back");
+      wrong((at / file).string() + (has_ca ? " is missing" : " exists")
+            + (has_ca ? ", although ca.pem exists" : " without ca.pem")
+            + "; use another directory, or restore the missing files");
   if (!problems.empty())
     throw net::certificate_error(problems);
 }
@@ -185,7 +187,7 @@ int certs_commands::make() const {
       return net::certificate_authority::read(
         {read(at / "ca.pem"), read(at / "ca.key")}, read(at / "crl.pem"));
     } catch (const net::certificate_error& e) {
-      throw net::certificate_error("the authority in " + at.string()
+      throw net::certificate_error("the certificate authority in " + at.string()
                                    + " cannot be used: " + e.what());
     }
   }();
@@ -200,7 +202,8 @@ int certs_commands::make() const {
     }
   if (is_new) {
     write(at, "ca", authority.own());
-    tell(at / "ca.pem", "the authority: clients check the server with it");
+    tell(at / "ca.pem",
+         "the CA certificate, with which clients verify the server");
   }
   if (is_new || !revoke_.empty()) {
     write(at / "crl.pem", authority.revoked(now));
@@ -217,11 +220,11 @@ int certs_commands::make() const {
   }
   for (const auto& one : clients_) {
     write(at, one, authority.issue_client(one, when));
-    tell(certificate_of(at, one), "a client's, and " + one + ".key");
+    tell(certificate_of(at, one), "a client certificate, and " + one + ".key");
   }
   for (const auto& one : nodes_) {
     write(at, one, authority.issue_node(one, when));
-    tell(certificate_of(at, one), "a node's, and " + one + ".key");
+    tell(certificate_of(at, one), "a node certificate, and " + one + ".key");
   }
   return server::exit_success;
 }

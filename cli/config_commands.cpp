@@ -54,8 +54,8 @@ void warn_of(const std::vector<actors::listener_options>& listeners) {
 
 int check_config(const config::load_result& read, const std::string& file) {
   if (file.empty())
-    std::printf("no file was named with --config: this looks at defaults, "
-                "environment and --set alone\n");
+    std::printf("no file was named with --config, so only the defaults, the "
+                "environment and --set are checked\n");
   if (const auto* problems = std::get_if<std::vector<config::problem>>(&read))
     return print_problems(*problems);
   const auto& loaded = std::get<config::loaded>(read);
@@ -80,14 +80,15 @@ int check_config(const config::load_result& read, const std::string& file) {
   if (!wrong.empty()) {
     std::fputs(wrong.c_str(), stderr);
     if (!as.name().empty())
-      std::fprintf(stderr,
-                   "the files were read as the user %s, whom %s belongs to; "
-                   "what that user may not read: chgrp, and chmod g+r\n",
-                   as.name().c_str(), loaded.values.node.data_dir.c_str());
+      std::fprintf(
+        stderr,
+        "the files were read as the user %s, who owns %s; if that user cannot "
+        "read a file, allow it with chgrp and chmod g+r\n",
+        as.name().c_str(), loaded.values.node.data_dir.c_str());
     return count_problems(
       static_cast<std::size_t>(std::count(wrong.begin(), wrong.end(), '\n')));
   }
-  std::printf("the configuration is sound\n");
+  std::printf("the configuration is valid\n");
   return server::exit_success;
 }
 

@@ -32,11 +32,12 @@ std::string why_not(const std::filesystem::path& at, int error) {
   const auto path = at.string();
   if (error == EACCES || error == EPERM)
     return "the broker's socket " + path
-           + " is not for you: be root, the user that runs the broker, or in "
-             "its group where ctl.group_access allows that";
+           + " denies you access: run the command as root or as the user that "
+             "runs the broker, or join that user's group if ctl.group_access "
+             "is set";
   return "no broker answers at " + path + " (" + std::strerror(error)
-         + "): start one with troupe serve, or name its place with --data-dir "
-           "or --socket";
+         + "): start one with troupe serve, or name its location with "
+           "--data-dir or --socket";
 }
 
 /// A connected socket, closed at the end.
@@ -121,8 +122,8 @@ admin::ctl_answer exchange(connection& broker, const std::filesystem::path& at,
   request["with"] = with;
   auto text = json::serialize(request) + '\n';
   if (text.size() > admin::ctl_server::max_request)
-    return admin::ctl_failure{server::exit_usage,
-                              "this is more than can be sent at once"};
+    return admin::ctl_failure{
+      server::exit_usage, "the request is too large to be sent to the broker"};
   std::string line;
   const bool may_be_over = broker.asked();
   bool answered = broker.send(text) && broker.receive(line);
@@ -130,13 +131,13 @@ admin::ctl_answer exchange(connection& broker, const std::filesystem::path& at,
   if (!answered && line.empty() && may_be_over && reopens())
     answered = broker.send(text) && broker.receive(line);
   if (!answered)
-    return unavailable("the broker at " + at.string() + " gives no answer");
+    return unavailable("the broker at " + at.string() + " does not answer");
   line.pop_back();
   boost::system::error_code error;
   const auto parsed = json::parse(line, error);
   if (error || !parsed.is_object())
     return unavailable("the program that listens at " + at.string()
-                       + " does not answer as a broker does");
+                       + " is not a Troupe broker, or its reply is malformed");
   const auto& got = parsed.get_object();
   try {
     if (const auto* why = got.if_contains("error")) {
@@ -147,8 +148,8 @@ admin::ctl_answer exchange(connection& broker, const std::filesystem::path& at,
     }
     return got.at("answer");
   } catch (const std::exception&) {
-    return unavailable("the broker's answer is not understood: is it of "
-                       "another version?");
+    return unavailable("the broker's reply cannot be read; check that troupe "
+                       "ctl and the broker have the same version");
   }
 }
 
@@ -268,9 +269,9 @@ int ctl_client::carry_out(const std::filesystem::path& at,
     if (auto missing = admin::missing_in(got); !missing.empty())
       return tell_failure(unavailable(std::move(missing)));
   } catch (const std::exception&) {
-    return tell_failure(
-      unavailable("the broker's answer is not understood: is it of another "
-                  "version? --json shows it as it is"));
+    return tell_failure(unavailable(
+      "the broker's reply cannot be read; check that troupe ctl and the broker "
+      "have the same version. --json prints the reply unchanged"));
   }
   return server::exit_success;
 }

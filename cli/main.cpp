@@ -169,7 +169,7 @@ int main(int argc, char** argv) {
     if (rest.empty() || rest.front().starts_with('-'))
       app.exit(e);
     else
-      std::fprintf(stderr, "troupe: \"%s\" is no command here: see --help\n",
+      std::fprintf(stderr, "troupe: \"%s\" is not a command: see --help\n",
                    server::printable(rest.front()).c_str());
     return server::exit_usage;
   } catch (const CLI::ParseError& e) {

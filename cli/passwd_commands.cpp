@@ -230,7 +230,7 @@ int passwd_commands::add() const {
     if (!replace_ && table->find(user_))
       throw command_error(server::exit_failure,
                           user_ + " is in " + file_
-                            + " already: --replace changes it");
+                            + " already: use --replace to change the user");
   };
   refuse_existing(load_if_there(file_)); // before somebody types in vain
   auth::user made;
@@ -285,14 +285,15 @@ int passwd_commands::import() const {
   if (found.users.empty() && found.problems.count == 0)
     throw command_error(server::exit_configuration,
                         from_
-                          + " has no user in it, as after an export that "
+                          + " contains no users, so its export may have "
                             "failed; nothing is changed");
   const auto refuse = [&](const table_pointer& table) {
     if (!replace_)
       for (const auto& x : found.users)
         if (table->find(x.who.name))
-          found.problems.add(x.line, "the user is in " + file_
-                                       + " already: --replace changes it");
+          found.problems.add(x.line,
+                             "the user is in " + file_
+                               + " already: use --replace to change the user");
     if (found.problems.count != 0)
       fail(from_, found.problems, unchanged);
   };
@@ -312,22 +313,23 @@ int passwd_commands::import() const {
 }
 
 int passwd_commands::check() const {
-  const auto table = load(file_, ": mend the lines named");
+  const auto table = load(file_, ": fix the lines that are listed above");
   const auto rights = std::filesystem::status(file_).permissions();
   if ((rights & std::filesystem::perms::others_read)
       != std::filesystem::perms::none)
-    std::printf("%s: everybody may read it; chmod o-r takes that away\n",
+    std::printf("%s: all users of this machine can read the file; restrict it "
+                "with chmod o-r\n",
                 file_.c_str());
   if (table->size() == 0 && !auth::says_no_users(table->text()))
     throw command_error(server::exit_configuration,
                         file_ + std::string{auth::no_user_at_all});
-  std::printf("%zu user%s, the file is sound\n", table->size(),
+  std::printf("%zu user%s, the file is valid\n", table->size(),
               table->size() == 1 ? "" : "s");
   return server::exit_success;
 }
 
 int passwd_commands::list() const {
-  const auto users = load(file_, ": mend the lines named");
+  const auto users = load(file_, ": fix the lines that are listed above");
   server::table rows({"user", "hash", "cost", "superuser", "scram"});
   boost::json::array all;
   users->each([&](const std::string& name, const auto& x) {

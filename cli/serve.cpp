@@ -82,8 +82,10 @@ int serve(const config::sources& sources, const config::loaded& from) {
        asio::post(control, [&] { running->stop(); });
      },
      [&] {
-       log->warning("stopping", "the ordered shutdown took longer than "
-                                "node.shutdown_timeout: ending without it");
+       log->warning(
+         "stopping",
+         "the graceful shutdown took longer than node.shutdown_timeout, so the "
+         "broker exits without finishing it");
        log->flush();
      }});
   // For the service manager it was ready before, and has to go on living.
@@ -108,7 +110,8 @@ int serve(const config::sources& sources, const config::loaded& from) {
   } catch (const std::exception& e) {
     return fail(e);
   }
-  log->info("stopped", "all clients were told, all actors ended");
+  log->info("stopped",
+            "all clients were notified, and all actors have stopped");
   log->flush();
   return server::exit_success;
 }

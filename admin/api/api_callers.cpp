@@ -95,8 +95,8 @@ api_callers::permission api_callers::check_key(std::string_view encoded,
     return {named == nullptr ? api_caller{}
                              : api_caller{api_caller::kind::key, named->name},
             unauthorized("BAD_API_KEY_OR_SECRET",
-                         "there is no such key, or its secret is another one, "
-                         "or it is over; troupe ctl api-key list shows all")};
+                         "the API key is unknown or has expired, or its secret "
+                         "is wrong; troupe ctl api-key list shows all keys")};
   }
   permission found{{api_caller::kind::key, key->name, key->role,
                     key->role == api_role::administrator
@@ -109,13 +109,14 @@ api_callers::permission api_callers::check_key(std::string_view encoded,
   if (wait) {
     found.refusal = api_result::failure(
       429, "TOO_MANY_REQUESTS",
-      "this key may not ask more often: see api_key.rate_limit");
+      "this API key has exceeded api_key.rate_limit; send fewer requests");
     found.refusal->headers.emplace_back("Retry-After",
                                         std::to_string(wait->count()));
   } else if (call.access == api_access::people) {
-    found.refusal = api_result::failure(
-      401, "API_KEY_NOT_ALLOW",
-      "this is for people: log in by POST /login, and send the token");
+    found.refusal =
+      api_result::failure(401, "API_KEY_NOT_ALLOW",
+                          "this call is for dashboard users, not for API keys: "
+                          "log in with POST /login, and send the token");
   }
   return found;
 }
@@ -123,10 +124,11 @@ api_callers::permission api_callers::check_key(std::string_view encoded,
 api_callers::permission api_callers::check_token(std::string_view token) {
   const auto user = tokens_->check(token, base::wall_ms());
   if (!user)
-    return {{},
-            api_result::failure(401, "BAD_TOKEN",
-                                "the token is none, or over: get one by POST "
-                                "/login")};
+    return {
+      {},
+      api_result::failure(
+        401, "BAD_TOKEN",
+        "the token is invalid or has expired: get a new one with POST /login")};
   return {
     {api_caller::kind::person, user->name, user->role, user->sees_payloads()}};
 }
@@ -204,10 +206,10 @@ api_callers::permission api_callers::check(const http_request& request,
       return {{}, refusal_of(payloads_forbidden())};
   }
   return {{},
-          unauthorized("AUTHORIZATION_HEADER_ERROR",
-                       "there is no key yet, so programs on this machine may "
-                       "read, and nothing else is answered; troupe ctl "
-                       "api-key create NAME makes one")};
+          unauthorized(
+            "AUTHORIZATION_HEADER_ERROR",
+            "no API key exists yet, so only read requests from this machine "
+            "are allowed; create a key with troupe ctl api-key create NAME")};
 }
 
 bool api_callers::still_allows(std::string_view authorization,

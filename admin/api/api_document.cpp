@@ -183,7 +183,7 @@ json::array parameters_of(const api_call& x) {
 std::string_view access_name(api_access x) {
   switch (x) {
   case api_access::anybody:
-    return "Needs no log-in.";
+    return "Needs no authentication.";
   case api_access::authenticated:
     return "For every role.";
   case api_access::payloads:

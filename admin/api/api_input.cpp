@@ -58,7 +58,7 @@ std::string expected(const api_field& as) {
   case api_type::object:
     return "an object";
   case api_type::map:
-    return "an object whose values are texts";
+    return "an object whose values are strings";
   case api_type::any:
   case api_type::file:
     break;
@@ -173,7 +173,8 @@ std::string check_object(const json::object& x, const api_field& as,
   }
   for (const auto& y : as.fields)
     if (y.required && !x.contains(y.name))
-      return place{&at, y.name}.text() + " is missing: it is " + expected(y);
+      return place{&at, y.name}.text() + " is missing: it has to be "
+             + expected(y);
   return {};
 }
 
@@ -229,7 +230,7 @@ std::string check(const json::value& x, const api_field& as, const place& at) {
   const auto* all = x.if_array();
   if (all == nullptr)
     return (at.in == nullptr ? "the body" : at.text())
-           + " has to be an array, each of its values " + expected(as)
+           + " has to be an array in which each value is " + expected(as)
            + "; it is " + kind_of(x);
   if (all->size() > as.items_max)
     return too_many(at.text(), all->size(), as);
@@ -306,8 +307,9 @@ std::string read_parameters(const api_router::found& of, std::string_view query,
     auto text = decode_url(raw, false);
     if (!text)
       return "the path's " + std::string{name}
-             + " has a wrong escape: it has to be UTF-8 without NUL, each "
-               "special byte as % and two hexadecimal digits";
+             + " is not correctly percent-encoded: it has to be UTF-8 without "
+               "NUL, with each special byte written as % and two hexadecimal "
+               "digits";
     into.parameters.emplace_back(name, std::move(*text));
   }
   while (!query.empty()) {
@@ -322,10 +324,10 @@ std::string read_parameters(const api_router::found& of, std::string_view query,
                   ? std::string{}
                   : decode_url(one.substr(sign + 1), true);
     if (!name || !text)
-      return "the query has a wrong escape in "
+      return "the query is not correctly percent-encoded in "
              + server::printable(server::shortened(one, shown))
-             + ": it has to be UTF-8 without NUL, each special byte as % and "
-               "two hexadecimal digits";
+             + ": it has to be UTF-8 without NUL, with each special byte "
+               "written as % and two hexadecimal digits";
     if (name->starts_with('_')) // of browsers, to get by their caches
       continue;
     const auto& known = of.call->parameters;
@@ -343,14 +345,14 @@ std::string read_parameters(const api_router::found& of, std::string_view query,
           all += (all.empty() ? "; there are: " : ", ") + std::string{x.name};
       return "there is no parameter "
              + server::printable(server::shortened(*name, shown))
-             + (all.empty() ? " here, and no other" : all);
+             + (all.empty() ? "; this call takes no parameters" : all);
     }
     // Forms send `page=` for a field that was left empty.
     if (text->empty() && of.call->method == api_method::get
         && (its->type != api_type::text || !its->choices.empty()))
       continue;
     if (!its->list && into.has(its->name))
-      return std::string{its->name} + " may come once only";
+      return std::string{its->name} + " may be given only once";
     if (auto no = check_text(*text, *its); !no.empty())
       return no;
     into.parameters.emplace_back(its->name, std::move(*text));
@@ -360,8 +362,8 @@ std::string read_parameters(const api_router::found& of, std::string_view query,
       std::count_if(into.parameters.begin(), into.parameters.end(),
                     [&](const auto& given) { return given.first == x.name; }));
     if (x.required && items == 0)
-      return "the parameter " + std::string{x.name} + " is missing: it is "
-             + expected(x);
+      return "the parameter " + std::string{x.name}
+             + " is missing: it has to be " + expected(x);
     if (items > std::min(x.items_max, query_items_max))
       return too_many(std::string{x.name}, items,
                       x.at_most(std::min(x.items_max, query_items_max)));
@@ -398,7 +400,7 @@ std::string read_body(const api_call& of, std::string_view text,
   if (!error)
     parser.finish(error);
   if (error)
-    return "the body is no JSON: " + error.message() + " at byte "
+    return "the body is not valid JSON: " + error.message() + " at byte "
            + std::to_string(read);
   std::destroy_at(&into.body); // an assignment would copy it out of there
   std::construct_at(&into.body, parser.release());

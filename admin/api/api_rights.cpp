@@ -143,7 +143,7 @@ base::error payloads_forbidden() {
 base::result<void> check_route(const api_caller& caller, const api_key* key,
                                const api_call& call) {
   if (!role_allows(caller.role, call))
-    return right_missing("this is not for the role "
+    return right_missing("this call is not allowed for the role "
                          + std::string{to_string(caller.role)});
   if (call.access == api_access::payloads && !caller.sees_payloads)
     return payloads_forbidden();
@@ -160,7 +160,7 @@ base::result<void> check_targets(const api_request& request,
   if (call.path == own_password_path
       && request.who.role != api_role::administrator
       && request.parameter("username") != request.who.name)
-    return right_missing("a viewer changes no password but their own");
+    return right_missing("a viewer may change only their own password");
   // Lists of messages have this parameter, and leave payloads out by default.
   if (request.has("payload") && request.parameter("payload") != "none"
       && !request.who.sees_payloads)

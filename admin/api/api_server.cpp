@@ -33,11 +33,12 @@ std::string_view query_of(const http_request& x) {
 
 api_result no_such_call(const api_router::missing& why) {
   if (why.allowed.empty())
-    return api_result::failure(404, "API_NOT_EXIST",
-                               "there is no such path; GET "
-                               "/api/v5/openapi.json has all of them");
-  auto made = api_result::failure(405, "METHOD_NOT_ALLOWED",
-                                  "this path takes " + why.allowed);
+    return api_result::failure(
+      404, "API_NOT_EXIST",
+      "there is no such path; GET /api/v5/openapi.json lists all paths");
+  auto made =
+    api_result::failure(405, "METHOD_NOT_ALLOWED",
+                        "this path allows only the methods " + why.allowed);
   made.headers.emplace_back("Allow", why.allowed);
   return made;
 }

@@ -135,7 +135,8 @@ read_publication(const json::object& from, const actors::mqtt_options& limits,
       auto bytes = base::from_base64(view_of(from.at("payload").get_string()),
                                      base::base64::padded);
       if (!bytes)
-        return wrong("the payload is no base64: payload_encoding says it is");
+        return wrong("the payload is not valid Base64, although "
+                     "payload_encoding is base64");
       decoded = std::move(*bytes);
       is_encoded = true;
     } else if (name == "properties") {
@@ -213,7 +214,7 @@ void http_publisher::publish(const json::value& body, bool bulk,
   } else {
     const auto& rows = body.get_array();
     if (rows.empty())
-      return refuse(400, wrong("the array is empty: there is nothing to do"),
+      return refuse(400, wrong("the array is empty: send at least one message"),
                     0);
     all.reserve(rows.size());
     for (const auto& x : rows)
@@ -224,10 +225,11 @@ void http_publisher::publish(const json::value& body, bool bulk,
   for (const auto& x : all)
     made->bytes += x.message->memory();
   if (open_bytes_ != 0 && open_bytes_ + made->bytes > open_max)
-    return refuse(503,
-                  {reason_code::quota_exceeded,
-                   "too many messages wait to be kept; try again later"},
-                  0);
+    return refuse(
+      503,
+      {reason_code::quota_exceeded,
+       "too many messages are waiting to be stored; try again later"},
+      0);
   open_bytes_ += made->bytes;
   made->to = to;
   made->bulk = bulk;
@@ -319,8 +321,8 @@ void http_publisher::give_up() {
       open_bytes_ -= x.bytes;
       x.to(to_http(api_result::failure(
         503, "SERVICE_UNAVAILABLE",
-        "the message is not kept yet after ten seconds, and may be later: "
-        "publishing it again may double it")));
+        "the message was not stored within ten seconds; it may still be "
+        "stored, so publishing it again may duplicate it")));
     }
     open_.pop_front();
   }

@@ -164,7 +164,7 @@ void inside_client::read(const std::shared_ptr<link>& x) {
       if (x->of == nullptr)
         return;
       if (failed) {
-        x->of->owner_.on_ended("the node has ended the connection");
+        x->of->owner_.on_ended("the node has closed the connection");
         return;
       }
       x->end += count;
@@ -173,7 +173,7 @@ void inside_client::read(const std::shared_ptr<link>& x) {
                                         x->end - x->begin};
         const auto next = protocol::next_frame(rest, protocol::no_packet_limit);
         if (!next) {
-          x->of->owner_.on_ended("the node sent what is no packet");
+          x->of->owner_.on_ended("the node sent a malformed packet");
           return;
         }
         if (!next.value())
@@ -201,7 +201,8 @@ bool inside_client::take(const protocol::frame& in) {
   case packet_type::connack: {
     const auto packet = protocol::decode_connack(in, version);
     if (!packet || packet.value().reason != reason_code::success) {
-      owner_.on_ended("the node takes no clients now");
+      owner_.on_ended(
+        "the node does not accept clients now; GET /status says why");
       return false;
     }
     owner_.on_connected();
@@ -221,7 +222,7 @@ bool inside_client::take(const protocol::frame& in) {
       answer(packet_type::pubcomp, packet.value().packet_identifier);
     break;
   case packet_type::disconnect:
-    owner_.on_ended("the node has ended the connection");
+    owner_.on_ended("the node has closed the connection");
     return false;
   default:
     break;

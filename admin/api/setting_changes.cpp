@@ -26,9 +26,10 @@ refusal try_here(server::broker& of, const settings_edit& edit,
   if (auto no = edit(of, all))
     return no;
   if (all.to_record().size() > shard::shared_records::value_max)
-    return api_result::failure(400, "BAD_REQUEST",
-                               "all changes of settings together may have "
-                               "256KB: put them into the configuration file");
+    return api_result::failure(
+      400, "BAD_REQUEST",
+      "the settings that are changed over the API may take at most 256KB in "
+      "total: move them into the configuration file");
   const actors::node::closed_doors closed{of.node()};
   const auto problems = of.api_settings().attempt(all);
   if (problems.empty())
@@ -61,8 +62,8 @@ refusal wait_for_others(api_server& api, const api_request& by,
     return std::nullopt;
   return api_result::failure(
     500, "UPDATE_FAILED",
-    "the change is kept, but is not in force on all nodes: change it again, or "
-    "mend this and reload there"
+    "the change is stored, but is not in force on all nodes: change the "
+    "setting again, or fix these problems and reload those nodes"
       + problems);
 }
 
@@ -87,12 +88,13 @@ refusal change_settings(api_server& api, const api_request& by,
     return wait_for_others(api, by, said.revision);
   api.on_control([](server::broker& of) { of.follow_api_settings(); });
   if (said.what == outcome::other_revision)
-    return api_result::failure(409, "CONFLICT",
-                               "settings were changed at another node at the "
-                               "same moment: try again");
-  return api_result::failure(503, "SERVICE_UNAVAILABLE",
-                             "no majority of the cluster's nodes answers; it "
-                             "may take effect when there is one");
+    return api_result::failure(
+      409, "CONFLICT",
+      "settings were changed on another node at the same time: try again");
+  return api_result::failure(
+    503, "SERVICE_UNAVAILABLE",
+    "the cluster has no quorum; the change may take effect when a majority of "
+    "the nodes is available again");
 }
 
 json::object differing_values(const json::object& wanted,

@@ -61,9 +61,9 @@ base::result<trace_plan> read_plan(const json::object& body) {
   const auto type = server::text_in(body, "type");
   trace.follows = server::text_in(body, type);
   if (trace.follows.empty())
-    return ops::invalid(type + " is missing: it says what is followed");
+    return ops::invalid(type + " is missing: it names what to trace");
   if (trace.follows.size() > follows_max)
-    return ops::invalid(type + " may have 32KB");
+    return ops::invalid(type + " may have at most 32KB");
   for (std::size_t i = 0; i < ops::trace_target_names.size(); ++i)
     if (type == api_trace_type(ops::trace_target_names[i]))
       trace.target = static_cast<ops::trace_target>(i);

@@ -22,7 +22,7 @@ std::string print_backlog(const json::value& answer) {
               server::text_in(x, "shard"), server::text_in(x, "filter"),
               server::text_in(x, "messages"),
               server::print_bytes(server::number_in(x, "bytes")),
-              x.at("refused").as_bool() ? "more is refused" : ""});
+              x.at("refused").as_bool() ? "new messages are refused" : ""});
   }
   return rows.text();
 }
@@ -45,7 +45,7 @@ std::string print_group(const json::value& answer) {
   const auto& x = answer.as_object();
   return server::text_in(x, "group")
          + (x.at("declared").as_bool()
-              ? " keeps its messages from now on\n"
+              ? " stores its messages from now on, even without members\n"
               : " is no longer declared; it ends with its last member\n");
 }
 

@@ -53,7 +53,7 @@ std::optional<base::error> read_end(const json::object& with, std::int64_t now,
     if (*time <= now)
       return base::error{base::error_kind::invalid, "--until "
                                                       + server::printable(end)
-                                                      + " is over already"};
+                                                      + " is in the past"};
     until = *time;
   }
   return std::nullopt;
@@ -117,7 +117,7 @@ std::string print_imported_bans(const json::value& answer) {
          + std::to_string(answer.at("imported").to_number<std::size_t>())
          + (lifted == 0 ? "" : "; lifted: " + std::to_string(lifted))
          + (over == 0 ? "\n"
-                      : "; left out, since their end has passed: "
+                      : "; skipped because they have expired: "
                           + std::to_string(over) + '\n');
 }
 

@@ -66,8 +66,8 @@ std::string print_disconnected(const json::value& answer) {
 std::string print_subscribed(const json::value& answer) {
   const auto& x = answer.as_object();
   return "client \"" + server::printable(server::text_in(x, "clientid"))
-         + (x.contains("ended") ? "\" gets no more messages of \""
-                                : "\" gets messages of \"")
+         + (x.contains("ended") ? "\" is unsubscribed from \""
+                                : "\" is subscribed to \"")
          + server::printable(server::text_in(x, "topic")) + "\"\n";
 }
 

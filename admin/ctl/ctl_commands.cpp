@@ -42,14 +42,15 @@ constexpr auto only = ctl_argument::kind::filter;
 constexpr ctl_argument join_places[] = {
   {"NUMBER", "number", "A number that no node of the cluster has, 1 to 4095"},
   {"NAME", "name", "The new node's node.name"},
-  {"ADDRESS", "address", "Where the others reach it, HOST:PORT"},
+  {"ADDRESS", "address",
+   "The address at which the other nodes reach the new node, as HOST:PORT"},
 };
 constexpr ctl_argument node_place[] = {
   {"NAME", "name", "A node of the cluster"},
 };
 constexpr ctl_argument transfer_places[] = {
   {"NAME", "name", "A node of the cluster"},
-  {"--back", "back", "It may lead shards again", flag},
+  {"--back", "back", "Allow the node to lead shards again", flag},
 };
 constexpr ctl_argument client_place[] = {
   {"ID", "id", "Client identifier"},
@@ -63,8 +64,8 @@ constexpr ctl_argument list_clients[] = {
 };
 constexpr ctl_argument disconnect_client[] = {
   {"ID", "id", "Client identifier"},
-  {"--discard", "discard", "End the session, too, even if the client is away",
-   flag},
+  {"--discard", "discard",
+   "Also end the session, even if the client is offline", flag},
 };
 constexpr ctl_argument subscribe_client[] = {
   {"ID", "id", "Client identifier"},
@@ -73,7 +74,8 @@ constexpr ctl_argument subscribe_client[] = {
 };
 constexpr ctl_argument unsubscribe_client[] = {
   {"ID", "id", "Client identifier"},
-  {"FILTER", "topic", "Topic filter, as it subscribed"},
+  {"FILTER", "topic",
+   "The topic filter, exactly as the client subscribed to it"},
 };
 constexpr ctl_argument list_subscriptions[] = {
   {"--client", "client", "Only subscriptions of this client identifier", only},
@@ -84,7 +86,7 @@ constexpr ctl_argument list_subscriptions[] = {
   limit_option,
 };
 constexpr ctl_argument list_topics[] = {
-  {"--like", "like", "Only filters that have this text in them", only},
+  {"--like", "like", "Only topic filters that contain this text", only},
   limit_option,
 };
 constexpr ctl_argument list_retained[] = {
@@ -97,7 +99,8 @@ constexpr ctl_argument topic_place[] = {
 constexpr ctl_argument publish_message[] = {
   {"TOPIC", "topic", "Topic name"},
   {"--qos", "qos", "Quality of service: 0 (the default), 1 or 2"},
-  {"--retain", "retain", "Keep the message as the topic's retained one", flag},
+  {"--retain", "retain", "Store the message as the topic's retained message",
+   flag},
   {"--payload", "payload", "The message's payload; empty by default",
    ctl_argument::kind::content},
   {"--payload-file", "payload_file",
@@ -108,7 +111,7 @@ constexpr ctl_argument add_ban[] = {
   {"KIND", "as",
    "clientid, username, peerhost, peerhost_net, clientid_re or username_re"},
   {"WHO", "who", "Name, address, network or regular expression"},
-  {"--for", "for", "How long the ban lasts, e.g. 1h; for ever by default"},
+  {"--for", "for", "How long the ban lasts, e.g. 1h; permanent by default"},
   {"--until", "until", "When the ban ends, e.g. 2026-07-01T12:00:00Z"},
   {"--reason", "reason", "The reason, which the list of bans shows"},
 };
@@ -118,11 +121,12 @@ constexpr ctl_argument delete_ban[] = {
 };
 constexpr ctl_argument bans_place[] = {
   {"FILE", "file",
-   "One JSON object a line: as, who; by, reason, at, until may be left out"},
+   "A file with one JSON object per line, with the fields as and who, and "
+   "optionally by, reason, at and until"},
 };
 constexpr ctl_argument unlock_places[] = {
   {"ADDRESS", "address", "The address that wrong passwords came from"},
-  {"--user", "user", "The user name that they were sent for"},
+  {"--user", "user", "The user name that the wrong passwords were sent for"},
 };
 constexpr ctl_argument listener_place[] = {
   {"ID", "id", "Listener, e.g. tcp:default"},
@@ -137,21 +141,22 @@ constexpr ctl_argument level_place[] = {
   {"[LEVEL]", "level", "trace, debug, info, warning, error or off"},
 };
 constexpr ctl_argument top_options[] = {
-  {"--once", "once", "Print the table once and end", flag},
-  {"--limit", "limit", "The most rows of each kind; 10 by default"},
+  {"--once", "once", "Print the table once and exit", flag},
+  {"--limit", "limit",
+   "The maximum number of rows of each kind; 10 by default"},
 };
 constexpr ctl_argument group_places[] = {
   {"NAME", "name", "Share Name"},
   {"FILTER", "filter", "Topic filter, without $share/NAME/"},
 };
 constexpr ctl_argument lease_places[] = {
-  {"IDS", "ids", "Ids of messages, with commas between them"},
+  {"IDS", "ids", "A comma-separated list of message ids"},
   {"--as", "as",
-   "done, the default; returned: others get them; or the seconds that they are "
-   "kept from now"},
+   "done acknowledges the messages (the default), returned gives them to other "
+   "consumers, and a number extends their lease by that many seconds"},
 };
 constexpr ctl_argument api_key_places[] = {
-  {"NAME", "name", "A name for people; no two keys have the same"},
+  {"NAME", "name", "A unique name for the key"},
   {"--role", "role",
    "administrator (the default), viewer, publisher or consumer"},
   {"--scopes", "scopes",
@@ -162,8 +167,8 @@ constexpr ctl_argument api_key_places[] = {
    "Restrict a publisher or consumer to these topic filters, such as a/#,b/+"},
   {"--groups", "groups", "Restrict a consumer to these shared groups"},
   {"--expires", "expires",
-   "When it ends, e.g. 2027-07-01T12:00:00Z; never by default"},
-  {"--note", "note", "A note for people"},
+   "When the key expires, e.g. 2027-07-01T12:00:00Z; never by default"},
+  {"--note", "note", "A description"},
 };
 constexpr ctl_argument api_key_place[] = {
   {"NAME", "name", "Name of the key"},
@@ -173,9 +178,9 @@ constexpr ctl_argument user_places[] = {
   {"--role", "role", "administrator, or viewer (the default)"},
   {"--scopes", "scopes", "payloads lets a viewer see the payloads of messages"},
   {"--password-file", "password_file",
-   "The file with the password, - is standard input; otherwise one is made and "
-   "printed"},
-  {"--note", "note", "A note for people"},
+   "The file with the password, or - for standard input; by default a password "
+   "is generated and printed"},
+  {"--note", "note", "A description"},
 };
 constexpr ctl_argument user_place[] = {
   {"NAME", "name", "Name of the user"},
@@ -198,7 +203,8 @@ constexpr ctl_command checks_file(ctl_command command) {
 
 constexpr ctl_command commands[] = {
   {"status",
-   "Show whether the broker is running, and how much it holds",
+   "Show whether the broker is running, with its numbers of clients and "
+   "messages",
    {},
    runs<ops::node_status>,
    print_status},
@@ -207,13 +213,14 @@ constexpr ctl_command commands[] = {
    {},
    runs<ops::cluster_status>,
    print_cluster_status},
-  {"cluster join", "Let a new node join, which then gets all data", join_places,
-   runs<ops::join_node>, print_cluster_change},
+  {"cluster join", "Allow a new node to join the cluster and receive all data",
+   join_places, runs<ops::join_node>, print_cluster_change},
   {"cluster remove", "Remove a node permanently, whether it runs or is lost",
    node_place, runs<ops::remove_node>, print_cluster_change, nullptr,
    see_to_end},
   {"cluster transfer",
-   "Have other nodes lead the shards of a node, before it is stopped",
+   "Transfer the leadership of a node's shards to other nodes before it is "
+   "stopped",
    transfer_places, runs<ops::transfer_leadership>, print_cluster_change,
    nullptr, see_to_end},
   {"clients list", "List the clients that are connected", list_clients,
@@ -267,7 +274,7 @@ constexpr ctl_command commands[] = {
   {"metrics", "Show all counters and gauges", filter_option,
    runs<ops::list_metrics>, print_metrics},
   checks_file({"reload",
-               "Read configuration, users, rules and certificates again",
+               "Reload the configuration, users, ACL rules and certificates",
                {},
                runs<ops::reload_settings>,
                print_reload}),
@@ -283,12 +290,12 @@ constexpr ctl_command commands[] = {
   {"top", "Show the busiest clients and topics, every two seconds", top_options,
    runs<ops::show_top>, print_top, nullptr, watch_top},
   {"hops",
-   "Show how long messages take from hop to hop",
+   "Show how long messages take between the stages of the broker",
    {},
    runs<ops::list_hops>,
    print_hops},
   {"slow",
-   "List the recently slowest subscribers (slow_subs.enable)",
+   "List the subscribers that were slowest recently (slow_subs.enable)",
    {},
    runs<ops::list_slow_subscribers>,
    print_slow},
@@ -325,7 +332,7 @@ constexpr ctl_command commands[] = {
    {},
    runs<ops::list_traces>,
    print_traces},
-  {"trace show", "Print the lines of a trace, a JSON object each",
+  {"trace show", "Print the lines of a trace, each a JSON object",
    trace_show_arguments, runs<ops::show_trace>, print_trace, nullptr,
    show_trace},
   {"trace delete", "End a trace and delete its file", trace_place,
@@ -337,14 +344,14 @@ constexpr ctl_command commands[] = {
    runs<ops::list_backlog>,
    print_backlog},
   {"groups list",
-   "List shared groups that messages are kept for",
+   "List the shared groups for which messages are stored",
    {},
    runs<ops::list_groups>,
    print_groups},
-  {"groups create", "Keep messages for a shared group that has no members yet",
+  {"groups create", "Store messages for a shared group that has no members yet",
    group_places, runs<ops::declare_group>, print_group},
   {"groups delete",
-   "Keep messages for a shared group only while it has members", group_places,
+   "Store messages for a shared group only while it has members", group_places,
    runs<ops::undeclare_group>, print_group},
   {"groups settle",
    "Acknowledge, return or extend messages that were fetched over HTTP",
@@ -376,18 +383,20 @@ constexpr ctl_command commands[] = {
 
 constexpr ctl_group groups[] = {
   {"cluster", "Look at the nodes of a cluster, add and remove them"},
-  {"clients", "Look at clients and their sessions, disconnect them"},
+  {"clients", "Inspect and disconnect clients and their sessions"},
   {"retained", "List, show and delete retained messages"},
   {"ban", "Ban clients and lift bans"},
-  {"listeners", "Look at listeners, start and stop them"},
-  {"config", "Compare the configuration of the running broker"},
-  {"log", "Set the log's level, open its file again"},
-  {"groups", "Keep messages for shared groups without members"},
-  {"rules", "Rules over messages, and their targets"},
-  {"dead-letters", "List, replay and purge messages that were given up"},
-  {"api-key", "Keys of programs that use the HTTP API"},
-  {"user", "People who log in to the dashboard; not clients of MQTT"},
-  {"trace", "Follow clients, addresses and topics in files"},
+  {"listeners", "List, start and stop listeners"},
+  {"config", "Compare a file with the configuration of the running broker"},
+  {"log", "Set the log level, or reopen the log file"},
+  {"groups", "Manage shared groups and their stored messages"},
+  {"rules",
+   "Inspect the rules, actions, sources and connectors of the rule engine"},
+  {"dead-letters",
+   "List, replay and purge messages that could not be delivered"},
+  {"api-key", "Manage the keys of the HTTP API"},
+  {"user", "Manage dashboard users, which are not MQTT users"},
+  {"trace", "Record the events of clients, addresses and topics in files"},
 };
 
 } // namespace

@@ -24,7 +24,8 @@ std::string print_dead_letter_queues(const json::value& answer) {
          + server::print_bytes(server::number_in(store, "bytes")) + " of "
          + server::print_bytes(server::number_in(store, "max_bytes"))
          + (store.at("full") == true
-              ? ". The store is full, so actions wait at their next one.\n"
+              ? ". The store is full, so an action stalls when it produces "
+                "another dead letter.\n"
               : ".\n");
 }
 
@@ -65,7 +66,7 @@ std::string print_skipped(const json::value& answer) {
   return "Records skipped as dead letters: " + server::text_in(x, "skipped")
          + '\n'
          + (x.at("pending") == true
-              ? "The skip goes on in the broker: see troupe ctl rules list.\n"
+              ? "The skip continues in the broker: see troupe ctl rules list.\n"
               : "");
 }
 

@@ -29,9 +29,8 @@ std::optional<ctl_failure> read_file_into(json::object& with,
     text.append(part, size);
     if (text.size() > limit)
       return ctl_failure{server::exit_configuration,
-                         name + " is larger than the "
-                           + std::to_string(limit >> 20)
-                           + " MB that are taken at once"};
+                         name + " is larger than the limit of "
+                           + std::to_string(limit >> 20) + " MB"};
   }
   try {
     text = base::text_of_lines(std::move(text));

@@ -19,9 +19,10 @@ base::result<ops::settle_leases> read_settlement(const json::object& with) {
   if (!as.empty() && as != "done" && !request.returned) {
     const auto seconds = base::to_number(as);
     if (!seconds || *seconds == 0)
-      return base::error{base::error_kind::invalid,
-                         "--as " + server::printable(as)
-                           + ": it is done, returned, or a number of seconds"};
+      return base::error{
+        base::error_kind::invalid,
+        "--as " + server::printable(as)
+          + ": has to be done, returned, or a number of seconds"};
     request.extend_s = *seconds;
   }
   return request;
@@ -30,7 +31,7 @@ base::result<ops::settle_leases> read_settlement(const json::object& with) {
 std::string print_settled(const json::value& answer) {
   std::string text;
   for (const auto& x : answer.at("unknown").as_array())
-    text += "not leased here, or not any more: "
+    text += "this node has no lease for the message, or the lease has ended: "
             + server::printable(std::string{x.as_string()}) + '\n';
   return text.empty() ? "done\n" : text;
 }

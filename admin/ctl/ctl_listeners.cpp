@@ -32,7 +32,8 @@ std::string print_listener(const json::value& answer) {
   if (x.at("running").as_bool())
     return server::text_in(x, "id") + " listens on "
            + server::text_in(x, "address") + '\n';
-  return server::text_in(x, "id") + " is stopped; its connections were ended\n";
+  return server::text_in(x, "id")
+         + " is stopped; its connections were closed\n";
 }
 
 } // namespace troupe::admin

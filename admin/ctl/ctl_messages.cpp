@@ -72,7 +72,7 @@ std::optional<ctl_failure> read_all(std::FILE* from, const std::string& name,
                          name + " cannot be read: " + std::strerror(errno)};
     if (into.size() > ctl_server::max_request / 2)
       return ctl_failure{server::exit_usage,
-                         name + " has more bytes than can be sent"};
+                         name + " is too large to be sent to the broker"};
     if (size == 0)
       return std::nullopt;
   }
@@ -109,9 +109,9 @@ std::string print_published(const json::value& answer) {
   const auto& x = answer.as_object();
   std::string text = "accepted";
   if (x.at("committed").as_bool())
-    text += " and on the disk";
+    text += " and stored on the disk";
   if (!x.at("matched").as_bool())
-    return text + "; nobody has subscribed to it\n";
+    return text + "; no subscription matches the topic\n";
   const auto filters = server::number_in(x, "matching_filters");
   return text + "; matches " + std::to_string(filters)
          + (filters == 1 ? " filter" : " filters") + " of connected clients\n";

@@ -16,7 +16,7 @@ std::string missing_in(const json::value& answer) {
     if (!x.at("answered").as_bool())
       text += (text.empty() ? "" : "\n") + std::string{"node "}
               + server::text_in(x, "node")
-              + " is not in this answer: " + server::text_in(x, "reason");
+              + " is missing from this result: " + server::text_in(x, "reason");
   }
   return text;
 }

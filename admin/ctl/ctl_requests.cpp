@@ -62,7 +62,7 @@ std::variant<ctl_request, ctl_failure> read_ctl(std::string_view request) {
   boost::system::error_code error;
   const auto parsed = json::parse(request, error);
   if (error || !parsed.is_object())
-    return ctl_failure{server::exit_usage, "the request is no JSON object"};
+    return ctl_failure{server::exit_usage, "the request is not a JSON object"};
   const auto& asked = parsed.get_object();
   const auto name = server::text_in(asked, "command");
   const auto commands = ctl_commands();
@@ -70,9 +70,10 @@ std::variant<ctl_request, ctl_failure> read_ctl(std::string_view request) {
     std::find_if(commands.begin(), commands.end(),
                  [&](const ctl_command& x) { return x.name == name; });
   if (found == commands.end())
-    return ctl_failure{server::exit_usage, "the broker knows no command "
-                                             + ops::in_quotes(name)
-                                             + ": is it of another version?"};
+    return ctl_failure{
+      server::exit_usage,
+      "the broker does not know the command " + ops::in_quotes(name)
+        + "; check that troupe ctl and the broker have the same version"};
   json::object with;
   if (const auto* x = asked.if_contains("with"); x != nullptr && x->is_object())
     with = x->get_object();
@@ -93,8 +94,9 @@ base::error invalid_argument(const json::object& with, std::string_view key) {
 base::result<operation> operation_of(const ctl_request& asked) {
   if (asked.all_nodes && asked.node.empty()
       && asked.command->info().scope == operation_scope::node)
-    return ops::invalid(std::string{asked.command->name}
-                        + " is for one node: name it with --node");
+    return ops::invalid(
+      std::string{asked.command->name}
+      + " works on one node at a time: name the node with --node");
   if (const auto valid = check_common_options(asked.with); !valid)
     return valid.error();
   auto what = asked.command->answer.translate(asked.with);

@@ -26,7 +26,7 @@ std::string print_rules(const json::value& answer) {
 std::string print_rules_reset(const json::value& answer) {
   const auto& x = answer.as_object();
   return server::text_in(x, "kind") + ' ' + server::text_in(x, "id")
-         + " counts from 0\n";
+         + ": the counters were reset\n";
 }
 
 } // namespace troupe::admin

@@ -153,10 +153,10 @@ void make_directory_of(const std::filesystem::path& at,
   if (std::filesystem::is_directory(directory, unknown))
     return; // a file system that cannot be written to, with what is needed
   throw std::runtime_error(
-    name + " cannot be made: there is no directory " + directory.string()
-    + ", and it cannot be made (" + why
-    + "): make it, owned by the user that runs the broker, or choose another "
-      "place with ctl.socket");
+    name + " cannot be created: there is no directory " + directory.string()
+    + ", and it cannot be created (" + why
+    + "): create the directory for the user that runs the broker, or choose "
+      "another path with ctl.socket");
 }
 
 } // namespace
@@ -213,8 +213,8 @@ void ctl_server::open(const std::filesystem::path& at) {
                                  "with ctl.socket or node.data_dir");
     std::filesystem::remove(at, error);
   } else if (kind != std::filesystem::file_type::not_found) {
-    throw std::runtime_error(name
-                             + " cannot be made: there is a file of that name");
+    throw std::runtime_error(
+      name + " cannot be created: a file with that name exists");
   }
   try {
     sockets.open();
@@ -228,7 +228,8 @@ void ctl_server::open(const std::filesystem::path& at) {
                                         boost::system::system_category());
     sockets.listen();
   } catch (const boost::system::system_error& e) {
-    throw std::runtime_error(name + " cannot be made: " + e.code().message());
+    throw std::runtime_error(name
+                             + " cannot be created: " + e.code().message());
   }
 }
 

@@ -50,7 +50,7 @@ std::string print_reload(const json::value& answer) {
   if (!waiting.empty())
     text += "waiting for a restart:\n" + print_changes(waiting) + '\n';
   return text + (changed.empty() ? "no setting has changed; " : "")
-         + "users, rules and certificates were read again\n";
+         + "users, ACL rules and certificates were reloaded\n";
 }
 
 // ---- config diff -----------------------------------------------------------
@@ -70,9 +70,9 @@ std::string print_diff(const json::value& answer) {
 
 std::string print_log_reopened(const json::value& answer) {
   const auto file = server::text_in(answer.as_object(), "file");
-  return file.empty() ? "the log goes to standard error: there is no file to "
-                        "open again\n"
-                      : "the log goes on in " + server::printable(file) + '\n';
+  return file.empty()
+           ? "the log goes to standard error, so there is no file to reopen\n"
+           : "the log continues in " + server::printable(file) + '\n';
 }
 
 std::string print_log_level(const json::value& answer) {

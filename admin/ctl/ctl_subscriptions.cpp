@@ -36,7 +36,7 @@ std::string print_subscriptions(const json::value& answer) {
 std::string print_topics(const json::value& answer) {
   const bool of_nodes = has_nodes(answer);
   server::table rows(
-    {"topic filter", "subscribers", "of them away", of_nodes ? "node" : ""});
+    {"topic filter", "subscribers", "of them offline", of_nodes ? "node" : ""});
   for (const auto& one : answer.at("data").as_array()) {
     const auto& x = one.as_object();
     const auto away = server::number_in(x, "subscribers_offline");

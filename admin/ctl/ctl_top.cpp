@@ -61,7 +61,7 @@ std::string print_top(const json::value& answer) {
     + part(answer, "longest_queues", "longest queues", "mqueue_len", "messages")
     + part(answer, "slowest_subscribers", "clients that do not read",
            "blocked_ms", "for ms");
-  return text.empty() ? "no client sends or waits\n" : text;
+  return text.empty() ? "no client is sending messages or has a queue\n" : text;
 }
 
 // ---- again and again -------------------------------------------------------
@@ -151,7 +151,7 @@ int watch_top(const ctl_exchange& ask, const json::object& with, bool as_json) {
     auto text = as_json ? server::printable_json(json::serialize(answer)) + '\n'
                         : print_top(answer);
     if (screen)
-      text = "\x1b[H\x1b[2J" + cut("q ends\n\n" + text);
+      text = "\x1b[H\x1b[2J" + cut("press q to quit\n\n" + text);
     std::fwrite(text.data(), 1, text.size(), stdout);
     if (std::fflush(stdout) != 0)
       return server::exit_failure; // nobody reads it any more

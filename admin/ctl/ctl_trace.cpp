@@ -35,8 +35,8 @@ std::optional<base::error> take_kind(const json::object& with,
     }
   if (found == 1)
     return std::nullopt;
-  return usage("a trace follows one thing: give one of --client, --topic, "
-               "--address, --user and --rule");
+  return usage("give exactly one of --client, --topic, --address, --user and "
+               "--rule to say what to trace");
 }
 
 std::optional<base::error> take_limits(const json::object& with,
@@ -45,22 +45,24 @@ std::optional<base::error> take_limits(const json::object& with,
     const auto read = config::read_duration(text);
     if (!read || read->count() <= 0 || *read > lasts_max)
       return usage('"' + server::printable(text)
-                   + "\" of --for is no time up to 7d, such as 10m");
+                   + "\" is not valid for --for: give a duration of up to 7d, "
+                     "such as 10m");
     to.duration_ms = read->count();
   }
   if (const auto text = server::text_in(with, "size"); !text.empty()) {
     const auto read = config::read_bytes(text);
     if (!read || read->count < 4'096 || read->count > size_max)
       return usage('"' + server::printable(text)
-                   + "\" of --size is no size from 4KB to 16GB, such as "
-                     "128MB");
+                   + "\" is not valid for --size: give a size from 4KB to "
+                     "16GB, such as 128MB");
     to.size_max = read->count;
   }
   if (const auto text = server::text_in(with, "payload_limit"); !text.empty()) {
     const auto read = config::read_bytes(text);
     if (!read || read->count > 1'048'576)
-      return usage('"' + server::printable(text)
-                   + "\" of --payload-limit is no size up to 1MB");
+      return usage(
+        '"' + server::printable(text)
+        + "\" is not valid for --payload-limit: give a size of up to 1MB");
     to.payload_max = read->count;
   }
   if (const auto text = server::text_in(with, "payload"); !text.empty()) {
@@ -68,7 +70,7 @@ std::optional<base::error> take_limits(const json::object& with,
     const auto at = std::find(names.begin(), names.end(), text);
     if (at == names.end())
       return usage('"' + server::printable(text)
-                   + "\" of --payload is none of none, text and hex");
+                   + "\" is not valid for --payload: give none, text or hex");
     to.payload = static_cast<actors::trace_payload>(at - names.begin());
   }
   return std::nullopt;
@@ -94,13 +96,14 @@ std::string print_trace_started(const json::value& answer) {
 std::string print_trace_stopped(const json::value& answer) {
   return "trace "
          + server::printable(server::text_in(answer.as_object(), "name"))
-         + " has ended; its file is there until troupe ctl trace delete\n";
+         + " has ended; its file is kept until you run troupe ctl trace "
+           "delete\n";
 }
 
 std::string print_trace_deleted(const json::value& answer) {
   return "trace "
          + server::printable(server::text_in(answer.as_object(), "name"))
-         + " and its file are gone\n";
+         + " and its file were deleted\n";
 }
 
 std::string print_traces(const json::value& answer) {

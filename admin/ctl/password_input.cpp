@@ -40,9 +40,9 @@ class quiet_terminal {
 public:
   quiet_terminal() : fd_(::open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY)) {
     if (fd_.get() < 0 || ::tcgetattr(fd_.get(), &before_) != 0)
-      throw no_password("there is no terminal to ask for a password on: name "
-                        "--password-file FILE (- is standard input) or "
-                        "--generate");
+      throw no_password(
+        "there is no terminal to ask for a password: use --password-file FILE "
+        "(- is standard input) or --generate");
     auto quiet = before_;
     // Ctrl-C is read like a letter, so that the echo comes back after it.
     quiet.c_lflag &= ~static_cast<tcflag_t>(ECHO | ECHONL | ISIG | ICANON);

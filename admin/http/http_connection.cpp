@@ -34,7 +34,7 @@ http_answer refusal(const boost::system::error_code& error) {
       R"(than http.max_body_size, or than 4 KB for a call without a body or without credentials"})";
   } else {
     made.status = 400;
-    made.body = "this is no HTTP request: " + error.message() + '\n';
+    made.body = "the HTTP request is malformed: " + error.message() + '\n';
   }
   return made;
 }
@@ -89,9 +89,10 @@ void http_connection::greet() {
         self->greeted_ = true;
         return self->receive();
       case greeting::plain:
-        self->answer({.status = 400,
-                      .body = "this port speaks TLS: the address begins with "
-                              "https://\n"});
+        self->answer(
+          {.status = 400,
+           .body =
+             "this port uses TLS: use an address that begins with https://\n"});
       }
     });
 }
@@ -406,7 +407,7 @@ void http_connection::end() {
   if (greeted_ && !socket_.established())
     by_.handshake_failed(address_,
                          socket_.trouble().empty()
-                           ? "the client does not go on with its handshake"
+                           ? "the client did not complete its TLS handshake"
                            : socket_.trouble());
   socket_.close();
   all_.erase(shared_from_this());

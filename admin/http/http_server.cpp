@@ -93,8 +93,8 @@ void http_server::open(acceptor& which, const config::address& at,
     throw std::runtime_error(
       "the HTTP listener cannot listen on " + text_of(endpoint) + ": "
       + e.code().message() + "; choose another address with " + section
-      + ".bind (port 0 is any free one), or do without it with " + section
-      + ".enable=false");
+      + ".bind (port 0 selects a free port), or disable the listener with "
+      + section + ".enable=false");
   }
 }
 

@@ -84,7 +84,7 @@ base::result<void> read_key_rights(std::string_view text, api_key& key) {
   const auto role = api_role_from(without_blanks(role_name));
   if (!role) // the text is not quoted, since it may be a part of the secret
     return invalid("the role has to be " + std::string{api_role_names}
-                   + "; a secret has no colon");
+                   + "; a secret must not contain a colon");
   key.role = *role;
   if (role_name.size() < head.size())
     if (auto problem = read_scopes(
@@ -206,10 +206,11 @@ std::optional<std::int64_t> read_expiry(std::string_view text) {
 
 std::string problem_of_key_name(std::string_view name) {
   if (name.empty() || name.size() > api_key::name_max)
-    return "the name of a key has 1 to " + std::to_string(api_key::name_max)
-           + " bytes";
-  return has_control(name) ? "the name of a key has no control characters"
-                           : std::string{};
+    return "the name of a key has to have 1 to "
+           + std::to_string(api_key::name_max) + " bytes";
+  return has_control(name)
+           ? "the name of a key must not contain control characters"
+           : std::string{};
 }
 
 std::vector<api_key> read_key_file(std::string_view text,
@@ -254,7 +255,7 @@ std::vector<api_key> read_key_file(std::string_view text,
     }
     if (std::any_of(all.begin(), all.end(),
                     [&](const api_key& x) { return x.id == id; })) {
-      wrong("the key " + server::printable(id) + " stands there twice");
+      wrong("the key " + server::printable(id) + " is defined twice");
       continue;
     }
     all.push_back(std::move(made));
@@ -273,7 +274,7 @@ std::vector<api_key> keys_of_file(const config::settings& from) {
     all = read_key_file(base::read_text_file(file, largest), file, problems);
   } catch (const std::filesystem::filesystem_error& e) {
     throw std::runtime_error(file + ": cannot be read: " + e.code().message()
-                             + "; api_key.bootstrap_file names it");
+                             + "; check the setting api_key.bootstrap_file");
   }
   if (!problems.empty())
     throw std::runtime_error(boost::algorithm::join(problems, "\n"));

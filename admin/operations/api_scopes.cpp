@@ -14,21 +14,24 @@ constexpr api_scope scopes[] = {
    " clients clients_v2 sessions_count subscriptions topics mqtt groups "
    "messages banned "
    "troubles "},
-  {"publish", "Publishing, and asking devices", " publish "},
+  {"publish", "Publishing messages, and sending requests to devices",
+   " publish "},
   {"data_integration", "Data rules, connectors, actions, sources and schemas",
    " rules rule_test rule_check rule_events connectors connectors_probe "
    "connector_types actions actions_probe actions_summary action_types sources "
    "sources_probe sources_summary source_types schema_registry "
    "schema_registry_external dead_letters bridges "},
-  {"access_control", "Users of MQTT and access rules",
+  {"access_control", "MQTT users and ACL rules",
    " authentication authorization "},
   {"monitoring", "Metrics, alarms, traces and the log",
    " metrics stats monitor monitor_current prometheus alarms trace log "},
   {"cluster_operations", "Nodes", " nodes cluster "},
   {"system", "Listeners and changed settings", ""},
   {"audit", "The audit log", " audit "},
-  {"gateways", "No call; taken so that keys of EMQX carry over", ""},
-  {"license", "No call; taken so that keys of EMQX carry over", ""},
+  {"gateways",
+   "Allows no call; accepted for compatibility with the keys of EMQX", ""},
+  {"license",
+   "Allows no call; accepted for compatibility with the keys of EMQX", ""},
   {default_scope, "All subjects above, as for a key without scopes", ""},
   {payloads_scope, "Lets a viewer see the payloads of messages", "", true},
   {consume_scope, "Lets a publisher fetch and acknowledge messages of groups",

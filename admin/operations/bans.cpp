@@ -38,7 +38,7 @@ base::result<auth::ban_kind> ban_kind_of(const std::string& text) {
   std::string names;
   for (const auto name : auth::ban_kind_names)
     names += (names.empty() ? "" : ", ") + std::string{name};
-  return invalid(in_quotes(text) + " is nothing to ban by: KIND is one of "
+  return invalid(in_quotes(text) + " is not a kind of ban: KIND is one of "
                  + names);
 }
 
@@ -48,8 +48,10 @@ base::result<void> save_bans(server::broker& broker) {
     return {};
   if (broker.settings().cluster.enable)
     return unavailable(why);
-  return base::error{base::error_kind::internal,
-                     "it is in force, but would not outlive a restart: " + why};
+  return base::error{
+    base::error_kind::internal,
+    "the change is in force, but could not be stored and is lost at a restart: "
+      + why};
 }
 
 } // namespace
@@ -89,7 +91,7 @@ operation_result add_ban::run(const control_context& context) const {
   ban.until_ms = until_ms.value_or(auth::ban::never);
   if (ban.until_ms <= ban.at_ms)
     return invalid("the end of the ban, " + base::print_time(ban.until_ms)
-                   + ", is over already");
+                   + ", is in the past");
   if (const auto wrong = context.broker.banned().add(ban); !wrong.empty())
     return invalid(in_quotes(who) + ": " + wrong);
   if (const auto saved = save_bans(context.broker); !saved)
@@ -109,7 +111,7 @@ operation_result delete_ban::run(const control_context& context) const {
     return kind.error();
   if (!context.broker.banned().remove(*kind, who))
     return not_found(std::string{auth::to_string(*kind)} + ' ' + in_quotes(who)
-                     + " is not banned; troupe ctl ban list shows who is");
+                     + " is not banned; troupe ctl ban list shows all bans");
   if (const auto saved = save_bans(context.broker); !saved)
     return saved.error();
   return json::value{
@@ -135,7 +137,7 @@ operation_result import_bans::run(const control_context& context) const {
   if (found.cut_off)
     wrong += "the last line is not complete\n";
   if (!wrong.empty())
-    return invalid(wrong + "nobody was banned");
+    return invalid(wrong + "no ban was added");
   std::size_t count = 0;
   const auto import_all = [&](auto& to) {
     // A ban that the file adds again after lifting it is in the snapshot.
@@ -158,7 +160,8 @@ operation_result import_bans::run(const control_context& context) const {
   if (const auto saved = save_bans(broker); !saved)
     return saved.error();
   if (!wrong.empty())
-    return conflict(std::to_string(count) + " were banned, and then: " + wrong);
+    return conflict(std::to_string(count)
+                    + " bans were added before this error: " + wrong);
   return json::value{
     {"imported", count}, {"lifted", found.lifted.size()}, {"over", found.over}};
 }
@@ -169,18 +172,18 @@ operation_result unlock_address::run(const control_context& context) const {
     net::endpoint::parse(v6 ? '[' + address + "]:0" : address + ":0");
   if (!at && address != "unix")
     return invalid(in_quotes(address)
-                   + " is no address, such as 192.0.2.7; clients of "
-                     "Unix sockets have the address unix");
+                   + " is not an IP address such as 192.0.2.7; clients of Unix "
+                     "sockets have the address unix");
   const auto named =
     user.empty() ? std::nullopt : std::optional<std::string_view>{user};
   if (!context.broker.banned().unlock(at, named))
-    return not_found(
-      user.empty() ? server::printable(address)
-                       + " is not locked as a whole; a user of it may be: name "
-                         "it with --user"
-                   : "user " + in_quotes(user) + " is not locked at "
-                       + server::printable(address)
-                       + "; the whole address may be: leave --user out");
+    return not_found(user.empty()
+                       ? server::printable(address)
+                           + " is not locked; if only one user is locked at "
+                             "this address, name the user with --user"
+                       : "user " + in_quotes(user) + " is not locked at "
+                           + server::printable(address)
+                           + "; if the whole address is locked, omit --user");
   if (context.broker.settings().cluster.enable)
     if (const auto saved = save_bans(context.broker); !saved)
       return saved.error();

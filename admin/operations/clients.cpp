@@ -20,7 +20,7 @@ namespace {
 base::error no_such_client(std::string_view id) {
   return not_found(
     "no client " + in_quotes(id)
-    + " is connected; troupe ctl clients list shows those that are");
+    + " is connected; troupe ctl clients list shows the connected clients");
 }
 
 json::object
@@ -65,7 +65,7 @@ find_messages(const operation_context& context,
 
 base::error no_such_session(std::string_view id) {
   return not_found("no client " + in_quotes(id)
-                   + " is connected, and no session of it is kept");
+                   + " is connected or has a stored session");
 }
 
 operation_result list_clients::run(const operation_context& context) const {
@@ -146,7 +146,8 @@ disconnect_client::run(const operation_context& context) const {
   if (!discard)
     return ask.offline(id)
              ? not_found("client " + in_quotes(id)
-                         + " is away, its session is kept: --discard ends it")
+                         + " is offline and has a stored session: use "
+                           "--discard to end the session")
              : no_such_client(id);
   switch (ask.end_session(id)) {
   case outcome::none:

@@ -22,9 +22,9 @@ operation_result set_declared(actors::node& node,
   if (!parsed || parsed.value().share_name != group.share_name
       || parsed.value().filter != group.filter)
     return invalid(in_quotes(whole)
-                   + " is no shared subscription: NAME has no /, + or "
-                     "#, and FILTER is a topic filter, e.g. troupe ctl "
-                     "groups create billing cash/+/paid");
+                   + " is not a valid shared subscription: NAME must not "
+                     "contain /, + or #, and FILTER has to be a topic filter, "
+                     "e.g. troupe ctl groups create billing cash/+/paid");
   if (!actors::operations(node).declare_group(group, declared))
     return unavailable("the shards have not answered in ten seconds; check "
                        "troupe ctl groups list before you try again");

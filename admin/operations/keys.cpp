@@ -16,8 +16,9 @@ std::string key_record(const std::string& name) {
 }
 
 base::error no_such_key(const std::string& name) {
-  return not_found("there is no key " + in_quotes(name)
-                   + " that can be changed; troupe ctl api-key list shows all");
+  return not_found(
+    "there is no key " + in_quotes(name)
+    + " that can be changed; troupe ctl api-key list shows all keys");
 }
 
 } // namespace
@@ -36,7 +37,7 @@ operation_result create_key::run(const operation_context& context) const {
   key.role = *known_role;
   const auto expires_ms = read_expiry(expires);
   if (!expires_ms)
-    return invalid("the end of a key is a time such as "
+    return invalid("the expiry of a key has to be a time such as "
                    "2027-07-01T12:00:00Z, or infinity, not "
                    + server::printable(expires));
   key.expires_ms = *expires_ms;

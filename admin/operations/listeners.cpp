@@ -70,7 +70,7 @@ json::object listener_object(const actors::node::known_listener& x) {
 base::error no_such_listener(std::string_view id) {
   return not_found(
     "no listener " + in_quotes(id)
-    + " is configured; troupe ctl listeners list shows those that are");
+    + " is configured; troupe ctl listeners list shows all listeners");
 }
 
 operation_result show_listener(actors::node& node, const std::string& id) {

@@ -26,8 +26,8 @@ base::error shards_timed_out() {
 base::result<void> check_quorum(actors::node& node) {
   if (node.shared().cut_off.load())
     return unavailable(
-      "no majority of the cluster's nodes answers, so retained messages "
-      "cannot be read or changed; try again later or ask another node");
+      "the cluster has no quorum, so retained messages cannot be read or "
+      "changed; try again later or ask another node");
   return {};
 }
 
@@ -35,8 +35,8 @@ base::result<void> check_topic(const std::string& topic) {
   if (protocol::is_valid_topic_name(topic))
     return {};
   return invalid(in_quotes(topic)
-                 + " is no topic name: it may have no + and no #, "
-                   "is not empty, and has at most 65535 bytes of UTF-8");
+                 + " is not a valid topic name: it has to have 1 to 65535 "
+                   "bytes of UTF-8, without + and #");
 }
 
 base::error no_retained_message(const std::string& topic) {
@@ -84,7 +84,7 @@ json::object message_object(const protocol::message& x, bool with_payload) {
 operation_result list_retained::run(const operation_context& context) const {
   const auto wanted = filter.empty() ? std::string{"#"} : filter;
   if (!protocol::is_valid_topic_filter(wanted))
-    return invalid(in_quotes(wanted) + " is no topic filter");
+    return invalid(in_quotes(wanted) + " is not a valid topic filter");
   const auto after = topic_of_cursor(cursor.value_or(""));
   if (!after)
     return after.error();
@@ -169,8 +169,8 @@ delete_all_retained::run(const operation_context& context) const {
       one.get();
   }
   if (late)
-    return unavailable(
-      "the shards have not answered in time: some messages may be left");
+    return unavailable("the shards have not answered in time, so some messages "
+                       "may not have been deleted");
   return json::value(json::object{{"deleted", true}});
 }
 
@@ -182,8 +182,9 @@ operation_result publish_message::run(const operation_context& context) const {
   if (topic.starts_with("$delayed/")) {
     const auto delayed = protocol::parse_delayed_topic(topic);
     if (!delayed || !delayed.value())
-      return invalid(in_quotes(topic)
-                     + ": a delayed topic is $delayed/SECONDS/TOPIC");
+      return invalid(
+        in_quotes(topic)
+        + ": a delayed topic has to have the form $delayed/SECONDS/TOPIC");
     what.delay_seconds = delayed.value()->delay_seconds;
     what.topic = std::string{delayed.value()->topic};
   }
@@ -204,7 +205,7 @@ operation_result publish_message::run(const operation_context& context) const {
       "be, so publishing it again may duplicate it");
   if (done.reason == protocol::reason_code::packet_too_large)
     return invalid("the payload has " + std::to_string(what.payload.size())
-                   + " bytes, mqtt.max_packet_size is "
+                   + " bytes, but mqtt.max_packet_size is "
                    + std::to_string(done.payload_max));
   if (done.reason == protocol::reason_code::quota_exceeded)
     return base::error{base::error_kind::exhausted,

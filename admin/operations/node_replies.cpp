@@ -124,9 +124,9 @@ operation_result owner_reply(std::vector<node_reply>&& replies) {
   for (const auto& reply : replies)
     if (reply.is_inconclusive()) {
       error.kind = base::error_kind::unavailable;
-      error.message +=
-        "\nnode " + server::printable(reply.node)
-        + " may have it, and did not answer: " + reply.result.error().message;
+      error.message += "\nnode " + server::printable(reply.node)
+                       + " did not answer, so the result may be incomplete: "
+                       + reply.result.error().message;
     }
   return error;
 }

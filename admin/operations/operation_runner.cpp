@@ -132,7 +132,8 @@ operation_runner::send(const std::vector<std::string>& nodes,
       std::vector<server::membership::said> unsent;
       unsent.reserve(nodes.size());
       for (const auto& name : nodes)
-        unsent.push_back({name, false, "the asking node is stopping"});
+        unsent.push_back(
+          {name, false, "the node that sent the request is stopping"});
       receive(std::move(unsent));
     });
   return future;
@@ -180,8 +181,8 @@ operation_result operation_runner::run_on(const std::string& name,
                         + boost::algorithm::join(names, ", "));
   }
   if (what.info().takes_long)
-    return ops::invalid("this takes too long to be sent to another node; run "
-                        "it on node "
+    return ops::invalid("this command takes too long to be forwarded to "
+                        "another node; run it on node "
                         + name + " itself");
   auto replies = send({name}, what, caller, false).get();
   if (replies.empty())
@@ -189,7 +190,7 @@ operation_result operation_runner::run_on(const std::string& name,
   auto& reply = replies.front();
   if (reply.status != node_reply::state::answered)
     return ops::unavailable(
-      "node " + name + " gives no answer: " + reply.result.error().message);
+      "node " + name + " does not answer: " + reply.result.error().message);
   return with_node_name(std::move(reply.result), name);
 }
 

@@ -71,8 +71,8 @@ json::object person_object(const person& x) {
 
 std::string set_password(person& of, std::string_view password) {
   if (password.size() < person::password_min)
-    return "a password has at least " + std::to_string(person::password_min)
-           + " bytes";
+    return "a password has to have at least "
+           + std::to_string(person::password_min) + " bytes";
   auto made =
     auth::password_hash::make(auth::hash_algorithm::argon2id, {}, password);
   if (!made)

@@ -65,7 +65,7 @@ operation_result subscription_result(actors::subscribed what,
   case subscribed::refused:
     return invalid(
       in_quotes(filter)
-      + " is no topic filter, or the client may not subscribe to it");
+      + " is not a valid topic filter, or the client may not subscribe to it");
   case subscribed::busy:
     return unavailable(
       "another subscription of the client is in progress; try again");
@@ -85,11 +85,11 @@ json::array subscriptions_of(actors::node& node, const std::string& client_id) {
 operation_result
 list_subscriptions::run(const operation_context& context) const {
   if (!topic.empty() && !protocol::parse_subscription_filter(topic))
-    return invalid(in_quotes(topic) + " is no topic filter");
+    return invalid(in_quotes(topic) + " is not a valid topic filter");
   if (!match.empty() && !protocol::is_valid_topic_name(match))
     return invalid(
       in_quotes(match)
-      + " is no topic name: it may have no + and no #, and is not empty");
+      + " is not a valid topic name: it must not be empty or contain + or #");
   actors::operations ask(context.node);
   if (!client.empty() && !ask.client(client) && !ask.offline(client))
     return no_such_session(client);

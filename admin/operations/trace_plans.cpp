@@ -65,12 +65,12 @@ void start_due_traces(operation_runner& runner) {
     const auto started =
       plan.end_ms > base::wall_ms()
         ? start_on_nodes(runner, plan, "the trace scheduler")
-        : operation_result{ops::conflict("its time is over")};
+        : operation_result{ops::conflict("its end time has passed")};
     if (!started)
       runner.node().shared().log(
         {actors::log_level::warning, "api",
          "the trace " + plan.trace.name
-           + " has not begun: " + started.error().message});
+           + " could not be started: " + started.error().message});
   }
 }
 

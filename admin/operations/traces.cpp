@@ -89,7 +89,7 @@ std::string start_trace::log_text() const {
 operation_result stop_trace::run(const operation_context& context) const {
   if (!context.node.tracer().stop(name))
     return not_found("no trace " + in_quotes(name)
-                     + " runs: see troupe ctl trace list");
+                     + " is running: see troupe ctl trace list");
   return json::value{{"name", name}, {"stopped", true}};
 }
 

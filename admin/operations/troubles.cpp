@@ -52,10 +52,10 @@ void add_refusal(entry& to, const server::refused_logins::refusal& x,
   if (!x.user_name.empty())
     to.row["username"] = x.user_name;
   to.row["ip_address"] = x.peer.substr(0, x.peer.rfind(':'));
-  to.reasons.push_back(
-    {"login", x.times, x.why,
-     "Look at its user name, password and certificate, and at the bans",
-     static_cast<double>(x.times)});
+  to.reasons.push_back({"login", x.times, x.why,
+                        "Check the client's user name, password and "
+                        "certificate, and the list of bans",
+                        static_cast<double>(x.times)});
 }
 
 json::object finished(entry&& x) {
@@ -79,24 +79,25 @@ std::vector<trouble_reason> reasons_of(const actors::client_info& x,
   const auto queued = static_cast<double>(x.queued);
   if (queue_max != 0 && x.queued >= queue_max)
     all.push_back({"drops", x.queued,
-                   "its queue is full with " + std::to_string(x.queued)
-                     + " messages: further ones are dropped",
-                   "Let it read faster or subscribe to less, or share its "
-                   "filter among several clients ($share)",
+                   "the client's queue is full with " + std::to_string(x.queued)
+                     + " messages, so new messages are dropped",
+                   "Make the client read faster or subscribe to fewer topics, "
+                   "or use a shared subscription ($share)",
                    1e9 + queued});
   else if (x.queued >= queued_least)
-    all.push_back({"backlog", x.queued,
-                   std::to_string(x.queued) + " messages wait for it",
-                   "It acknowledges more slowly than messages come: look at "
-                   "what it does with them, and at max_inflight",
-                   queued});
+    all.push_back(
+      {"backlog", x.queued,
+       std::to_string(x.queued) + " messages are waiting for this client",
+       "The client acknowledges messages more slowly than they arrive. Check "
+       "its processing and max_inflight",
+       queued});
   if (x.blocked_for >= blocked_least) {
     const auto ms = static_cast<std::uint64_t>(x.blocked_for.count());
     all.push_back({"slow", ms,
-                   "its connection has taken nothing for "
+                   "the client has not read from its connection for "
                      + server::print_duration(ms / 1'000),
-                   "Look at its network; it is disconnected after "
-                   "send_timeout",
+                   "Check the client's network. The client is disconnected "
+                   "after send_timeout",
                    static_cast<double>(ms)});
   }
   return all;
@@ -147,14 +148,17 @@ json::array troubles::find(actors::node& of,
     if (x.refused)
       to.push_back(
         {"refused", x.what.messages,
-         count + " messages are kept for it, and no more are taken",
-         "Connect it, or end its session: DELETE /clients/{clientid}",
+         count
+           + " messages are stored for this client, and no more are accepted",
+         "Reconnect the client, or end its session with DELETE "
+         "/clients/{clientid}",
          1e9 + static_cast<double>(x.what.messages)});
     else
-      to.push_back({"backlog", x.what.messages,
-                    count + " stored messages wait for it",
-                    "Connect it, or end its session if it will not come back",
-                    static_cast<double>(x.what.messages)});
+      to.push_back(
+        {"backlog", x.what.messages,
+         count + " stored messages are waiting for this client",
+         "Reconnect the client, or end its session if it will not return",
+         static_cast<double>(x.what.messages)});
   }
   for (const auto& x : of.slow_subscribers()) {
     const auto ms = static_cast<std::uint64_t>(x.took.count());
@@ -164,16 +168,17 @@ json::array troubles::find(actors::node& of,
         describe(to.row, *live);
     to.reasons.push_back(
       {"slow", ms,
-       "it took " + std::to_string(ms) + " ms to acknowledge a message",
-       "Look at what it does before it acknowledges, and at "
-       "its network",
+       "the client took " + std::to_string(ms) + " ms to acknowledge a message",
+       "Check the client's network, and what it does before it acknowledges a "
+       "message",
        static_cast<double>(ms)});
   }
   of.admission().bans()->for_each([&](const auth::ban& x) {
     if (x.as == auth::ban_kind::clientid && x.by.starts_with("flapping"))
       known(x.who).reasons.push_back(
-        {"flapping", 1, "it was banned for coming and going",
-         "Two devices may have the same identifier, or its network is bad",
+        {"flapping", 1, "the client was banned for reconnecting too often",
+         "Two devices may use the same client ID, or the network may be "
+         "unstable",
          1e6});
   });
   for (const auto& x : refused.latest(now))

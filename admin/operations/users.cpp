@@ -20,7 +20,7 @@ std::string user_record(const std::string& name) {
 
 base::error no_such_user(const std::string& name) {
   return not_found("there is no user " + in_quotes(name)
-                   + " of the dashboard; troupe ctl user list shows all");
+                   + " of the dashboard; troupe ctl user list shows all users");
 }
 
 bool is_user_name(std::string_view x) {
@@ -35,7 +35,8 @@ bool is_user_name(std::string_view x) {
 operation_result create_user::run(const operation_context& context) const {
   using outcome = actors::record_board::outcome;
   if (!is_user_name(name))
-    return invalid("a name has 1 to 100 bytes, and no control characters");
+    return invalid(
+      "a user name has to have 1 to 100 bytes, without control characters");
   const auto known_role = role.empty() ? api_role::viewer : api_role_from(role);
   if (known_role != api_role::administrator && known_role != api_role::viewer)
     return invalid("the role has to be administrator or viewer, not "

@@ -55,7 +55,7 @@ class Publish(unittest.TestCase):
                              [x for _, x in client.take(3)])
         for bad, said in ((message("t", {"a": 1}), "payload has to be a text"),
                           (message("t", "%%", payload_encoding="base64"),
-                           "no base64"),
+                           "not valid Base64"),
                           ({"topic": "t"}, "payload is missing"),
                           (message("t", qos=3), "qos has to be"),
                           (message("t", Qos=1), "there is no field Qos")):

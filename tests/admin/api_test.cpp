@@ -122,7 +122,8 @@ BOOST_AUTO_TEST_CASE(wrong_escapes_are_refused) {
     BOOST_TEST(ask(std::string{"/things/"} + x).find("path's id")
                  != std::string::npos,
                x);
-    BOOST_TEST(ask(std::string{"/things/a?like="} + x).find("wrong escape in")
+    BOOST_TEST(ask(std::string{"/things/a?like="} + x)
+                   .find("not correctly percent-encoded in")
                  != std::string::npos,
                x);
   }
@@ -220,7 +221,7 @@ BOOST_AUTO_TEST_CASE(parameters_are_checked) {
              == "page has to be a whole number from 1 to 1000000000, not 1x");
   BOOST_TEST(ask("/things/a?all=yes")
              == "all has to be true or false, not yes");
-  BOOST_TEST(ask("/things/a?page=1&page=2") == "page may come once only");
+  BOOST_TEST(ask("/things/a?page=1&page=2") == "page may be given only once");
   BOOST_TEST(ask("/things/a?lik=x&page=&all=") == "");
   std::string repeated = "/things/a?";
   for (std::size_t i = 0; i < query_items_max; ++i)
@@ -233,11 +234,13 @@ BOOST_AUTO_TEST_CASE(a_body_is_checked_against_its_declaration) {
   BOOST_TEST(send(R"({"name":"x","kind":"b","on":true,"size":7,"note":null,)"
                   R"("more":{"level":3},"labels":{"a":"b"},"was":"y"})")
              == "");
-  BOOST_TEST(send("").starts_with("the body is no JSON: "));
-  BOOST_TEST(send("{\"name\":\"x\"} x").starts_with("the body is no JSON: "));
-  BOOST_TEST(send("{\"name\":\"\xFF\"}").starts_with("the body is no JSON: "));
+  BOOST_TEST(send("").starts_with("the body is not valid JSON: "));
+  BOOST_TEST(
+    send("{\"name\":\"x\"} x").starts_with("the body is not valid JSON: "));
+  BOOST_TEST(
+    send("{\"name\":\"\xFF\"}").starts_with("the body is not valid JSON: "));
   BOOST_TEST(send("[]") == "the body has to be an object, not an array");
-  BOOST_TEST(send("{}") == "name is missing: it is a text");
+  BOOST_TEST(send("{}") == "name is missing: it has to be a text");
   BOOST_TEST(send(R"({"name":[]})") == "name has to be a text, not an array");
   BOOST_TEST(send(R"({"name":{}})") == "name has to be a text, not an object");
   BOOST_TEST(send(R"({"name":""})")
@@ -271,7 +274,8 @@ BOOST_AUTO_TEST_CASE(neighbouring_types_are_converted_and_null_is_dropped) {
              == R"({"name":"21.5","on":false,"labels":{"a":"true"}})");
   BOOST_TEST(converted(R"({"kind":null,"name":"x","other":null,"note":null})")
              == R"({"name":"x","note":null})");
-  BOOST_TEST(converted(R"({"name":null})") == "name is missing: it is a text");
+  BOOST_TEST(converted(R"({"name":null})")
+             == "name is missing: it has to be a text");
   // A conversion never changes a value.
   for (const auto* field :
        {R"("size":1.5)", R"("size":"1.5")", R"("size":"")", R"("size":1e30)",
@@ -290,9 +294,10 @@ BOOST_AUTO_TEST_CASE(a_list_names_the_place_of_a_mistake) {
   BOOST_TEST(send(R"([{"name":"x"},{"name":"y"}])", many) == "");
   BOOST_TEST(send(R"([{"name":"x"},{"name":[]}])", many)
              == "[1].name has to be a text, not an array");
-  BOOST_TEST(send("{}", many)
-             == "the body has to be an array, each of its values an object; it "
-                "is an object");
+  BOOST_TEST(
+    send("{}", many)
+    == "the body has to be an array in which each value is an object; it "
+       "is an object");
 }
 
 BOOST_AUTO_TEST_CASE(the_document_has_every_call) {
@@ -344,7 +349,7 @@ BOOST_AUTO_TEST_CASE(a_key_file_is_read_as_people_save_it) {
   BOOST_TEST_REQUIRE(problems.size() == 6U);
   BOOST_TEST(problems[0] == "keys:1: expected key:secret or key:secret:role");
   BOOST_TEST(problems[2].starts_with("keys:3: the role has to be "));
-  BOOST_TEST(problems[4] == "keys:6: the key a stands there twice");
+  BOOST_TEST(problems[4] == "keys:6: the key a is defined twice");
   BOOST_TEST(problems[5].starts_with("keys:7: has to be UTF-8"));
 }
 

@@ -185,12 +185,12 @@ class Requests(unittest.TestCase):
                     ({"name": "x", "role": "<b>"},
                      "role has to be one of administrator, viewer, publisher"),
                     ([], "the body has to be an object, not an array"),
-                    (b"{", "the body is no JSON")):
+                    (b"{", "the body is not valid JSON")):
                 answer = api.post("/api_key", body, 400)
                 self.assertEqual("BAD_REQUEST", answer["code"])
                 self.assertIn(said, answer["message"])
             for path in ("/api_key/%00", "/api_key/%FF", "/api_key/%2"):
-                self.assertIn("wrong escape", api.get(path, 400)["message"])
+                self.assertIn("percent-encoded", api.get(path, 400)["message"])
             self.assertEqual("API_NOT_EXIST",
                              api.get("/../api_key", 404)["code"])
             api.get("/api_key/..%2F..%2Fetc", 404)

@@ -125,9 +125,9 @@ class ClientsTest(Commands):
         self.assertEqual([], self.broker.ask("subscriptions", "--match", "a"))
         self.assertEqual(2, len(self.broker.ask("subscriptions", "--topic",
                                                 "a/+")))
-        self.assertIn("no topic filter",
+        self.assertIn("not a valid topic filter",
                       self.refused(2, "subscriptions", "--topic", "a/#/b"))
-        self.assertIn("no topic",
+        self.assertIn("not a valid topic",
                       self.refused(2, "subscriptions", "--match", "a/#"))
         topic, = self.broker.ask("topics", "--like", "a/")
         self.assertEqual(("a/+", 1, 1), (topic["topic"], topic["subscribers"],
@@ -150,12 +150,12 @@ class ClientsTest(Commands):
                 self.assertFalse(
                     self.broker.ask("clients", "show", "c")["connected"])
             else:
-                self.assertIn("no session of it is kept",
+                self.assertIn("or has a stored session",
                               self.refused(1, "clients", "show", "c"))
 
     def test_a_session_that_is_away_can_be_ended(self):
         self.leave_offline("away", "t")
-        self.assertIn("is away, its session is kept: --discard ends it",
+        self.assertIn("is offline and has a stored session: use --discard",
                       self.refused(1, "clients", "disconnect", "away"))
         self.assertIn("the session of client \"away\" was ended",
                       self.text("clients", "disconnect", "away", "--discard"))
@@ -177,7 +177,7 @@ class MessagesTest(Commands):
             self.assertEqual((PUBLISH, int(qos)), (kind, first >> 1 & 3))
             self.assertTrue(body.endswith(b"hi"))
         self.assertFalse(self.broker.ask("publish", "nobody")["matched"])
-        self.assertIn("nobody has subscribed", self.text("publish", "nobody"))
+        self.assertIn("no subscription matches", self.text("publish", "nobody"))
 
     def test_a_payload_may_be_any_bytes_of_a_file_or_of_standard_input(self):
         payload = bytes(range(256)) * 2_000
@@ -200,7 +200,7 @@ class MessagesTest(Commands):
         large = self.broker.directory / "large"
         large.write_bytes(b"x" * (2 << 20))
         for code, part, words in (
-                (2, "is no topic", ("a/+",)), (2, "--qos 3", ("a", "--qos=3")),
+                (2, "is not a valid topic", ("a/+",)), (2, "--qos 3", ("a", "--qos=3")),
                 (2, "$SYS/", ("$SYS/a",)), (2, "TOPIC is missing", ("",)),
                 (2, "$delayed", ("$delayed/x/a",)),
                 (4, "cannot be opened", ("a", "--payload-file", "/no/such")),
@@ -229,9 +229,9 @@ class MessagesTest(Commands):
         self.assertEqual(1, len(topics("r/+", "--limit", "1")))
         self.assertIn("and more", self.text("retained", "list", "--limit", "1"))
         self.assertIn("of r/1", self.text("retained", "show", "r/1"))
-        self.assertIn("is no topic filter",
+        self.assertIn("is not a valid topic filter",
                       self.refused(2, "retained", "list", "r/#/x"))
-        self.assertIn("is no topic", self.refused(2, "retained", "show", "#"))
+        self.assertIn("is not a valid topic", self.refused(2, "retained", "show", "#"))
         self.text("retained", "delete", "r/1")
         self.assertEqual(["r/2"], topics("r/#"))
         for word in ("show", "delete"):
@@ -340,8 +340,8 @@ class BansTest(Commands):
                 ("--until tomorrow", ("clientid", "x", "--until", "tomorrow")),
                 ("2026-02-30", ("clientid", "x", "--until",
                                 "2026-02-30T00:00:00Z")),
-                ("over already", ("clientid", "x", "--until",
-                                  "2001-01-01T00:00:00Z")),
+                ("in the past", ("clientid", "x", "--until",
+                                 "2001-01-01T00:00:00Z")),
                 ("exclude", ("clientid", "x", "--for", "1h", "--until",
                              "2099-01-01T00:00:00Z")),
                 ("x/y", ("peerhost", "x/y")),

@@ -60,7 +60,7 @@ class CtlTest(unittest.TestCase):
 
     def test_a_declared_group_collects_before_its_first_member_comes(self):
         self.assertEqual([], self.broker.ask("groups", "list"))
-        self.assertIn("keeps its messages",
+        self.assertIn("stores its messages",
                       self.text("groups", "create", "billing", "cash/+/paid"))
         self.assertEqual([{"group": "$share/billing/cash/+/paid", "members": 0,
                            "declared": True, "leased": 0, "backlog": 0}],
@@ -73,9 +73,9 @@ class CtlTest(unittest.TestCase):
         self.assertIn("ends with its last member",
                       self.text("groups", "delete", "billing", "cash/+/paid"))
         self.assertEqual([], self.broker.ask("groups", "list"))
-        self.assertIn("is no shared subscription",
+        self.assertIn("is not a valid shared subscription",
                       self.refused(2, "groups", "create", "a/b", "t"))
-        self.assertIn("is no shared subscription",
+        self.assertIn("is not a valid shared subscription",
                       self.refused(2, "groups", "create", "a", "t/#/x"))
 
     def test_backlog_names_who_keeps_what(self):
@@ -242,7 +242,7 @@ class CtlSocketTest(unittest.TestCase):
         self.addCleanup(broker.close)
         self.assertEqual(4, broker.process.wait(10))
         self.assertIn("there is no directory /nowhere/at", broker.log())
-        self.assertIn("make it, owned by the user that runs the broker",
+        self.assertIn("create the directory for the user that runs the broker",
                       broker.log())
 
     def test_the_socket_of_a_dead_broker_is_replaced(self):

@@ -56,8 +56,9 @@ BOOST_AUTO_TEST_CASE(a_node_that_did_not_answer_is_named) {
                                   {{"a", json::value{{"node", "a"}, {"x", 1}}},
                                    silent("b", "it has not answered in time")});
   BOOST_TEST(has_nodes(*both));
-  BOOST_TEST(missing_in(*both)
-             == "node b is not in this answer: it has not answered in time");
+  BOOST_TEST(
+    missing_in(*both)
+    == "node b is missing from this result: it has not answered in time");
   BOOST_TEST(both->at("data").as_array().size() == 1U);
 }
 
@@ -89,7 +90,8 @@ BOOST_AUTO_TEST_CASE(a_silent_node_may_have_the_client_until_it_is_dead) {
   const auto unsure = owner_reply({node, without_client("a")});
   BOOST_TEST((unsure.error().kind == error_kind::unavailable));
   BOOST_TEST(unsure.error().message
-             == "no client\nnode b may have it, and did not answer: it is not "
+             == "no client\nnode b did not answer, so the result may be "
+                "incomplete: it is not "
                 "connected");
   node.status = node_reply::state::dead;
   const auto absent = owner_reply({node, without_client("a")});

@@ -80,7 +80,7 @@ class Passwd(InFolder):
                           "scram": True}, listed["alice"])
         self.assertTrue(listed["root"]["superuser"])
         self.assertFalse(listed["root"]["scram"])
-        self.run_passwd("check", self.users, says=["2 users", "sound"])
+        self.run_passwd("check", self.users, says=["2 users", "valid"])
 
     def test_owasps_parameters_are_the_default(self):
         self.run_passwd("add", self.users, "alice", "--password-file=-",
@@ -184,7 +184,7 @@ class Passwd(InFolder):
     def test_a_file_that_everybody_may_read_is_remarked(self):
         self.users.write_text("alice:*\n")
         self.users.chmod(0o644)
-        self.run_passwd("check", self.users, says=["everybody may read it"])
+        self.run_passwd("check", self.users, says=["can read the file"])
         self.users.chmod(0o640)
         self.assertNotIn("everybody", self.run_passwd("check", self.users))
 

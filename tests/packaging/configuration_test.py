@@ -27,7 +27,7 @@ class ConfigurationTest(unittest.TestCase):
 
     def test_it_is_sound_without_a_warning(self):
         answer = troupe("config", "check", "--config", FILE)
-        self.assertEqual("the configuration is sound\n", answer.stdout)
+        self.assertEqual("the configuration is valid\n", answer.stdout)
 
     def test_only_this_machine_can_connect(self):
         shown = tomllib.loads(self.shown(FILE))

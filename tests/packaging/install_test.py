@@ -240,7 +240,7 @@ class InstallTest(unittest.TestCase):
                 self.assertIn("is running", answer.stdout)
             answer = self.as_user("t-stranger", "troupe", "ctl", "status")
             self.assertEqual(4, answer.returncode)
-            self.assertIn("/run/troupe/troupe.sock is not for you",
+            self.assertIn("/run/troupe/troupe.sock denies you access",
                           answer.stderr)
 
     def test_a_reload_that_fails_says_so(self):

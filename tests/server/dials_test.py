@@ -120,7 +120,7 @@ class DialsTest(unittest.TestCase):
             self.assertIn(part, text)
         self.write("[mqtt]\nmax_inflight = 7\n")
         text = troupe("config", "check", "-c", self.file).stdout
-        self.assertIn("is sound", text)
+        self.assertIn("is valid", text)
         self.assertNotIn("no file", text)
         self.assertIn("no file was named", troupe("config", "check").stdout)
 
@@ -298,13 +298,13 @@ class DialsTest(unittest.TestCase):
                                       capture_output=True, text=True,
                                       timeout=30, preexec_fn=drop, cwd="/")
             text = self.refused(ask("--socket", str(path), "status"), 4)
-            self.assertIn("is not for you", text)
+            self.assertIn("denies you access", text)
             self.assertIn("ctl.group_access", text)
             self.assertEqual(other.pid, other_pid(path))
             # Nor may it look into the data directory.
             text = self.refused(ask("--data-dir", str(broker.data_dir),
                                     "status"), 4)
-            self.assertIn("is not for you", text)
+            self.assertIn("denies you access", text)
 
 
 def other_pid(path):

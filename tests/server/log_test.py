@@ -199,7 +199,7 @@ class LogTest(unittest.TestCase):
                 old = file.rename(file.with_name(way))
                 if way == "ctl":
                     answer = broker.ctl("log", "reopen")
-                    self.assertEqual(f"the log goes on in {file}\n",
+                    self.assertEqual(f"the log continues in {file}\n",
                                      answer.stdout)
                 else:
                     broker.process.send_signal(signal.SIGHUP)

@@ -55,7 +55,7 @@ class CommandLineTest(unittest.TestCase):
         for words in (("frob",), ("ctl", "frob"), ("config", "frob", "-v")):
             answer = troupe(*words)
             self.assertEqual(2, answer.returncode)
-            self.assertIn('"frob" is no command here', answer.stderr)
+            self.assertIn('"frob" is not a command', answer.stderr)
 
     def test_what_is_shown_can_be_read_again(self):
         shown = troupe("config", "show", "--set", "mqtt.max_inflight=9")

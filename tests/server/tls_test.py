@@ -571,13 +571,13 @@ class CommandTest(unittest.TestCase):
         self.assertEqual(1, text.count("Serial Number"))
 
     def test_mistakes_are_named_and_nothing_is_made(self):
-        self.refused("neither a name of a host", "--name", "a b")
-        self.refused("no name for a certificate here", "--client", "../x")
-        self.refused("the name of other files", "--client", "ca")
-        self.refused("nobody.pem is not there", "--revoke", "nobody")
+        self.refused("neither a host name", "--name", "a b")
+        self.refused("not a valid certificate name", "--client", "../x")
+        self.refused("is reserved", "--client", "ca")
+        self.refused("nobody.pem does not exist", "--revoke", "nobody")
         self.refused("twice", "--client", "a", "--client", "a")
         authority.make(self.at, "--client", "alice")
-        self.refused("alice.pem is there already", "--client", "alice")
+        self.refused("alice.pem exists already", "--client", "alice")
         (self.at / "ca.key").write_text("nothing")
         self.refused("its key is no PEM", "--client", "bob")
         (self.at / "ca.key").unlink()

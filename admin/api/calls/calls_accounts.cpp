@@ -26,25 +26,27 @@ constexpr int nice = 5; ///< of threads that compute hashes
 
 constexpr std::string_view database = "password_based:built_in_database";
 
-constexpr api_field authenticator =
-  text("id", "password_based:built_in_database, its colon as it is or as %3A");
+constexpr api_field authenticator = text(
+  "id", "password_based:built_in_database; the colon may be written as %3A");
 constexpr api_field superuser =
-  boolean("is_superuser", "Whether it may do whatever rules forbid");
+  boolean("is_superuser", "Whether the user bypasses the ACL");
 
 constexpr api_field user_fields[] = {
   text("user_id", "The user name").must(),
   superuser,
-  text("file", "The file that it stands in, if it does"),
+  text("file", "The password file that defines the user, if any"),
 };
 constexpr api_field new_user_fields[] = {
   text("user_id", "The user name")
     .must()
     .in(1, static_cast<std::int64_t>(server::shared_access::name_max)),
-  text("password", "What it logs in with").must().in(1, 65'535),
+  text("password", "The password").must().in(1, 65'535),
   superuser,
 };
 constexpr api_field changed_user_fields[] = {
-  text("password", "Left out: it stays").in(1, 65'535),
+  text("password",
+       "The new password; if it is omitted, the password is not changed")
+    .in(1, 65'535),
   superuser,
 };
 constexpr api_field new_user = object(new_user_fields);
@@ -60,7 +62,7 @@ std::optional<api_result> wrong_place(const api_request& request) {
   return api_result::failure(
     404, "NOT_FOUND",
     "there is no authenticator " + server::printable(request.parameter("id"))
-      + " with users: there is " + std::string{database});
+      + " that has users; use " + std::string{database});
 }
 
 api_result no_such_user(const std::string& name) {
@@ -88,7 +90,8 @@ std::optional<api_result> stands_in_file(api_server& api,
     return std::nullopt;
   return api_result::failure(409, "ALREADY_EXISTS",
                              "the user " + server::printable(name)
-                               + " stands in " + server::printable(file.name)
+                               + " is defined in the file "
+                               + server::printable(file.name)
                                + ": change it there (troupe passwd), and "
                                  "reload");
 }
@@ -97,9 +100,10 @@ std::optional<api_result> stands_in_file(api_server& api,
 std::optional<api_result> not_kept(api_server& api,
                                    const server::shared_access::answer& said) {
   if (said.what == outcome::no_majority)
-    return api_result::failure(503, "SERVICE_UNAVAILABLE",
-                               "no majority of the cluster's nodes answers; "
-                               "it takes effect when there is one");
+    return api_result::failure(
+      503, "SERVICE_UNAVAILABLE",
+      "the cluster has no quorum; the change takes effect when a majority of "
+      "the nodes is available again");
   api.on_control([](server::broker& of) { of.shared_accounts().apply(); });
   return std::nullopt;
 }
@@ -177,7 +181,7 @@ api_result create_user(api_server& api, const api_request& request) {
   if (said.what == outcome::other_revision)
     return api_result::failure(409, "ALREADY_EXISTS",
                                "there is a user " + server::printable(made.name)
-                                 + " already: PUT changes it");
+                                 + " already: change the user with PUT");
   if (auto no = not_kept(api, said))
     return std::move(*no);
   return {201, row_of(made.name, made.superuser)};
@@ -277,7 +281,7 @@ api_result import_users(api_server& api, const api_request& request) {
     if (auto no = stands_in_file(api, x.who.name))
       return std::move(*no);
     if (x.who.name.size() > server::shared_access::name_max)
-      read.problems.add(x.line, "the name is too long");
+      read.problems.add(x.line, "the user name is too long");
     all.push_back(std::move(x.who));
   }
   if (read.problems.count != 0)
@@ -288,7 +292,8 @@ api_result import_users(api_server& api, const api_request& request) {
              ? ""
              : "; and " + std::to_string(read.problems.count - 1) + " more"));
   if (all.empty())
-    return api_result::failure(400, "BAD_REQUEST", "the file has no user");
+    return api_result::failure(400, "BAD_REQUEST",
+                               "the file contains no users");
   auto& shared =
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
   if (auto no = not_kept(api, shared.put(all)))
@@ -298,40 +303,46 @@ api_result import_users(api_server& api, const api_request& request) {
 
 constexpr api_field import_parameters[] = {
   authenticator,
-  text("type", "plain or hash: passed over, the file says it itself"),
-  text("hashed_with", "How hashes were made: sha256-suffix unless said "
-                      "otherwise, as troupe passwd import has it"),
+  text("type",
+       "plain or hash; ignored, because the file's columns say which it is"),
+  text("hashed_with", "The algorithm of the hashes, as for troupe passwd "
+                      "import; sha256-suffix by default"),
 };
 constexpr api_field list_parameters[] = {
   authenticator,
-  text("like_user_id", "Names that have this text in them"),
-  boolean("is_superuser", "Only those that are, or are not"),
+  text("like_user_id", "Only users whose name contains this text"),
+  boolean("is_superuser", "Only superusers, or only other users"),
   page_parameter,
   limit_parameter,
 };
 constexpr api_field one_parameters[] = {authenticator,
                                         text("user_id", "The user name")};
 constexpr api_outcome listed[] = {
-  {200, "Users of the file first, then those that all nodes share",
+  {200,
+   "The users of the password file, followed by those of the built-in database",
    page_of(user_fields)},
   {404, "There is no such authenticator"}};
 constexpr api_outcome made[] = {
-  {201, "It can log in at all nodes", object(user_fields)},
-  {400, "The name or the password cannot be taken"},
-  {409, "There is one already, here or in the file"}};
+  {201, "The user can log in on all nodes", object(user_fields)},
+  {400, "The name or the password is invalid"},
+  {409, "The user exists already, in the built-in database or in the password "
+        "file"}};
 constexpr api_outcome imported[] = {
-  {204, "All of them can log in at all nodes"},
-  {400, "A user is wrong, and none was taken"},
-  {409, "One stands in the file of users, and none was taken"}};
+  {204, "All imported users can log in on all nodes"},
+  {400, "A user is invalid, so none was imported"},
+  {409,
+   "A user is already defined in the password file, so none was imported"}};
 constexpr api_outcome shown[] = {{200, "The user", object(user_fields)},
-                                 {404, "There is none"}};
+                                 {404, "The user does not exist"}};
 constexpr api_outcome changed[] = {
-  {200, "Its clients have to log in again", object(user_fields)},
-  {404, "There is none"},
-  {409, "It stands in the file"}};
-constexpr api_outcome deleted[] = {{204, "Its clients are disconnected"},
-                                   {404, "There is none"},
-                                   {409, "It stands in the file"}};
+  {200, "The user was changed, and the user's clients have to log in again",
+   object(user_fields)},
+  {404, "The user does not exist"},
+  {409, "The user is defined in the password file, and must be changed there"}};
+constexpr api_outcome deleted[] = {
+  {204, "The user was deleted, and the user's clients are disconnected"},
+  {404, "The user does not exist"},
+  {409, "The user is defined in the password file, and must be changed there"}};
 constexpr api_outcome authenticator_deleted[] = {
   {204, "Clients have to log in only if the configuration file demands it"},
   {404, "There is no such authenticator"},
@@ -354,7 +365,7 @@ constexpr api_call calls[] = {
    .outcomes = listed},
   {.method = api_method::post,
    .path = "/authentication/{id}/users",
-   .summary = "Make a user",
+   .summary = "Create a user",
    .access = api_access::change,
    .answer = &create_user,
    .parameters = {&authenticator, 1},
@@ -362,7 +373,7 @@ constexpr api_call calls[] = {
    .body = &new_user},
   {.method = api_method::post,
    .path = "/authentication/{id}/import_users",
-   .summary = "Take the users of a CSV or JSON file",
+   .summary = "Import users from a CSV or JSON file",
    .access = api_access::change,
    .answer = &import_users,
    .parameters = import_parameters,
@@ -377,7 +388,7 @@ constexpr api_call calls[] = {
    .outcomes = shown},
   {.method = api_method::put,
    .path = "/authentication/{id}/users/{user_id}",
-   .summary = "Change a user; what is left out stays",
+   .summary = "Change the given fields of a user",
    .access = api_access::change,
    .answer = &change_user,
    .parameters = one_parameters,

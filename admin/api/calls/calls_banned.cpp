@@ -37,7 +37,7 @@ constexpr api_field new_fields[] = {
   text("as", "The kind of ban").one_of(kinds).must(),
   text("who", "Name, address, network or regular expression").must(),
   text("reason", "The reason for the ban"),
-  any("until", "When it ends: RFC 3339, seconds since 1970 or infinity"),
+  any("until", "When the ban ends: RFC 3339, seconds since 1970 or infinity"),
   text("by", "Ignored; the caller is recorded instead").outdated(),
   any("at", "Ignored; the ban begins at once").outdated(),
 };
@@ -45,12 +45,12 @@ constexpr api_field new_ban = object(new_fields);
 constexpr api_field parameters[] = {
   page_parameter,
   limit_parameter,
-  text("clientid", "Only of this client identifier"),
-  text("username", "Only of this user name"),
-  text("peerhost", "Only of this address"),
-  text("like_clientid", "Only of identifiers with this text"),
-  text("like_username", "Only of user names with this text"),
-  text("like_peerhost", "Only of addresses with this text"),
+  text("clientid", "Only bans of this client ID"),
+  text("username", "Only bans of this user name"),
+  text("peerhost", "Only bans of this address"),
+  text("like_clientid", "Only bans of client IDs that contain this text"),
+  text("like_username", "Only bans of user names that contain this text"),
+  text("like_peerhost", "Only bans of addresses that contain this text"),
 };
 
 bool passes(const json::object& x, const api_request& request) {
@@ -152,7 +152,7 @@ constexpr api_outcome added[] = {{200, "The ban", object(ban_fields)},
                                  {400, "ALREADY_EXISTS: this ban exists"}};
 constexpr api_outcome deleted[] = {{204, "The ban was lifted"},
                                    {404, "There is no such ban"}};
-constexpr api_outcome deleted_all[] = {{204, "Nobody is banned any more"}};
+constexpr api_outcome deleted_all[] = {{204, "All bans were lifted"}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,

@@ -33,19 +33,20 @@ constexpr api_field client_parameters[] = {
   text("username", "Only clients with one of these user names").many(),
   text("like_clientid", "Only clients with this text in their identifier"),
   text("like_username", "Only clients with this text in their user name"),
-  text("ip_address", "Only clients from there"),
+  text("ip_address", "Only clients with this IP address"),
   text("listener", "Only clients of this listener, e.g. tcp:default"),
-  text("conn_state", "disconnected: sessions whose client is away")
+  text("conn_state", "connected lists connected clients, and disconnected "
+                     "lists offline sessions")
     .one_of("connected|disconnected|idle"),
-  boolean("clean_start", "As CONNECT had it"),
+  boolean("clean_start", "The Clean Start flag of the client's CONNECT packet"),
   integer("proto_ver", "3: MQTT 3.1, 4: 3.1.1, 5: 5.0").in(3, 5),
   text("node", "Only clients of this node"),
-  text("gte_connected_at", "Only clients that came at this time or later"),
-  text("lte_connected_at", "Only clients that came at this time or earlier"),
+  text("gte_connected_at", "Only clients that connected at this time or later"),
+  text("lte_connected_at",
+       "Only clients that connected at this time or earlier"),
   text("gte_created_at", "gte_connected_at").outdated(),
   text("lte_created_at", "lte_connected_at").outdated(),
-  text("fields",
-       "all, or the names of the fields that are wanted, with commas"),
+  text("fields", "all, or a comma-separated list of the fields to return"),
   text("cursor", "meta.cursor of the previous page"), // only of /clients_v2
 };
 constexpr auto page_parameters =
@@ -58,10 +59,11 @@ constexpr api_field client_fields[] = {
           "Whether the client is connected; if not, only its session exists")
     .must(),
   text("username", "User name").or_null(),
-  text("node", "Where it is connected"),
+  text("node", "The node that the client is connected to"),
   text("connected_at", "When the client connected"),
   text("created_at", "The same as connected_at"),
-  text("disconnected_at", "When it left; null if its session never expires")
+  text("disconnected_at",
+       "When the client disconnected; null if its session never expires")
     .or_null(),
   text("listener", "The listener that accepted the client"),
   text("ip_address", "The client's address"),
@@ -71,12 +73,11 @@ constexpr api_field client_fields[] = {
   integer("proto_ver", "3: MQTT 3.1, 4: 3.1.1, 5: 5.0"),
   text("protocol", "Version of MQTT"),
   integer("keepalive", "Seconds"),
-  boolean("clean_start", "As CONNECT had it"),
-  integer("expiry_interval", "Of the session, in seconds"),
+  boolean("clean_start", "The Clean Start flag of the client's CONNECT packet"),
+  integer("expiry_interval", "The Session Expiry Interval in seconds"),
   boolean("is_persistent", "Whether the session outlasts its connection"),
   boolean("durable", "The same as is_persistent"),
-  integer("expires_in", "Seconds until a session without client ends")
-    .or_null(),
+  integer("expires_in", "Seconds until the offline session expires").or_null(),
   boolean("has_will", "Whether an offline session has a Will"),
   integer("connected_for", "Seconds"),
   text("mountpoint", "The prefix of the client's topics").or_null(),
@@ -88,15 +89,17 @@ constexpr api_field client_fields[] = {
   text("tls_version", "The TLS version of the connection").or_null(),
   text("tls_cipher", "The TLS cipher of the connection").or_null(),
   integer("subscriptions_cnt", "Subscriptions"),
-  integer("inflight_cnt", "Messages sent to it and not acknowledged"),
-  integer("mqueue_len", "Messages that wait for it"),
+  integer("inflight_cnt",
+          "Messages that were sent to the client and are not yet acknowledged"),
+  integer("mqueue_len", "Messages that are queued for the client"),
   boolean("mqueue_len_is_least",
           "Whether more messages wait than mqueue_len has counted"),
-  integer("awaiting_rel_cnt", "Messages of it at QoS 2 that wait for PUBREL"),
-  integer("recv_msg", "Messages from it"),
-  integer("send_msg", "Messages to it"),
-  integer("recv_oct", "Bytes from it"),
-  integer("send_oct", "Bytes to it"),
+  integer("awaiting_rel_cnt",
+          "QoS 2 messages from the client that wait for PUBREL"),
+  integer("recv_msg", "Messages received from the client"),
+  integer("send_msg", "Messages sent to the client"),
+  integer("recv_oct", "Bytes received from the client"),
+  integer("send_oct", "Bytes sent to the client"),
   integer("blocked_ms", "For how long the client has not read from its socket"),
   any("subscriptions", "The subscriptions; only when a single client is shown"),
 };
@@ -368,36 +371,38 @@ constexpr api_field client_ids =
 
 constexpr api_field message_parameters[] = {
   limit_parameter,
-  integer("position", "Where to go on: meta.position of the page before")
+  integer("position", "meta.position of the previous page")
     .in(0, 1'000'000'000),
   text("payload", "How payloads are shown; base64 by default")
     .one_of("none|base64|plain"),
-  integer("max_payload_bytes", "Of each payload").in(0, 1'048'576),
+  integer("max_payload_bytes",
+          "The maximum number of bytes to return of each payload")
+    .in(0, 1'048'576),
 };
 constexpr api_field message_fields[] = {
   text("msgid", "The position of the message in the list").must(),
   text("topic", "Topic name").must(),
-  integer("qos", "As it goes to the client").must(),
+  integer("qos", "The QoS of the delivery to the client").must(),
   integer("publish_at", "Milliseconds since 1970").must(),
   text("from_clientid", "Always empty, because it is not stored"),
   text("from_username", "Always empty, because it is not stored"),
-  text("payload", "In base64 where it is no text"),
+  text("payload", "The payload, in Base64 if it is not text"),
 };
 constexpr api_field message_meta[] = {
-  integer("start", "The place of the first").must(),
-  integer("position", "Where to go on").must()};
+  integer("start", "The position of the first message").must(),
+  integer("position", "The position of the next page").must()};
 constexpr api_field message_page[] = {
-  object("data", "The oldest first", message_fields).many().must(),
-  object("meta", "Where this is", message_meta).must(),
-  text("node", "Where the client is"),
+  object("data", "The messages, oldest first", message_fields).many().must(),
+  object("meta", "The position in the list", message_meta).must(),
+  text("node", "The node that the client is connected to"),
 };
 constexpr api_outcome open_of_client[] = {
-  {200, "Messages; of a client that is away the oldest 1000",
+  {200, "The messages; for an offline client, only the oldest 1000",
    object(message_page)},
   {404, "The client is not connected and has no session"}};
 
 constexpr api_outcome page[] = {
-  {200, "Connected clients, then sessions whose client is away",
+  {200, "The connected clients, followed by the offline sessions",
    page_of(client_fields)},
   {429, "The caller has exceeded http.client_list_rate_limit. The header "
         "Retry-After has the seconds to wait"}};
@@ -415,7 +420,8 @@ constexpr api_field cursor_page_fields[] = {
   object("meta", "The position in the list", cursor_meta).must()};
 constexpr api_outcome by_cursor[] = {
   {200,
-   "A client whose state does not change during a walk appears exactly once.",
+   "A client appears exactly once if its state does not change while the pages "
+   "are read.",
    object(cursor_page_fields)},
   page[1]};
 constexpr api_outcome one[] = {
@@ -424,10 +430,10 @@ constexpr api_outcome one[] = {
   {503, "This node has no quorum, or a node that may have the client is "
         "silent and not yet declared dead"}};
 constexpr api_outcome kicked[] = {
-  {204, "It is not connected any more, and its session has ended"},
+  {204, "The client was disconnected, and its session has ended"},
   {404, "The client is not connected and has no session"}};
 constexpr api_outcome kicked_all[] = {
-  {204, "None of them is connected or has a session any more"}};
+  {204, "The clients were disconnected, and their sessions have ended"}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,

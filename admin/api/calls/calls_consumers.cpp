@@ -23,10 +23,12 @@ namespace consumers_routes {
 
 constexpr api_field fetch_fields[] = {
   text("topic", "The group's topic filter").must(),
-  integer("limit", "Most messages; 100 unless said otherwise").in(1, 1'000),
-  integer("wait", "Seconds to wait for the first one; 0 unless said otherwise")
+  integer("limit", "The maximum number of messages; 100 by default")
+    .in(1, 1'000),
+  integer("wait", "Seconds to wait for the first message; 0 by default")
     .in(0, 60),
-  integer("lease", "Seconds until others get them; 30 unless said otherwise")
+  integer("lease", "Seconds until unacknowledged messages are delivered to "
+                   "other consumers; 30 by default")
     .in(1, 3'600),
   integer(
     "max_deliveries",
@@ -36,27 +38,32 @@ constexpr api_field fetch_fields[] = {
 };
 constexpr api_field fetch = object(fetch_fields);
 constexpr api_field id_list_fields[] = {
-  text("ids", "Of messages that were fetched").must().many(),
+  text("ids", "The ids of fetched messages").must().many(),
 };
 constexpr api_field id_list = object(id_list_fields);
 constexpr api_field extend_fields[] = {
-  text("ids", "Of messages that were fetched").must().many(),
-  integer("lease", "Seconds from now").must().in(1, 3'600),
+  text("ids", "The ids of fetched messages").must().many(),
+  integer("lease", "The new duration of the lease, in seconds from now")
+    .must()
+    .in(1, 3'600),
 };
 constexpr api_field extension = object(extend_fields);
 
 constexpr api_field message_fields[] = {
-  text("id", "To acknowledge it, to give it back, to keep it longer").must(),
-  text("topic", "That it was published to").must(),
-  text("payload", "A text, or base64 if payload_encoding says so").must(),
+  text(
+    "id",
+    "The id for acknowledging or returning the message, or extending its lease")
+    .must(),
+  text("topic", "The topic that the message was published to").must(),
+  text("payload", "The payload, encoded as payload_encoding says").must(),
   text("payload_encoding", "plain or base64").must(),
-  integer("qos", "It was received with").must(),
-  boolean("retain", "Whether it is retained").must(),
+  integer("qos", "The QoS that the message was received with").must(),
+  boolean("retain", "The RETAIN flag of the message").must(),
   integer(
     "delivery_count",
     "1 at the first delivery, and one more after each return or expired lease")
     .must(),
-  any("properties", "Of MQTT 5, if it has any"),
+  any("properties", "The MQTT 5 properties of the message, if it has any"),
 };
 constexpr api_field messages_fields[] = {
   object("data", "Messages, the oldest first", message_fields).must().many(),
@@ -110,10 +117,10 @@ void fetch_messages(api_server& api, api_request&& request,
   const auto parsed = protocol::parse_subscription_filter(text);
   if (!parsed || parsed.value().what != subscription_filter::kind::shared
       || parsed.value().share_name != group.name) {
-    to(to_http(api_result::failure(
-      400, "BAD_REQUEST",
-      "a group has a name without /, + and #, and a topic filter such as "
-      "orders/#")));
+    to(to_http(
+      api_result::failure(400, "BAD_REQUEST",
+                          "the group name must not contain /, + or #, and "
+                          "topic has to be a topic filter such as orders/#")));
     return;
   }
   const auto& body = request.body.as_object();
@@ -192,37 +199,43 @@ void keep_longer(api_server& api, api_request&& request, const http_reply& to) {
 }
 
 constexpr api_outcome fetched[] = {
-  {200, "Leased until they are acknowledged, given back, or time is over",
+  {200,
+   "The messages are leased until they are acknowledged or returned, or until "
+   "the lease expires",
    object(messages_fields)},
-  {400, "The group is wrong"}};
+  {400, "The group name or the topic filter is invalid"}};
 constexpr api_outcome settled[] = {
-  {200, "All but these", object(unknown_fields)}};
+  {200,
+   "The request was applied to all messages except those listed as unknown",
+   object(unknown_fields)}};
 
 constexpr api_call calls[] = {
   {.method = api_method::post,
    .path = "/groups/{group}/fetch",
-   .summary = "Take messages of a shared group, which is made if it is new",
+   .summary = "Fetch messages of a shared group, and create the group if it "
+              "does not exist",
    .access = api_access::consume,
    .answer = &fetch_messages,
    .outcomes = fetched,
    .body = &fetch},
   {.method = api_method::post,
    .path = "/groups/{group}/ack",
-   .summary = "Be done with messages: nobody gets them again",
+   .summary = "Acknowledge messages, so that they are not delivered again",
    .access = api_access::consume,
    .answer = &acknowledge,
    .outcomes = settled,
    .body = &id_list},
   {.method = api_method::post,
    .path = "/groups/{group}/return",
-   .summary = "Give messages back: another member gets them",
+   .summary =
+     "Return messages, so that another member of the group receives them",
    .access = api_access::consume,
    .answer = &give_back,
    .outcomes = settled,
    .body = &id_list},
   {.method = api_method::post,
    .path = "/groups/{group}/extend",
-   .summary = "Keep messages longer",
+   .summary = "Extend the lease of messages",
    .access = api_access::consume,
    .answer = &keep_longer,
    .outcomes = settled,

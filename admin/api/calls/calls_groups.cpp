@@ -32,9 +32,11 @@ constexpr api_field reason_fields[] = {
   text("kind", "The kind of problem")
     .one_of("backlog|drops|flapping|slow|refused|login")
     .must(),
-  integer("value", "Messages, times or milliseconds").must(),
+  integer("value", "A number of messages, of attempts or of milliseconds, "
+                   "depending on the kind")
+    .must(),
   text("text", "The explanation of the problem").must(),
-  text("advice", "What to do").must(),
+  text("advice", "How to fix the problem").must(),
 };
 constexpr api_field trouble_fields[] = {
   text("clientid", "Client Identifier").must(),
@@ -42,7 +44,9 @@ constexpr api_field trouble_fields[] = {
   text("username", "User name").or_null(),
   text("ip_address", "The client's address").or_null(),
   boolean("connected", "Whether the client is connected").must(),
-  object("reasons", "The worst first", reason_fields).many().must(),
+  object("reasons", "Sorted by severity, the worst first", reason_fields)
+    .many()
+    .must(),
 };
 constexpr api_field group_parameters[] = {page_parameter, limit_parameter};
 constexpr api_field trouble_parameters[] = {limit_parameter};
@@ -148,7 +152,9 @@ api_result list_troubles(api_server& api, const api_request& request) {
 }
 
 constexpr api_field trouble_list[] = {
-  object("data", "The worst first", trouble_fields).many().must(),
+  object("data", "Sorted by severity, the worst first", trouble_fields)
+    .many()
+    .must(),
   any("missing", "Nodes that did not answer")};
 constexpr api_outcome groups[] = {
   {200, "Shared groups", page_of(group_fields)}};
@@ -165,7 +171,7 @@ constexpr api_call calls[] = {
    .outcomes = groups},
   {.method = api_method::get,
    .path = "/troubles",
-   .summary = "List clients in trouble, and what to do",
+   .summary = "List clients with problems, with advice for each",
    .access = api_access::read,
    .answer = &list_troubles,
    .parameters = trouble_parameters,

@@ -19,12 +19,14 @@ namespace json = boost::json;
 namespace {
 namespace keys_routes {
 
-constexpr api_field role = text("role", "What it may do")
+constexpr api_field role = text("role", "The role of the key")
                              .one_of("administrator|viewer|publisher|consumer");
 constexpr api_field expired_at =
-  any("expired_at", "When it ends: RFC 3339, seconds since 1970 or infinity");
-constexpr api_field desc = text("desc", "A note for people").in(0, 4'096);
-constexpr api_field enable = boolean("enable", "Whether it is taken");
+  any("expired_at",
+      "When the key expires: RFC 3339, seconds since 1970 or infinity");
+constexpr api_field desc =
+  text("desc", "A description of the key").in(0, 4'096);
+constexpr api_field enable = boolean("enable", "Whether the key is enabled");
 constexpr api_field scopes = any(
   "scopes", "Names from GET /api_key_scopes. If it is missing or \"unset\", "
             "the key has all subjects and no explicit scope");
@@ -38,7 +40,7 @@ constexpr api_field bound_groups =
     .many();
 
 constexpr api_field key_fields[] = {
-  text("name", "For people").must(),
+  text("name", "The name of the key").must(),
   text("api_key", "The user name of HTTP Basic").must(),
   role.must(),
   scopes,
@@ -46,13 +48,14 @@ constexpr api_field key_fields[] = {
   bound_groups,
   desc,
   enable,
-  boolean("expired", "Whether it is over"),
-  text("expired_at", "When it ends; infinity: never"),
-  text("created_at", "When it was made; empty: it is in a file"),
-  text("file", "The file that it stands in, if it does"),
+  boolean("expired", "Whether the key has expired"),
+  text("expired_at", "When the key expires, or infinity"),
+  text("created_at",
+       "When the key was created; empty if it is defined in a file"),
+  text("file", "The file that defines the key, if any"),
 };
 constexpr api_field new_key_fields[] = {
-  text("name", "For people; no two have the same").must().in(1, 256),
+  text("name", "A unique name for the key").must().in(1, 256),
   role,
   scopes,
   bound_topics,
@@ -60,25 +63,27 @@ constexpr api_field new_key_fields[] = {
   desc,
   enable,
   expired_at,
-  boolean("expired", "Passed over").outdated(),
+  boolean("expired", "Ignored").outdated(),
 };
 constexpr api_field changed_fields[] = {
   role, scopes, bound_topics, bound_groups,
-  desc, enable, expired_at,   boolean("expired", "Passed over").outdated(),
+  desc, enable, expired_at,   boolean("expired", "Ignored").outdated(),
 };
 constexpr api_field made_fields[] = {
-  text("name", "For people").must(),
+  text("name", "The name of the key").must(),
   text("api_key", "The user name of HTTP Basic").must(),
-  text("api_secret", "Its password, told this once").must(),
+  text("api_secret",
+       "The password of HTTP Basic, which is shown only this once")
+    .must(),
   role.must(),
   scopes,
   bound_topics,
   bound_groups,
   desc,
   enable,
-  boolean("expired", "Whether it is over"),
-  text("expired_at", "When it ends; infinity: never"),
-  text("created_at", "When it was made"),
+  boolean("expired", "Whether the key has expired"),
+  text("expired_at", "When the key expires, or infinity"),
+  text("created_at", "When the key was created"),
 };
 constexpr api_field new_key = object(new_key_fields);
 constexpr api_field changed_key = object(changed_fields);
@@ -110,10 +115,10 @@ std::optional<api_result> refuse_change(api_server& api,
   const auto file = server::text_in(*its, "file");
   if (file.empty())
     return std::nullopt;
-  return api_result::failure(409, "CONFLICT",
-                             "the key " + server::printable(name)
-                               + " stands in " + server::printable(file)
-                               + ": change it there, and reload");
+  return api_result::failure(
+    409, "CONFLICT",
+    "the key " + server::printable(name) + " is defined in the file "
+      + server::printable(file) + ": change it there, and reload");
 }
 
 api_result list_keys(api_server& api, const api_request&) {
@@ -139,7 +144,7 @@ std::string read_scopes_in(const json::object& from, key_scopes& into) {
   if (x == nullptr || *x == "unset")
     return {};
   if (!check(*x, text({}, {}).many()).empty())
-    return "scopes has to be an array of texts, or \"unset\"";
+    return "scopes has to be an array of strings, or \"unset\"";
   std::string names;
   for (const auto& one : x->get_array())
     names += std::string{one.get_string()} + ',';
@@ -181,7 +186,7 @@ api_result create_key(api_server& api, const api_request& request) {
                             .groups = texts_in(body, "groups")};
   if (find_key(api, server::text_in(body, "name")))
     return api_result::failure(400, "BAD_REQUEST",
-                               "there is a key of this name already");
+                               "an API key with this name exists already");
   return to_api(api.run(request, key));
 }
 
@@ -230,27 +235,30 @@ api_result delete_key(api_server& api, const api_request& request) {
 }
 
 constexpr api_field scope_fields[] = {
-  text("name", "As keys have it").must(), text("desc", "What it allows").must(),
-  boolean("explicit", "Whether a key has it only if it lists it").must()};
+  text("name", "The name of the scope, as a key lists it").must(),
+  text("desc", "What the scope allows").must(),
+  boolean("explicit", "Whether a key has the scope only if the key lists it")
+    .must()};
 constexpr api_field scope_list[] = {
-  object("scopes", "All there are", scope_fields).many().must()};
+  object("scopes", "All scopes", scope_fields).many().must()};
 constexpr api_outcome listed_scopes[] = {
   {200, "The scopes", object(scope_list)}};
 constexpr api_outcome listed[] = {
   {200, "All keys, without secrets", object(key_fields).many()}};
 constexpr api_outcome made[] = {
-  {200, "The key with its secret, which is told this once",
+  {200, "The key with its secret, which is shown only this once",
    object(made_fields)},
-  {400, "There is one of this name"}};
+  {400, "A key with this name exists already"}};
 constexpr api_outcome shown[] = {{200, "The key", object(key_fields)},
-                                 {404, "There is none"}};
+                                 {404, "The key does not exist"}};
 constexpr api_outcome changed[] = {
-  {200, "The key as it is now", object(key_fields)},
-  {404, "There is none"},
-  {409, "It stands in a file"}};
-constexpr api_outcome deleted[] = {{204, "It is refused from now on"},
-                                   {404, "There is none"},
-                                   {409, "It stands in a file"}};
+  {200, "The changed key", object(key_fields)},
+  {404, "The key does not exist"},
+  {409, "The key is defined in a file, and must be changed there"}};
+constexpr api_outcome deleted[] = {
+  {204, "The key was deleted, and is refused from now on"},
+  {404, "The key does not exist"},
+  {409, "The key is defined in a file, and must be changed there"}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,
@@ -261,7 +269,7 @@ constexpr api_call calls[] = {
    .outcomes = listed},
   {.method = api_method::post,
    .path = "/api_key",
-   .summary = "Make a key",
+   .summary = "Create a key",
    .access = api_access::people,
    .answer = &create_key,
    .outcomes = made,
@@ -274,7 +282,7 @@ constexpr api_call calls[] = {
    .outcomes = shown},
   {.method = api_method::put,
    .path = "/api_key/{name}",
-   .summary = "Change a key; what is left out stays",
+   .summary = "Change the given fields of a key",
    .access = api_access::people,
    .answer = &change_key,
    .outcomes = changed,

@@ -153,7 +153,8 @@ api_result list_types(api_server& api, const api_request& request) {
 
 api_result no_such_listener() {
   return api_result::failure(
-    404, no_listener, "there is no such listener; GET /listeners has all");
+    404, no_listener,
+    "there is no such listener; GET /listeners lists all listeners");
 }
 
 /// Of `tcp:default`. Empty: no configuration could have this listener.
@@ -222,7 +223,7 @@ api_result create_listener(api_server& api, const api_request& request) {
       if (server::values_of(of.settings(), section))
         return api_result::failure(400, "ALREADY_EXISTS",
                                    "there is a listener " + id
-                                     + ": PUT changes it");
+                                     + " already: change it with PUT");
       all.create(section, values);
       return std::nullopt;
     });
@@ -242,8 +243,9 @@ api_result change_listener(api_server& api, const api_request& request) {
           && !id.starts_with(server::text_in(*body, "type") + ':'))
       || (body->contains("name")
           && !id.ends_with(':' + server::text_in(*body, "name"))))
-    return api_result::failure(
-      400, no_listener, "a listener keeps its type and name: make a new one");
+    return api_result::failure(400, no_listener,
+                               "the type and the name of a listener cannot be "
+                               "changed: create a new listener instead");
   const auto values = settings_in(*body);
   auto no = change_settings(
     api, request,
@@ -323,7 +325,7 @@ constexpr api_outcome one[] = {{200, "The listener", settings},
 constexpr api_outcome types[] = {
   {200, "Each type that has listeners", object(type_fields).many()}};
 constexpr api_outcome changed[] = {
-  {200, "The listener as it is now", settings},
+  {200, "The changed listener", settings},
   {400, "The settings are invalid, and nothing was changed"},
   {404, "The listener does not exist"},
   {500, "The change is stored, but another node cannot apply it"}};
@@ -332,7 +334,7 @@ constexpr api_outcome deleted[] = {
   {404, "The listener does not exist"}};
 constexpr api_field of_type[] = {text("type", "Only listeners of this type")};
 constexpr api_outcome done[] = {
-  {200, "Done on all nodes"},
+  {200, "The operation has succeeded on all nodes"},
   {400, "The listener is disabled"},
   {503, "The operation failed on the nodes that the message names"},
   {404, "The listener does not exist"}};
@@ -371,7 +373,7 @@ constexpr api_call calls[] = {
    .outcomes = done},
   {.method = api_method::post,
    .path = "/listeners",
-   .summary = "Make a listener on all nodes",
+   .summary = "Create a listener on all nodes",
    .access = api_access::change,
    .answer = &create_listener,
    .outcomes = changed,

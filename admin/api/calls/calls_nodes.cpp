@@ -241,10 +241,11 @@ api_result end_alarm(api_server& api, const api_request& request) {
   const bool ended =
     std::any_of(said.rows.begin(), said.rows.end(),
                 [](const auto& x) { return x.at("ended").as_bool(); });
-  return ended ? api_result::nothing()
-               : to_api(absent_from(said, "there is no alarm "
-                                            + server::printable(name)
-                                            + " now; GET /alarms has all"));
+  return ended
+           ? api_result::nothing()
+           : to_api(absent_from(
+             said, "there is no alarm " + server::printable(name)
+                     + " that is active; GET /alarms lists the active alarms"));
 }
 
 /// For balancers, as /status is; without words.
@@ -263,9 +264,9 @@ constexpr api_field sample_fields[] = {
   integer("live_connections", "Clients that are connected"),
   integer("subscriptions", "The subscriptions of connected clients"),
   integer("topics", "Topic filters"),
-  integer("received", "Messages since the sample before"),
-  integer("sent", "Messages since the sample before"),
-  integer("dropped", "Messages since the sample before"),
+  integer("received", "Messages since the previous sample"),
+  integer("sent", "Messages since the previous sample"),
+  integer("dropped", "Messages since the previous sample"),
 };
 constexpr api_field current_fields[] = {
   integer("connections", "The number of sessions, including offline ones")
@@ -274,14 +275,14 @@ constexpr api_field current_fields[] = {
   integer("subscriptions", "The subscriptions of connected clients"),
   integer("topics", "Topic filters"),
   integer("retained_msg_count", "Retained messages"),
-  integer("received_msg_rate", "Messages a second").must(),
-  integer("sent_msg_rate", "Messages a second").must(),
-  integer("dropped_msg_rate", "Messages a second").must(),
+  integer("received_msg_rate", "Messages per second").must(),
+  integer("sent_msg_rate", "Messages per second").must(),
+  integer("dropped_msg_rate", "Messages per second").must(),
 };
 constexpr api_field alarm_fields[] = {
   text("name", "The name of the alarm").must(),
   text("message", "The explanation of the alarm").must(),
-  any("details", "Figures by name"),
+  any("details", "Further values that describe the alarm, by name"),
   text("node", "The node that raised the alarm"),
   text("activate_at", "When the alarm was raised"),
   text("deactivate_at", "When the alarm ended").or_null(),

@@ -25,7 +25,7 @@ namespace {
 namespace people_routes {
 
 constexpr api_field role =
-  text("role", "What they may do").one_of("administrator|viewer");
+  text("role", "The role of the user").one_of("administrator|viewer");
 constexpr api_field description = text("description", "A note").in(0, 4'096);
 constexpr api_field user_scopes =
   text("scopes", "The scope payloads lets a viewer see payloads")
@@ -45,32 +45,33 @@ constexpr api_field caller_fields[] = {
 constexpr api_field login_fields[] = {
   text("username", "Name").must(),
   text("password", "Password").must(),
-  text("mfa_token", "Passed over").outdated(),
+  text("mfa_token", "Ignored").outdated(),
 };
 constexpr api_field login = object(login_fields);
 constexpr api_field token_fields[] = {
   text("token", "For the header Authorization: Bearer").must(),
   role.must(),
   sees_payloads,
-  text("version", "Of the program"),
-  any("license", "For programs that look at it"),
+  text("version", "The version of Troupe"),
+  any("license", "Present for compatibility with EMQX"),
   integer("expires_in", "Seconds"),
 };
 constexpr api_field logout_fields[] = {text("username", "Name")};
 constexpr api_field logout = object(logout_fields);
 constexpr api_field user_fields[] = {text("username", "Name").must(),
                                      role.must(), description, user_scopes};
-constexpr api_field new_fields[] = {text("username", "Name").must().in(1, 100),
-                                    text("password", "At least 8 bytes").must(),
-                                    role, description, user_scopes};
+constexpr api_field new_fields[] = {
+  text("username", "Name").must().in(1, 100),
+  text("password", "A password of at least 8 bytes").must(), role, description,
+  user_scopes};
 constexpr api_field new_user = object(new_fields);
 constexpr api_field changed_fields[] = {
   role, description, user_scopes,
-  text("password", "Another one; at least 8 bytes")};
+  text("password", "A new password of at least 8 bytes")};
 constexpr api_field changed_user = object(changed_fields);
 constexpr api_field password_fields[] = {
-  text("old_pwd", "The one of now").must(),
-  text("new_pwd", "At least 8 bytes").must()};
+  text("old_pwd", "The current password").must(),
+  text("new_pwd", "A password of at least 8 bytes").must()};
 constexpr api_field new_password = object(password_fields);
 
 /// Compares a password: one at a time, as it is meant to take long.
@@ -100,7 +101,7 @@ api_result locked(const login_limits::lock& lock) {
   auto refusal = api_result::failure(
     429, "TOO_MANY_REQUESTS",
     std::string{"too many wrong passwords "}
-      + (lock.of_address ? "from this address" : "for this name")
+      + (lock.of_address ? "from this address" : "for this user name")
       + ": try again in " + std::to_string((seconds + 59) / 60)
       + " minutes, or have an administrator run troupe ctl user unlock");
   refusal.headers.emplace_back("Retry-After", std::to_string(seconds));
@@ -128,7 +129,7 @@ std::variant<person, api_result> authenticate(api_server& api,
     limits.failed(name, request.from, now);
     api.on_control([&](server::broker& of) {
       of.log().warning("login",
-                       "a wrong password for the dashboard, for "
+                       "a dashboard login failed with a wrong password for "
                          + server::printable(server::shortened(name, 64))
                          + " from " + request.from);
     });
@@ -144,15 +145,16 @@ std::optional<api_result> log_user_in(api_server& api, api_request& request) {
     api, request, server::text_in(body, "username"),
     server::text_in(body, "password"),
     api_result::failure(401, "BAD_USERNAME_OR_PWD",
-                        "there is no such user, or the password is another "
-                        "one; troupe ctl user create makes one"));
+                        "the user name or the password is wrong; troupe ctl "
+                        "user create creates a dashboard user"));
   if (auto* refusal = std::get_if<api_result>(&checked))
     return std::move(*refusal);
   const auto& user = std::get<person>(checked);
   const auto token = api.tokens().make(user, base::wall_ms());
   if (token.empty())
     return api_result::failure(503, "SERVICE_UNAVAILABLE",
-                               "no majority of the cluster's nodes answers");
+                               "the cluster has no quorum; try again when a "
+                               "majority of the nodes is available");
   audit_login(api, request, {api_caller::kind::person, user.name},
               audit_kind::login, 200);
   return api_result{json::value{
@@ -247,7 +249,7 @@ api_result change_password(api_server& api, const api_request& request) {
   auto checked =
     authenticate(api, request, name, server::text_in(body, "old_pwd"),
                  api_result::failure(400, "ERROR_PWD_NOT_MATCH",
-                                     "the old password is another one"));
+                                     "the old password is wrong"));
   if (auto* refusal = std::get_if<api_result>(&checked))
     return std::move(*refusal);
   auto result = no_content(ops::change_user(api.node(), name, [&](person& x) {
@@ -269,29 +271,29 @@ api_result delete_one(api_server& api, const api_request& request) {
   const auto& name = request.parameter("username");
   if (name == request.who.name)
     return api_result::failure(400, "NOT_ALLOWED",
-                               "nobody can delete the user that they are: ask "
-                               "another one, or use troupe ctl user delete");
+                               "you cannot delete your own user: ask another "
+                               "administrator, or use troupe ctl user delete");
   auto said = api.run(request, ops::delete_user{name});
   return no_content(said);
 }
 
 constexpr api_outcome logged_in[] = {
-  {200, "A token, which is over after eight hours", object(token_fields)},
-  {401, "Name or password are wrong"},
-  {429, "There were too many wrong ones"}};
-constexpr api_outcome logged_out[] = {{204, "The token is over"}};
+  {200, "A token, which expires after eight hours", object(token_fields)},
+  {401, "The user name or the password is wrong"},
+  {429, "Logins are locked after too many wrong passwords"}};
+constexpr api_outcome logged_out[] = {{204, "The token is no longer valid"}};
 constexpr api_outcome listed[] = {
   {200, "All users", object(user_fields).many()}};
 constexpr api_outcome one[] = {{200, "The user", object(user_fields)},
                                {400, "The password is too short, or the name "
                                      "is taken"}};
 constexpr api_outcome changed[] = {{200, "The user", object(user_fields)},
-                                   {404, "There is none"}};
+                                   {404, "The user does not exist"}};
 constexpr api_outcome password_changed[] = {
-  {204, "Who was logged in is so no longer"},
-  {400, "The old password is another one"}};
-constexpr api_outcome deleted[] = {{204, "They may not log in any more"},
-                                   {404, "There is none"}};
+  {204, "The password was changed, and the user's sessions have ended"},
+  {400, "The old password is wrong"}};
+constexpr api_outcome deleted[] = {{204, "The user was deleted"},
+                                   {404, "The user does not exist"}};
 constexpr api_outcome unlocked[] = {{204, "The user can log in again"},
                                     {404, "There is no such user"}};
 constexpr api_outcome identified[] = {
@@ -307,40 +309,40 @@ constexpr api_call calls[] = {
    .body = &login},
   {.method = api_method::post,
    .path = "/logout",
-   .summary = "End a token",
+   .summary = "Log out and invalidate the token",
    .access = api_access::read,
    .answer = &log_out,
    .outcomes = logged_out,
    .body = &logout},
   {.method = api_method::get,
    .path = "/users",
-   .summary = "List who may log in",
+   .summary = "List the dashboard users",
    .access = api_access::people,
    .answer = &list_users,
    .outcomes = listed},
   {.method = api_method::post,
    .path = "/users",
-   .summary = "Let somebody log in",
+   .summary = "Create a dashboard user",
    .access = api_access::people,
    .answer = &create_user,
    .outcomes = one,
    .body = &new_user},
   {.method = api_method::put,
    .path = "/users/{username}",
-   .summary = "Change a user; what is left out stays",
+   .summary = "Change the given fields of a dashboard user",
    .access = api_access::people,
    .answer = &change_one,
    .outcomes = changed,
    .body = &changed_user},
   {.method = api_method::del,
    .path = "/users/{username}",
-   .summary = "Let somebody log in no more",
+   .summary = "Delete a dashboard user",
    .access = api_access::people,
    .answer = &delete_one,
    .outcomes = deleted},
   {.method = api_method::post,
    .path = "/users/{username}/change_pwd",
-   .summary = "Change a password; a viewer only their own",
+   .summary = "Change a password; a viewer may change only their own",
    .access = api_access::people,
    .answer = &change_password,
    .outcomes = password_changed,

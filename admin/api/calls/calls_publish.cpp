@@ -31,7 +31,7 @@ constexpr api_field message_fields[] = {
     .one_of("plain|base64"),
   object("properties", "The MQTT 5 properties", property_fields),
   text("encoding", "payload_encoding").one_of("plain|base64").outdated(),
-  text("clientid", "Passed over").outdated(),
+  text("clientid", "Ignored").outdated(),
 };
 constexpr api_field message = object(message_fields);
 constexpr api_field messages = object(message_fields).many();

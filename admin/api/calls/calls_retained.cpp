@@ -15,7 +15,7 @@ namespace {
 namespace retained_routes {
 
 constexpr api_field message_fields[] = {
-  text("payload", "In base64").must(),
+  text("payload", "The payload in Base64").must(),
   text("topic", "Topic name").must(),
   integer("qos", "The QoS that it was published with"),
   text("publish_at", "When it was published"),

@@ -18,14 +18,22 @@ namespace rules_routes {
 using outcome = actors::record_board::outcome;
 
 constexpr api_field rule_fields[] = {
-  text("topic", "A filter; `eq a/#` means this text alone").must(),
-  text("permission", "What it does").must().one_of("allow|deny"),
-  text("action", "What it is about").must().one_of("all|publish|subscribe"),
-  any("qos", "0, 1, 2 or a list of these; left out: all"),
-  any("retain", "true, false or all: of publications; left out: all"),
+  text("topic", "A topic filter; `eq a/#` matches only the literal text a/#")
+    .must(),
+  text("permission", "Whether the ACL rule allows or denies")
+    .must()
+    .one_of("allow|deny"),
+  text("action", "The operation that the ACL rule applies to")
+    .must()
+    .one_of("all|publish|subscribe"),
+  any("qos", "0, 1, 2 or a list of these; all by default"),
+  any("retain", "The RETAIN flag of the publications that the ACL rule applies "
+                "to: true, false or all; all by default"),
 };
 constexpr api_field rules =
-  object("rules", "The first that fits decides", rule_fields).many().must();
+  object("rules", "The ACL rules; the first matching rule applies", rule_fields)
+    .many()
+    .must();
 constexpr api_field name_of_user =
   text("username", "The user name")
     .must()
@@ -63,13 +71,13 @@ json::object row_of(server::rule_subject of,
 
 api_result no_such_rules(const std::string& who) {
   return api_result::failure(
-    404, "NOT_FOUND", "there are no rules for " + server::printable(who));
+    404, "NOT_FOUND", "there are no ACL rules for " + server::printable(who));
 }
 
 api_result already(const std::string& who) {
   return api_result::failure(409, "ALREADY_EXISTS",
-                             "there are rules for " + server::printable(who)
-                               + " already: PUT replaces them");
+                             "there are ACL rules for " + server::printable(who)
+                               + " already: replace them with PUT");
 }
 
 void apply(api_server& api) {
@@ -84,14 +92,15 @@ api_result keep(api_server& api, server::rule_subject of,
   for (const auto& x : all)
     if (json::serialize(x.rules).size() > most)
       return api_result::failure(400, "BAD_REQUEST",
-                                 "there are too many rules for "
+                                 "there are too many ACL rules for "
                                    + server::printable(x.who)
-                                   + ": 256 KB of them are taken");
+                                   + ": the limit is 256 KB");
   const auto said = shared_of(api).put(of, all, are_new);
   if (said.what == outcome::no_majority)
-    return api_result::failure(503, "SERVICE_UNAVAILABLE",
-                               "no majority of the cluster's nodes answers; "
-                               "it takes effect when there is one");
+    return api_result::failure(
+      503, "SERVICE_UNAVAILABLE",
+      "the cluster has no quorum; the change takes effect when a majority of "
+      "the nodes is available again");
   apply(api);
   return said.what == outcome::other_revision ? already("one of these")
                                               : api_result::nothing();
@@ -154,9 +163,10 @@ api_result replace_rules(api_server& api, const api_request& request) {
   one.who = request.parameter(name_key(Of));
   const auto& body = request.body.as_object();
   if (server::text_in(body, name_key(Of)) != one.who)
-    return api_result::failure(400, "BAD_REQUEST",
-                               std::string{name_key(Of)}
-                                 + " is another one than in the path");
+    return api_result::failure(
+      400, "BAD_REQUEST",
+      std::string{name_key(Of)}
+        + " in the body differs from the one in the path");
   if (auto no = check(body, Of, one))
     return std::move(*no);
   return keep(api, Of, {std::move(one)}, false);
@@ -171,7 +181,8 @@ api_result delete_rules(api_server& api, const api_request& request) {
     return no_such_rules(who);
   if (shared.remove_rules(Of, who).what == outcome::no_majority)
     return api_result::failure(503, "SERVICE_UNAVAILABLE",
-                               "no majority of the cluster's nodes answers");
+                               "the cluster has no quorum; try again when a "
+                               "majority of the nodes is available");
   apply(api);
   return api_result::nothing();
 }
@@ -191,30 +202,37 @@ api_result replace_all(api_server& api, const api_request& request) {
 }
 
 constexpr api_field user_parameters[] = {
-  text("like_username", "Names that have this text in them"), page_parameter,
+  text("like_username", "Only names that contain this text"), page_parameter,
   limit_parameter};
 constexpr api_field client_parameters[] = {
-  text("like_clientid", "Names that have this text in them"), page_parameter,
+  text("like_clientid", "Only names that contain this text"), page_parameter,
   limit_parameter};
 constexpr api_outcome users_listed[] = {
-  {200, "Users with their rules", page_of(user_fields)}};
+  {200, "Users with their ACL rules", page_of(user_fields)}};
 constexpr api_outcome clients_listed[] = {
-  {200, "Clients with their rules", page_of(client_fields)}};
-constexpr api_outcome user_shown[] = {{200, "The rules", object(user_fields)},
-                                      {404, "There are none"}};
+  {200, "Clients with their ACL rules", page_of(client_fields)}};
+constexpr api_outcome user_shown[] = {
+  {200, "The ACL rules", object(user_fields)},
+  {404, "There are no ACL rules for this name"}};
 constexpr api_outcome client_shown[] = {
-  {200, "The rules", object(client_fields)}, {404, "There are none"}};
-constexpr api_outcome all_shown[] = {{200, "The rules", object(all_fields)}};
+  {200, "The ACL rules", object(client_fields)},
+  {404, "There are no ACL rules for this name"}};
+constexpr api_outcome all_shown[] = {
+  {200, "The ACL rules", object(all_fields)}};
 constexpr api_outcome made[] = {
-  {204, "They are in force on all nodes, behind those of the file"},
-  {400, "One of them is wrong, and none was made"},
-  {409, "There are some for one of them, and none was made"}};
+  {204, "The ACL rules are in force on all nodes, and are checked after those "
+        "of the ACL file"},
+  {400, "An ACL rule is invalid, so none was created"},
+  {409, "One of the names has ACL rules already, so none was created"}};
 constexpr api_outcome changed[] = {
-  {204, "They are in force on all nodes, behind those of the file"},
-  {400, "One of them is wrong"}};
-constexpr api_outcome deleted[] = {{204, "They are gone on all nodes"},
-                                   {404, "There are none"}};
-constexpr api_outcome all_deleted[] = {{204, "They are gone on all nodes"}};
+  {204, "The ACL rules are in force on all nodes, and are checked after those "
+        "of the ACL file"},
+  {400, "An ACL rule is invalid"}};
+constexpr api_outcome deleted[] = {
+  {204, "The ACL rules were deleted on all nodes"},
+  {404, "There are no ACL rules for this name"}};
+constexpr api_outcome all_deleted[] = {
+  {204, "The ACL rules were deleted on all nodes"}};
 
 constexpr auto user = server::rule_subject::user;
 constexpr auto client = server::rule_subject::client;
@@ -222,86 +240,86 @@ constexpr auto client = server::rule_subject::client;
 constexpr api_call calls[] = {
   {.method = api_method::get,
    .path = "/authorization/sources/built_in_database/rules/users",
-   .summary = "List the rules of users",
+   .summary = "List the ACL rules of users",
    .access = api_access::read,
    .answer = &list_rules<user>,
    .parameters = user_parameters,
    .outcomes = users_listed},
   {.method = api_method::post,
    .path = "/authorization/sources/built_in_database/rules/users",
-   .summary = "Make rules for users that have none",
+   .summary = "Create ACL rules for users that have none",
    .access = api_access::change,
    .answer = &create_rules<user>,
    .outcomes = made,
    .body = &users},
   {.method = api_method::get,
    .path = "/authorization/sources/built_in_database/rules/users/{username}",
-   .summary = "Show the rules of a user",
+   .summary = "Show the ACL rules of a user",
    .access = api_access::read,
    .answer = &show_rules<user>,
    .outcomes = user_shown},
   {.method = api_method::put,
    .path = "/authorization/sources/built_in_database/rules/users/{username}",
-   .summary = "Replace the rules of a user",
+   .summary = "Replace the ACL rules of a user",
    .access = api_access::change,
    .answer = &replace_rules<user>,
    .outcomes = changed,
    .body = &one_user},
   {.method = api_method::del,
    .path = "/authorization/sources/built_in_database/rules/users/{username}",
-   .summary = "Delete the rules of a user",
+   .summary = "Delete the ACL rules of a user",
    .access = api_access::change,
    .answer = &delete_rules<user>,
    .outcomes = deleted},
   {.method = api_method::get,
    .path = "/authorization/sources/built_in_database/rules/clients",
-   .summary = "List the rules of clients",
+   .summary = "List the ACL rules of clients",
    .access = api_access::read,
    .answer = &list_rules<client>,
    .parameters = client_parameters,
    .outcomes = clients_listed},
   {.method = api_method::post,
    .path = "/authorization/sources/built_in_database/rules/clients",
-   .summary = "Make rules for clients that have none",
+   .summary = "Create ACL rules for clients that have none",
    .access = api_access::change,
    .answer = &create_rules<client>,
    .outcomes = made,
    .body = &clients},
   {.method = api_method::get,
    .path = "/authorization/sources/built_in_database/rules/clients/{clientid}",
-   .summary = "Show the rules of a client",
+   .summary = "Show the ACL rules of a client",
    .access = api_access::read,
    .answer = &show_rules<client>,
    .outcomes = client_shown},
   {.method = api_method::put,
    .path = "/authorization/sources/built_in_database/rules/clients/{clientid}",
-   .summary = "Replace the rules of a client",
+   .summary = "Replace the ACL rules of a client",
    .access = api_access::change,
    .answer = &replace_rules<client>,
    .outcomes = changed,
    .body = &one_client},
   {.method = api_method::del,
    .path = "/authorization/sources/built_in_database/rules/clients/{clientid}",
-   .summary = "Delete the rules of a client",
+   .summary = "Delete the ACL rules of a client",
    .access = api_access::change,
    .answer = &delete_rules<client>,
    .outcomes = deleted},
   {.method = api_method::get,
    .path = "/authorization/sources/built_in_database/rules/all",
-   .summary = "Show the rules for everybody",
+   .summary = "Show the ACL rules for all clients",
    .access = api_access::read,
    .answer = &show_all,
    .outcomes = all_shown},
   {.method = api_method::post,
    .path = "/authorization/sources/built_in_database/rules/all",
-   .summary = "Replace the rules for everybody",
+   .summary = "Replace the ACL rules for all clients",
    .access = api_access::change,
    .answer = &replace_all,
    .outcomes = changed,
    .body = &for_all},
   {.method = api_method::del,
    .path = "/authorization/sources/built_in_database/rules/all",
-   .summary = "Delete the rules for everybody",
+   .summary = "Delete the ACL rules for all clients",
    .access = api_access::change,
    .answer = &delete_rules<server::rule_subject::all>,
    .outcomes = all_deleted},

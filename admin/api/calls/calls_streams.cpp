@@ -20,20 +20,22 @@ constexpr api_field message_parameters[] = {
   text("topic", "Topic filter. Only administrators may name a shared or "
                 "exclusive subscription, which consumes its messages")
     .must(),
-  integer("qos", "0 unless said otherwise").in(0, 2)};
+  integer("qos", "The QoS of the subscription; 0 by default").in(0, 2)};
 constexpr api_field message_fields[] = {
   text("topic", "Topic name").must(),
-  text("payload", "In base64").must(),
+  text("payload", "The payload in Base64").must(),
   text("payload_encoding", "base64").must(),
-  integer("qos", "Of the delivery").must(),
-  boolean("retain", "Whether it was there before").must(),
-  text("at", "When it came").must(),
+  integer("qos", "The QoS of the delivery").must(),
+  boolean("retain",
+          "Whether this is a retained message from before the stream began")
+    .must(),
+  text("at", "When the message arrived").must(),
 };
 constexpr api_field line_fields[] = {
   text("time", "When").must(),
   text("level", "debug, info, warning or error").must(),
-  text("cause", "A fixed word").must(),
-  text("text", "What happened").must(),
+  text("cause", "A fixed keyword that identifies the kind of event").must(),
+  text("text", "The log message").must(),
 };
 
 void follow_log(api_server& api, api_request&& request, const http_reply& to) {
@@ -60,14 +62,14 @@ void follow_messages(api_server& api, api_request&& request,
                   static_cast<protocol::qos>(request.number("qos", 0)), to);
 }
 
-constexpr api_outcome lines[] = {
-  {200,
-   "A JSON object on each line: the last 200 of them, then each as it "
-   "happens",
-   object(line_fields)}};
+constexpr api_outcome lines[] = {{200,
+                                  "One JSON object per line: the last 200 log "
+                                  "entries, and then each new entry",
+                                  object(line_fields)}};
 constexpr api_outcome messages[] = {
   {200,
-   "A JSON object on each line, as it comes; empty lines may stand between",
+   "One JSON object per line for each message that arrives; there may be empty "
+   "lines between them",
    object(message_fields)}};
 
 constexpr api_call calls[] = {

@@ -42,16 +42,17 @@ constexpr api_field subscription_parameters[] = {
   page_parameter,
   limit_parameter,
   text("clientid", "Only subscriptions of this client"),
-  text("topic", "Only with exactly this filter"),
-  text("match_topic", "Only those that get messages of this topic"),
-  text("share_group", "Only of this shared group"),
-  integer("qos", "Only with this QoS").in(0, 2),
-  text("node", "Only of clients on this node"),
-  boolean("durable", "Only those whose messages are kept, or not"),
+  text("topic", "Only subscriptions with exactly this topic filter"),
+  text("match_topic", "Only subscriptions that match this topic"),
+  text("share_group", "Only subscriptions of this shared group"),
+  integer("qos", "Only subscriptions with this QoS").in(0, 2),
+  text("node", "Only subscriptions of clients on this node"),
+  boolean("durable", "Only durable subscriptions, or only the others"),
 };
 constexpr api_field topic_parameters[] = {
-  page_parameter, limit_parameter, text("topic", "Only exactly this filter"),
-  text("node", "Only filters with subscribers there")};
+  page_parameter, limit_parameter,
+  text("topic", "Only this exact topic filter"),
+  text("node", "Only topic filters with subscribers on this node")};
 
 /// Of subscriptions whose client is away a node is not known.
 void complete(json::array& rows) {
@@ -137,7 +138,7 @@ api_result show_topic(api_server& api, const api_request& request) {
     return to_api(*all.failure);
   if (all.rows.empty())
     return to_api(
-      absent_from(all, "nobody has subscribed to "
+      absent_from(all, "no client has subscribed to "
                          + server::printable(request.parameter("topic"))),
       "TOPIC_NOT_FOUND");
   return naming_missing(json::value(std::move(all.rows)), all);
@@ -211,7 +212,7 @@ constexpr api_field many_old = object(old_fields).many().at_most(1'000);
 
 constexpr api_outcome subscribed[] = {
   {200, "The new subscription", object(subscription_fields)},
-  {400, "The filter is wrong, or not allowed"},
+  {400, "The topic filter is invalid, or the ACL does not allow it"},
   {404, "The client is not connected"}};
 constexpr api_outcome all_subscribed[] = {
   {200, "The new subscriptions", object(subscription_fields).many()},

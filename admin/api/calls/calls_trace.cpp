@@ -22,15 +22,17 @@ namespace trace_routes {
 
 constexpr api_field new_fields[] = {
   text("name", "The name of the trace and of its file").must().in(1, 256),
-  text("type", "What is followed")
+  text("type", "The kind of object that is traced")
     .one_of("clientid|topic|ip_address|ruleid")
     .must(),
   text("clientid", "The client to follow, if the type is clientid"),
   text("topic", "The topic filter to follow, if the type is topic"),
   text("ip_address", "The address to follow, if the type is ip_address"),
   text("ruleid", "The rule to follow, if the type is ruleid"),
-  any("start_at", "When it begins, RFC 3339 or since 1970; now by default"),
-  any("end_at", "When it ends; after ten minutes unless said otherwise"),
+  any(
+    "start_at",
+    "When the trace begins, in RFC 3339 or seconds since 1970; now by default"),
+  any("end_at", "When the trace ends; after ten minutes by default"),
   text("payload_encode", "How payloads are written").one_of("text|hex|hidden"),
   integer("payload_limit", "The most bytes of each payload that are written")
     .in(0, 1'048'576),
@@ -39,7 +41,7 @@ constexpr api_field new_fields[] = {
 constexpr api_field new_trace = object(new_fields);
 constexpr api_field trace_fields[] = {
   text("name", "The name of the trace and of its file").must(),
-  text("type", "What is followed").must(),
+  text("type", "The kind of object that is traced").must(),
   text("follows", "The client, topic filter, address, user or rule"),
   text("clientid", "The client, if the type is clientid"),
   text("topic", "The topic filter, if the type is topic"),
@@ -57,8 +59,9 @@ constexpr api_field trace_fields[] = {
   text("ended", "The reason why the trace ended"),
 };
 constexpr api_field log_fields[] = {
-  text("items", "Lines, a JSON object each").must(),
-  any("meta", "position: where to read on; running: more may come"),
+  text("items", "The lines of the trace, each a JSON object").must(),
+  any("meta", "position is where the next request should begin, and running "
+              "says whether more lines may follow"),
 };
 constexpr api_field node_parameter =
   text("node", "Only on this node; on all by default");
@@ -67,8 +70,9 @@ constexpr api_field file_fields[] = {
   integer("size", "Bytes").must(),
 };
 constexpr api_field log_parameters[] = {
-  integer("position", "Bytes to leave out").in(0, 1LL << 50),
-  integer("bytes", "Whole lines up to this size, or 256 KB; one line at least")
+  integer("position", "The byte offset at which to begin").in(0, 1LL << 50),
+  integer("bytes", "The maximum size of the lines to return, up to 256 KB; at "
+                   "least one whole line is returned")
     .in(0, 1LL << 31),
   text("node",
        "The node whose lines are read; by default the one that answers"),
@@ -89,7 +93,7 @@ node_rows files_of(api_server& api, const api_request& request,
                  all.rows.end());
   if (all.rows.empty())
     all.failure =
-      absent_from(all, "there is no such trace; GET /trace has all");
+      absent_from(all, "there is no such trace; GET /trace lists all traces");
   return all;
 }
 
@@ -154,10 +158,11 @@ api_result start_trace(api_server& api, const api_request& request) {
   for (const auto& x : known.body->as_array())
     if (server::text_in(x.as_object(), "name") == plan.trace.name)
       return api_result::failure(409, "ALREADY_EXISTS",
-                                 "there is a trace of this name");
+                                 "a trace with this name exists already");
   if (known.body->as_array().size() >= actors::trace_set::most)
-    return api_result::failure(400, "EXCEED_LIMIT",
-                               "there is no room for more traces: DELETE one");
+    return api_result::failure(
+      400, "EXCEED_LIMIT",
+      "the limit on the number of traces is reached: delete a trace first");
   if (!plan.is_due()) {
     if (const auto kept = keep_plan(api.node(), plan); !kept)
       return to_api(kept.error());

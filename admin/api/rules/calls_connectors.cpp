@@ -17,13 +17,14 @@ namespace json = boost::json;
 using desk = definition_desk;
 
 constexpr api_field settings =
-  any("", "type, name, and what /connector_types and "
-          "docs/reference/connectors.md list; "
-          "secrets are shown as ******, and stay if they are sent so");
-constexpr api_field enable_parameter[] = {
-  boolean("enable", "With false, messages wait")};
+  any("", "type, name, and the settings that /connector_types and "
+          "docs/reference/connectors.md list. Secrets are shown as ******, and "
+          "sending that value leaves a secret unchanged");
+constexpr api_field enable_parameter[] = {boolean(
+  "enable", "Whether it is enabled; messages wait while it is disabled")};
 
-constexpr api_outcome none{404, "Nothing has this id, which is type:name"};
+constexpr api_outcome none{404,
+                           "No definition has this id, which is type:name"};
 constexpr api_outcome of_file{
   409, "It is defined in a configuration file, and must be changed there"};
 constexpr api_outcome listed[] = {

@@ -24,11 +24,14 @@ constexpr api_field store_fields[] = {
   object("data", "The queues that are not empty", queue_fields).many().must(),
   integer("bytes", "The size of all dead letters").must(),
   integer("max_bytes", "The setting durable.dead_letter_max_bytes").must(),
-  boolean("full", "Whether actions wait at their next dead letter").must(),
+  boolean("full", "Whether the store is full, so that an action stalls when it "
+                  "produces another dead letter")
+    .must(),
 };
 constexpr api_field letter_fields[] = {
-  integer("id", "Ascends within the queue, with gaps").must(),
-  text("failed_at", "When the message was given up").must(),
+  integer("id", "The id, which increases within the queue and may have gaps")
+    .must(),
+  text("failed_at", "When the message became a dead letter").must(),
   text("received_at", "When the broker received the message").must(),
   text("reason", "The last error, for callers who may see payloads").must(),
   text("rule", "The rule, for an action's dead letter").or_null().must(),
@@ -57,14 +60,16 @@ constexpr api_field replay_fields[] = {
   integer("remaining", "Dead letters that were not tried within five seconds")
     .must(),
   integer("up_to", "Send this with the next request while some remain").must(),
-  text("last_error", "Why the last failed one failed; empty if none did")
+  text(
+    "last_error",
+    "The error of the last dead letter that failed again; empty if none failed")
     .must(),
 };
 constexpr api_field purge_fields[] = {
   integer("purged", "The number of deleted dead letters").must()};
 constexpr api_field skip_fields[] = {
   integer("skipped", "Records that have become dead letters").must(),
-  boolean("pending", "Whether the skip goes on after this answer").must(),
+  boolean("pending", "Whether the skip continues after this response").must(),
   text("node", "The node that had the records"),
 };
 
@@ -72,7 +77,7 @@ constexpr api_field up_to_field =
   integer("up_to", "The id of the last dead letter; the default is all")
     .in(0, id_max);
 constexpr api_field page_parameters[] = {
-  integer("after", "Begin behind the dead letter with this id").in(0, id_max),
+  integer("after", "Begin after the dead letter with this id").in(0, id_max),
   limit_parameter};
 constexpr api_field purge_parameters[] = {up_to_field};
 constexpr api_field replay_input[] = {up_to_field};
@@ -123,7 +128,7 @@ api_result skip_first_record(api_server& api, const api_request& request) {
 }
 
 constexpr api_outcome no_queue{404, "The queue has never had a dead letter"};
-constexpr api_outcome no_quorum{503, "The cluster has no majority"};
+constexpr api_outcome no_quorum{503, "The cluster has no quorum"};
 constexpr api_outcome queues_outcomes[] = {
   {200, "The queues and the size of the store", object(store_fields)}};
 constexpr api_outcome letters_outcomes[] = {
@@ -132,10 +137,10 @@ constexpr api_outcome letters_outcomes[] = {
   no_queue,
   no_quorum};
 constexpr api_outcome replay_outcomes[] = {
-  {200, "What has become of the dead letters", object(replay_fields)},
+  {200, "The result of the replay", object(replay_fields)},
   no_queue,
   {409, "Another replay is running on this node"},
-  {503, "The target is down, or the cluster has no majority"}};
+  {503, "The target is down, or the cluster has no quorum"}};
 constexpr api_outcome purge_outcomes[] = {
   {200, "The dead letters are deleted", object(purge_fields)},
   no_queue,

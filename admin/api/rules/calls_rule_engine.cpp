@@ -22,54 +22,56 @@ constexpr auto sql_field =
   text("sql", "SELECT or FOREACH, see docs/reference/sql.md").in(1, 65'535);
 /// An answer may be sent back as it came.
 constexpr api_field rule_fields[] = {
-  text("id", "Letters, digits, - and _; made up if it is missing"),
+  text("id", "Letters, digits, - and _; generated if it is missing"),
   text("name", "Free text"),
   sql_field,
   any("actions", "type:name of an action, or an object with the function "
                  "republish and its args, or console")
     .many(),
   boolean("enable", "Whether the rule processes messages"),
-  boolean("store_qos0", "QoS 0 messages wait on the disk, too"),
+  boolean("store_qos0", "Whether QoS 0 messages are also stored on the disk "
+                        "until they are delivered"),
   text("description", "Free text"),
   any("metadata", "Any JSON value, which is stored unchanged"),
   text("from", "Only in responses: the filters of FROM").many(),
-  text("warnings", "Only in responses: likely mistakes in the SQL").many(),
-  any("action_details",
-      "In answers: type, name, status and dead_letter_topic of each")
+  text("warnings", "Only in responses: likely errors in the SQL").many(),
+  any("action_details", "Only in responses: the type, name, status and "
+                        "dead_letter_topic of each action")
     .many(),
   text("stopped", "Only in responses: why the rule has stopped").or_null(),
   boolean("from_file",
           "Only in responses: whether a configuration file defines the rule"),
   text("created_at", "Only in responses: an RFC 3339 time"),
   text("last_modified_at", "Only in responses: an RFC 3339 time"),
-  any("missing", "In answers: nodes that did not answer").many(),
+  any("missing", "Only in responses: the nodes that did not answer").many(),
 };
 constexpr api_field given = object(rule_fields);
 constexpr api_field filters[] = {
   page_parameter,
   limit_parameter,
   boolean("enable", "Only enabled, or only disabled, rules"),
-  text("like_id", "Only with this text in the id"),
-  text("like_description", "Only with this text in the description"),
-  text("from", "Only with this filter in FROM"),
-  text("like_from", "Only with this text in FROM"),
-  text("match_from", "Only those that read this topic"),
-  text("action", "Only with this action").many(),
-  text("source", "Only those that read this source").many(),
+  text("like_id", "Only rules with this text in the id"),
+  text("like_description", "Only rules with this text in the description"),
+  text("from", "Only rules with this filter in FROM"),
+  text("like_from", "Only rules with this text in FROM"),
+  text("match_from", "Only rules that read this topic"),
+  text("action", "Only rules with this action").many(),
+  text("source", "Only rules that read this source").many(),
 };
 constexpr api_field trial_fields[] = {
   sql_field.must(),
-  any("context", "event_type and columns, as /rule_events has them"),
+  any("context",
+      "The test input: event_type and the columns that /rule_events lists"),
 };
 constexpr api_field trial = object(trial_fields);
 constexpr api_field only_sql = object(std::span{trial_fields}.first(1));
 constexpr api_field event_fields[] = {
-  text("event", "Its name in FROM").must(),
-  text("event_type", "Its name in /rule_test").must(),
+  text("event", "The name of the event in FROM").must(),
+  text("event_type", "The name of the event in /rule_test").must(),
   map("title", "The title by language").must(),
-  text("columns", "What SELECT * has").many().must(),
-  any("test_columns", "Values to begin a test with").must(),
-  text("sql_example", "A rule that reads it").must(),
+  text("columns", "The columns that SELECT * returns").many().must(),
+  any("test_columns", "Example values for a test").must(),
+  text("sql_example", "An example rule that reads the event").must(),
 };
 
 api_result test(api_server& api, const api_request& request) try {
@@ -107,7 +109,7 @@ constexpr api_outcome created[] = {
   {400, "The rule is invalid, or its id is in use"}};
 constexpr api_outcome shown[] = {{200, "The rule", given}, none};
 constexpr api_outcome changed[] = {
-  {200, "The rule; fields that were left out stay", given},
+  {200, "The changed rule; omitted fields are unchanged", given},
   none,
   {409, "The change would discard waiting messages (MESSAGES_WAITING), or a "
         "configuration file defines the rule (CONFLICT)"}};
@@ -136,7 +138,7 @@ constexpr api_call calls[] = {
    .outcomes = page},
   {.method = api_method::post,
    .path = "/rules",
-   .summary = "Make a rule",
+   .summary = "Create a rule",
    .access = api_access::change,
    .answer = &at_desk<rule, &desk::create>,
    .outcomes = created,
@@ -176,14 +178,14 @@ constexpr api_call calls[] = {
    .outcomes = done_outcomes},
   {.method = api_method::post,
    .path = "/rule_test",
-   .summary = "Try SQL on a message or an event; nothing is sent",
+   .summary = "Test SQL on a message or an event without running any action",
    .access = api_access::change,
    .answer = &test,
    .outcomes = tested,
    .body = &trial},
   {.method = api_method::post,
    .path = "/rule_check",
-   .summary = "Find mistakes in SQL",
+   .summary = "Check SQL for errors",
    .access = api_access::change,
    .answer = &check,
    .outcomes = checked,

@@ -16,10 +16,11 @@ constexpr api_field a_schema =
   any("", "name, type (avro, json or protobuf), source and description; "
           "answers also have the rules that use it");
 constexpr api_field a_registry =
-  any("", "name, type (confluent), url, and auth: none, or username and "
-          "password, which is shown as ****** and stays if it is sent so");
+  any("", "name, type (confluent), url, and auth, which is none or has "
+          "username and password. The password is shown as ******, and sending "
+          "that value leaves it unchanged");
 
-constexpr api_outcome none{404, "Nothing has this name"};
+constexpr api_outcome none{404, "No definition has this name"};
 constexpr api_outcome of_file{
   409, "It is defined in a configuration file, and must be changed there"};
 constexpr api_outcome wrong{
@@ -38,7 +39,7 @@ constexpr api_outcome schema_changed[] = {
   of_file};
 
 constexpr api_outcome registry_list[] = {
-  {200, "All", any("", "An object with each under its name")}};
+  {200, "All", any("", "An object with each registry under its name")}};
 constexpr api_outcome registry_made[] = {
   {201, "The registry was added, even if it does not answer yet", a_registry},
   wrong};

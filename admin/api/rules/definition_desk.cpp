@@ -171,7 +171,7 @@ api_result definition_desk::create() {
   if (rules_.catalog().find(of_, made.id))
     throw no_success{400,
                      of_ == subject::rule ? "BAD_REQUEST" : "ALREADY_EXISTS",
-                     made.title() + " is there already: change it with PUT"};
+                     made.title() + " exists already: change it with PUT"};
   return {201, put(std::move(made), std::nullopt)};
 }
 

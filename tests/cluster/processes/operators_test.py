@@ -60,7 +60,7 @@ class Questions(ClusterCase):
         self.assertLess(took, 2.5)  # with the time of two processes
         self.assertEqual(4, answer.returncode)
         self.assertIn("here", answer.stdout)
-        self.assertIn("node b is not in this answer", answer.stderr)
+        self.assertIn("node b is missing from this result", answer.stderr)
 
 
 class Status(ClusterCase):
@@ -82,7 +82,7 @@ class Status(ClusterCase):
             x["name"] for x in self.ask(1, "alarms")])
         answer = self.ctl(0, "status", "--all-nodes")
         self.assertEqual(4, answer.returncode)
-        self.assertIn("node c is not in this answer: it is not connected",
+        self.assertIn("node c is missing from this result: it is not connected",
                       answer.stderr)
         self.assertEqual(200, self.page(0, "/status")[0])
         metrics = self.page(0, "/metrics")[1]
