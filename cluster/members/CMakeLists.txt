@@ -1,7 +1,12 @@
+troupe_schemas(troupe_peer_messages peer.capnp)
+
 troupe_library(members DEPENDS troupe::actors troupe::links troupe::raft)
-troupe_batch(troupe_members cluster_clock.cpp growth.cpp introduction.cpp
-  kept_entries.cpp leader_spread.cpp lives.cpp member_nodes.cpp node_list.cpp
-  life_watch.cpp questions.cpp replicas.cpp member.cpp reports.cpp state_letters.cpp
-  state_sender.cpp)
+target_link_libraries(troupe_members PRIVATE troupe_peer_messages)
+troupe_batch(troupe_members growth.cpp introduction.cpp kept_entries.cpp lives.cpp
+  life_watch.cpp replicas.cpp member.cpp node_roster.cpp state_sender.cpp)
+troupe_batch(troupe_members clock_sync.cpp leader_balancer.cpp leader_spread.cpp
+  membership_planner.cpp node_list.cpp reports.cpp)
+troupe_batch(troupe_members cluster_clock.cpp questions.cpp report_codec.cpp
+  state_letters.cpp)
 troupe_batch(troupe_members recovery.cpp)
 troupe_batch(troupe_members state_receiver.cpp)

@@ -1,7 +1,7 @@
 #include "cluster/members/cluster_clock.hpp"
 
-#include "shard/record_error.hpp"
-#include "storage/keys.hpp"
+#include "cluster/members/peer.capnp.h"
+#include "cluster/members/peer_wire.hpp"
 
 #include <algorithm>
 
@@ -71,18 +71,21 @@ std::int64_t cluster_clock::at(time_point now) const {
 }
 
 std::string encode(const cluster_clock::telling& x) {
-  return storage::key_of(static_cast<std::uint8_t>(x.known ? 1 : 0), x.lowest,
-                         static_cast<std::uint64_t>(x.now),
-                         static_cast<std::uint64_t>(x.greatest));
+  return wire::build<wire::ClusterTime>(0, [&](wire::ClusterTime::Builder out) {
+    out.setKnown(x.known);
+    out.setLowest(x.lowest);
+    out.setNowMs(x.now);
+    out.setGreatestMs(x.greatest);
+  });
 }
 
 cluster_clock::telling decode_telling(std::string_view in) {
-  if (in.size() != 1 + sizeof(std::uint32_t) + 2 * sizeof(std::uint64_t))
-    throw shard::record_error{"what a node says of the time has "
-                              + std::to_string(in.size()) + " bytes"};
-  return {in[0] != 0, storage::get<std::uint32_t>(in, 1),
-          static_cast<std::int64_t>(storage::get<std::uint64_t>(in, 5)),
-          static_cast<std::int64_t>(storage::get<std::uint64_t>(in, 13))};
+  return wire::parse<wire::ClusterTime>(
+    {reinterpret_cast<const std::uint8_t*>(in.data()), in.size()},
+    "time message", [](wire::ClusterTime::Reader time) {
+      return cluster_clock::telling{time.getKnown(), time.getLowest(),
+                                    time.getNowMs(), time.getGreatestMs()};
+    });
 }
 
 } // namespace troupe::cluster::members

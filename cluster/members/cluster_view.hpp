@@ -55,6 +55,8 @@ struct cluster_view {
     node_report says;                         ///< the last one
     links::peer_status link;                  ///< none for this node
     std::uint64_t refusals = 0;               ///< by it, or of it
+    /// An operator has told this incarnation not to lead.
+    bool resting = false;
   };
   struct replica {
     links::node_id on = links::node_id::none;

@@ -37,7 +37,8 @@ links::hub_options links_of(const member_options& from) {
 
 member::member(member_options options)
   : options_(std::move(options)),
-    clock_(static_cast<std::uint32_t>(options_.own.node), options_.voters),
+    roster_(options_.own.node, options_.nodes),
+    clock_(options_.own.node, options_.voters, *this),
     questions_(*this, options_.answer),
     started_ms_(wall_ms()),
     reports_(options_.own.node) {
@@ -65,7 +66,7 @@ void member::join(actors::node_options& options) {
   };
   // Reactors with file tables of their own do not have the links' sockets.
   hub_->start(!options.actors.own_file_tables);
-  hub_->set_peers(peers());
+  hub_->set_peers(roster_.peers());
 }
 
 std::unique_ptr<shard::replicated_log>
@@ -94,6 +95,7 @@ member::make_log(actors::log_parts&& parts) {
   auto made = its->make_log(std::move(parts));
   if (++logs_ == shards_) {
     node_ = &node;
+    roster_.attach(node);
     node.records.watch(
       std::string{node_list::key},
       [this](const std::string& /*key*/, const shard::shared_record* now) {
@@ -116,15 +118,8 @@ void member::wait_for_place(bool all) {
     std::this_thread::sleep_for(std::chrono::milliseconds{20});
 }
 
-// ---- the time
-// ----------------------------------------------------------------
-
 std::int64_t member::agree_on_time(const shard::clock_at_start& own) {
-  change_clock(
-    [&](cluster_clock& x) { x.begin(std::chrono::steady_clock::now(), own); });
-  std::unique_lock lock(mutex_);
-  clock_known_.wait(lock, [&] { return clock_.known(); });
-  const auto found = clock_.at(std::chrono::steady_clock::now());
+  const auto found = clock_.agree(own);
   if (const auto ahead = (own.wall - found) / 1'000;
       ahead > usual_difference || -ahead > usual_difference)
     log(links::severity::warning,
@@ -134,28 +129,35 @@ std::int64_t member::agree_on_time(const shard::clock_at_start& own) {
   return found;
 }
 
-void member::change_clock(const std::function<void(cluster_clock&)>& by) {
-  std::optional<cluster_clock::telling> now;
-  {
-    const std::lock_guard lock(mutex_);
-    const auto at = std::chrono::steady_clock::now();
-    const auto before = clock_.tells(at);
-    by(clock_);
-    now = clock_.tells(at);
-    if (!now
-        || (before && before->known == now->known
-            && before->lowest == now->lowest))
-      return;
-  }
-  clock_known_.notify_all();
-  for (const auto& x : nodes())
-    if (x.number != options_.own.node)
-      tell_time(x.number, *now);
+// ---- the list of nodes -----------------------------------------------------
+
+std::uint32_t member::voters() const {
+  return static_cast<std::uint32_t>(figures().members.size());
 }
 
-void member::tell_time(links::node_id to, const cluster_clock::telling& what) {
-  hub_->send(
-    {to, links::lane::bulk, channel_of(letter_kind::time, 0), encode(what)});
+void member::take_nodes(const shard::shared_record* now) {
+  if (now == nullptr)
+    return;
+  if (const auto updated = roster_.update(now->value); !updated)
+    return log(links::severity::warning, updated.error().message);
+  hub_->set_peers(roster_.peers());
+  for (const auto& its : replicas_)
+    if (its)
+      its->set_voters(roster_.voters());
+}
+
+void member::keep_nodes() {
+  const auto all = figures();
+  if (std::any_of(all.replicas.begin(), all.replicas.end(), [](const auto& x) {
+        return x.shard == shard::shared_records::shard && x.leads;
+      }))
+    roster_.maintain(all.replicas.size() == shards_ ? &all.members : nullptr);
+}
+
+void member::let_lead(const known_node& x, bool leads) {
+  const auto seen = view();
+  const auto* node = seen.find(x.number);
+  roster_.set_resting(x.number, node == nullptr ? 0 : node->starts, !leads);
 }
 
 // ---- on the links' thread --------------------------------------------------
@@ -169,27 +171,14 @@ std::optional<links::ending> member::admit(const links::hello& own,
         seen != starts.end() && theirs.incarnation < seen->second)
       return links::older_incarnation(own, theirs, seen->second);
   }
-  const std::lock_guard lock(list_mutex_);
-  const auto list = list_.all().empty() ? node_list{options_.nodes} : list_;
-  const auto* found = list.find(theirs.node);
-  if (found == nullptr || found->who.name != theirs.node_name)
-    return links::not_a_member(own, theirs);
-  if (found->is == node_list::standing::removed)
-    return links::removed(own, theirs);
-  return std::nullopt;
+  return roster_.refusal(own, theirs);
 }
 
 void member::on_up(links::lane x, const links::hello& theirs) {
   up_[theirs.node][static_cast<std::size_t>(x)] = true;
   if (x == links::lane::bulk) {
     questions_.up(theirs.node);
-    std::optional<cluster_clock::telling> time;
-    {
-      const std::lock_guard lock(mutex_);
-      time = clock_.tells(std::chrono::steady_clock::now());
-    }
-    if (time)
-      tell_time(theirs.node, *time);
+    clock_.peer_connected(theirs.node);
   }
   if (!has_logs_.load())
     return;
@@ -205,8 +194,7 @@ void member::on_down(links::node_id peer, links::lane x,
     questions_.down(peer);
   up_[peer][static_cast<std::size_t>(x)] = false;
   if (x == links::lane::bulk)
-    change_clock(
-      [&](cluster_clock& its) { its.lost(static_cast<std::uint32_t>(peer)); });
+    clock_.peer_disconnected(peer);
   heed(why);
 }
 
@@ -229,17 +217,12 @@ void member::on_unreachable(links::node_id peer, links::lane /*x*/,
 
 bool member::on_message(links::node_id peer, links::lane x,
                         std::uint16_t channel, links::bytes_view bytes) {
-  const auto kind = kind_in(channel);
-  if (kind == letter_kind::question || kind == letter_kind::reply) {
-    questions_.take(peer, kind, bytes);
-    return true;
-  }
-  if (kind == letter_kind::report) {
-    take_report(peer, bytes);
-    return true;
-  }
-  if (kind_in(channel) == letter_kind::time) {
-    hear_time(peer, bytes);
+  try {
+    if (take_node_message(peer, kind_in(channel), bytes))
+      return true;
+  } catch (const shard::record_error& e) {
+    log(links::severity::warning, "dropped a message from node "
+                                    + links::to_string(peer) + ": " + e.what());
     return true;
   }
   if (!has_logs_.load())
@@ -253,16 +236,24 @@ bool member::on_message(links::node_id peer, links::lane x,
   return !owed;
 }
 
-void member::hear_time(links::node_id from, links::bytes_view bytes) {
-  try {
-    const auto what = decode_telling(
-      {reinterpret_cast<const char*>(bytes.data()), bytes.size()});
-    change_clock([&](cluster_clock& its) {
-      its.heard(static_cast<std::uint32_t>(from), what,
-                std::chrono::steady_clock::now());
-    });
-  } catch (const shard::record_error& e) {
-    log(links::severity::warning, e.what());
+bool member::take_node_message(links::node_id from, letter_kind kind,
+                               links::bytes_view bytes) {
+  switch (kind) {
+  case letter_kind::question:
+  case letter_kind::reply:
+    questions_.take(from, kind, bytes);
+    return true;
+  case letter_kind::time:
+    clock_.receive(from, bytes);
+    return true;
+  case letter_kind::report: {
+    auto report = decode_report(bytes);
+    const std::lock_guard lock(view_mutex_);
+    reports_.take(from, std::move(report), now(), wall_ms());
+    return true;
+  }
+  default:
+    return false;
   }
 }
 
@@ -273,19 +264,6 @@ void member::on_full(links::node_id /*peer*/, bool /*full*/) {
 
 void member::log(links::severity how, std::string_view line) {
   options_.log(how, line);
-}
-
-void member::take_report(links::node_id from, links::bytes_view bytes) {
-  try {
-    auto read = decode_report(bytes);
-    const std::lock_guard lock(view_mutex_);
-    reports_.take(from, std::move(read), now(), wall_ms());
-  } catch (const shard::record_error& e) {
-    options_.log(links::severity::warning,
-                 "node " + links::to_string(from)
-                   + " sent what cannot be read, and it is dropped: "
-                   + e.what());
-  }
 }
 
 void member::count_refusal(links::node_id peer, const links::ending& why) {
@@ -328,6 +306,12 @@ replicas::figures member::figures() const {
 }
 
 void member::look_around(std::string settings) {
+  broadcast_report(std::move(settings));
+  keep_nodes();
+  balance_leaders();
+}
+
+void member::broadcast_report(std::string settings) {
   node_report own;
   own.settings = std::move(settings);
   own.version = options_.version;
@@ -346,44 +330,17 @@ void member::look_around(std::string settings) {
       letters.push_back({x.number, links::lane::consensus,
                          channel_of(letter_kind::report, 0), text});
   hub_->send(letters);
-  {
-    const std::lock_guard lock(view_mutex_);
-    reports_.take(options_.own.node, std::move(own), now(), wall_ms());
-  }
-  keep_nodes();
-  const auto seen = view();
-  if (rest(seen) || give_way(seen))
-    return;
-  std::optional<leader_spread::transfer> next;
-  {
-    const std::lock_guard lock(view_mutex_);
-    next = spread_.look(seen, now());
-  }
-  if (!next)
-    return;
-  options_.log(links::severity::info,
-               "node " + links::to_string(next->to) + " is to lead shard "
-                 + std::to_string(next->shard)
-                 + ", since it leads fewer than this one");
-  of_shard_[next->shard]->transfer(next->shard,
-                                   static_cast<shard::node_id>(next->to));
+  const std::lock_guard lock(view_mutex_);
+  reports_.take(options_.own.node, std::move(own), now(), wall_ms());
 }
 
-bool member::give_way(const cluster_view& seen) {
-  const auto to = better_placed(seen);
-  std::size_t count = 0;
-  for (const auto& x : seen.shards)
-    if (x.leader == seen.here && to != links::node_id::none) {
-      ++count;
-      of_shard_[x.number]->transfer(x.number, static_cast<shard::node_id>(to));
-    }
-  if (count != 0)
-    options_.log(links::severity::warning,
-                 "node " + links::to_string(to) + " is to lead "
-                   + std::to_string(count)
-                   + " shards that this one leads: it hears nodes that this "
-                     "one does not");
-  return to != links::node_id::none;
+void member::balance_leaders() {
+  const auto plan = balancer_.plan(view(), now());
+  if (!plan.message.empty())
+    log(plan.severity, plan.message);
+  for (const auto& next : plan.transfers)
+    of_shard_[next.shard]->transfer(next.shard,
+                                    static_cast<shard::node_id>(next.to));
 }
 
 cluster_view member::view() const {
@@ -401,6 +358,7 @@ cluster_view member::view() const {
         its.link = one;
     its.starts =
       x.number == made.here ? options_.own.incarnation : its.link.incarnation;
+    its.resting = roster_.is_resting(x.number, its.starts);
   }
   std::sort(made.nodes.begin(), made.nodes.end(),
             [](const auto& a, const auto& b) { return a.number < b.number; });

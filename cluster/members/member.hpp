@@ -3,9 +3,9 @@
 
 #include "actors/options.hpp"
 #include "cluster/links/hub.hpp"
-#include "cluster/members/cluster_clock.hpp"
-#include "cluster/members/leader_spread.hpp"
-#include "cluster/members/node_list.hpp"
+#include "cluster/members/clock_sync.hpp"
+#include "cluster/members/leader_balancer.hpp"
+#include "cluster/members/node_roster.hpp"
 #include "cluster/members/questions.hpp"
 #include "cluster/members/replicas.hpp"
 #include "cluster/members/reports.hpp"
@@ -13,7 +13,6 @@
 #include <array>
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -85,14 +84,16 @@ public:
   /// known yet.
   std::uint32_t voters() const;
   /// Who is in the cluster now.
-  std::vector<known_node> nodes() const;
+  std::vector<known_node> nodes() const { return roster_.nodes(); }
   /// With those that leave or were removed; empty: not known yet.
-  node_list list() const;
+  node_list list() const { return roster_.list(); }
   /// Changes the list of nodes, and waits until that is committed. Not for a
   /// reactor.
   /// @param f  gets the list, perhaps several times.
   /// @throws what `f` does; std::runtime_error  no majority has agreed.
-  void change_nodes(const std::function<void(node_list&)>& f);
+  void change_nodes(const std::function<void(node_list&)>& f) {
+    roster_.change(f);
+  }
   /// A node leads no shard from now on until it starts again, or `leads`.
   /// Likewise.
   void let_lead(const known_node& x, bool leads);
@@ -118,38 +119,32 @@ private:
   void taken(links::node_id peer, std::size_t bytes) override;
 
   std::unique_ptr<shard::replicated_log> make_log(actors::log_parts&& parts);
-  std::vector<links::peer_address> peers() const;
   /// On the reactor of shard 0: the list of nodes is new.
   void take_nodes(const shard::shared_record* now);
-  /// Begins the list, and ends what it says of nodes that leave, where shard 0
-  /// is led.
+  /// Lets the roster maintain the list of nodes, if this node leads shard 0.
   void keep_nodes();
-  /// @throws std::runtime_error
-  void require_majority() const;
-  /// @returns whether any node is not to lead; this one hands over if it is
-  /// one.
-  bool rest(const cluster_view& seen);
-  /// @returns whether another node is to lead instead (`better_placed`).
-  bool give_way(const cluster_view& seen);
-  void take_report(links::node_id from, links::bytes_view bytes);
+  /// Sends this node's status to all nodes, including itself.
+  void broadcast_report(std::string settings);
+  /// Starts the leadership transfers that the balancer plans.
+  void balance_leaders();
+  /// Takes a peer message that belongs to no shard.
+  /// @returns false if the message belongs to a shard.
+  /// @throws shard::record_error  if the message is malformed.
+  bool take_node_message(links::node_id from, letter_kind kind,
+                         links::bytes_view bytes);
   /// Of this node, from all its reactors.
   replicas::figures figures() const;
   void count_refusal(links::node_id peer, const links::ending& why);
   /// @returns the time of all nodes, which a majority has to be there for if
   ///          none of them runs.
   std::int64_t agree_on_time(const shard::clock_at_start& own);
-  /// Has the clock hear of something, and tells the others what it says then.
-  void change_clock(const std::function<void(cluster_clock&)>& by);
-  void tell_time(links::node_id to, const cluster_clock::telling& what);
-  void hear_time(links::node_id from, links::bytes_view bytes);
   /// Ends the process if the others have good reason to refuse it.
   void heed(const links::ending& why) const;
 
   member_options options_;
   std::unique_ptr<links::hub> hub_;
-  std::mutex mutex_;
-  std::condition_variable clock_known_;
-  cluster_clock clock_; ///< guarded by mutex_
+  node_roster roster_;
+  clock_sync clock_;
   /// All logs are there: letters for shards find them.
   std::atomic<bool> has_logs_{false};
   std::map<links::node_id, std::array<bool, links::lanes>>
@@ -159,18 +154,14 @@ private:
   /// By reactor and by shard; complete when `has_logs_` is set.
   std::vector<std::unique_ptr<replicas>> replicas_;
   std::vector<replicas*> of_shard_;
-  actors::shared_state* node_ = nullptr;            ///< when it has all logs
-  std::chrono::steady_clock::time_point keep_at_{}; ///< of `keep_nodes`
+  actors::shared_state* node_ = nullptr; ///< when it has all logs
+  leader_balancer balancer_;             ///< used by `look_around` alone
   questions questions_;
   const std::int64_t started_ms_;
 
   mutable std::mutex view_mutex_; ///< of what follows
   reports reports_;
-  leader_spread spread_;
   std::map<links::node_id, std::uint64_t> refusals_;
-
-  mutable std::mutex list_mutex_;
-  node_list list_; ///< guarded by list_mutex_; empty: not known yet
 };
 
 } // namespace troupe::cluster::members

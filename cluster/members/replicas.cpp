@@ -2,6 +2,7 @@
 
 #include "base/gathered_wake_ups.hpp"
 #include "cluster/members/kept_entries.hpp"
+#include "cluster/members/membership_planner.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/state_receiver.hpp"
 #include "cluster/members/state_sender.hpp"
@@ -83,7 +84,8 @@ public:
            parts.times, callbacks(parts)),
       sender_(place_, log_.raft(), of.states_),
       receiver_(place_, log_, actor_, of.options_.state_memory_bytes),
-      kept_(place_, log_.raft(), of.options_.kept_bytes) {
+      kept_(place_, log_.raft(), of.options_.kept_bytes),
+      planner_(of.self()) {
     of_.logs_[shard_] = this;
     if (shard_ == shard::shared_records::shard
         && of_.options_.node_timeout.count() != 0)
@@ -128,7 +130,7 @@ public:
   cluster::member_log& its() noexcept { return log_; }
   state_sender& sender() noexcept { return sender_; }
   state_receiver& receiver() noexcept { return receiver_; }
-  void replace_member(node_id x) noexcept { to_remove_ = x; }
+  void replace_member(node_id x) noexcept { planner_.replace(x); }
   bool has_voters(const std::vector<node_id>& all) {
     const auto& now = log_.raft().members().voters;
     return std::all_of(all.begin(), all.end(),
@@ -153,7 +155,7 @@ public:
   bool may_rest() const {
     const auto& all = log_.raft().members();
     return of_.hears(log_.raft().leader()) && outstanding() == 0
-           && to_remove_ == node_id::none && all.learners.empty()
+           && !planner_.is_removing() && all.learners.empty()
            && all.voters.size() == of_.options_.voters.size();
   }
   void tick() {
@@ -182,50 +184,19 @@ private:
         told_ = told_again;
       }
   }
-  /// Asks for the next change that is needed. Those that are not in yet are
-  /// added, each in its turn: what comes too soon is refused.
+  /// Carries out the planner's next step, if this node leads the shard.
   void change_members() {
-    const auto& all = of_.options_.voters;
-    const auto& now = log_.raft().members();
-    using what = shard::member_change::what;
-    if (!log_.leads() || all.empty()) {
-      to_remove_ = node_id::none;
+    if (!log_.leads())
+      return planner_.reset();
+    const auto step = planner_.next(log_.raft().members(), of_.options_.voters);
+    if (const auto* change = std::get_if<shard::member_change>(&step))
+      log_.raft().change(*change);
+    else if (const auto* successor =
+               std::get_if<membership_planner::transfer_leadership>(&step))
+      log_.raft().transfer(successor->to);
+    else
       return;
-    }
-    const auto is_member = [&](node_id x) {
-      return contains(now.voters, x) || contains(now.learners, x);
-    };
-    if (!is_member(to_remove_))
-      to_remove_ = find_other(now, all);
-    if (to_remove_ != node_id::none) {
-      if (to_remove_ == of_.self())
-        hand_over(now.voters);
-      else
-        log_.raft().change({what::remove, to_remove_});
-      of_.schedule();
-      return;
-    }
-    const auto x = all[turn_++ % all.size()];
-    if (contains(now.voters, x))
-      return;
-    log_.raft().change(
-      {contains(now.learners, x) ? what::promote : what::add_learner, x});
     of_.schedule();
-  }
-  /// A member that is none of `all`.
-  static node_id find_other(const shard::log_members& now,
-                            const std::vector<node_id>& all) {
-    for (const auto* some : {&now.learners, &now.voters})
-      for (const auto x : *some)
-        if (!contains(all, x))
-          return x;
-    return node_id::none;
-  }
-  /// This node is to go, and who leads cannot.
-  void hand_over(const std::vector<node_id>& voters) {
-    const auto to = voters[turn_++ % voters.size()];
-    if (to != of_.self())
-      log_.raft().transfer(to);
   }
   cluster::raft_options options(const actors::log_parts& parts) const {
     cluster::raft_options made;
@@ -297,8 +268,7 @@ private:
   state_sender sender_;
   state_receiver receiver_;
   kept_entries kept_;
-  std::size_t turn_ = 0; ///< of `change_members`
-  node_id to_remove_ = node_id::none;
+  membership_planner planner_;
   shard::log_index committed_ = 0; ///< the last entry that the shard got
   std::uint64_t term_ = 0; ///< as of the last change of status, like `led_`
   bool led_ = false;

@@ -1,8 +1,5 @@
 #include "cluster/members/reports.hpp"
 
-#include "shard/record_error.hpp"
-#include "storage/keys.hpp"
-
 #include <algorithm>
 #include <utility>
 
@@ -15,86 +12,7 @@ using std::chrono::milliseconds;
 /// So long a replica may be behind and its lag is still told exactly.
 constexpr std::size_t marks_max = 64;
 
-std::int64_t as_signed(std::uint64_t x) { return static_cast<std::int64_t>(x); }
-std::uint64_t as_bits(std::int64_t x) { return static_cast<std::uint64_t>(x); }
-
-constexpr std::uint8_t leads = 1;
-constexpr std::uint8_t votes = 2;
-
 } // namespace
-
-// A later version may add to the end of a replica's figures, whose size is in
-// front of them, and behind all of them.
-std::string encode(const node_report& x) {
-  auto made = storage::key_of(as_bits(x.started_ms), as_bits(x.wall_ms),
-                              static_cast<std::uint8_t>(x.version.size()));
-  made += x.version.substr(0, 255);
-  std::string all;
-  for (const auto& one : x.replicas)
-    all += storage::key_of(one.shard,
-                           static_cast<std::uint8_t>((one.leads ? leads : 0)
-                                                     | (one.votes ? votes : 0)),
-                           one.voters, static_cast<std::uint64_t>(one.leader),
-                           one.term, one.applied);
-  const auto count = x.replicas.size();
-  made += storage::key_of(
-    static_cast<std::uint16_t>(count),
-    static_cast<std::uint16_t>(count == 0 ? 0 : all.size() / count));
-  made += all + storage::key_of(static_cast<std::uint16_t>(x.hears.size()));
-  for (const auto one : x.hears)
-    made += storage::key_of(static_cast<std::uint64_t>(one));
-  made += storage::key_of(static_cast<std::uint32_t>(x.settings.size()));
-  return made + x.settings;
-}
-
-node_report decode_report(links::bytes_view in) {
-  std::string_view left{reinterpret_cast<const char*>(in.data()), in.size()};
-  const auto cut = [&left](std::size_t size) {
-    if (size > left.size())
-      throw shard::record_error{"the report of a node has lost its end"};
-    const auto part = left.substr(0, size);
-    left.remove_prefix(size);
-    return part;
-  };
-  const auto read = [](std::string_view& from, auto x) {
-    x = storage::get<decltype(x)>(from);
-    from.remove_prefix(sizeof x);
-    return x;
-  };
-  node_report made;
-  auto head = cut(17);
-  made.started_ms = as_signed(read(head, std::uint64_t{}));
-  made.wall_ms = as_signed(read(head, std::uint64_t{}));
-  made.version = cut(read(head, std::uint8_t{}));
-  auto sizes = cut(4);
-  const auto count = read(sizes, std::uint16_t{});
-  const auto size = read(sizes, std::uint16_t{});
-  constexpr std::size_t least = 2 + 1 + 2 + 8 + 8 + 8;
-  if (count != 0 && size < least)
-    throw shard::record_error{"the report of a node is too short"};
-  for (std::uint16_t i = 0; i < count; ++i) {
-    auto one = cut(size);
-    auto& x = made.replicas.emplace_back();
-    x.shard = read(one, std::uint16_t{});
-    const auto flags = read(one, std::uint8_t{});
-    x.leads = (flags & leads) != 0;
-    x.votes = (flags & votes) != 0;
-    x.voters = read(one, std::uint16_t{});
-    x.leader = links::node_id{read(one, std::uint64_t{})};
-    x.term = read(one, std::uint64_t{});
-    x.applied = read(one, std::uint64_t{});
-  }
-  auto others = cut(2);
-  for (auto i = read(others, std::uint16_t{}); i > 0; --i) {
-    auto one = cut(8);
-    made.hears.push_back(links::node_id{read(one, std::uint64_t{})});
-  }
-  if (!left.empty()) { // earlier versions send no settings
-    auto length = cut(4);
-    made.settings = cut(read(length, std::uint32_t{}));
-  }
-  return made;
-}
 
 void reports::take(links::node_id from, node_report&& x, time_point now,
                    std::int64_t wall_ms) {

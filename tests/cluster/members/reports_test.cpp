@@ -49,15 +49,9 @@ BOOST_AUTO_TEST_CASE(a_report_is_read_as_it_was_written) {
   BOOST_CHECK(read.hears == report.hears);
   BOOST_TEST(encode(read) == text);
   BOOST_TEST(read.settings == report.settings);
-  // The report of an earlier version ends before the settings.
-  const auto earlier = text.size() - 4 - report.settings.size();
-  BOOST_TEST(decode_report(bytes_of(text).first(earlier)).settings.empty());
   for (std::size_t size = 0; size < text.size(); ++size)
-    if (size != earlier)
-      BOOST_CHECK_THROW(decode_report(bytes_of(text).first(size)),
-                        shard::record_error);
-  // What a later version adds.
-  BOOST_TEST(decode_report(bytes_of(text + "more")).replicas.size() == 6U);
+    BOOST_CHECK_THROW(decode_report(bytes_of(text).first(size)),
+                      shard::record_error);
 }
 
 BOOST_AUTO_TEST_CASE(a_shard_has_a_majority_if_two_of_three_follow_its_leader) {

@@ -1,0 +1,44 @@
+#pragma once
+// Decides which shards this node hands to other leaders.
+
+#include "cluster/members/cluster_view.hpp"
+#include "cluster/members/leader_spread.hpp"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::cluster::members {
+
+/// Returns why a node must not lead any shard, or an empty text if it may.
+/// This is the only place that excludes a node from leading. It depends on the
+/// view alone, so that all nodes come to the same answer.
+std::string_view leadership_exclusion(const cluster_view::node& node);
+
+struct leadership_plan {
+  std::vector<leader_spread::transfer> transfers;
+  /// A line for the log. It is empty if there is nothing new to say.
+  std::string message;
+  links::severity severity = links::severity::info;
+};
+
+/// Applies three policies, in this order: an excluded node hands over all its
+/// shards, a node hands them to one that reaches more peers, and otherwise
+/// leadership is spread evenly. It has no clock and is not thread-safe.
+class leader_balancer {
+public:
+  explicit leader_balancer(const spread_options& options = {})
+    : spread_(options) {}
+
+  /// Returns the transfers to start now. Call it about once a second.
+  leadership_plan plan(const cluster_view& view, leader_spread::time_point at);
+
+private:
+  leadership_plan hand_over_all(const cluster_view& view,
+                                const cluster_view::node& self);
+
+  leader_spread spread_;
+  bool exclusion_logged_ = false;
+};
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,46 @@
+#pragma once
+// Decides the next change to the members of one shard.
+
+#include "shard/log/members.hpp"
+
+#include <cstddef>
+#include <variant>
+#include <vector>
+
+namespace troupe::cluster::members {
+
+/// Leads a shard from its current members to the wanted ones, one change at a
+/// time, and removes before it adds. Raft refuses a change that comes too
+/// early, so the leader asks again on each tick. It has no clock and no I/O.
+class membership_planner {
+public:
+  /// The leader is to be removed, which only another leader can do.
+  struct transfer_leadership {
+    shard::node_id to = shard::node_id::none;
+  };
+  /// `std::monostate` means that there is nothing to do on this tick.
+  using step =
+    std::variant<std::monostate, shard::member_change, transfer_leadership>;
+
+  explicit membership_planner(shard::node_id self) noexcept : self_(self) {}
+
+  /// Returns the next step of the shard's leader.
+  /// @param wanted  the nodes that should vote. It is empty until it is known.
+  step next(const shard::log_members& current,
+            const std::vector<shard::node_id>& wanted);
+  /// Has a member that lost its disk removed, so that it joins as a learner.
+  void replace(shard::node_id node) noexcept { removing_ = node; }
+  /// Forgets a pending removal, because this node does not lead the shard.
+  void reset() noexcept { removing_ = shard::node_id::none; }
+  bool is_removing() const noexcept {
+    return removing_ != shard::node_id::none;
+  }
+
+private:
+  shard::node_id self_;
+  shard::node_id removing_ = shard::node_id::none;
+  /// Rotates the candidates, so that one that is down does not block the rest.
+  std::size_t rotation_ = 0;
+};
+
+} // namespace troupe::cluster::members

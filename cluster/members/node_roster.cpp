@@ -1,0 +1,177 @@
+#include "cluster/members/node_roster.hpp"
+
+#include "actors/shards/shard_actor.hpp"
+#include "cluster/links/refusals.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+#include <utility>
+
+namespace troupe::cluster::members {
+
+namespace {
+
+using outcome = actors::record_board::outcome;
+
+/// The record's value is the incarnation in which the node does not lead.
+std::string resting_key(links::node_id node) {
+  return "resting/" + links::to_string(node);
+}
+
+std::runtime_error no_majority() {
+  return std::runtime_error{
+    "no majority of the nodes has agreed in time: see troupe ctl cluster "
+    "status. It may be done all the same"};
+}
+
+} // namespace
+
+node_roster::node_roster(links::node_id self,
+                         std::vector<known_node> configured)
+  : self_(self),
+    configured_(std::move(configured)) {}
+
+std::vector<known_node> node_roster::nodes() const {
+  const std::lock_guard lock(mutex_);
+  if (list_.all().empty())
+    return configured_;
+  std::vector<known_node> found;
+  for (const auto& entry : list_.all())
+    if (entry.is != node_list::standing::removed)
+      found.push_back(entry.who);
+  return found;
+}
+
+node_list node_roster::list() const {
+  const std::lock_guard lock(mutex_);
+  return list_;
+}
+
+std::vector<links::peer_address> node_roster::peers() const {
+  std::vector<links::peer_address> found;
+  for (const auto& node : nodes()) {
+    if (node.number == self_)
+      continue;
+    // This node may reach a peer at another address than the others do.
+    const auto own = std::find_if(
+      configured_.begin(), configured_.end(), [&](const known_node& other) {
+        return other.number == node.number && other.name == node.name;
+      });
+    found.push_back(
+      {node.number, own == configured_.end() ? node.address : own->address});
+  }
+  return found;
+}
+
+std::vector<shard::node_id> node_roster::voters() const {
+  const auto current = list().members();
+  std::vector<shard::node_id> found;
+  found.reserve(current.size());
+  for (const auto& node : current)
+    found.push_back(static_cast<shard::node_id>(node.number));
+  return found;
+}
+
+std::optional<links::ending>
+node_roster::refusal(const links::hello& own,
+                     const links::hello& theirs) const {
+  const std::lock_guard lock(mutex_);
+  const auto known = list_.all().empty() ? node_list{configured_} : list_;
+  const auto* found = known.find(theirs.node);
+  if (found == nullptr || found->who.name != theirs.node_name)
+    return links::not_a_member(own, theirs);
+  if (found->is == node_list::standing::removed)
+    return links::removed(own, theirs);
+  return std::nullopt;
+}
+
+base::result<void> node_roster::update(std::string_view record) {
+  try {
+    node_list read{record};
+    const std::lock_guard lock(mutex_);
+    list_ = std::move(read);
+    return {};
+  } catch (const std::invalid_argument& e) {
+    return base::error{
+      base::error_kind::invalid,
+      std::string{"the cluster's list of nodes cannot be read: "} + e.what()};
+  }
+}
+
+bool node_roster::is_resting(links::node_id node,
+                             std::uint64_t incarnation) const {
+  const auto* state = node_.load();
+  if (state == nullptr)
+    return false;
+  const auto record = state->records.find(resting_key(node));
+  return record && record->value == std::to_string(incarnation);
+}
+
+void node_roster::maintain(const std::set<shard::node_id>* replicating) {
+  const auto at = std::chrono::steady_clock::now();
+  if (at < maintain_at_)
+    return;
+  maintain_at_ = at + std::chrono::milliseconds{500};
+  auto& records = node_.load()->records;
+  const auto record = records.find(node_list::key);
+  if (!record) {
+    records.put(std::string{node_list::key}, node_list{configured_}.text(), 0,
+                {});
+    return;
+  }
+  if (replicating == nullptr)
+    return;
+  const auto before = list();
+  auto after = before;
+  for (const auto& entry : before.all())
+    if (entry.is == node_list::standing::leaving
+        && !replicating->contains(
+          static_cast<shard::node_id>(entry.who.number)))
+      after.left(entry.who.number);
+  if (after.all() != before.all() && before.text() == record->value)
+    records.put(std::string{node_list::key}, after.text(), record->revision,
+                {});
+}
+
+void node_roster::change(const std::function<void(node_list&)>& edit) {
+  require_majority();
+  auto& records = node_.load()->records;
+  while (true) {
+    const auto record = records.find(node_list::key);
+    if (!record)
+      throw std::runtime_error{"the cluster has only begun: try again"};
+    node_list edited{record->value};
+    edit(edited);
+    const auto answer = records.put_and_wait(std::string{node_list::key},
+                                             edited.text(), record->revision);
+    if (answer.what == outcome::done)
+      return;
+    if (answer.what == outcome::no_majority)
+      throw no_majority();
+  }
+}
+
+void node_roster::set_resting(links::node_id node, std::uint64_t incarnation,
+                              bool resting) {
+  require_majority();
+  auto& records = node_.load()->records;
+  const auto value =
+    resting ? std::optional{std::to_string(incarnation)} : std::nullopt;
+  const auto record = records.find(resting_key(node));
+  if (record ? record->value == value : !resting)
+    return;
+  const auto answer = records.put_and_wait(resting_key(node), value,
+                                           shard::put_record_command::any);
+  if (answer.what != outcome::done)
+    throw no_majority();
+}
+
+void node_roster::require_majority() const {
+  if (node_.load()->cut_off.load())
+    throw std::runtime_error{
+      "no majority of the nodes answers, and without it nothing can be "
+      "changed: "
+      "start those that are down, or see troupe ctl cluster recover --help"};
+}
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,75 @@
+#pragma once
+// This node's copy of the member list, and changes to that list.
+
+#include "base/result.hpp"
+#include "cluster/links/hub.hpp"
+#include "cluster/members/node_list.hpp"
+#include "shard/log/members.hpp"
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <vector>
+
+namespace troupe::actors {
+struct shared_state;
+} // namespace troupe::actors
+
+namespace troupe::cluster::members {
+
+/// Knows which nodes belong to the cluster. The configured nodes count until
+/// the list arrives from the cluster metadata. Thread-safe.
+class node_roster {
+public:
+  /// @param configured  the nodes of the configuration, including `self`.
+  node_roster(links::node_id self, std::vector<known_node> configured);
+
+  /// Returns the members, including those that are leaving.
+  std::vector<known_node> nodes() const;
+  /// Returns the whole list with removed nodes. It is empty until it is known.
+  node_list list() const;
+  /// Returns the other nodes, with the addresses at which this node dials them.
+  std::vector<links::peer_address> peers() const;
+  /// Returns the nodes that should have replicas.
+  std::vector<shard::node_id> voters() const;
+  /// Returns why a peer must not connect, or nothing if it is a member.
+  std::optional<links::ending> refusal(const links::hello& own,
+                                       const links::hello& theirs) const;
+  /// Replaces the copy with the value of the metadata record.
+  base::result<void> update(std::string_view record);
+  /// Whether an operator has told this incarnation of a node not to lead.
+  bool is_resting(links::node_id node, std::uint64_t incarnation) const;
+
+  /// Gives access to the cluster metadata, which the methods below need.
+  /// @param node  stays alive while they are called.
+  void attach(actors::shared_state& node) noexcept { node_.store(&node); }
+  /// Writes the first list, and marks leaving nodes as removed once no shard
+  /// has them. One thread calls it regularly while this node leads shard 0.
+  /// @param replicating  the nodes with a replica of any shard, or null if
+  ///                     some shards have not reported yet.
+  void maintain(const std::set<shard::node_id>* replicating);
+  /// Changes the list and waits for the commit, so a reactor must not call it.
+  /// @param edit  may be called several times.
+  /// @throws what `edit` throws, or std::runtime_error without a majority.
+  void change(const std::function<void(node_list&)>& edit);
+  /// Stores the answer of `is_resting`. It waits and throws as `change` does.
+  void set_resting(links::node_id node, std::uint64_t incarnation,
+                   bool resting);
+
+private:
+  void require_majority() const;
+
+  const links::node_id self_;
+  const std::vector<known_node> configured_;
+  std::atomic<actors::shared_state*> node_{nullptr};
+  std::chrono::steady_clock::time_point maintain_at_{};
+  mutable std::mutex mutex_;
+  node_list list_; ///< guarded by mutex_
+};
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,38 @@
+# The messages that the members of a cluster exchange over their links.
+#
+# Each message is in Cap'n Proto's standard stream form: a segment table, then
+# the segments. The link's channel number says which struct is the root (see
+# letters.hpp). Fields are only added, at the end, with a default that means
+# what messages without them meant.
+
+@0xfd9b9d7628e91108;
+
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("troupe::cluster::members::wire");
+
+struct NodeReport {
+  # The status that each node broadcasts once a second.
+  version @0 :Text;
+  startedMs @1 :Int64; # since 1970, by the sender's clock
+  wallMs @2 :Int64;
+  replicas @3 :List(ReplicaStatus);
+  hears @4 :List(UInt64); # the nodes that the sender heard recently
+  settings @5 :Text;      # lines of "name = value"
+}
+
+struct ReplicaStatus {
+  shard @0 :UInt16;
+  leads @1 :Bool;
+  votes @2 :Bool;
+  voters @3 :UInt16;
+  leader @4 :UInt64; # 0: unknown
+  term @5 :UInt64;
+  applied @6 :UInt64;
+}
+
+struct ClusterTime {
+  known @0 :Bool;       # nowMs is the time that the cluster agreed on
+  lowest @1 :UInt32;    # the lowest node that still waits for that time
+  nowMs @2 :Int64;
+  greatestMs @3 :Int64; # the latest time that the sender has stored
+}

@@ -1,0 +1,73 @@
+// Encodes and decodes the `node_report` that reports.hpp declares.
+
+#include "cluster/members/peer.capnp.h"
+#include "cluster/members/peer_wire.hpp"
+#include "cluster/members/reports.hpp"
+
+namespace troupe::cluster::members {
+
+namespace {
+
+void write_replica(wire::ReplicaStatus::Builder out,
+                   const replica_figures& replica) {
+  out.setShard(replica.shard);
+  out.setLeads(replica.leads);
+  out.setVotes(replica.votes);
+  out.setVoters(replica.voters);
+  out.setLeader(static_cast<std::uint64_t>(replica.leader));
+  out.setTerm(replica.term);
+  out.setApplied(replica.applied);
+}
+
+replica_figures read_replica(wire::ReplicaStatus::Reader in) {
+  replica_figures replica;
+  replica.shard = in.getShard();
+  replica.leads = in.getLeads();
+  replica.votes = in.getVotes();
+  replica.voters = in.getVoters();
+  replica.leader = links::node_id{in.getLeader()};
+  replica.term = in.getTerm();
+  replica.applied = in.getApplied();
+  return replica;
+}
+
+void write_report(wire::NodeReport::Builder out, const node_report& report) {
+  out.setVersion(wire::as_text(report.version));
+  out.setStartedMs(report.started_ms);
+  out.setWallMs(report.wall_ms);
+  auto statuses =
+    out.initReplicas(static_cast<unsigned>(report.replicas.size()));
+  for (unsigned i = 0; i < statuses.size(); ++i)
+    write_replica(statuses[i], report.replicas[i]);
+  auto hears = out.initHears(static_cast<unsigned>(report.hears.size()));
+  for (unsigned i = 0; i < hears.size(); ++i)
+    hears.set(i, static_cast<std::uint64_t>(report.hears[i]));
+  out.setSettings(wire::as_text(report.settings));
+}
+
+node_report read_report(wire::NodeReport::Reader in) {
+  node_report report;
+  report.version = wire::view_of(in.getVersion());
+  report.started_ms = in.getStartedMs();
+  report.wall_ms = in.getWallMs();
+  for (const auto replica : in.getReplicas())
+    report.replicas.push_back(read_replica(replica));
+  for (const auto node : in.getHears())
+    report.hears.push_back(links::node_id{node});
+  report.settings = wire::view_of(in.getSettings());
+  return report;
+}
+
+} // namespace
+
+std::string encode(const node_report& x) {
+  return wire::build<wire::NodeReport>(
+    x.settings.size() + x.replicas.size() * sizeof(replica_figures),
+    [&](wire::NodeReport::Builder out) { write_report(out, x); });
+}
+
+node_report decode_report(links::bytes_view in) {
+  return wire::parse<wire::NodeReport>(in, "node report", read_report);
+}
+
+} // namespace troupe::cluster::members

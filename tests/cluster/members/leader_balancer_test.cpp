@@ -1,0 +1,59 @@
+// Which shards a node hands to other leaders.
+#include "cluster/members/leader_balancer.hpp"
+#include "tests/cluster/members/view_support.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+BOOST_AUTO_TEST_SUITE(leader_balancer_test)
+
+using troupe::cluster::links::node_id;
+using troupe::cluster::members::leader_balancer;
+using troupe::test::seen_cluster;
+
+BOOST_AUTO_TEST_CASE(an_excluded_node_hands_its_shards_to_nodes_that_may_lead) {
+  seen_cluster nodes;
+  nodes.pass();
+  auto view = nodes.view();
+  view.nodes[0].resting = true;
+  view.nodes[1].resting = true;
+  leader_balancer balancer;
+  const auto plan = balancer.plan(view, nodes.now);
+  BOOST_REQUIRE(plan.transfers.size() == 2U);
+  for (const auto& transfer : plan.transfers) {
+    BOOST_TEST(nodes.leaders[transfer.shard] == 1U);
+    BOOST_CHECK(transfer.to == node_id{3});
+  }
+  BOOST_TEST(!plan.message.empty());
+  BOOST_TEST(balancer.plan(view, nodes.now).message.empty());
+}
+
+BOOST_AUTO_TEST_CASE(an_excluded_node_keeps_its_shards_if_no_other_may_lead) {
+  seen_cluster nodes;
+  nodes.up[2] = false;
+  nodes.pass();
+  auto view = nodes.view();
+  view.nodes[0].resting = true;
+  view.nodes[1].resting = true;
+  BOOST_TEST(leader_balancer{}.plan(view, nodes.now).transfers.empty());
+}
+
+BOOST_AUTO_TEST_CASE(an_excluded_node_gets_no_shards_until_it_may_lead_again) {
+  seen_cluster nodes;
+  nodes.leaders = {1, 1, 1, 2, 2, 2};
+  leader_balancer balancer;
+  const auto transfers_to_third = [&](bool resting) {
+    std::size_t count = 0;
+    for (int second = 0; second < 20; ++second) {
+      nodes.pass();
+      auto view = nodes.view();
+      view.nodes[2].resting = resting;
+      for (const auto& transfer : balancer.plan(view, nodes.now).transfers)
+        count += transfer.to == node_id{3} ? 1 : 0;
+    }
+    return count;
+  };
+  BOOST_TEST(transfers_to_third(true) == 0U);
+  BOOST_TEST(transfers_to_third(false) > 0U);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
