@@ -27,7 +27,7 @@ troupe_batch(troupe_actors clients/session_deliver.cpp clients/session_publish.c
 troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cpp
   operations/client_messages.cpp operations/one_client.cpp operations/operations.cpp
   operations/operations_clients.cpp operations/operations_sessions.cpp rules/origins.cpp
-  rules/rule_taps.cpp shards/full_disks.cpp shards/shard_actor.cpp
+  rules/rule_taps.cpp shards/shard_actor.cpp
   shards/shard_actor_disk.cpp shards/shard_actor_limits.cpp
   shards/shard_actor_replace.cpp supervisor.cpp)
 troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp

@@ -92,6 +92,9 @@ struct storage_options {
     std::chrono::hours{24};
   /// Called on a storage thread when a write failed; does not return.
   std::function<void(std::string_view what)> on_failure;
+  /// If set, called once in place of `on_failure` when a write failed because
+  /// the disk is full. It returns, and that database writes nothing any more.
+  std::function<void(std::string_view what)> on_out_of_space{};
 };
 
 /// What the log of a shard is made of. `store` and `times` outlive it.

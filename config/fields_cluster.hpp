@@ -95,6 +95,14 @@ inline const auto fields<cluster> = field_list{
         "How long a leader may be silent before another one is elected. The "
         "actual timeout is random, up to twice this value. It must be longer "
         "than a slow disk write."},
+  field{&cluster::slow_disk_threshold,
+        "slow_disk_threshold",
+        {0ms, 1min},
+        reload::cold,
+        "A node whose log writes take longer than this for three seconds "
+        "raises the alarm `node_disk_slow` and transfers its leadership to "
+        "nodes with faster disks. It leads again after ten seconds of faster "
+        "writes. With 0, slow disks are not detected."},
   field{&cluster::node_timeout,
         "node_timeout",
         {1s, 10min},

@@ -176,6 +176,7 @@ struct cluster {
   std::string password;
   milliseconds election_timeout = 1s;
   milliseconds node_timeout = 10s;
+  milliseconds slow_disk_threshold = 200ms; ///< 0: no disk counts as slow
 };
 
 /// `[durable]`: what is kept for sessions that are away.

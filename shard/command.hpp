@@ -252,6 +252,13 @@ struct node_ended_command {
   bool gives_back = false;
 };
 
+/// In a cluster: the disk of a node has become slow or full, or has recovered.
+/// Shared groups prefer their members on other nodes to those on a slow one.
+struct node_slow_command {
+  node_life life = node_life::alone;
+  bool slow = true;
+};
+
 /// In a cluster: a claim waits for an owner whose node says nothing. What is
 /// committed serves.
 struct owner_silent_command {
@@ -365,8 +372,8 @@ using command = std::variant<
   limits_command, forward_command, forwarded_command, node_ended_command,
   group_member_command, group_hand_command, put_record_command,
   owner_silent_command, give_up_command, exclusive_command, fence_command,
-  settled_command, group_failure_command, remove_delayed_command, fetch_read,
-  retained_read>;
+  settled_command, group_failure_command, remove_delayed_command,
+  node_slow_command, fetch_read, retained_read>;
 
 struct boxed_command {
   command what;

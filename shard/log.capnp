@@ -85,6 +85,7 @@ struct Command {
     settled @31 :Common.ClientRef; # what it has published is committed
     groupFailure @32 :GroupFailure;
     removeDelayed @33 :RemoveDelayed;
+    nodeSlow @34 :NodeSlow;
   }
 }
 
@@ -280,6 +281,13 @@ struct Exclusive {
   takes @3 :Bool;
   who @4 :Common.ClientRef; # as in Subscribe
   token @5 :UInt32;         # likewise
+}
+
+struct NodeSlow {
+  # Shared groups prefer members on other nodes, or no longer do. Only in a
+  # cluster.
+  life @0 :UInt32; # as in ClientRef
+  slow @1 :Bool;
 }
 
 struct OwnerSilent {

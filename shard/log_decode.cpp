@@ -179,6 +179,10 @@ command read_command(wire::Command::Reader from, const source& in,
                               read_filter(at.getFilter()), at.getRevision(),
                               at.getUpTo(), read(at.getLeases(), in)};
   }
+  case wire::Command::NODE_SLOW: {
+    const auto at = from.getNodeSlow();
+    return node_slow_command{read_life(at.getLife()), at.getSlow()};
+  }
   case wire::Command::OWNER_SILENT: {
     const auto at = from.getOwnerSilent();
     return owner_silent_command{read_client_id(at.getClientId()),

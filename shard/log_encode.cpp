@@ -106,6 +106,9 @@ struct command_words {
   std::size_t operator()(const node_ended_command& x) const {
     return words_of<wire::NodeEnded> + text(x.after);
   }
+  std::size_t operator()(const node_slow_command&) const {
+    return words_of<wire::NodeSlow>;
+  }
   std::size_t operator()(const owner_silent_command& x) const {
     return words_of<wire::OwnerSilent> + text(x.client_id);
   }
@@ -295,6 +298,11 @@ struct command_writer {
     at.setUpTo(x.up_to);
     if (!x.leases.empty())
       write(at.initLeases(size(x.leases)), x.leases);
+  }
+  void operator()(const node_slow_command& x) {
+    auto at = to.initNodeSlow();
+    at.setLife(static_cast<std::uint32_t>(x.life));
+    at.setSlow(x.slow);
   }
   void operator()(const owner_silent_command& x) {
     auto at = to.initOwnerSilent();

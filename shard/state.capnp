@@ -43,6 +43,7 @@ struct Proposer {
   number @1 :UInt64; # of its entry applied last
   ending @2 :Text;   # owners behind this Client Identifier are to go; null: none
   fences @3 :UInt16; # about its clients; it has to know all of them
+  slow @4 :Bool;     # shared groups prefer members on other nodes
 }
 
 struct SessionRow {

@@ -20,6 +20,10 @@ public:
   using std::runtime_error::runtime_error;
 };
 
+/// Whether an error message of a database says that the disk or the user's disk
+/// quota is full. RocksDB passes the system's error on as text only.
+bool is_out_of_space(std::string_view message);
+
 /// Prints `what` to standard error and aborts. After a failed write the content
 /// of the disk is unknown, so that going on would break promises.
 [[noreturn]] void abort_with(std::string_view what);

@@ -203,6 +203,12 @@ void log_store::checkpoint(const std::filesystem::path& directory) const {
 
 void log_store::verify() const { impl_->db.verify(); }
 
+void log_store::probe() {
+  impl_->writer.push({log_task::kind::probe, 0, 0, {}});
+}
+
+write_times log_store::timing() const { return impl_->writer.timing(); }
+
 log_counters log_store::counters() const noexcept {
   return impl_->writer.counters();
 }

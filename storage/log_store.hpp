@@ -4,6 +4,7 @@
 #include "storage/disk_usage.hpp"
 #include "storage/error.hpp"
 #include "storage/running.hpp"
+#include "storage/write_timer.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -123,6 +124,9 @@ public:
   /// ones may be there again after a power failure until something handed over
   /// later is told.
   void restart(std::uint16_t shard, std::uint64_t last, std::string beginning);
+  /// Has the writer time a small write to a temporary file, so that `timing`
+  /// describes the disk while no entries are written.
+  void probe();
 
   // ---- running --------------------------------------------------------------
   /// Begins to write. `told` is called on the writer thread (or from `step` and
@@ -148,6 +152,7 @@ public:
   void verify() const;
 
   log_counters counters() const noexcept; ///< any thread
+  write_times timing() const;             ///< any thread; of entries and probes
   disk_usage disk() const;                ///< any thread, lists the directory
   memory_usage memory() const;            ///< any thread but reactors
 

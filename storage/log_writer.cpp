@@ -1,5 +1,6 @@
 #include "storage/log_writer.hpp"
 
+#include "storage/disk_probe.hpp"
 #include "storage/keys.hpp"
 
 #include <rocksdb/db.h>
@@ -123,6 +124,11 @@ bool log_writer::add(const log_task& task, rocksdb::WriteBatch& batch) {
     return true;
   case log_task::kind::trim:
     note_trim(task);
+    return true;
+  case log_task::kind::probe:
+    timer_.begin(clock::now());
+    write_probe_block(options_.directory, options_.sync);
+    timer_.end(clock::now());
     return true;
   case log_task::kind::restart:
     add_restart(task, batch);
@@ -285,9 +291,16 @@ bool log_writer::write(rocksdb::WriteBatch& batch, bool sync) {
   rocksdb::WriteOptions options;
   options.sync = sync;
   const auto begin = clock::now();
+  // An unsynced write of trims would make a slow disk look fast.
+  const bool timed = sync == options_.sync;
+  if (timed)
+    timer_.begin(begin);
   const auto status = db_->Write(options, &batch);
-  const auto ns = static_cast<std::uint64_t>(
-    std::chrono::nanoseconds{clock::now() - begin}.count());
+  const auto end = clock::now();
+  if (timed)
+    timer_.end(end);
+  const auto ns =
+    static_cast<std::uint64_t>(std::chrono::nanoseconds{end - begin}.count());
   if (!status.ok()) {
     fail(db_.text("cannot be written", status));
     return false;

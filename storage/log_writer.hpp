@@ -35,7 +35,14 @@ std::string beginning_key(std::uint16_t shard);
 
 /// What a shard asks for.
 struct log_task {
-  enum class kind : std::uint8_t { append, truncate, hard, trim, restart };
+  enum class kind : std::uint8_t {
+    append,
+    truncate,
+    hard,
+    trim,
+    restart,
+    probe
+  };
   kind what;
   std::uint16_t shard;
   std::uint64_t index; ///< of the entry, the first or the last one to go
@@ -58,6 +65,7 @@ public:
   bool step();
   void stop();
   log_counters counters() const noexcept;
+  write_times timing() const { return timer_.read(clock::now()); }
 
 private:
   using clock = std::chrono::steady_clock;
@@ -103,6 +111,7 @@ private:
   bool lighter_ = false;     ///< much was trimmed, and nothing moved yet
   rocksdb::WriteBatch late_; ///< see `broken_rules::tells_before_it_writes`
 
+  write_timer timer_;
   counter groups_;
   counter entries_;
   counter bytes_;

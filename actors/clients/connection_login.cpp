@@ -46,6 +46,7 @@ login_surroundings connection::surroundings() const {
           .certificate = certificate_.get(),
           .stopping = shared.stopping.load(std::memory_order_relaxed),
           .cut_off = here().now() >= shared.claims_until.load(),
+          .disk_faulty = shared.disk_faulty.load(std::memory_order_relaxed),
           .now = here().now(),
           .stored_now = shared.as_stored(here().now()),
           .wall_ms = shared.options.world.wall_ms()};
@@ -316,7 +317,8 @@ void connection::claim_again() {
     claim_session(repeated_claim_is_fresh(until));
     return;
   }
-  refuse(reason_code::server_unavailable, no_majority, no_majority);
+  const auto why = why_no_lease(here().shared().disk_faulty.load());
+  refuse(reason_code::server_unavailable, why, why);
   leave_reactor();
 }
 

@@ -23,5 +23,12 @@ repeated_claim_is_fresh(shard::time_point claims_until) noexcept {
 /// Why a node without a lease makes no claim.
 inline constexpr std::string_view no_majority =
   "no majority of the cluster's nodes answers";
+inline constexpr std::string_view faulty_disk =
+  "the disk of this node is full or too slow";
+
+/// @param disk_faulty  see `shared_state`.
+constexpr std::string_view why_no_lease(bool disk_faulty) noexcept {
+  return disk_faulty ? faulty_disk : no_majority;
+}
 
 } // namespace troupe::actors

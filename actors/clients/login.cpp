@@ -266,7 +266,7 @@ login::step login::admit(const login_surroundings& at) {
 
 login::step login::claim_session(const login_surroundings& at) {
   if (at.cut_off) // since its CONNECT, while its password was checked
-    return no(reason_code::server_unavailable, no_majority);
+    return no(reason_code::server_unavailable, why_no_lease(at.disk_faulty));
   protocol::byte_buffer room;
   if (!protocol::encode_connack(room, connack(true, at.listener.mqtt()),
                                 said_.version, said_.packet_limit))

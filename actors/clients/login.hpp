@@ -37,7 +37,8 @@ struct login_surroundings {
   const net::endpoint& peer;
   const net::peer_certificate* certificate; ///< null: none
   bool stopping;                            ///< the node is about to end
-  bool cut_off = false; ///< no majority of its cluster answers
+  bool cut_off = false;     ///< no majority of its cluster answers
+  bool disk_faulty = false; ///< the cause of `cut_off` is this node's disk
   std::chrono::steady_clock::time_point now;
   std::chrono::steady_clock::time_point stored_now; ///< as it is stored
   std::int64_t wall_ms;

@@ -138,7 +138,7 @@ login::objection login::check(const protocol::connect_packet& in,
   if (at.stopping)
     return no(reason_code::server_unavailable, "the server is shutting down");
   if (at.cut_off)
-    return no(reason_code::server_unavailable, no_majority);
+    return no(reason_code::server_unavailable, why_no_lease(at.disk_faulty));
   if (at.overload.level == overload_level::refusing) {
     count(at.numbers.overload_refused);
     if (in.version != protocol_version::mqtt_5_0)

@@ -132,6 +132,10 @@ struct shared_state {
   std::atomic<bool> no_more_questions{false};
   /// Nothing is taken that would need the disk.
   std::atomic<bool> disk_full{false};
+  /// This cluster node serves no clients, because its disk is full or stalled.
+  std::atomic<bool> withdrawn{false};
+  /// If this node has no lease, the cause is its disk and not the other nodes.
+  std::atomic<bool> disk_faulty{false};
   /// The process has more memory than it should: nobody new is taken.
   std::atomic<bool> memory_high{false};
 

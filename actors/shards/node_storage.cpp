@@ -23,30 +23,30 @@ storage::running running_in(const environment& world) {
           .broken = world.broken};
 }
 
-storage::log_store_options log_options(const storage_options& from,
-                                       const environment& world) {
+storage::log_store_options
+log_options(const storage_options& from, const environment& world,
+            std::function<void(std::string_view)> on_fatal) {
   storage::log_store_options to;
   to.directory = from.directory / "log.db";
   to.sync = from.sync;
   // Twice what all shards log before they let the log be trimmed: most of it
   // is gone then before a file is made of it.
   to.memtable_bytes = std::size_t{64} << 20;
-  if (from.on_failure)
-    to.on_fatal = from.on_failure;
+  to.on_fatal = std::move(on_fatal);
   to.env = world.disk;
   to.how = running_in(world);
   return to;
 }
 
-storage::state_store_options state_options(const storage_options& from,
-                                           const environment& world) {
+storage::state_store_options
+state_options(const storage_options& from, const environment& world,
+              std::function<void(std::string_view)> on_fatal) {
   storage::state_store_options to;
   to.directory = from.directory / "state.db";
   to.families.assign(shard::row_family_names.begin(),
                      shard::row_family_names.end());
   to.cache_bytes = from.cache_bytes;
-  if (from.on_failure)
-    to.on_fatal = from.on_failure;
+  to.on_fatal = std::move(on_fatal);
   to.env = world.disk;
   to.how = running_in(world);
   return to;
@@ -111,8 +111,10 @@ node_storage::node_storage(const storage_options& options,
               options)),
     stepped_(static_cast<bool>(world.drive)),
     trims_(!world.make_log),
-    log_(log_options(options, world)),
-    state_(state_options(options, world)),
+    log_(log_options(options, world,
+                     [this](std::string_view what) { write_failed(what); })),
+    state_(state_options(
+      options, world, [this](std::string_view what) { write_failed(what); })),
     clock_(agreed(read_clock(state_, log_, shards, options, world), world)),
     times_(shard::time_base::going_on(world.now(), clock_)),
     shares_(shards, options.shares),
@@ -121,7 +123,6 @@ node_storage::node_storage(const storage_options& options,
 void node_storage::start(shared_state& shared) {
   shared_ = &shared;
   check_clock();
-  full_.begin(shared);
   log_.start([this](std::span<const storage::appended> group) { told(group); });
   state_.start([this](std::uint16_t shard, std::uint64_t applied) {
     stored(shard, applied);
@@ -164,7 +165,9 @@ void node_storage::check_clock() {
 void node_storage::space_changed(storage::space_level level,
                                  std::uint64_t free) {
   using storage::space_level;
-  full_.set_own(level == space_level::full);
+  // A cluster refuses writes only if no majority of its nodes has space.
+  if (!shared_->clustered())
+    shared_->disk_full.store(level == space_level::full);
   if (level == space_level::enough)
     shares_.clear();
   else
@@ -178,7 +181,10 @@ void node_storage::space_changed(storage::space_level level,
   const auto say = [&](log_level how, std::string_view text) {
     shared_->log({how, "storage.space", text, {}, {}});
   };
-  if (level == space_level::full)
+  if (level == space_level::full && shared_->clustered())
+    say(log_level::error,
+        "the disk is full: " + left + " (storage.full_space)");
+  else if (level == space_level::full)
     say(log_level::error,
         "the disk is full: " + left
           + ". QoS 1 and 2 that would need it, and new durable sessions and "
@@ -237,6 +243,13 @@ void node_storage::fail(std::string_view what) const {
     options_.on_failure(what);
   else
     storage::abort_with(what);
+}
+
+void node_storage::write_failed(std::string_view what) {
+  if (!options_.on_out_of_space || !storage::is_out_of_space(what))
+    fail(what);
+  else if (!out_of_space_.exchange(true))
+    options_.on_out_of_space(what);
 }
 
 void node_storage::stored(std::uint16_t shard, std::uint64_t applied) {

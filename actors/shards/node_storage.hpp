@@ -4,7 +4,6 @@
 #include "actors/options.hpp"
 #include "actors/shards/backlog_shares.hpp"
 #include "actors/shards/early_flushes.hpp"
-#include "actors/shards/full_disks.hpp"
 #include "shard/log/local_log.hpp"
 #include "shard/state/row_reads.hpp"
 #include "shard/time_base.hpp"
@@ -14,6 +13,7 @@
 #include "storage/state_store.hpp"
 
 #include <array>
+#include <atomic>
 #include <filesystem>
 #include <functional>
 #include <map>
@@ -49,8 +49,8 @@ public:
   std::uint64_t free_bytes() const noexcept {
     return space_ ? space_->free_bytes() : 0;
   }
-  /// Whose disk is full, of all nodes.
-  full_disks& full() noexcept { return full_; }
+  /// Whether `storage_options::on_out_of_space` was called. Any thread.
+  bool ran_out_of_space() const noexcept { return out_of_space_.load(); }
   /// Who has too much of a disk that is getting full.
   backlog_shares& shares() noexcept { return shares_; }
   early_flushes& early() noexcept { return early_; }
@@ -86,6 +86,7 @@ public:
 private:
   void told(std::span<const storage::appended> group);
   void check_clock();
+  void write_failed(std::string_view what);
   void space_changed(storage::space_level level, std::uint64_t free);
   void stored(std::uint16_t shard, std::uint64_t applied);
   void trim(std::uint16_t shard, std::uint64_t applied);
@@ -104,7 +105,7 @@ private:
   storage::reader for_nodes_; ///< what other nodes need, and bring
   backlog_shares shares_;
   early_flushes early_;
-  full_disks full_;
+  std::atomic<bool> out_of_space_{false};
   std::mutex trim_mutex_;
   bool hold_trims_ = false; ///< guarded by trim_mutex_: for a backup
   std::map<std::uint16_t, std::uint64_t> held_trims_; ///< likewise

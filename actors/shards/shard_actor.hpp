@@ -68,6 +68,8 @@ public:
   void settle_ended_lives();
   /// On the leader, sends forwarded commands again that stay unconfirmed.
   void retry_outbox();
+  /// On the leader, logs any change in which nodes shared groups should avoid.
+  void mark_slow_nodes(const std::vector<std::uint32_t>& numbers);
   /// @param name_of  returns the name of the node with that number.
   void name_nodes_by(std::function<std::string(std::uint32_t)> name_of) {
     node_name_ = std::move(name_of);

@@ -4,6 +4,8 @@
 
 #include <caf/all.hpp>
 
+#include <algorithm>
+
 namespace troupe::actors {
 
 namespace {
@@ -41,6 +43,21 @@ void shard_actor::retry_outbox() {
       if (stalled)
         forward(to, shard::forward_command{x});
     });
+}
+
+void shard_actor::mark_slow_nodes(const std::vector<std::uint32_t>& numbers) {
+  if (ended() || replaced_ || !acts())
+    return;
+  const auto before = gathered_.size();
+  for (const auto& x : state_->proposers()) {
+    const bool slow =
+      std::find(numbers.begin(), numbers.end(), shard::node_of(x.life))
+      != numbers.end();
+    if (slow != x.slow)
+      gathered_.emplace_back(shard::node_slow_command{x.life, slow});
+  }
+  if (gathered_.size() != before)
+    propose();
 }
 
 void shard_actor::tell_lives() {

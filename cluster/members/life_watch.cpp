@@ -1,7 +1,6 @@
 #include "cluster/members/life_watch.hpp"
 
 #include "actors/clients/fresh_claims.hpp"
-#include "actors/shards/full_disks.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "shard/rules.hpp"
 
@@ -113,10 +112,6 @@ void life_watch::end_lives() {
     if ((old && old->value == value) || writes_)
       continue; // the shards are about to be told, or it is the next one's turn
     writes_ = true;
-    // It needs no room now, and tells when it is back.
-    if (const auto full = actors::full_disks::key_of(shard::node_of(life));
-        node.records.find(full))
-      node.records.put(full, std::nullopt, shard::put_record_command::any, {});
     const auto text = "node " + std::to_string(shard::node_of(life))
                       + " is given up: its process has ended, or was silent "
                         "for cluster.node_timeout; its clients are gone";

@@ -85,7 +85,7 @@ applied_row read_applied(std::string_view value, const time_base& times) {
           {node_life{one.getLife()}, one.getNumber(),
            one.hasEnding() ? std::optional{read_client_id(one.getEnding())}
                            : std::nullopt,
-           one.getFences()});
+           one.getFences(), one.getSlow()});
       std::vector<former_owners::one> former;
       for (const auto one : checked(from.getFormer(), in))
         former.push_back({one.getClient(), read(one.getWho()),

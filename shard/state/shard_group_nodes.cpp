@@ -75,6 +75,12 @@ void shard_state_machine::on(group_member_command& x, time_point) {
   effects_.subscribed(x.who, x.token);
 }
 
+void shard_state_machine::on(node_slow_command& x, time_point) {
+  if (const auto at = find_life(applied_.proposers, x.life);
+      at != applied_.proposers.end())
+    at->slow = x.slow;
+}
+
 void shard_state_machine::remove_if_unused(filter_state& row) {
   if (row.row.holders == 0 && !has_members(row))
     remove_filter(row);
@@ -152,10 +158,21 @@ void shard_state_machine::take_back(filter_state& row, std::uint64_t sequence) {
 node_life shard_state_machine::choose(const group_nodes& of,
                                       const protocol::message& x,
                                       std::uint64_t turn, bool waited) const {
-  const auto may = [&](const group_nodes_row::members_of& y) {
+  const auto has_room = [&](const group_nodes_row::members_of& y) {
     return !waited
            || std::find(of.full.begin(), of.full.end(), y.life)
                 == of.full.end();
+  };
+  const auto is_fast = [&](const group_nodes_row::members_of& y) {
+    const auto at = find_life(applied_.proposers, y.life);
+    return has_room(y) && (at == applied_.proposers.end() || !at->slow);
+  };
+  // The hashing strategies promise to keep a publisher or topic on one member.
+  const bool avoids_slow =
+    of.choice != share_choice::publisher && of.choice != share_choice::topic
+    && std::any_of(of.members.begin(), of.members.end(), is_fast);
+  const auto may = [&](const group_nodes_row::members_of& y) {
+    return avoids_slow ? is_fast(y) : has_room(y);
   };
   std::uint64_t members = 0;
   for (const auto& y : of.members)

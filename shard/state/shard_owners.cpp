@@ -187,6 +187,7 @@ applied_row::proposer& shard_state_machine::proposer_of(node_life life) {
     at->life = life;
     at->number = 0;
     at->fences = 0;
+    at->slow = false;
     applied_.former.end_before(life);
   }
   return *at;

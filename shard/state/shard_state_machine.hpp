@@ -271,6 +271,7 @@ private:
   void on(group_failure_command& x, time_point now);
   void on(group_cursor_command& x, time_point now);
   void on(group_member_command& x, time_point now);
+  void on(node_slow_command& x, time_point now);
   void on(group_hand_command& x, time_point now);
   void on(remove_retained_command& x, time_point now);
   void on(remove_delayed_command& x, time_point now);

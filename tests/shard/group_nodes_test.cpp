@@ -162,6 +162,36 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(all.at(3).state.stored_bytes() == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(members_on_a_slow_node_get_messages_only_if_no_other_can) {
+  replicas all;
+  const auto receivers = [&] {
+    std::string nodes;
+    for (int i = 0; i < 4; ++i)
+      nodes += all.publish("x").at(0).front();
+    return nodes;
+  };
+  all.join(1);
+  all.join(2);
+  all(node_slow_command{life_of(2, 1), true});
+  BOOST_TEST(receivers() == "1111");
+  all.start_again();
+  BOOST_TEST(receivers() == "1111");
+  all(node_slow_command{life_of(2, 1), false});
+  BOOST_TEST(receivers() == "1212");
+  all(node_slow_command{life_of(2, 1), true});
+  all.leave(1);
+  BOOST_TEST(receivers() == "2222");
+}
+
+BOOST_AUTO_TEST_CASE(a_slow_node_does_not_change_which_member_has_a_topic) {
+  replicas all;
+  all.join(1, share_choice::topic);
+  all.join(2, share_choice::topic);
+  const char node = all.publish("x").at(0).front();
+  all(node_slow_command{life_of(node == '1' ? 1 : 2, 1), true});
+  BOOST_TEST(all.publish("x").at(0).front() == node);
+}
+
 BOOST_AUTO_TEST_CASE(the_publishers_node_is_preferred_if_that_is_wanted) {
   replicas all;
   all.join(1, share_choice::local);

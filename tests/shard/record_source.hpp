@@ -178,7 +178,7 @@ public:
   }
 
   /// Kinds of commands that may be in the log.
-  static constexpr std::uint32_t kinds = 31;
+  static constexpr std::uint32_t kinds = 32;
   shard::command command(std::uint32_t kind) {
     using namespace shard;
     switch (kind) {
@@ -313,6 +313,8 @@ public:
       return group_failure_command{text(1, 9), filter(), number()};
     case 29:
       return remove_delayed_command{time(), number()};
+    case 30:
+      return node_slow_command{life(), coin()};
     default:
       return forward();
     }
@@ -396,7 +398,7 @@ public:
     for (auto left = below(4); left != 0; --left)
       x.proposers.push_back({life(), number(),
                              coin() ? std::optional{client_id()} : std::nullopt,
-                             coin()});
+                             coin(), coin()});
     std::vector<shard::former_owners::one> former;
     for (auto left = below(3); left != 0; --left)
       former.push_back({number(), client(), time()});

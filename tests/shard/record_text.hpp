@@ -121,6 +121,9 @@ public:
   record_text& operator<<(const shard::node_ended_command& x) {
     return *this << "node ended" << x.before << x.after << x.gives_back;
   }
+  record_text& operator<<(const shard::node_slow_command& x) {
+    return *this << "node slow" << x.life << x.slow;
+  }
   record_text& operator<<(const shard::session_user& x) {
     return *this << x.name << x.mountpoint;
   }
@@ -244,7 +247,7 @@ public:
   }
   record_text& operator<<(const shard::applied_row::proposer& x) {
     return *this << x.life << x.number << (x.ending ? "ending" : "")
-                 << x.ending.value_or("") << x.fences;
+                 << x.ending.value_or("") << x.fences << x.slow;
   }
   record_text& operator<<(const shard::shared_record& x) {
     return *this << x.revision << x.value;

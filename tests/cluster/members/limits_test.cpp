@@ -127,21 +127,20 @@ BOOST_AUTO_TEST_CASE(what_is_too_old_goes_from_all_nodes) {
   BOOST_TEST(back.payloads() == std::vector<std::string>{"new"}, each);
 }
 
-// All nodes store the same, so it is full for all of them.
-BOOST_AUTO_TEST_CASE(a_full_disk_is_full_for_all_nodes) {
+BOOST_AUTO_TEST_CASE(without_space_only_new_durable_sessions_are_refused) {
   three_nodes all{{}, 0ms};
   const auto durable = [](const char* id) {
     return connect_shape{.id = id, .clean_start = false, .expiry = 1'000};
   };
   all.connect(1, durable("old")).disconnect();
   all.advance(200ms);
-  all.fill_disk(2, true);
+  all.refuse_writes(true);
   all.advance(200ms);
   BOOST_TEST((all.connect(1, durable("new")).connack_reason == no_room));
   BOOST_TEST(all.connect(3, durable("old")).session_present);
   BOOST_TEST((all.connect(3, {.id = "transient"}).connack_reason
               == troupe::protocol::reason_code::success));
-  all.fill_disk(2, false);
+  all.refuse_writes(false);
   all.advance(200ms);
   BOOST_TEST((all.connect(1, durable("new")).connack_reason
               == troupe::protocol::reason_code::success));

@@ -342,8 +342,9 @@ void three_nodes::wipe(std::uint32_t node, bool tells) {
       its->disk_lost(static_cast<shard::node_id>(node));
 }
 
-void three_nodes::fill_disk(std::uint32_t node, bool full) {
-  members_.at(node - 1)->node->storage()->full().set_own(full);
+void three_nodes::refuse_writes(bool refuses) {
+  for (auto& x : members_)
+    x->node->shared().disk_full.store(refuses);
 }
 
 void three_nodes::hold_back(std::uint32_t node) {

@@ -89,8 +89,8 @@ public:
   /// Has all shards of the node write their rows now.
   void flush(std::uint32_t node);
 
-  /// As if there were no room on its disk any more.
-  void fill_disk(std::uint32_t node, bool full);
+  /// As if no majority of the nodes had disk space.
+  void refuse_writes(bool refuses);
 
   /// Letters of shard 0 to that node wait until it is called with 0.
   void hold_back(std::uint32_t node);
