@@ -376,10 +376,8 @@ void shard_actor::answered(shard::disk_finds&& found) {
 
 void shard_actor::committed(shard::log_index index,
                             const shard::entry_ptr& entry) {
-  if (replaced_) { // the new state has it, or it is reported again
-    replaced_->has_next |= entry == next_;
+  if (replaced_) // the new state has it, or it is reported again
     return;
-  }
   const auto size = log_->take_size();
   unflushed_bytes_ += size;
   if (size >= large_entry && entry == next_)

@@ -115,7 +115,6 @@ private:
     std::shared_ptr<std::vector<storage::row>> rows; ///< null: handed over
     std::shared_ptr<told_filters> told; ///< what the index has to forget
     bool loads = false;                 ///< the new rows are being read
-    bool has_next = false;              ///< `next_` was committed meanwhile
     std::function<void(std::uint64_t)> taken;
   };
 

@@ -149,7 +149,6 @@ void shard_actor::take_new_state(
   std::unique_ptr<shard::shard_state_machine> state, std::uint64_t number) {
   state_ = std::move(state);
   const auto taken = std::move(replaced_->taken);
-  const bool committed = replaced_->has_next;
   replaced_.reset();
   applied_ = flushed_ = stored_ = state_->applied_index();
   unflushed_bytes_ = 0;
@@ -160,8 +159,10 @@ void shard_actor::take_new_state(
   to_confirm_.clear();
   lost_owners_ = {}; // the skipped entries may have released them
   note_wills_in_outbox();
-  const bool has_next = next_ != nullptr && next_is_logged_
-                        && (committed || next_->number <= number);
+  // Only the snapshot tells: a committed entry may have been refused by a
+  // fence.
+  const bool has_next =
+    next_ != nullptr && next_is_logged_ && next_->number <= number;
   if (has_next) { // it was applied elsewhere, and those who wait end now
     note_commits(*next_, false);
     const auto accepted =
@@ -183,6 +184,12 @@ void shard_actor::take_new_state(
   count_kept(has_next);
   update_gauges();
   taken(number);
+  if (next_ != nullptr && next_is_logged_ && log_->outstanding() == 0) {
+    // The log reported the entry as committed and has forgotten it, but it had
+    // no effect. Its number is still the next one that the shard accepts.
+    log_->refused();
+    log_->propose(next_);
+  }
   here().shared().end_clients({.reason = protocol::reason_code::server_busy,
                                .cause = "the node was behind the others"});
   release_grants();
