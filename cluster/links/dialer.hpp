@@ -30,8 +30,8 @@ public:
   /// @param address  `host:port`, `192.0.2.1:port` or `[2001:db8::1]:port`.
   /// @param done  is called once, unless `cancel` comes first, and never from
   ///              within this call. `cause::connection_refused` says that every
-  ///              address of the peer has refused, which proves that nobody
-  ///              listens there.
+  ///              address of the peer has refused: no process listens there, or
+  ///              a firewall rejects the connection.
   static std::shared_ptr<dialer> start(boost::asio::io_context& io,
                                        const std::string& address,
                                        std::chrono::milliseconds timeout,

@@ -38,6 +38,8 @@ std::string_view name_of(cause x) noexcept {
     return "wrong_certificate";
   case cause::other_settings:
     return "other_settings";
+  case cause::superseded:
+    return "superseded";
   case cause::duplicate:
     return "duplicate";
   case cause::stopped:

@@ -66,13 +66,14 @@ enum class cause : std::uint16_t {
   other_node = 9,         ///< another node than the one that was dialed
   wrong_certificate = 10, ///< not of the cluster's CA, or another node's
   other_settings = 11,    ///< a setting differs that must be equal
+  superseded = 15,        ///< a recovery has replaced one node's cluster
   // These pass.
   duplicate = 20,          ///< the pair has another connection for this lane
   stopped = 21,            ///< in order
   silent = 22,             ///< nothing came within the time-out
   closed = 23,             ///< the connection broke
   malformed = 24,          ///< bytes that are no frame, or against the rules
-  connection_refused = 25, ///< nobody listens there: the process is dead
+  connection_refused = 25, ///< a dead process, or a firewall
   unreachable = 26,        ///< no connection: name, network or time-out
 };
 std::string_view name_of(cause x) noexcept;

@@ -21,6 +21,7 @@ struct peer_address {
   node_id node = node_id::none;
   std::string address;           ///< `HOST:PORT`; empty: it dials this node
   std::uint64_t incarnation = 0; ///< the latest that was seen; 0: none
+  bool lost = false; ///< it is not expected to answer, so that is not logged
 };
 
 struct hub_options {
@@ -84,13 +85,16 @@ public:
   /// and `removed`, whose texts are for both sides.
   virtual std::optional<ending> admit(const hello& own,
                                       const hello& theirs) = 0;
+  /// A node with a certificate of its own is on the other side of a recovery
+  /// (`supersedes` tells which side is the newer one). The link is refused.
+  virtual void on_recovery(const hello& /*own*/, const hello& /*theirs*/) {}
   virtual void on_up(lane x, const hello& theirs) = 0;
   /// Messages that were on their way in this lane are lost, or not: nobody
   /// knows.
   virtual void on_down(node_id peer, lane x, const ending& why) = 0;
   /// An attempt of this node to reach a peer has failed; others follow.
-  /// `cause::connection_refused` proves that the peer's process is dead, and
-  /// comes at once; a refusal lasts until somebody mends what it names.
+  /// `cause::connection_refused` comes at once when the peer's process is dead
+  /// or a firewall rejects it; a refusal lasts until its cause is fixed.
   virtual void on_unreachable(node_id peer, lane x, const ending& why) = 0;
   /// @param bytes  borrowed until this returns.
   /// @returns whether the owner is done with them; if not, it calls

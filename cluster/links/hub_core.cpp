@@ -1,5 +1,6 @@
 #include "cluster/links/hub_core.hpp"
 
+#include "cluster/links/beginning.hpp"
 #include "cluster/links/refusals.hpp"
 #include "net/tcp.hpp"
 
@@ -243,6 +244,10 @@ std::optional<ending> hub_core::judge(connection& x, const hello& theirs,
   const auto& names = x.names();
   if (std::find(names.begin(), names.end(), theirs.node_name) == names.end())
     return wrong_certificate(own, theirs, names);
+  if (!are_one(own.cluster, theirs.cluster)) { // only after a recovery
+    events_.on_recovery(own, theirs);
+    return compare(own, theirs, node_id::none);
+  }
   if (auto refused = events_.admit(own, theirs))
     return refused;
   auto& its = connections_.at(&x);

@@ -55,6 +55,7 @@ private:
     std::string name;
     std::string address; ///< empty: is not dialed
     bool listed = false; ///< by `set_peers`
+    bool lost = false;   ///< see `peer_address`
     pairing rules;
     std::array<lane_state, lanes> of;
   };

@@ -30,6 +30,7 @@ void hub_core::set_peers(const std::vector<peer_address>& peers) {
     if (!its.listed && its.rules.incarnation() < one.incarnation)
       its.rules = pairing{one.incarnation};
     its.listed = true;
+    its.lost = one.lost;
     if (std::exchange(its.address, one.address) == one.address)
       continue;
     for (const auto x : {lane::consensus, lane::bulk}) {
@@ -135,8 +136,9 @@ void hub_core::failed(peer_state& to, lane x, const ending& why) {
   at.status.last_end = why;
   ++at.status.failures;
   const auto pause = pause_after(at.failures++, is_refusal(why.why));
-  log(to.node, why,
-      "node " + to_string(to.node) + " is not connected: " + why.text);
+  if (!to.lost)
+    log(to.node, why,
+        "node " + to_string(to.node) + " is not connected: " + why.text);
   plan(to, x, pause);
   events_.on_unreachable(to.node, x, why);
 }

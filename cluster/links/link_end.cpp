@@ -127,12 +127,20 @@ void link_end::take_hello(const hello& x) {
   if (role_ == role::is_dialed)
     own_.lane = x.lane; // whoever dials chooses
   auto refused = compare(own_, x, expected_);
-  if (!refused)
-    refused = events_.judge(x, own_);
+  // Both ends check the certificate and the hello before they believe a
+  // recovery, so the end that was dialed introduces itself before it refuses.
+  const bool recovery = refused && refused->why == cause::superseded;
+  if (!refused || recovery)
+    if (auto verdict = events_.judge(x, own_))
+      refused = std::move(verdict);
   if (has_ended()) // by the owner, meanwhile
     return;
-  if (refused)
-    return finish(*refused, true);
+  if (refused) {
+    finish(*refused, true);
+    hello_due_ =
+      recovery && role_ == role::is_dialed && refused->why == cause::superseded;
+    return;
+  }
   may_send_ = x.window;
   if (role_ == role::is_dialed) {
     hello_due_ = true;

@@ -36,6 +36,10 @@ ending own_number(const hello& own, const hello& theirs) {
 
 std::optional<ending> compare(const hello& own, const hello& theirs,
                               node_id expected) {
+  if (supersedes(own.cluster, theirs.cluster))
+    return superseded(theirs);
+  if (supersedes(theirs.cluster, own.cluster))
+    return superseded(own);
   if (!are_one(own.cluster, theirs.cluster)) {
     auto a = own.cluster;
     auto b = theirs.cluster;
@@ -98,6 +102,14 @@ ending removed(const hello& own, const hello& theirs) {
             + who(own)
             + ": stop it; it can join again with an empty data directory, "
               "after troupe ctl cluster join"};
+}
+
+ending superseded(const hello& old) {
+  return {cause::superseded,
+          who(old)
+            + " has data from before troupe ctl cluster recover was run on "
+              "another node: stop it, move its data directory away, and let "
+              "it join the recovered cluster with an empty one"};
 }
 
 ending wrong_certificate(const hello& own, const hello& theirs,

@@ -19,6 +19,8 @@ std::optional<ending> compare(const hello& own, const hello& theirs,
 ending not_a_member(const hello& own, const hello& theirs);
 /// `theirs` was taken out of the cluster.
 ending removed(const hello& own, const hello& theirs);
+/// A recovery has replaced the cluster of `old`.
+ending superseded(const hello& old);
 /// The certificate that `theirs` has shown is not its own.
 /// @param names  that it is for.
 ending wrong_certificate(const hello& own, const hello& theirs,

@@ -82,6 +82,11 @@ struct cluster_view {
   std::vector<node> nodes;   ///< by number
   std::vector<shard> shards; ///< by number; none before the node has its logs
   member_counters counters;
+  /// The node that reported that `cluster recover` has replaced this node's
+  /// cluster. Empty: none has.
+  std::string superseded_by;
+  /// Nodes that run with data from before a recovery of this cluster.
+  std::vector<std::string> superseded_nodes;
 
   const node* find(links::node_id x) const noexcept {
     for (const auto& one : nodes)
