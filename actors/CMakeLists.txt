@@ -36,4 +36,5 @@ troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
   rules/event_reports.cpp shards/copied_files.cpp shards/node_storage.cpp
   shards/record_board.cpp shards/shard_actor_effects.cpp shards/shard_actor_ended.cpp
   shards/shard_actor_lost.cpp shards/shard_actor_handover.cpp shards/will_barrier.cpp)
-troupe_batch(troupe_actors operations/delayed_messages.cpp operations/shard_barrier.cpp)
+troupe_batch(troupe_actors operations/client_mover.cpp operations/delayed_messages.cpp
+  operations/shard_barrier.cpp)

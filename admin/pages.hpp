@@ -20,6 +20,8 @@ struct page_sources {
   /// What the node, which has not started yet, does or waits for. Nothing else
   /// is asked then. Not set: it has started.
   std::function<std::string()> starting{};
+  /// Whether a drain or rebalance moves clients away. It may be unset.
+  std::function<bool()> draining{};
 };
 
 struct page {

@@ -88,6 +88,27 @@ inline const auto fields<cluster> = field_list{
                {0, 1'024, "bytes"},
                reload::cold,
                "Password of the key, if it is encrypted."}),
+  field{&cluster::drain_rate,
+        "drain_rate",
+        {1, 1'000'000},
+        reload::hot,
+        "How many clients a drain or rebalance disconnects per second and "
+        "node, unless the command names a rate."},
+  field{&cluster::drain_wait,
+        "drain_wait",
+        {0ms, 10min},
+        reload::hot,
+        "How long a drain or rebalance waits before it disconnects the first "
+        "client. Load balancers must notice within this time that /ready "
+        "answers 404."},
+  field{&cluster::drain_will_hold,
+        "drain_will_hold",
+        {0ms, 12h},
+        reload::hot,
+        "How long the Will of a client is held back when a drain or rebalance "
+        "disconnects it. The Will is published only if the client has not "
+        "connected again by then. With 0s, Wills are published as the MQTT "
+        "standard requires."},
   field{&cluster::election_timeout,
         "election_timeout",
         {200ms, 1min},

@@ -176,6 +176,9 @@ struct cluster {
   std::string password;
   milliseconds election_timeout = 1s;
   milliseconds node_timeout = 10s;
+  std::uint32_t drain_rate = 1'000;
+  milliseconds drain_wait = 5s;
+  milliseconds drain_will_hold = 0s;
   milliseconds slow_disk_threshold = 200ms; ///< 0: no disk counts as slow
 };
 

@@ -21,6 +21,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/json.hpp>
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -115,6 +116,9 @@ private:
   /// The validation of a start and of a reload.
   checked_settings check(const config::settings& settings);
   [[noreturn]] void give_up(std::string_view what);
+  /// The node was removed from its cluster. Disconnects the clients, and exits
+  /// with a code that service managers do not restart. On any thread.
+  [[noreturn]] void exit_removed(std::string_view why);
   /// The other nodes have ended this one while it was away. On any thread that
   /// may wait.
   void start_anew();
@@ -147,6 +151,7 @@ private:
   std::shared_ptr<shared_settings> api_settings_;
   std::shared_ptr<const net::tls_context> https_; ///< null: not served
   bool stopping_ = false;
+  std::atomic<bool> serves_{false}; ///< `start` is complete
   std::thread stopper_;
 };
 

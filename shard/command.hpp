@@ -76,6 +76,9 @@ struct release_command {
   /// In a cluster: some of the owner are still on their way to topic shards,
   /// until a `settled_command` says otherwise.
   bool left_publications = false;
+  /// A drain has ended the connection. The Will waits at least this long, even
+  /// if the session ends, and is discarded if the client returns meanwhile.
+  std::uint16_t will_hold_s = 0;
 };
 
 /// The owner of a durable session subscribes, or unsubscribes. The session's

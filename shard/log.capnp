@@ -112,6 +112,7 @@ struct Release {
   expiryInterval @3 :UInt32;       # seconds; 2^32 - 1: never
   publishesWill @4 :Bool;          # false: the Will is discarded
   leftPublications @5 :Bool; # in a cluster: on their way to topic shards
+  willHoldSeconds @6 :UInt16; # a drain holds the Will back
 }
 
 struct Subscribe {

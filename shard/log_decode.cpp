@@ -48,6 +48,7 @@ command read_command(wire::Command::Reader from, const source& in,
     x.will = at.getPublishesWill() ? release_command::will_fate::publish
                                    : release_command::will_fate::discard;
     x.left_publications = at.getLeftPublications();
+    x.will_hold_s = at.getWillHoldSeconds();
     return x;
   }
   case wire::Command::SUBSCRIBE: {

@@ -171,6 +171,7 @@ struct command_writer {
     at.setExpiryInterval(x.expiry_interval);
     at.setPublishesWill(x.will == release_command::will_fate::publish);
     at.setLeftPublications(x.left_publications);
+    at.setWillHoldSeconds(x.will_hold_s);
   }
   void operator()(const subscribe_command& x) {
     auto at = to.initSubscribe();

@@ -62,6 +62,7 @@ struct SessionRow {
   claim @10 :Log.Claim;       # waits for the owner to leave; null: none
   claimDue @11 :Int64 = 0x7fffffffffffffff; # milliseconds, no longer than that
   unused @12 :List(FormerOwner); # not read: of lives that a start has ended
+  willHeld @13 :Bool; # by a drain; with expiryInterval 0 the session has ended
 }
 
 struct FormerOwner {

@@ -280,6 +280,11 @@ void connection::close(reason_code why, std::string_view cause, bool discard) {
     packet.reason = protocol::for_disconnect(why);
     if (problem_information_ || why != reason_code::success)
       packet.reason_string = cause;
+    const auto reference = why == reason_code::use_another_server
+                             ? here().shared().drain.server_reference()
+                             : std::string{};
+    if (!reference.empty())
+      packet.server_reference = reference;
     if (protocol::encode_disconnect(out().bytes(), packet, version_,
                                     packet_limit_)) {
       count(here().numbers().disconnect_sent);

@@ -121,12 +121,19 @@ public:
   /// @param discard  the session ends, whatever its expiry.
   void close(protocol::reason_code why, std::string_view cause,
              bool discard = false);
+  /// How long the shard holds the Will back if the connection ends now.
+  std::uint16_t will_hold_s() const noexcept;
 
   // ---- for operators -------------------------------------------------------
 
   /// Bans, and with `rules` also those about who may do what, have changed:
   /// ends it if it may not be here any more.
   void check_again(bool rules);
+  /// Sends a connected client to another node. As in a takeover, the packets
+  /// that have arrived are handled and their publications are committed first.
+  /// @param force  ends the connection now if it was asked to leave before.
+  /// @returns false if it was leaving already.
+  bool redirect(bool force);
   std::size_t subscription_count() const noexcept;
   /// The limits of its listener have changed.
   void limits_changed();
@@ -240,6 +247,7 @@ private:
   /// Another connection takes the session over, once the last words of this
   /// client are heard.
   void give_way();
+  void finish_redirect();
   void count_flapping(const std::string& client_id);
   // connection_access.cpp
   /// Whether there are rules about what it may do.
@@ -347,6 +355,8 @@ private:
   bool left_unread_ = false; ///< `read` stopped before the socket was empty
   bool read_queued_ = false; ///< waits for `read_on`
   bool holds_buffers_ = false;
+  bool redirecting_ = false; ///< `giving_way_` is for a drain, not a takeover
+  bool redirected_ = false;  ///< a drain has ended the connection
   bool problem_information_ = true;
   bool clean_start_ = true;
   bool outlives_connection_ = false; ///< the session was to, by the CONNECT

@@ -2,12 +2,14 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/fresh_claims.hpp"
+#include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/clients/shared_refusals.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
 
 #include <algorithm>
+#include <array>
 #include <exception>
 #include <mutex>
 #include <sys/ioctl.h>
@@ -46,6 +48,7 @@ login_surroundings connection::surroundings() const {
           .certificate = certificate_.get(),
           .stopping = shared.stopping.load(std::memory_order_relaxed),
           .cut_off = here().now() >= shared.claims_until.load(),
+          .draining = shared.drain.refuses_clients.load() && !is_inside(scope_),
           .disk_faulty = shared.disk_faulty.load(std::memory_order_relaxed),
           .now = here().now(),
           .stored_now = shared.as_stored(here().now()),
@@ -357,6 +360,11 @@ void connection::refuse(reason_code why, std::string_view cause,
   packet.reason = why;
   if (version_ == protocol_version::mqtt_5_0)
     packet.reason_string = told;
+  const auto reference = why == reason_code::use_another_server
+                           ? here().shared().drain.server_reference()
+                           : std::string{};
+  if (!reference.empty())
+    packet.server_reference = reference;
   if (protocol::encode_connack(out().bytes(), packet, version_,
                                packet_limit_)) {
     count(numbers.connack_sent);
@@ -435,7 +443,43 @@ void connection::handle(const eviction& by) {
   last_words_ =
     std::max(here().dials().read_budget, static_cast<std::size_t>(waiting));
   giving_way_ = by;
+  redirecting_ = false;
   give_way();
+}
+
+bool connection::redirect(bool force) {
+  if (giving_way_) {
+    if (force)
+      finish_redirect();
+    return false;
+  }
+  // Only what has arrived is read, so that a busy publisher leaves, too.
+  int waiting = 0;
+  ::ioctl(fd_, FIONREAD, &waiting);
+  last_words_ = static_cast<std::size_t>(waiting);
+  giving_way_.emplace();
+  redirecting_ = true;
+  give_way();
+  return true;
+}
+
+void connection::finish_redirect() {
+  // Closing a socket with unread input resets it, and a proxy may then drop the
+  // last acknowledgements. The client repeats what was not acknowledged.
+  std::array<char, 65'536> unread;
+  ::recv(fd_, unread.data(), unread.size(), MSG_DONTWAIT);
+  redirected_ = true;
+  count(here().numbers().drain_disconnected);
+  close(reason_code::use_another_server,
+        "this node is moving its clients to other nodes");
+}
+
+std::uint16_t connection::will_hold_s() const noexcept {
+  const auto& node = here().shared();
+  // A node that is stopped before its drain is complete holds Wills back, too.
+  return redirected_ || (node.stopping.load() && node.drain.unready.load())
+           ? node.drain.will_hold_s.load()
+           : std::uint16_t{0};
 }
 
 void connection::give_way() {
@@ -458,6 +502,10 @@ void connection::give_way() {
   // The next owner may publish at once, on a node that is faster.
   if (here().shared().clustered() && session_->has_uncommitted())
     return;
+  if (redirecting_) {
+    finish_redirect();
+    return;
+  }
   count(here().numbers().session_takenover);
   if (here().tracing())
     trace_cause("session taken over", giving_way_->discard
@@ -494,7 +542,7 @@ void connection::handle(const kick& x) {
 
 void connection::count_flapping(const std::string& client_id) {
   const auto& world = here().shared().options.world;
-  if (here().shared().stopping.load(std::memory_order_relaxed))
+  if (redirected_ || here().shared().stopping.load(std::memory_order_relaxed))
     return;
   auto who = identity();
   who.client_id = client_id; // its session has gone by now

@@ -267,6 +267,8 @@ login::step login::admit(const login_surroundings& at) {
 login::step login::claim_session(const login_surroundings& at) {
   if (at.cut_off) // since its CONNECT, while its password was checked
     return no(reason_code::server_unavailable, why_no_lease(at.disk_faulty));
+  if (at.draining) // The drain began after its CONNECT.
+    return drained(at, said_.version);
   protocol::byte_buffer room;
   if (!protocol::encode_connack(room, connack(true, at.listener.mqtt()),
                                 said_.version, said_.packet_limit))
@@ -326,6 +328,15 @@ login::refusal login::superseded() {
   state_ = refused{};
   return no(reason_code::server_busy,
             "the same Client Identifier connected again");
+}
+
+login::refusal login::drained(const login_surroundings& at,
+                              protocol_version version) {
+  count(at.numbers.drain_refused);
+  return no(version == protocol_version::mqtt_5_0
+              ? reason_code::use_another_server
+              : reason_code::server_unavailable,
+            "this node is drained; connect to another node");
 }
 
 login::refusal login::no_room() {

@@ -38,6 +38,7 @@ struct login_surroundings {
   const net::peer_certificate* certificate; ///< null: none
   bool stopping;                            ///< the node is about to end
   bool cut_off = false;     ///< no majority of its cluster answers
+  bool draining = false;    ///< clients are sent to other nodes
   bool disk_faulty = false; ///< the cause of `cut_off` is this node's disk
   std::chrono::steady_clock::time_point now;
   std::chrono::steady_clock::time_point stored_now; ///< as it is stored
@@ -187,6 +188,8 @@ private:
                           const login_surroundings& at);
   objection mount(const login_surroundings& at);
   step claim_session(const login_surroundings& at);
+  static refusal drained(const login_surroundings& at,
+                         protocol::protocol_version version);
 
   std::variant<awaiting_connect, authenticating, verifying, claiming, refused>
     state_;

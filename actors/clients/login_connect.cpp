@@ -139,6 +139,8 @@ login::objection login::check(const protocol::connect_packet& in,
     return no(reason_code::server_unavailable, "the server is shutting down");
   if (at.cut_off)
     return no(reason_code::server_unavailable, why_no_lease(at.disk_faulty));
+  if (at.draining)
+    return drained(at, in.version);
   if (at.overload.level == overload_level::refusing) {
     count(at.numbers.overload_refused);
     if (in.version != protocol_version::mqtt_5_0)

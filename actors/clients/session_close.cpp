@@ -32,6 +32,7 @@ void session::on_connection_closed(bool discard_will, bool discard) {
   release.left_publications = here().shared().clustered() && has_uncommitted();
   release.will = discard_will ? shard::release_command::will_fate::discard
                               : shard::release_command::will_fate::publish;
+  release.will_hold_s = connection_->will_hold_s();
   if (!ends) {
     if (extras_ && extras_->recovering)
       for (auto& x : extras_->recovering->subscriptions)

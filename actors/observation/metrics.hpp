@@ -189,6 +189,10 @@ namespace troupe::actors {
     "(backpressure)")                                                          \
   X(overload_refused, "overload.refused",                                      \
     "Connections refused because of overload or low memory")                   \
+  X(drain_disconnected, "drain.disconnected",                                  \
+    "Clients that a drain or rebalance sent to another node")                  \
+  X(drain_refused, "drain.refused",                                            \
+    "Connections refused because the node is drained")                         \
   X(slow_deliveries, "slow_subs.deliveries",                                   \
     "Deliveries that took longer than slow_subs.threshold")                    \
   X(close_idle, "connections.closed.no_connect",                               \

@@ -4,6 +4,7 @@
 #include "actors/clients/admission.hpp"
 #include "actors/clients/client_checks.hpp"
 #include "actors/clients/client_news.hpp"
+#include "actors/clients/drain_gate.hpp"
 #include "actors/clients/handshake_queue.hpp"
 #include "actors/clients/housekeeper.hpp"
 #include "actors/clients/left_publications.hpp"
@@ -118,6 +119,7 @@ struct shared_state {
   actors::tracer tracer;
   client_news news;
   alarm_board alarms;
+  drain_gate drain;
 
   std::atomic<std::size_t> connections{0};
   std::atomic<bool> stopping{false};

@@ -16,6 +16,7 @@
 
 namespace troupe::admin {
 
+class drain_service;
 class operation_runner;
 
 namespace ops {
@@ -30,6 +31,7 @@ struct node_services {
   /// For an operation that runs other operations, or needs the control thread
   /// only for a moment.
   operation_runner* runner = nullptr;
+  drain_service* drain = nullptr; ///< set once the node has started
   audit_log audit;
   troubles troubled_clients;
   /// Empty on a node that does not serve HTTP.

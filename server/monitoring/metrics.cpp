@@ -111,6 +111,12 @@ void add_gauges(metric_table& to) {
              "Messages sent to connected clients and not acknowledged");
   to.of_node("messages_queued", &numbers::queued,
              "Messages that wait for connected clients");
+  to.add("troupe_drain_active", metric_type::gauge,
+         "1 while the node is draining, drained or rebalancing",
+         [](const observation& of) { return of.draining ? 1 : 0; });
+  to.add("troupe_drain_remaining_clients", metric_type::gauge,
+         "Clients that a drain or rebalance still has to disconnect",
+         [](const observation& of) { return of.drain_remaining; });
 }
 
 void add_reactors(metric_table& to) {
@@ -459,6 +465,8 @@ observation observe(actors::node& of) {
                 {}};
   for (const auto& one : of.alarms().active())
     x.alarms.push_back(one.name);
+  x.draining = of.shared().drain.unready.load();
+  x.drain_remaining = of.shared().drain.remaining.load();
   return x;
 }
 

@@ -27,6 +27,8 @@ struct observation {
   std::optional<cluster::members::cluster_view>
     cluster{};                                          ///< if it is a member
   std::shared_ptr<const rules::sinks::figures> rules{}; ///< null: not asked
+  bool draining = false;                                ///< or rebalancing
+  std::uint64_t drain_remaining = 0;                    ///< clients
 };
 
 /// Asks the reactors and the system. Not on a reactor's thread: it waits.

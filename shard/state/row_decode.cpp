@@ -128,6 +128,7 @@ session_row read_session(std::string_view value, const time_base& times) {
       if (from.hasWill())
         x.will = read(from.getWill(), in);
       x.will_due = in.times.from_stored(from.getWillDue());
+      x.will_held = from.getWillHeld();
       if (from.hasUser())
         x.user = read(from.getUser());
       if (from.hasOwner())

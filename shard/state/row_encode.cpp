@@ -205,6 +205,7 @@ std::string encode_row(const session_row& x, const time_base& times) {
     to.setEpoch(x.epoch);
     to.setExpires(times.to_stored(x.expires));
     to.setWillDue(times.to_stored(x.will_due));
+    to.setWillHeld(x.will_held);
     to.setExpiryInterval(x.expiry_interval);
     to.setOwned(x.owned);
     if (x.user)

@@ -93,6 +93,16 @@ struct session_row {
   client_ref owner{};                           ///< if `owned`
   std::shared_ptr<const claim_command> claim{}; ///< waits for `owner` to leave
   time_point claim_due = never;                 ///< when it waits no longer
+  /// A drain holds the Will back until it is due, even if the session ends.
+  bool will_held = false;
+
+  bool holds_will(time_point now) const noexcept {
+    return will != nullptr && will_held && now < will_due;
+  }
+  /// Whether the session has ended, and the row remains only for a held Will.
+  bool only_holds_will() const noexcept {
+    return will_held && !owned && expiry_interval == 0;
+  }
 };
 
 /// One of `shared_records`.

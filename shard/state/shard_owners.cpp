@@ -112,6 +112,16 @@ void shard_state_machine::on(settled_command& x, time_point) {
 void shard_state_machine::own(claim_command& x, time_point now) {
   claim_granted answer;
   auto* row = sessions_.find(x.client_id);
+  // Only the return of the client discards a held Will; an operator's claim or
+  // another user's does not.
+  const bool returns = row != nullptr && row->will_held && x.user != nullptr
+                       && right_to(row->user, x) != session_right::none;
+  if (row != nullptr && row->only_holds_will()) {
+    if (returns && !(x.only_resumes && x.expiry_interval != 0))
+      sessions_.change(x.client_id).will.reset();
+    end_session(x.client_id, now);
+    row = nullptr;
+  }
   const auto right =
     row == nullptr ? session_right::resume : right_to(row->user, x);
   if (right == session_right::none) {
@@ -121,6 +131,11 @@ void shard_state_machine::own(claim_command& x, time_point now) {
   if (row == nullptr && x.only_resumes && x.expiry_interval != 0) {
     effects_.no_room_for(x.who, x.client_id);
     return;
+  }
+  if (row != nullptr && row->will_held) {
+    sessions_.change(x.client_id).will_held = false;
+    if (returns)
+      row->will.reset();
   }
   if (row != nullptr && (x.clean_start || right == session_right::discard)) {
     end_session(x.client_id, now); // the old session ends here
@@ -164,9 +179,9 @@ void shard_state_machine::leave(const std::string& client_id, session_row& row,
   ++applied_.offline;
   // A client may have left before it knew that a filter is its own.
   give_exclusive_back(client_id, row.record->subscriptions);
-  if (row.will != nullptr && row.will->delay.count() == 0) {
+  if (row.will != nullptr && !row.will_held && row.will->delay.count() == 0) {
     publish_will(client_id, row, now);
-  } else if (row.will != nullptr) {
+  } else if (row.will != nullptr && !row.will_held) {
     arm(client_id, row, &session_row::will_due, now + row.will->delay);
   }
   if (row.expiry_interval != never_expires)

@@ -65,6 +65,16 @@ void shard_state_machine::on(release_command& x, time_point now) {
     row->expiry_interval = x.expiry_interval;
     if (x.will == release_command::will_fate::discard)
       row->will.reset();
+    if (row->will != nullptr && x.will_hold_s != 0) {
+      // Without the hold, the Will would be due when its delay or the session
+      // ends.
+      const auto usual = std::min(
+        row->will->delay,
+        std::chrono::seconds{x.record == nullptr ? 0U : x.expiry_interval});
+      row->will_held = true;
+      arm(x.client_id, *row, &session_row::will_due,
+          now + std::max(usual, std::chrono::seconds{x.will_hold_s}));
+    }
     if (x.left_publications)
       note_former(x.client_id, *row, now);
     if (x.record == nullptr) {
@@ -129,7 +139,13 @@ void shard_state_machine::publish_will(const std::string& client_id,
 void shard_state_machine::end_session(const std::string& client_id,
                                       time_point now) {
   auto& row = sessions_.change(client_id);
-  publish_will(client_id, row, now);
+  const bool has_ended = row.only_holds_will();
+  const bool keeps_will = !has_ended && row.holds_will(now);
+  const auto will_due = row.will_due;
+  if (keeps_will)
+    arm(client_id, row, &session_row::will_due, never);
+  else
+    publish_will(client_id, row, now);
   arm(client_id, row, &session_row::expires, never);
   if (row.record->published_qos2)
     for (std::size_t i = 0; i < options_.shards; ++i)
@@ -147,9 +163,21 @@ void shard_state_machine::end_session(const std::string& client_id,
     owned_.set_blindly(client_id, false);
   } else {
     --applied_.offline;
-    effects_.session_ended(client_id, *row.record);
+    if (!has_ended)
+      effects_.session_ended(client_id, *row.record);
   }
-  sessions_.erase(client_id);
+  if (!keeps_will) {
+    sessions_.erase(client_id);
+    return;
+  }
+  // An empty session that nobody can resume publishes the Will when it expires.
+  row.record = std::make_shared<session_record>();
+  row.owned = false;
+  row.owner = {};
+  row.expiry_interval = 0;
+  arm(client_id, row, &session_row::expires, will_due);
+  ++applied_.sessions;
+  ++applied_.offline;
 }
 
 void shard_state_machine::keep_exclusive(const std::string& client_id,

@@ -202,6 +202,7 @@ public:
       x.will = coin() ? release_command::will_fate::publish
                       : release_command::will_fate::discard;
       x.left_publications = coin();
+      x.will_hold_s = static_cast<std::uint16_t>(number());
       return x;
     }
     case 3: {
@@ -422,6 +423,7 @@ public:
       x.claim = std::make_shared<const shard::claim_command>(claim());
       x.claim_due = time();
     }
+    x.will_held = coin();
     return x;
   }
   shard::filter_name filter_name() {

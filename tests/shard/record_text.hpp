@@ -129,7 +129,8 @@ public:
   }
   record_text& operator<<(const shard::release_command& x) {
     return *this << "release" << x.client_id << x.who << x.epoch << x.record
-                 << x.expiry_interval << x.will << x.left_publications;
+                 << x.expiry_interval << x.will << x.left_publications
+                 << x.will_hold_s;
   }
   record_text& operator<<(const shard::subscribe_command& x) {
     return *this << "subscribe" << x.client_id << x.epoch << x.subscription
@@ -255,7 +256,7 @@ public:
   record_text& operator<<(const shard::session_row& x) {
     return *this << x.incarnation << x.epoch << x.owned << x.expiry_interval
                  << x.expires << x.record << x.will << x.will_due << x.user
-                 << x.owner << x.claim << x.claim_due;
+                 << x.owner << x.claim << x.claim_due << x.will_held;
   }
   record_text& operator<<(const shard::former_owners::one& x) {
     return *this << x.client << x.who << x.until;

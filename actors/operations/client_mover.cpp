@@ -1,0 +1,84 @@
+#include "actors/operations/client_mover.hpp"
+
+#include "actors/clients/connection.hpp"
+#include "actors/clients/inside_door.hpp"
+
+#include <algorithm>
+#include <future>
+
+namespace troupe::actors {
+
+namespace {
+
+/// A node with more connections that wait for CONNACK cannot keep up.
+constexpr std::int64_t pending_logins_max = 2'000;
+
+std::int64_t sum_of(const shared_state& node,
+                    std::atomic<std::int64_t> metrics::*gauge) {
+  std::int64_t sum = 0;
+  for (const auto& each : node.reactors)
+    sum += (each->numbers().*gauge).load(std::memory_order_relaxed);
+  return sum;
+}
+
+/// Visits each slot at most once, beginning at `slot`, which is advanced.
+std::uint64_t redirect_clients(reactor& on, std::size_t& slot,
+                               std::uint64_t wanted, bool force) {
+  std::uint64_t asked = 0;
+  const auto visit = [&](connection& client) {
+    if (client.its_session() != nullptr && !is_inside(client.scope()))
+      client.guarded([&] { asked += client.redirect(force) ? 1U : 0U; });
+  };
+  const auto first = slot;
+  do
+    slot = on.for_each_connection(slot, 1, visit) ? slot + 1 : 0;
+  while (asked < wanted && slot != first);
+  return asked;
+}
+
+} // namespace
+
+client_mover::client_mover(shared_state& node)
+  : node_(node),
+    next_slot_(node.reactors.size()) {}
+
+std::uint64_t client_mover::move(std::uint64_t count, bool force) {
+  const auto reactors = next_slot_.size();
+  std::uint64_t asked = 0;
+  // Each reactor gives an equal share. The second round takes the shares of
+  // those that have run out of clients from the others.
+  for (std::size_t i = 0; i < 2 * reactors && asked < count; ++i) {
+    const auto sharing = i < reactors ? reactors - i : 1;
+    const auto share = (count - asked + sharing - 1) / sharing;
+    asked += move_on(next_reactor_, share, force);
+    next_reactor_ = (next_reactor_ + 1) % reactors;
+  }
+  return asked;
+}
+
+std::uint64_t client_mover::move_on(std::size_t index, std::uint64_t count,
+                                    bool force) {
+  auto& on = *node_.reactors[index];
+  const auto done = std::make_shared<std::promise<std::uint64_t>>();
+  auto asked = done->get_future();
+  on.post([&on, &slot = next_slot_[index], done, count, force] {
+    done->set_value(redirect_clients(on, slot, count, force));
+  });
+  return asked.get();
+}
+
+std::uint64_t client_mover::clients() const {
+  return static_cast<std::uint64_t>(
+    std::max<std::int64_t>(0, sum_of(node_, &metrics::sessions)));
+}
+
+bool client_mover::overloaded() const {
+  return node_.memory_high.load()
+         || sum_of(node_, &metrics::overload_level)
+              >= static_cast<std::int64_t>(overload_level::slowing)
+         || sum_of(node_, &metrics::connections)
+                - sum_of(node_, &metrics::sessions)
+              > pending_logins_max;
+}
+
+} // namespace troupe::actors
