@@ -8,6 +8,7 @@
 #include "server/process/new_life.hpp"
 #include "server/process/service_manager.hpp"
 #include "server/process/shutdown_guard.hpp"
+#include "server/process/space_wait.hpp"
 #include "server/process/start_resources.hpp"
 #include "shard/record_error.hpp"
 #include "storage/error.hpp"
@@ -104,6 +105,8 @@ int serve(const config::sources& sources, const config::loaded& from) {
   } catch (const server::start_error& e) {
     return fail(e, e.code());
   } catch (const storage::storage_error& e) {
+    if (waits_for_others && storage::is_out_of_space(e.what()))
+      server::restart_when_disk_has_space(e.what(), settings, lives, *log);
     return fail(e, server::exit_storage);
   } catch (const shard::record_error& e) {
     return fail(e, server::exit_storage);

@@ -1,8 +1,10 @@
 #include "server/broker.hpp"
 
+#include "actors/shards/node_storage.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
+#include "server/process/space_wait.hpp"
 #include "server/settings/checked_settings.hpp"
 #include "server/settings/listeners.hpp"
 #include "server/settings/options.hpp"
@@ -36,6 +38,17 @@ std::uint64_t dead_letter_limit_of(const config::settings& from) {
 void announce(const std::string& line) {
   std::printf("%s\n", line.c_str());
   std::fflush(stdout);
+}
+
+/// A database cannot be closed after a failed write.
+void exit_if_out_of_space(actors::node& node, log_writer& log) {
+  if (node.storage() == nullptr || !node.storage()->ran_out_of_space())
+    return;
+  log.error("storage", "the broker stops with exit code "
+                         + std::to_string(exit_storage)
+                         + ", because a write found its disk full");
+  log.flush();
+  std::_Exit(exit_storage);
 }
 
 /// Listeners of reactors share their address, so the system would let two
@@ -155,6 +168,13 @@ void broker::start(operator_interfaces& operators) {
       log_.flush();
       std::_Exit(exit_storage);
     };
+  if (options.storage && settings_.cluster.enable)
+    options.storage->on_out_of_space =
+      [this, settings = settings_](std::string_view what) {
+        std::thread([this, settings, error = std::string{what}] {
+          restart_when_disk_has_space(error, settings, lives_, log_);
+        }).detach();
+      };
   options.on_failure = [this](std::string_view what) {
     give_up(std::string{what}
             + "; without that part it would serve only some clients. Start it "
@@ -252,6 +272,8 @@ observation broker::look() {
 std::string broker::unready() {
   if (!node_->shared().cut_off.load())
     return {};
+  if (node_->shared().disk_faulty.load())
+    return "its disk is full or too slow; see troupe ctl alarms";
   const auto now = membership_->view();
   return now ? why_cut_off(*now) : std::string{};
 }
@@ -299,12 +321,14 @@ void broker::run() {
       stopper_.join();
   };
   control_.run();
+  exit_if_out_of_space(*node_, log_);
 }
 
 void broker::stop() {
   if (stopping_)
     return;
   stopping_ = true;
+  exit_if_out_of_space(*node_, log_);
   if (watchdog_)
     watchdog_->stop();
   if (health_)

@@ -52,7 +52,8 @@ void shared_state::fail(std::string_view what) {
 }
 
 void shared_state::given_up() {
-  if (given_up_.exchange(true))
+  // A withdrawn node is told again when it returns, and restarts then.
+  if (withdrawn.load() || given_up_.exchange(true))
     return;
   if (options.on_given_up)
     options.on_given_up();

@@ -32,6 +32,15 @@ std::string print_lane(const json::object& node, std::string_view lane) {
   return text;
 }
 
+/// `ok`, or `full, suspended`
+std::string print_disk_state(const json::object& node) {
+  const auto* disk = node.if_contains("disk");
+  if (disk == nullptr || !disk->is_object())
+    return {};
+  return server::text_in(disk->as_object(), "state")
+         + (disk->at("suspended").as_bool() ? ", suspended" : "");
+}
+
 /// `b 12 entries, 3 s; c down`
 std::string print_lag(const json::object& shard) {
   std::string text;
@@ -66,7 +75,8 @@ std::string print_cluster_status(const json::value& answer) {
   for (const auto& one : x.at("shards").as_array())
     ++leads[server::text_in(one.as_object(), "leader")];
   server::table nodes({"node", "number", "address", "up", "for", "leads",
-                       "starts", "version", "consensus link", "bulk link"});
+                       "starts", "version", "consensus link", "bulk link",
+                       "disk"});
   for (const auto& one : x.at("nodes").as_array()) {
     const auto& node = one.as_object();
     const bool up = node.at("up").as_bool();
@@ -76,7 +86,8 @@ std::string print_cluster_status(const json::value& answer) {
        up ? server::print_duration(server::number_in(node, "uptime")) : "",
        std::to_string(leads[server::text_in(node, "node")]),
        server::text_in(node, "starts"), server::text_in(node, "version"),
-       print_lane(node, "consensus"), print_lane(node, "bulk")});
+       print_lane(node, "consensus"), print_lane(node, "bulk"),
+       print_disk_state(node)});
   }
   server::table shards(
     {"shard", "leader", "term", "applied", "majority", "behind"});

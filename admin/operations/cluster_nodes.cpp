@@ -27,6 +27,15 @@ json::value name_or_null(const view& now, cluster::links::node_id x) {
   return its == nullptr ? json::value(nullptr) : json::value(its->name);
 }
 
+json::value cluster_object_of(const cluster::members::disk_report& disk) {
+  return json::object{
+    {"state", std::string{cluster::members::name_of(disk.state)}},
+    {"suspended", disk.suspended},
+    {"write_latency_us", disk.write_latency.count()},
+    {"free_bytes", disk.free_bytes},
+    {"directory", disk.directory}};
+}
+
 json::object cluster_object_of(const view::node& x, std::int64_t wall_ms) {
   json::object made{{"node", x.name},
                     {"number", number_of(x.number)},
@@ -43,6 +52,7 @@ json::object cluster_object_of(const view::node& x, std::int64_t wall_ms) {
       made["uptime"] = std::max<std::int64_t>(
         0, (wall_ms + x.clock_ahead.count() - x.says.started_ms) / 1'000);
   }
+  made["disk"] = x.up ? cluster_object_of(x.says.disk) : json::value(nullptr);
   if (x.here)
     return made;
   made["clock_ahead_ms"] =

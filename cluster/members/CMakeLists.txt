@@ -8,5 +8,7 @@ troupe_batch(troupe_members clock_sync.cpp leader_balancer.cpp leader_spread.cpp
   membership_planner.cpp node_list.cpp reports.cpp)
 troupe_batch(troupe_members cluster_clock.cpp questions.cpp report_codec.cpp
   state_letters.cpp)
+troupe_batch(troupe_members disk_guard.cpp)
+troupe_batch(troupe_members disk_policy.cpp slow_disk_detector.cpp)
 troupe_batch(troupe_members recovery.cpp)
 troupe_batch(troupe_members state_receiver.cpp)

@@ -2,6 +2,7 @@
 // A cluster as one of its nodes sees it. Data only.
 
 #include "cluster/links/hub.hpp"
+#include "cluster/members/disk_report.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -40,6 +41,7 @@ struct node_report {
   std::vector<links::node_id> hears; ///< other nodes that are up, ascending
   /// The settings that should be equal on all nodes (`links/setting_list.hpp`).
   std::string settings{};
+  disk_report disk{};
 };
 
 struct cluster_view {

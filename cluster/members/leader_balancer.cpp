@@ -5,16 +5,62 @@
 
 namespace troupe::cluster::members {
 
+namespace {
+
+std::string_view disk_exclusion(const disk_report& disk) {
+  if (disk.is_full())
+    return "its disk is full";
+  return disk.is_slow() || disk.suspended ? "its disk is slow" : "";
+}
+
+} // namespace
+
 std::string_view leadership_exclusion(const cluster_view::node& node) {
   if (node.resting)
     return "an operator has excluded it from leading";
-  return {};
+  return disk_exclusion(node.says.disk); // This must be the last reason.
 }
 
 namespace {
 
 bool may_lead(const cluster_view::node& node) {
   return leadership_exclusion(node).empty();
+}
+
+bool is_excluded_by_disk(const cluster_view::node& node) {
+  return !may_lead(node)
+         && leadership_exclusion(node) == disk_exclusion(node.says.disk);
+}
+
+/// A faulty disk makes a poor leader, which is better than none.
+bool may_lead_if_needed(const cluster_view::node& node) {
+  return may_lead(node)
+         || (is_excluded_by_disk(node) && !node.says.disk.suspended);
+}
+
+/// Whether `self`, whose disk is faulty, helps the cluster by yielding to
+/// `peer`. A peer that hears fewer nodes would hand leadership back.
+bool is_better_than(const cluster_view::node& peer,
+                    const cluster_view::node& self) {
+  const auto& own = self.says.disk;
+  if (own.is_slow() && 2 * peer.says.disk.write_latency > own.write_latency)
+    return false;
+  return peer.says.hears.size() >= self.says.hears.size();
+}
+
+/// Returns the nodes that take over the shards of an excluded node.
+std::vector<links::node_id> successors_of(const cluster_view::node& self,
+                                          const cluster_view& view) {
+  const bool by_disk = is_excluded_by_disk(self);
+  std::vector<links::node_id> preferred;
+  std::vector<links::node_id> fallback;
+  for (const auto& node : view.nodes) {
+    if (node.up && may_lead(node) && (!by_disk || is_better_than(node, self)))
+      preferred.push_back(node.number);
+    else if (node.up && !by_disk && may_lead_if_needed(node))
+      fallback.push_back(node.number);
+  }
+  return preferred.empty() ? fallback : preferred;
 }
 
 leadership_plan yield_to(const cluster_view& view, links::node_id target) {
@@ -38,10 +84,11 @@ leadership_plan leader_balancer::plan(const cluster_view& view,
                                       leader_spread::time_point at) {
   if (const auto* self = view.find(view.here);
       self != nullptr && !may_lead(*self))
-    return hand_over_all(view, *self);
+    if (const auto targets = successors_of(*self, view); !targets.empty())
+      return hand_over_all(*self, targets);
   exclusion_logged_ = false;
   if (const auto* better = view.find(better_placed(view));
-      better != nullptr && may_lead(*better))
+      better != nullptr && may_lead_if_needed(*better))
     return yield_to(view, better->number);
   leadership_plan result;
   // An even spread would give shards back to the excluded node.
@@ -56,15 +103,11 @@ leadership_plan leader_balancer::plan(const cluster_view& view,
   return result;
 }
 
-leadership_plan leader_balancer::hand_over_all(const cluster_view& view,
-                                               const cluster_view::node& self) {
-  std::vector<links::node_id> targets;
-  for (const auto& node : view.nodes)
-    if (node.up && may_lead(node))
-      targets.push_back(node.number);
+leadership_plan
+leader_balancer::hand_over_all(const cluster_view::node& self,
+                               const std::vector<links::node_id>& targets) {
   leadership_plan result;
-  if (targets.empty())
-    return result;
+  result.defers_elections = self.says.disk.state != disk_state::ok;
   for (const auto& replica : self.says.replicas)
     if (replica.leads)
       result.transfers.push_back(

@@ -20,11 +20,15 @@ struct leadership_plan {
   /// A line for the log. It is empty if there is nothing new to say.
   std::string message;
   links::severity severity = links::severity::info;
+  /// Whether this node should let the others stand for election first.
+  bool defers_elections = false;
 };
 
 /// Applies three policies, in this order: an excluded node hands over all its
 /// shards, a node hands them to one that reaches more peers, and otherwise
-/// leadership is spread evenly. It has no clock and is not thread-safe.
+/// leadership is spread evenly. A node with a faulty disk leads on unless
+/// another node is clearly better, so that leadership does not circle when all
+/// disks are slow. The class has no clock and is not thread-safe.
 class leader_balancer {
 public:
   explicit leader_balancer(const spread_options& options = {})
@@ -34,8 +38,8 @@ public:
   leadership_plan plan(const cluster_view& view, leader_spread::time_point at);
 
 private:
-  leadership_plan hand_over_all(const cluster_view& view,
-                                const cluster_view::node& self);
+  leadership_plan hand_over_all(const cluster_view::node& self,
+                                const std::vector<links::node_id>& targets);
 
   leader_spread spread_;
   bool exclusion_logged_ = false;

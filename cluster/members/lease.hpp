@@ -35,6 +35,8 @@ public:
     since_ = std::max(since_, asked);
     ever_ = true;
   }
+  /// Ends the lease now. The next answer starts a new one.
+  void revoke() noexcept { ever_ = false; }
   /// When it stops being good, without another answer.
   time_point good_until() const noexcept {
     return ever_ ? since_ + span_ / 2 : time_point::min();

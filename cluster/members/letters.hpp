@@ -21,6 +21,10 @@ enum class letter_kind : std::uint8_t {
   report,   ///< for `reports::take`
 };
 
+constexpr bool belongs_to_shard(letter_kind kind) noexcept {
+  return kind < letter_kind::time;
+}
+
 constexpr std::uint16_t shard_bits = 10; ///< as `actors.shards` allows
 constexpr std::uint16_t channel_of(letter_kind kind,
                                    std::uint16_t shard) noexcept {

@@ -23,10 +23,13 @@ life_watch::life_watch(actors::reactor& on, cluster::raft_log& log,
 
 void life_watch::tick() {
   const auto now = on_.now();
-  if (lease_.asks(now))
+  if (on_.shared().withdrawn.load()) {
+    lease_.revoke();
+    tell_deadline();
+  } else if (lease_.asks(now)) {
     log_.read_index([this, now, alive = std::weak_ptr{alive_}](
                       std::optional<shard::log_index> index) {
-      if (alive.expired() || !index)
+      if (alive.expired() || !index || on_.shared().withdrawn.load())
         return;
       lease_.answered(now);
       tell_deadline();
@@ -34,6 +37,7 @@ void life_watch::tick() {
       if (lease_.at(on_.now()) == standing::good)
         take(standing::good);
     });
+  }
   take(shard::holds(shard::rule::leases_end) ? lease_.at(now) : standing::good);
   if (refuse_at_ && now >= *refuse_at_)
     refuse_waiting();
@@ -63,7 +67,10 @@ void life_watch::take(standing now) {
   }
   on_.log({.level = actors::log_level::warning,
            .cause = "cluster.lease",
-           .text = now == standing::doubtful
+           .text = node.disk_faulty.load()
+                     ? "the disk of this node is full or too slow: its "
+                       "clients have to use another node"
+                   : now == standing::doubtful
                      ? "no majority of the nodes answers: new clients are "
                        "refused (server unavailable)"
                      : "no majority has answered for cluster.node_timeout: "
@@ -85,9 +92,10 @@ void life_watch::refuse_waiting() {
 }
 
 void life_watch::end_clients(bool only_new) {
-  on_.shared().end_clients({.reason = protocol::reason_code::use_another_server,
-                            .cause = actors::no_majority,
-                            .only_new = only_new});
+  on_.shared().end_clients(
+    {.reason = protocol::reason_code::use_another_server,
+     .cause = actors::why_no_lease(on_.shared().disk_faulty.load()),
+     .only_new = only_new});
 }
 
 bool life_watch::is_given_up() const {

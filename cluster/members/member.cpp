@@ -39,6 +39,7 @@ member::member(member_options options)
   : options_(std::move(options)),
     roster_(options_.own.node, options_.nodes),
     clock_(options_.own.node, options_.voters, *this),
+    disk_(options_.slow_disk_threshold, options_.node_timeout),
     questions_(*this, options_.answer),
     started_ms_(wall_ms()),
     reports_(options_.own.node) {
@@ -225,7 +226,7 @@ bool member::on_message(links::node_id peer, links::lane x,
                                     + links::to_string(peer) + ": " + e.what());
     return true;
   }
-  if (!has_logs_.load())
+  if (!has_logs_.load() || disk_.is_suspended())
     return true; // whoever sent it sends it again
   const auto shard = shard_in(channel);
   if (shard >= of_shard_.size())
@@ -248,6 +249,11 @@ bool member::take_node_message(links::node_id from, letter_kind kind,
     return true;
   case letter_kind::report: {
     auto report = decode_report(bytes);
+    // A suspended node serves no clients, so nobody waits for its lease to end.
+    if (report.disk.suspended && has_logs_.load())
+      for (const auto& its : replicas_)
+        if (its)
+          its->process_ended(static_cast<shard::node_id>(from));
     const std::lock_guard lock(view_mutex_);
     reports_.take(from, std::move(report), now(), wall_ms());
     return true;
@@ -306,9 +312,24 @@ replicas::figures member::figures() const {
 }
 
 void member::look_around(std::string settings) {
+  disk_.measure(*node_);
   broadcast_report(std::move(settings));
+  disk_.act(*node_, view());
   keep_nodes();
   balance_leaders();
+}
+
+void member::await_reports(const std::string& settings) {
+  const auto deadline = now() + std::chrono::seconds{1};
+  while (true) {
+    broadcast_report(settings);
+    const auto groups = view().shards;
+    if (now() >= deadline
+        || std::all_of(groups.begin(), groups.end(),
+                       [](const auto& group) { return group.majority; }))
+      return;
+    std::this_thread::sleep_for(std::chrono::milliseconds{50});
+  }
 }
 
 void member::broadcast_report(std::string settings) {
@@ -318,6 +339,7 @@ void member::broadcast_report(std::string settings) {
   own.started_ms = started_ms_;
   own.wall_ms = wall_ms();
   own.replicas = figures().replicas;
+  own.disk = disk_.report(*node_);
   {
     const std::lock_guard lock(view_mutex_);
     own.hears = reports_.heard_of(now());
@@ -338,6 +360,11 @@ void member::balance_leaders() {
   const auto plan = balancer_.plan(view(), now());
   if (!plan.message.empty())
     log(plan.severity, plan.message);
+  if (plan.defers_elections
+      != std::exchange(defers_elections_, plan.defers_elections))
+    for (const auto& its : replicas_)
+      if (its)
+        its->defer_elections(plan.defers_elections);
   for (const auto& next : plan.transfers)
     of_shard_[next.shard]->transfer(next.shard,
                                     static_cast<shard::node_id>(next.to));
@@ -372,7 +399,13 @@ cluster_view member::view() const {
 
 // ---- on reactors -----------------------------------------------------------
 
-void member::send(std::vector<links::letter>& all) { hub_->send(all); }
+void member::send(std::vector<links::letter>& all) {
+  if (disk_.is_suspended())
+    std::erase_if(all, [](const links::letter& message) {
+      return belongs_to_shard(kind_in(message.channel));
+    });
+  hub_->send(all);
+}
 
 void member::taken(links::node_id peer, std::size_t bytes) {
   hub_->release(peer, bytes);

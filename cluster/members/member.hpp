@@ -4,6 +4,7 @@
 #include "actors/options.hpp"
 #include "cluster/links/hub.hpp"
 #include "cluster/members/clock_sync.hpp"
+#include "cluster/members/disk_guard.hpp"
 #include "cluster/members/leader_balancer.hpp"
 #include "cluster/members/node_roster.hpp"
 #include "cluster/members/questions.hpp"
@@ -40,7 +41,8 @@ struct member_options {
   std::string version; ///< of this program, for the others
   /// Answers what other nodes ask, on any thread; must not wait.
   questions::answerer answer;
-  std::chrono::milliseconds node_timeout{10'000}; ///< see `replica_options`
+  std::chrono::milliseconds node_timeout{10'000};     ///< see `replica_options`
+  std::chrono::milliseconds slow_disk_threshold{200}; ///< 0: no disk is slow
   std::function<void(links::severity how, std::string_view line)> log;
   /// Called on any thread when this process must not go on: says why, and what
   /// to do. Does not return.
@@ -77,6 +79,9 @@ public:
   /// lead of a shard away if this node has too many.
   /// @param settings  see `node_report`.
   void look_around(std::string settings);
+  /// Exchanges reports until this node sees a leader for every shard, for a
+  /// second at most, so that its first status is not an outdated one.
+  void await_reports(const std::string& settings);
   cluster_view view() const;
   /// Likewise, and from `join` on: the links alone.
   std::vector<links::peer_status> link_status() const { return hub_->status(); }
@@ -156,6 +161,8 @@ private:
   std::vector<replicas*> of_shard_;
   actors::shared_state* node_ = nullptr; ///< when it has all logs
   leader_balancer balancer_;             ///< used by `look_around` alone
+  bool defers_elections_ = false;        ///< as the balancer last planned
+  disk_guard disk_;
   questions questions_;
   const std::int64_t started_ms_;
 

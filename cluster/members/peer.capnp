@@ -18,6 +18,22 @@ struct NodeReport {
   replicas @3 :List(ReplicaStatus);
   hears @4 :List(UInt64); # the nodes that the sender heard recently
   settings @5 :Text;      # lines of "name = value"
+  disk @6 :DiskStatus;
+}
+
+struct DiskStatus {
+  enum State { # in the order of disk_state
+    ok @0;
+    slow @1;
+    stalled @2;
+    full @3;
+    failed @4;
+  }
+  state @0 :State;
+  suspended @1 :Bool; # the sender's replicas exchange no messages
+  writeLatencyUs @2 :Int64;
+  freeBytes @3 :UInt64;
+  directory @4 :Text;
 }
 
 struct ReplicaStatus {

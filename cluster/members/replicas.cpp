@@ -366,6 +366,13 @@ void replicas::transfer(std::uint16_t shard, node_id to) {
   });
 }
 
+void replicas::defer_elections(bool defers) {
+  on_.post([this, defers] {
+    engine_.defer_elections(defers);
+    schedule();
+  });
+}
+
 // ---- on the reactor --------------------------------------------------------
 
 /// Time that has passed at rest is no silence behind the heartbeats that come

@@ -95,6 +95,8 @@ public:
   figures look() const;
   /// Has `to` lead that shard, if this node does. Any thread.
   void transfer(std::uint16_t shard, shard::node_id to);
+  /// See `raft_engine::defer_elections`. Any thread.
+  void defer_elections(bool defers);
 
 private:
   class log;

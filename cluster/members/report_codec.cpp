@@ -4,6 +4,8 @@
 #include "cluster/members/peer_wire.hpp"
 #include "cluster/members/reports.hpp"
 
+#include <algorithm>
+
 namespace troupe::cluster::members {
 
 namespace {
@@ -31,6 +33,25 @@ replica_figures read_replica(wire::ReplicaStatus::Reader in) {
   return replica;
 }
 
+void write_disk(wire::DiskStatus::Builder out, const disk_report& disk) {
+  out.setState(static_cast<wire::DiskStatus::State>(disk.state));
+  out.setSuspended(disk.suspended);
+  out.setWriteLatencyUs(disk.write_latency.count());
+  out.setFreeBytes(disk.free_bytes);
+  out.setDirectory(wire::as_text(disk.directory));
+}
+
+disk_report read_disk(wire::DiskStatus::Reader in) {
+  disk_report disk;
+  disk.state = static_cast<disk_state>(
+    std::min(in.getState(), wire::DiskStatus::State::FAILED));
+  disk.suspended = in.getSuspended();
+  disk.write_latency = std::chrono::microseconds{in.getWriteLatencyUs()};
+  disk.free_bytes = in.getFreeBytes();
+  disk.directory = wire::view_of(in.getDirectory());
+  return disk;
+}
+
 void write_report(wire::NodeReport::Builder out, const node_report& report) {
   out.setVersion(wire::as_text(report.version));
   out.setStartedMs(report.started_ms);
@@ -43,6 +64,7 @@ void write_report(wire::NodeReport::Builder out, const node_report& report) {
   for (unsigned i = 0; i < hears.size(); ++i)
     hears.set(i, static_cast<std::uint64_t>(report.hears[i]));
   out.setSettings(wire::as_text(report.settings));
+  write_disk(out.initDisk(), report.disk);
 }
 
 node_report read_report(wire::NodeReport::Reader in) {
@@ -55,6 +77,7 @@ node_report read_report(wire::NodeReport::Reader in) {
   for (const auto node : in.getHears())
     report.hears.push_back(links::node_id{node});
   report.settings = wire::view_of(in.getSettings());
+  report.disk = read_disk(in.getDisk());
   return report;
 }
 

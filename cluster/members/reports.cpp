@@ -52,7 +52,8 @@ void reports::describe(cluster_view& view, time_point now) const {
     for (const auto& one : x.what.replicas) {
       auto& its = shards[one.shard];
       its.number = one.shard;
-      if (one.leads && is_up(x, now) && one.term >= its.term) {
+      if (one.leads && is_up(x, now) && !x.what.disk.suspended
+          && one.term >= its.term) {
         its.leader = from;
         its.term = one.term;
         its.applied = one.applied;
@@ -67,7 +68,8 @@ void reports::describe(cluster_view& view, time_point now) const {
       made.up = is_up(x, now);
       made.votes = one.votes;
       made.applied = one.applied;
-      made.follows = made.up && its.leader != links::node_id::none
+      made.follows = made.up && !x.what.disk.suspended
+                     && its.leader != links::node_id::none
                      && one.leader == its.leader && one.term == its.term;
       made.behind = its.applied > one.applied ? its.applied - one.applied : 0;
       if (const auto marks = marks_.find(one.shard);

@@ -99,6 +99,14 @@ func (e *engine) carryOut(c command) {
 	case inClose:
 		e.replicas[c.slot] = nil
 		return
+	case inDefer:
+		defers := c.body.uint64() == 1
+		for _, r := range e.replicas {
+			if r != nil {
+				r.defers, r.leaderless = defers, 0
+			}
+		}
+		return
 	case inTick:
 		count := c.body.uint64()
 		for _, r := range e.replicas {

@@ -29,6 +29,7 @@ const (
 	inLeaderDead = 14
 	inRead       = 15 // number
 	inExpect     = 16 // index of a state that is to come
+	inDefer      = 17 // for all replicas; 1 if they defer elections, else 0
 	inInstall    = 12 // index, term, voters and learners, each led by their number
 )
 

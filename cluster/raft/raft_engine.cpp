@@ -28,6 +28,10 @@ void raft_engine::advance(shard::time_point now) {
   put(input::tick, 0, {due});
 }
 
+void raft_engine::defer_elections(bool defers) {
+  put(input::defer_elections, 0, {defers ? 1U : 0U});
+}
+
 void raft_engine::turn() {
   if (in_.empty())
     return;

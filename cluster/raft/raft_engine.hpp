@@ -54,6 +54,11 @@ public:
   /// When `advance` has something to tell, at the earliest.
   time_point next_tick() const noexcept { return ticked_ + tick_; }
 
+  /// While set, the replicas stand for election only after a shard has had no
+  /// leader for two more election timeouts, so that other nodes win. They still
+  /// vote, and accept a leadership transfer.
+  void defer_elections(bool defers);
+
   /// Whether `turn` has something to do.
   bool pending() const noexcept { return !in_.empty(); }
   /// Hands over what was gathered and has the replicas carry out the answer.
@@ -90,6 +95,7 @@ private:
     leader_dead,
     read,
     expect,
+    defer_elections,
   };
   enum class output : std::uint8_t {
     status = 1,

@@ -34,7 +34,9 @@ type replica struct {
 	replied    reply  // the last one that was sent
 	needless   bool   // the same once more would tell nothing
 	unguarded  bool
-	changed    bool // members, and the disk does not know that it is committed
+	changed    bool   // members, and the disk does not know that it is committed
+	defers     bool   // lets other replicas stand for election first
+	leaderless uint64 // ticks without a leader, counted while it defers
 	next       *succession
 	transfers  map[uint64]*transfer // by node
 }
@@ -121,6 +123,7 @@ func (r *replica) tick(count uint64, out *output) {
 	r.log.older.tick(count, r.most)
 	r.tickTransfers(count)
 	r.succeed(count, out)
+	r.countLeaderless(count)
 	for ; count > 0; count-- {
 		r.node.Tick()
 	}
@@ -388,6 +391,9 @@ func (r *replica) sendAppends(ready *raft.Ready, out *output) []raftpb.Message {
 }
 
 func (r *replica) send(m *raftpb.Message, out *output) {
+	if m.Type == raftpb.MsgPreVote && r.defers && r.leaderless < r.most {
+		return
+	}
 	if m.Type == raftpb.MsgSnap {
 		r.sendState(m, out)
 		return

@@ -23,7 +23,7 @@ type succession struct {
 // being one for some time.
 func (r *replica) leaderIsDead(out *output) {
 	now := r.node.BasicStatus()
-	if now.RaftState != raft.StateFollower || now.Lead == raft.None || r.next != nil {
+	if now.RaftState != raft.StateFollower || now.Lead == raft.None || r.next != nil || r.defers {
 		return
 	}
 	r.next = &succession{leader: now.Lead, term: now.Term}
@@ -49,5 +49,15 @@ func (r *replica) succeed(ticks uint64, out *output) {
 	if now.RaftState == raft.StateFollower && now.Lead == next.leader && now.Term == next.term {
 		r.standNow(raftpb.Message{
 			Type: raftpb.MsgTimeoutNow, From: next.leader, To: r.self, Term: now.Term}, out)
+	}
+}
+
+// countLeaderless measures how long a replica that defers elections has waited for
+// another one to win. It must stand in the end, since it may have the longest log.
+func (r *replica) countLeaderless(ticks uint64) {
+	if r.defers && r.node.BasicStatus().Lead == raft.None {
+		r.leaderless += ticks
+	} else {
+		r.leaderless = 0
 	}
 }

@@ -28,7 +28,7 @@ groups:
 
       - alert: TroupeAlarm
         # What has an alert of its own below is left out.
-        expr: troupe_alarm_active{name!~"disk_low|disk_full|overload|certificate:.*|shard_without_leader|node_missing:.*|sink_stalled:.*|rule_stopped:.*|dead_letters.*"} == 1
+        expr: troupe_alarm_active{name!~"disk_low|disk_full|overload|certificate:.*|shard_without_leader|node_missing:.*|node_disk_.*|sink_stalled:.*|rule_stopped:.*|dead_letters.*"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -97,8 +97,8 @@ groups:
         expr: troupe_storage_disk_level == 2
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} refuses messages that need the disk"
-          description: Its disk has less than storage.full_space free.
+          summary: "The disk of {{ $labels.instance }} is full"
+          description: Less than storage.full_space is free. A single node refuses messages that need the disk.
           runbook: "Make room or end old sessions; docs/concepts/durability.md#a-full-or-failing-disk"
 
       - alert: TroupeDiskSlow
@@ -213,6 +213,23 @@ groups:
           summary: "{{ $labels.instance }} hears of {{ $value }} nodes alone"
           description: Of three nodes, the next one that fails stops the cluster.
           runbook: "Start the node that troupe ctl cluster status names; docs/operating/cluster.md#a-node-that-does-not-start"
+
+      - alert: TroupeNodeDiskFull
+        expr: max by (node) (troupe_cluster_node_disk_full) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of node {{ $labels.node }} is full"
+          description: The other nodes go on without it. If no majority has space, all nodes refuse new messages.
+          runbook: "Free space on that node, and it catches up by itself; docs/operating/cluster.md#when-nodes-fail"
+
+      - alert: TroupeNodeDiskSlow
+        expr: max by (node) (troupe_cluster_node_disk_slow) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of node {{ $labels.node }} is slow"
+          description: The node leaves leadership to faster nodes. If another node fails, all clients may wait for this disk.
+          runbook: "Check the disk and what else uses it; docs/operating/cluster.md#when-nodes-fail"
 
       - alert: TroupeReplicaBehind
         expr: troupe_cluster_replica_lag_seconds > 10

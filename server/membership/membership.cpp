@@ -137,6 +137,7 @@ membership::membership(const config::settings& given,
   made.nodes = nodes_of(from);
   made.election_timeout = from.cluster.election_timeout;
   made.node_timeout = from.cluster.node_timeout;
+  made.slow_disk_threshold = from.cluster.slow_disk_threshold;
   made.log = [&log](cluster::links::severity how, std::string_view line) {
     if (how == cluster::links::severity::warning)
       log.warning("cluster", line);
@@ -174,8 +175,10 @@ void membership::join(actors::node_options& options) {
 }
 
 void membership::wait_for_place() const {
-  if (state_)
-    state_->its.wait_for_place(state_->begins);
+  if (!state_)
+    return;
+  state_->its.wait_for_place(state_->begins);
+  state_->its.await_reports(state_->settings);
 }
 
 void membership::stop() {
@@ -268,7 +271,7 @@ bool membership::remove_node(const std::string& name) {
     return x->is == cluster::members::node_list::standing::removed;
   std::set<cluster::links::node_id> up;
   for (const auto& x : its().view().nodes)
-    if (x.here || x.up)
+    if ((x.here || x.up) && !x.says.disk.suspended)
       up.insert(x.number);
   its().change_nodes(
     [&](cluster::members::node_list& all) { all.leave(name, up); });

@@ -1,5 +1,7 @@
 #include "server/monitoring/cluster_rules.hpp"
 
+#include "server/monitoring/disk_alarms.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -97,6 +99,10 @@ std::vector<cluster_fault> faults_of(const view& now,
        milliseconds{3'000}});
   }
   for (const auto& x : now.nodes) {
+    if (auto fault = disk_fault_of(x)) {
+      all.push_back(std::move(*fault));
+      behind.erase(x.number);
+    }
     if (x.here)
       continue;
     if (const auto* why = refusal_of(x)) {

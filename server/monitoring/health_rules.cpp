@@ -32,7 +32,8 @@ health_rules::look(const health_figures& now) {
   all.push_back({"disk_full",
                  now.disk == 2,
                  "the disk is full (storage.full_space): messages and sessions "
-                 "that would be stored are refused; "
+                 "that would be stored are refused, unless this node is in a "
+                 "cluster in which a majority has space; "
                    + free,
                  {{"free_bytes", std::to_string(now.disk_free)}}});
   all.push_back({"disk_low",

@@ -310,6 +310,27 @@ void add_cluster(metric_table& to) {
                    most = std::max(most, one.late);
              return static_cast<double>(most.count()) / 1e3;
            });
+  of_nodes("node_disk_full", gauge, "1 if the disk of this node is full",
+           [](const view&, const view::node& x) {
+             return x.up && x.says.disk.is_full() ? 1 : 0;
+           });
+  of_nodes("node_disk_slow", gauge,
+           "1 if the disk of this node is slow (cluster.slow_disk_threshold)",
+           [](const view&, const view::node& x) {
+             return x.up && x.says.disk.is_slow() ? 1 : 0;
+           });
+  of_nodes(
+    "node_disk_write_seconds", gauge,
+    "The mean duration of this node's log writes in the last second, or "
+    "the age of a write that has not finished",
+    [](const view&, const view::node& x) {
+      return std::chrono::duration<double>{x.says.disk.write_latency}.count();
+    });
+  of_nodes("node_suspended", gauge,
+           "1 if this node has stopped replicating because of its disk",
+           [](const view&, const view::node& x) {
+             return x.up && x.says.disk.suspended ? 1 : 0;
+           });
   of_nodes("clock_ahead_seconds", gauge,
            "How far the clock of this node is ahead",
            [](const view&, const view::node& x) {

@@ -1,0 +1,111 @@
+#include "cluster/members/disk_guard.hpp"
+
+#include "actors/routing/reactor.hpp"
+#include "actors/shards/node_storage.hpp"
+#include "actors/shards/shard_actor.hpp"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace troupe::cluster::members {
+
+namespace {
+
+actors::node_storage& storage_of(const actors::shared_state& node) {
+  return node.shard_actors.front()->disk();
+}
+
+void log_participation(const actors::shared_state& node, participation next,
+                       disk_state state) {
+  std::string text;
+  switch (next) {
+  case participation::leaving:
+    text = "the disk is " + std::string{name_of(state)}
+           + ": this node sends its clients to the other nodes, which go on "
+             "without it";
+    break;
+  case participation::suspended:
+    text = "this node has suspended its replicas until its disk recovers";
+    break;
+  case participation::serving:
+    text = state == disk_state::ok || state == disk_state::slow
+             ? "the disk has recovered: this node resumes its replicas"
+             : "the other nodes are no majority without this one: it resumes "
+               "its replicas although its disk is "
+                 + std::string{name_of(state)};
+    break;
+  }
+  node.log({.level = state == disk_state::ok ? actors::log_level::info
+                                             : actors::log_level::warning,
+            .cause = "cluster.disk",
+            .text = text});
+}
+
+/// Tells the shards which nodes their shared groups should avoid.
+void mark_faulty_nodes(actors::shared_state& node, const cluster_view& view) {
+  std::vector<std::uint32_t> faulty;
+  for (const auto& member : view.nodes)
+    if (member.says.disk.state != disk_state::ok)
+      faulty.push_back(static_cast<std::uint32_t>(member.number));
+  const auto reactors = node.reactors.size();
+  for (std::size_t first = 0; first < reactors; ++first)
+    node.reactors[first]->post([&node, faulty, first, reactors] {
+      for (auto i = first; i < node.shard_actors.size(); i += reactors)
+        if (auto* actor = node.shard_actors[i])
+          actor->mark_slow_nodes(faulty);
+    });
+}
+
+} // namespace
+
+disk_guard::disk_guard(std::chrono::milliseconds slow_threshold,
+                       std::chrono::milliseconds node_timeout)
+  : probes_(slow_threshold.count() != 0),
+    detector_(slow_threshold, node_timeout) {}
+
+void disk_guard::measure(actors::shared_state& node) {
+  auto& log = storage_of(node).log();
+  const auto writes = log.timing();
+  detector_.sample(writes);
+  const auto groups = log.counters().groups;
+  const bool is_idle =
+    std::exchange(log_groups_, groups) == groups && writes.pending.count() == 0;
+  if (probes_ && is_idle)
+    log.probe();
+}
+
+disk_report disk_guard::report(const actors::shared_state& node) const {
+  const auto& disk = storage_of(node);
+  disk_report result;
+  if (disk.ran_out_of_space())
+    result.state = disk_state::failed;
+  else if (disk.space() == storage::space_level::full)
+    result.state = disk_state::full;
+  else
+    result.state = detector_.state();
+  result.suspended = is_suspended();
+  result.write_latency =
+    std::chrono::duration_cast<std::chrono::microseconds>(detector_.latency());
+  result.free_bytes = disk.free_bytes();
+  result.directory = disk.options().directory.string();
+  return result;
+}
+
+void disk_guard::act(actors::shared_state& node, const cluster_view& view) {
+  const auto* self = view.find(view.here);
+  if (self == nullptr)
+    return; // This node has been removed from the cluster.
+  const auto& disk = self->says.disk;
+  const auto next = policy_.decide(view);
+  const bool withdrawn = next != participation::serving;
+  node.disk_full.store(lacks_space(view));
+  node.disk_faulty.store(withdrawn || (disk.is_slow() && majority_is_up(view)));
+  if (participation_.exchange(next) != next) {
+    log_participation(node, next, disk.state);
+    node.withdrawn.store(withdrawn);
+  }
+  mark_faulty_nodes(node, view);
+}
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,43 @@
+#pragma once
+// Decides what a node does about full and stalled disks in its cluster.
+
+#include "cluster/members/cluster_view.hpp"
+
+#include <cstdint>
+
+namespace troupe::cluster::members {
+
+/// Whether a node's disk is full and no majority is left without such nodes.
+/// All nodes then refuse new stored data.
+bool lacks_space(const cluster_view& view);
+
+/// Whether more than half of the voters are running.
+bool majority_is_up(const cluster_view& view);
+
+enum class participation : std::uint8_t {
+  serving,
+  /// The node has sent its clients away. It still replicates, so that it can
+  /// hand over their sessions and its leadership.
+  leaving,
+  /// The node's replicas exchange no messages, so nothing new reaches its disk.
+  suspended,
+};
+
+/// A node with a full or stalled disk withdraws while a majority can go on
+/// without it. It returns when its disk recovers, or when the others need it.
+/// Quorums stay the same, so no decision here can lose acknowledged data. The
+/// class has no clock and is not thread-safe.
+class disk_policy {
+public:
+  /// Call it once a second, with this node's newest report in the view.
+  participation decide(const cluster_view& view);
+
+private:
+  participation enter(participation next) noexcept;
+
+  participation current_ = participation::serving;
+  unsigned calls_in_state_ = 0;
+  unsigned calls_disagreeing_ = 0; ///< in a row, that favor a change
+};
+
+} // namespace troupe::cluster::members
