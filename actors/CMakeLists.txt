@@ -8,6 +8,7 @@ troupe_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cp
   observation/waiting_messages.cpp routing/operator_questions.cpp routing/reclaimer.cpp
   routing/subscriber_list.cpp observation/hop_histogram.cpp clients/admission.cpp
   routing/subscription_index.cpp shards/backlog_shares.cpp)
+troupe_batch(troupe_actor_logic shards/proposal_pacer.cpp)
 
 if(TROUPE_WITHOUT_CAF)
   return()
@@ -37,4 +38,4 @@ troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
   shards/record_board.cpp shards/shard_actor_effects.cpp shards/shard_actor_ended.cpp
   shards/shard_actor_lost.cpp shards/shard_actor_handover.cpp shards/will_barrier.cpp)
 troupe_batch(troupe_actors operations/client_mover.cpp operations/delayed_messages.cpp
-  operations/shard_barrier.cpp)
+  operations/shard_barrier.cpp shards/shard_actor_pacing.cpp)

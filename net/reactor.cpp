@@ -284,7 +284,7 @@ void reactor::help() {
   turn(clock::now(), false);
   const bool more = has_ready() || !late_.empty()
                     || has_posted_.load(std::memory_order_acquire);
-  const bool sooner = wheel_.next() < sleeping_until_;
+  const bool sooner = next_deadline() < sleeping_until_;
   raise(counters_.helped, std::uint64_t{1});
   thread_id_.store(own);
   driver_.store(driver::nobody, std::memory_order_release);
@@ -315,7 +315,7 @@ void reactor::wait() {
   std::atomic_thread_fence(std::memory_order_seq_cst);
   if (!has_ready() && !has_posted_.load(std::memory_order_acquire)
       && !stopping_.load(std::memory_order_acquire)) {
-    const auto due = sleeping_until_ = wheel_.next();
+    const auto due = sleeping_until_ = next_deadline();
     driver_.store(driver::nobody, std::memory_order_release);
     if (due == clock::time_point::max())
       io_.run_one();

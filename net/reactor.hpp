@@ -6,6 +6,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -103,6 +104,11 @@ public:
   std::size_t index() const noexcept { return options_.index; }
   boost::asio::io_context& io() noexcept { return io_; }
   timing_wheel& wheel() noexcept { return wheel_; }
+  /// When the next turn is needed at the latest, for a timer of the wheel or
+  /// for `set_turn_deadline`.
+  std::chrono::steady_clock::time_point next_deadline() const noexcept {
+    return std::min(wheel_.next(), turn_deadline_);
+  }
   /// The clock, read once per turn.
   std::chrono::steady_clock::time_point now() const noexcept { return now_; }
   bool on_this_thread() const noexcept {
@@ -176,6 +182,11 @@ protected:
   /// @param sockets  false: leaves sockets to the reactor's own thread.
   /// @returns whether there may be more to do at once.
   bool turn(std::chrono::steady_clock::time_point now, bool sockets = true);
+  /// Ends the thread's sleep at `deadline`, for delays that are shorter than a
+  /// tick of the wheel. The deadline holds until it is set again.
+  void set_turn_deadline(std::chrono::steady_clock::time_point deadline) {
+    turn_deadline_ = deadline;
+  }
   /// Whether this turn leaves its output to the next one.
   bool holds_output() const noexcept { return holding_; }
 
@@ -203,6 +214,8 @@ private:
   bool busy_ = false; ///< the last turn had many sockets
   std::atomic<driver> driver_{driver::own};
   std::chrono::steady_clock::time_point sleeping_until_;
+  std::chrono::steady_clock::time_point turn_deadline_ =
+    std::chrono::steady_clock::time_point::max();
   timing_wheel wheel_;
   std::chrono::steady_clock::time_point now_;
   std::vector<flushable*> to_flush_;

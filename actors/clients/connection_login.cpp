@@ -243,6 +243,9 @@ void connection::handle(const claim_granted_ptr& grant) {
   setup.receive_maximum = said.receive_maximum;
   setup.version = version_;
   setup.bridge = said.bridge;
+  setup.has_will = said.will != nullptr;
+  setup.has_user = limits().session_owner_check
+                   && (account_->user_name || !account_->mountpoint.empty());
   auto made =
     spawn_pinned<session>(here().shared().system, here(), std::move(setup));
   here().set_session(self_, made.self, std::move(made.handle));

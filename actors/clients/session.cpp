@@ -40,7 +40,9 @@ session::session(caf::actor_config& config, reactor& on, setup&& from)
     version_(from.version),
     durable_(from.expiry_interval != 0 || from.resumed),
     resumed_(from.resumed),
-    bridge_(from.bridge) {
+    bridge_(from.bridge),
+    has_will_(from.has_will),
+    has_user_(from.has_user) {
   rules_.configure(options_for(*connection_, on, from.receive_maximum));
   if (durable_)
     more().incarnation = from.incarnation;

@@ -37,6 +37,8 @@ public:
     std::uint16_t receive_maximum = 65'535; ///< the client's
     protocol::protocol_version version = protocol::protocol_version::mqtt_5_0;
     bool bridge = false; ///< of another broker, before MQTT 5.0
+    bool has_will = false;
+    bool has_user = false; ///< other users cannot claim the session
   };
   session(caf::actor_config& config, reactor& on, setup&& from);
 
@@ -461,6 +463,8 @@ private:
   // session_close.cpp
   void hand_groups_over(bool ends);
   void leave_groups();
+  /// Whether the release may wait, after a normal DISCONNECT.
+  bool may_defer_release(bool ends) const;
   std::shared_ptr<shard::session_record> make_record();
 
   protocol::client_session rules_;
@@ -477,6 +481,8 @@ private:
   bool durable_;
   bool resumed_;
   bool bridge_;
+  bool has_will_ : 1;
+  bool has_user_ : 1;
   bool reads_retained_ = false; ///< retained messages for it are on their way
   bool checks_queue_ = false; ///< what waits there may be older than the rules
 };

@@ -33,6 +33,9 @@ void session::on_connection_closed(bool discard_will, bool discard) {
   release.will = discard_will ? shard::release_command::will_fate::discard
                               : shard::release_command::will_fate::publish;
   release.will_hold_s = connection_->will_hold_s();
+  // A client that did not leave of its own accord is about to reconnect.
+  release.deferrable =
+    discard_will && here().shared().clustered() && may_defer_release(ends);
   if (!ends) {
     if (extras_ && extras_->recovering)
       for (auto& x : extras_->recovering->subscriptions)
@@ -84,6 +87,15 @@ void session::on_connection_closed(bool discard_will, bool discard) {
   const caf::strong_actor_ptr keep{ctrl()};
   here().set_session(self_, nullptr, {});
   quit();
+}
+
+bool session::may_defer_release(bool ends) const {
+  // Until the release is committed, a crash of this node publishes the Will,
+  // and other clients are refused the Client Identifier and exclusive filters.
+  if (has_will_ || (ends && has_user_))
+    return false;
+  return std::none_of(subscriptions_.begin(), subscriptions_.end(),
+                      [](const auto& x) { return x.exclusive; });
 }
 
 void session::leave_groups() {

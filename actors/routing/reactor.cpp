@@ -344,6 +344,8 @@ activity& reactor::watch_activity() {
 }
 
 void reactor::before_flush() {
+  if (shared_.clustered())
+    propose_due_entries();
   send_batches();
   clock_.batches_sent();
   if (sent_in_turn_ > help_at_most)

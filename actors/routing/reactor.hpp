@@ -26,6 +26,7 @@
 #include "actors/shards/ended_lives.hpp"
 #include "actors/shards/latest_lives.hpp"
 #include "actors/shards/node_quota.hpp"
+#include "actors/shards/proposal_pacer.hpp"
 #include "actors/shards/record_board.hpp"
 #include "net/reactor.hpp"
 #include "protocol/read_block.hpp"
@@ -364,6 +365,8 @@ public:
   std::uint16_t shard_of(std::string_view key) const noexcept {
     return shard::shard_of(key, dials().shards);
   }
+  /// In a cluster, decides when the shards of this reactor propose.
+  proposal_pacer& pacer() noexcept { return pacer_; }
   /// Puts one event to the others of this turn; for clients that live here it
   /// is carried out at once.
   void to_client(client_ref who, client_event&& what);
@@ -446,6 +449,8 @@ private:
                    const message_ptr& message, session* publisher);
   void run_openings();
   void run_unfinished();
+  /// Lets shards propose what `pacer_` has held back.
+  void propose_due_entries();
 
   struct place {
     connection* connected = nullptr;
@@ -521,6 +526,7 @@ private:
   std::vector<batch_ptr> outboxes_;               ///< by reactor
   std::vector<command_batch_ptr> shard_outboxes_; ///< by shard
   std::vector<std::uint16_t> shards_to_send_;
+  proposal_pacer pacer_{dials().shards, dials().reactors};
   /// Of all reactors, by reactor.
   std::vector<actor_of<dispatcher_interface>> dispatchers_;
   housekeeper housekeeper_{*this};

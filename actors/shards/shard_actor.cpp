@@ -267,6 +267,9 @@ bool shard_actor::may_propose() const noexcept {
 }
 
 void shard_actor::propose() {
+  const bool is_paced = here().shared().clustered();
+  if (is_paced && next_ == nullptr)
+    here().pacer().finished(shard_);
   // Gather while the entry before is being written, or somebody else leads.
   if (next_ != nullptr || !may_propose() || (replaying_ && !to_begin_))
     return;
@@ -284,6 +287,8 @@ void shard_actor::propose() {
     give_credit_back();
     return;
   }
+  if (is_paced && holds_back())
+    return;
   end_lives_first();
   next_ = std::make_shared<shard::log_entry>();
   next_->at = shard_time();
@@ -303,6 +308,8 @@ void shard_actor::propose() {
     });
   proposed_at_ = here().now();
   next_->fences = state_->fences_of(here().shared().options.life);
+  if (is_paced && next_is_logged_)
+    here().pacer().proposed(shard_, proposed_at_);
   if (next_is_logged_)
     log_->propose(next_);
   else

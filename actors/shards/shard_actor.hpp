@@ -101,6 +101,8 @@ public:
   void sweep_soon();
   /// Takes commands, each once: they are moved out of the batch.
   void handle(const command_batch_ptr& in);
+  /// Tries again to propose what the reactor's `proposal_pacer` has held back.
+  void propose_held_commands();
 
 private:
   struct credit_owed {
@@ -145,6 +147,8 @@ private:
   /// Sends other shards again what they may not have.
   void forward_again();
   void propose();
+  /// Whether `gathered_` waits for more commands; see `proposal_pacer`.
+  bool holds_back();
   /// Has other shards learn the lives of nodes that this one knows.
   void tell_lives();
   /// Puts the end of lives that other shards know of in front of `gathered_`.

@@ -149,7 +149,7 @@ std::chrono::milliseconds
 machine::until_timer(std::chrono::milliseconds most) const {
   if (up())
     for (auto& x : node_->shared().reactors) {
-      const auto next = x->wheel().next();
+      const auto next = x->next_deadline();
       if (next < boot_ + elapsed_ + most)
         most = std::max(1ms, std::chrono::ceil<std::chrono::milliseconds>(
                                next - boot_ - elapsed_));

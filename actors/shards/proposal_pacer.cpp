@@ -1,0 +1,105 @@
+#include "actors/shards/proposal_pacer.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::actors {
+
+namespace {
+
+bool is_deferrable(const shard::command& command, proposal_waiters waiters) {
+  if (const auto* release = std::get_if<shard::release_command>(&command))
+    return release->deferrable && !waiters.claim;
+  if (const auto* forward = std::get_if<shard::forward_command>(&command))
+    return std::holds_alternative<shard::advance_command>(forward->what->what);
+  if (std::holds_alternative<shard::forwarded_command>(command))
+    return !waiters.will;
+  return std::holds_alternative<shard::advance_command>(command)
+         || std::holds_alternative<shard::checkpoint_command>(command)
+         || std::holds_alternative<shard::settled_command>(command);
+}
+
+} // namespace
+
+proposal_urgency urgency_of(std::span<const shard::command> commands,
+                            proposal_waiters waiters, std::size_t batch_max) {
+  if (commands.size() >= batch_max)
+    return proposal_urgency::immediate;
+  bool is_logged = false;
+  bool is_awaited = false;
+  for (const auto& command : commands) {
+    is_logged = is_logged || shard::needs_log(command);
+    is_awaited = is_awaited || !is_deferrable(command, waiters);
+    if (is_logged && is_awaited)
+      return proposal_urgency::awaited;
+  }
+  return is_logged ? proposal_urgency::deferrable : proposal_urgency::immediate;
+}
+
+// A single client can have two entries in flight: one that it waits for, and
+// one with its deferred commands.
+proposal_pacer::proposal_pacer(std::size_t shards, std::size_t reactors)
+  : shards_(shards),
+    loaded_from_(std::clamp<std::size_t>(shards / reactors / 4, 2, 4)) {}
+
+bool proposal_pacer::round_may_begin(time_point now) const noexcept {
+  return round_is_open_ || in_flight_ < loaded_from_ || now >= next_round_at_;
+}
+
+bool proposal_pacer::may_propose(std::uint16_t shard, proposal_urgency urgency,
+                                 time_point now) {
+  auto& state = shards_[shard];
+  if (urgency == proposal_urgency::deferrable) {
+    if (state.deferred_until == time_point::max()) {
+      state.deferred_until = now + defer_max;
+      deferrals_.push_back({state.deferred_until, shard});
+    }
+    if (now < state.deferred_until)
+      return false;
+  }
+  if (urgency == proposal_urgency::immediate || round_may_begin(now))
+    return true;
+  if (!std::exchange(state.awaits_round, true))
+    next_round_.push_back(shard);
+  return false;
+}
+
+void proposal_pacer::proposed(std::uint16_t shard, time_point now) {
+  auto& state = shards_[shard];
+  state.deferred_until = time_point::max();
+  if (!std::exchange(state.in_flight, true))
+    ++in_flight_;
+  if (!std::exchange(round_is_open_, true))
+    next_round_at_ = now + round_interval;
+}
+
+void proposal_pacer::finished(std::uint16_t shard) noexcept {
+  if (std::exchange(shards_[shard].in_flight, false))
+    --in_flight_;
+}
+
+std::vector<std::uint16_t> proposal_pacer::take_due(time_point now) {
+  std::vector<std::uint16_t> due;
+  if (!next_round_.empty() && round_may_begin(now)) {
+    due.swap(next_round_);
+    for (const auto shard : due)
+      shards_[shard].awaits_round = false;
+  }
+  for (; !deferrals_.empty(); deferrals_.pop_front()) {
+    const auto oldest = deferrals_.front();
+    if (shards_[oldest.shard].deferred_until != oldest.until)
+      continue; // the commands have left with another entry
+    if (now < oldest.until)
+      break;
+    due.push_back(oldest.shard);
+  }
+  return due;
+}
+
+proposal_pacer::time_point proposal_pacer::next_deadline() const noexcept {
+  const auto deferred =
+    deferrals_.empty() ? time_point::max() : deferrals_.front().until;
+  return next_round_.empty() ? deferred : std::min(deferred, next_round_at_);
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,86 @@
+#pragma once
+// When the shards of one reactor propose their log entries in a cluster.
+
+#include "shard/command.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <span>
+#include <vector>
+
+namespace troupe::actors {
+
+/// How soon the commands that a shard has gathered must be proposed.
+enum class proposal_urgency : std::uint8_t {
+  immediate,  ///< waiting saves nothing: the entry is large, or needs no log
+  awaited,    ///< a client or another shard waits for a command
+  deferrable, ///< nobody waits for any command
+};
+
+/// What makes a command awaited that otherwise could be deferred.
+struct proposal_waiters {
+  bool claim = false; ///< a claim waits for a release by this node
+  bool will = false;  ///< a CONNACK may wait for the confirmation of a Will
+};
+
+/// @param batch_max  from this many commands on, the urgency is `immediate`.
+proposal_urgency urgency_of(std::span<const shard::command> commands,
+                            proposal_waiters waiters, std::size_t batch_max);
+
+/// An entry costs a disk write and peer messages on every node, however few
+/// commands it has. Two policies therefore save entries:
+/// - Deferrable commands join the shard's next entry, or leave after
+///   `defer_max`.
+/// - While several entries of the reactor are in flight, its shards propose
+///   together, in one round per `round_interval`. A round shares its disk write
+///   and its packets. With fewer entries in flight nothing waits for a round.
+///
+/// The caller supplies the time. Belongs to its reactor's thread.
+class proposal_pacer {
+public:
+  using time_point = std::chrono::steady_clock::time_point;
+  static constexpr std::chrono::milliseconds defer_max{20};
+  static constexpr std::chrono::milliseconds round_interval{2};
+
+  /// @param shards, reactors  of the whole node.
+  proposal_pacer(std::size_t shards, std::size_t reactors);
+
+  /// Whether the shard may propose now. If not, `take_due` returns it later.
+  bool may_propose(std::uint16_t shard, proposal_urgency urgency,
+                   time_point now);
+  /// The shard has proposed an entry, which is in flight until `finished`.
+  void proposed(std::uint16_t shard, time_point now);
+  /// The shard has no entry in flight. May be called repeatedly.
+  void finished(std::uint16_t shard) noexcept;
+
+  /// Removes and returns the waiting shards that should try again.
+  /// @param now  `time_point::max()` returns all of them.
+  std::vector<std::uint16_t> take_due(time_point now);
+  /// Ends the event loop iteration, and with it the current round.
+  void end_round() noexcept { round_is_open_ = false; }
+  /// When `take_due` must be called next; `time_point::max()` if none waits.
+  time_point next_deadline() const noexcept;
+
+private:
+  struct shard_state {
+    time_point deferred_until = time_point::max();
+    bool awaits_round = false;
+    bool in_flight = false;
+  };
+  struct deferral {
+    time_point until;
+    std::uint16_t shard;
+  };
+  bool round_may_begin(time_point now) const noexcept;
+
+  std::vector<shard_state> shards_;
+  std::size_t loaded_from_; ///< entries in flight that count as load
+  std::size_t in_flight_ = 0;
+  std::deque<deferral> deferrals_; ///< ascending; some may be obsolete
+  std::vector<std::uint16_t> next_round_;
+  time_point next_round_at_ = time_point::min();
+  bool round_is_open_ = false;
+};
+
+} // namespace troupe::actors
