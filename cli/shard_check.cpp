@@ -233,7 +233,9 @@ void shard_check::load_session(const std::string& client_id,
     tell(client_id + " has epoch " + std::to_string(x.epoch)
          + ", the last one given is " + std::to_string(at_.last_epoch));
   if (x.owned
-      && !is_there(row_family::owned, shard::owned_key(shard_, client_id)))
+      && !is_there(
+        row_family::owned,
+        shard::owned_key(shard_, shard::owner_key(x.index_node, client_id))))
     tell(client_id + " has an owner, but is not among those that have");
   for (const auto& [due, kind] : {std::pair{x.will_due, timer_kind::will},
                                   std::pair{x.expires, timer_kind::session},
@@ -264,12 +266,15 @@ shard::session_row shard_check::session_of(const std::string& client_id) const {
   return std::move(row.session);
 }
 
-void shard_check::load_owned(const std::string& client_id) {
+void shard_check::load_owned(const std::string& key) {
+  const auto client_id = shard::client_id_of_owner_key(key);
   const auto session = session_of(client_id);
   if (session.record == nullptr)
     tell(client_id + " is owned, but has no session");
   else if (!session.owned)
     tell(client_id + " is owned, but its session says that it is not");
+  else if (key != shard::owner_key(session.index_node, client_id))
+    tell(client_id + " is indexed under another node than its session says");
 }
 
 void shard_check::compare_timer(const std::string& client_id, timer_kind kind,

@@ -62,7 +62,7 @@ private:
   void load_message(std::uint64_t sequence, shard::message_row&&) override;
   void load_session(const std::string& client_id,
                     shard::session_row&& x) override;
-  void load_owned(const std::string& client_id) override;
+  void load_owned(const std::string& key) override;
   void load_timer(shard::timer_row&& x) override;
   void load_retained(shard::retained_row&& x) override;
 

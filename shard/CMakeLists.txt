@@ -8,7 +8,8 @@ troupe_batch(troupe_shard log/local_log.cpp log/members.cpp log/memory_log.cpp
   state/session_registry.cpp state/shard_backlog.cpp state/row_clean.cpp
   state/row_encode.cpp state/shard_exclusive.cpp)
 troupe_batch(troupe_shard state/shard_group_nodes.cpp state/shard_groups.cpp
-  state/shard_holders.cpp state/shard_limits.cpp state/shard_owners.cpp
+  state/shard_holders.cpp state/shard_limits.cpp state/owner_index.cpp
+  state/shard_owners.cpp
   state/shard_retained.cpp state/shard_rows.cpp state/shard_sessions.cpp
   state/shard_state_machine.cpp state/shard_wants.cpp state/shared_records.cpp
   state/subscription_places.cpp state/timer_window.cpp wire_records.cpp)

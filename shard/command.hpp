@@ -79,6 +79,9 @@ struct release_command {
   /// A drain has ended the connection. The Will waits at least this long, even
   /// if the session ends, and is discarded if the client returns meanwhile.
   std::uint16_t will_hold_s = 0;
+  /// In a cluster: nothing but a later claim of the session depends on this
+  /// release, so it may wait for the shard's next entry. Not in the log.
+  bool deferrable = false;
 };
 
 /// The owner of a durable session subscribes, or unsubscribes. The session's
@@ -240,7 +243,7 @@ struct time_command {};
 /// The node starts again: whoever owned a session is gone. For the first ones
 /// behind `after`, in their order.
 struct restart_command {
-  std::string after; ///< Client Identifier
+  std::string after; ///< an `owner_key`
 };
 
 /// In a cluster: all lives of a node before `before` are over. Whoever owned a
@@ -248,11 +251,14 @@ struct restart_command {
 /// For the first ones behind `after`, in their order.
 struct node_ended_command {
   node_life before = node_life::alone;
-  std::string after; ///< Client Identifier
+  std::string after; ///< an `owner_key`
   /// Nothing but this: what is with members of groups in these lives goes to
   /// others. By then all shards have told which of it their sessions have
   /// taken for good (`group_done_command`).
   bool gives_back = false;
+  /// From this command on, the shard indexes new owners by their node. False
+  /// only in entries of older programs, which must be applied as these did.
+  bool starts_owner_index = true;
 };
 
 /// In a cluster: the disk of a node has become slow or full, or has recovered.

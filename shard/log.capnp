@@ -231,8 +231,9 @@ struct Forward {
 struct NodeEnded {
   # The lives of a node before `before` are over, with all who were connected.
   before @0 :UInt32; # as in ClientRef
-  after @1 :Text;    # for the Client Identifiers behind it
+  after @1 :Text;    # for the keys of family `owned` behind it
   givesBack @2 :Bool; # only what members of groups had
+  startsOwnerIndex @3 :Bool; # later owners are indexed by their node
 }
 
 struct GroupMember {

@@ -166,7 +166,7 @@ command read_command(wire::Command::Reader from, const source& in,
     if (node_of(before) == 0)
       throw record_error{"no node has ended"};
     return node_ended_command{before, std::string{view(at.getAfter())},
-                              at.getGivesBack()};
+                              at.getGivesBack(), at.getStartsOwnerIndex()};
   }
   case wire::Command::GROUP_MEMBER: {
     const auto at = from.getGroupMember();

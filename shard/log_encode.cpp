@@ -279,6 +279,7 @@ struct command_writer {
     auto at = to.initNodeEnded();
     at.setBefore(static_cast<std::uint32_t>(x.before));
     at.setGivesBack(x.gives_back);
+    at.setStartsOwnerIndex(x.starts_owner_index);
     copy_to(at.initAfter(size(x.after)), x.after);
   }
   void operator()(const fence_command& x) { write(to.initFence(), x.former); }

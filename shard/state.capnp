@@ -22,7 +22,7 @@ struct AppliedRow {
   lastEpoch @3 :UInt64;
   nextDelayed @4 :UInt64;     # number of the next delayed message
   nextFilter @5 :UInt32;      # number of the next filter
-  format @6 :UInt16;          # of all rows of the shard: 1
+  format @6 :UInt16;          # of all rows: 1, or 2 if owners are indexed by node
   forwarded @7 :List(Common.Cursor);   # last sequence sent, by shard
   appliedFrom @8 :List(Common.Cursor); # last sequence applied, by shard
   # How many there are:
@@ -41,7 +41,7 @@ struct Proposer {
   # A node whose entries are applied.
   life @0 :UInt32;   # as in Common.ClientRef; earlier ones are over
   number @1 :UInt64; # of its entry applied last
-  ending @2 :Text;   # owners behind this Client Identifier are to go; null: none
+  ending @2 :Text;   # owners behind this key of `owned` are to go; null: none
   fences @3 :UInt16; # about its clients; it has to know all of them
   slow @4 :Bool;     # shared groups prefer members on other nodes
 }
@@ -63,6 +63,7 @@ struct SessionRow {
   claimDue @11 :Int64 = 0x7fffffffffffffff; # milliseconds, no longer than that
   unused @12 :List(FormerOwner); # not read: of lives that a start has ended
   willHeld @13 :Bool; # by a drain; with expiryInterval 0 the session has ended
+  indexNode @14 :UInt16; # the node in its key of family `owned`; 0: none
 }
 
 struct FormerOwner {

@@ -17,9 +17,9 @@
 
 namespace troupe::shard {
 
-/// The format of the rows of a shard that is written, and the newest that is
-/// read; it stands in the row of `applied`.
-inline constexpr std::uint16_t state_format = 1;
+/// The newest format of the rows of a shard; it stands in the row of `applied`.
+/// A shard has format 1 until `applied_row::indexes_owners` is set.
+inline constexpr std::uint16_t state_format = 2;
 
 // ---- keys -------------------------------------------------------------------
 // Numbers are big-endian. A key begins with its shard, so a shard is a range

@@ -83,7 +83,7 @@ applied_row read_applied(std::string_view value, const time_base& times) {
       for (const auto one : checked(from.getProposers(), in))
         x.proposers.push_back(
           {node_life{one.getLife()}, one.getNumber(),
-           one.hasEnding() ? std::optional{read_client_id(one.getEnding())}
+           one.hasEnding() ? std::optional{std::string{view(one.getEnding())}}
                            : std::nullopt,
            one.getFences(), one.getSlow()});
       std::vector<former_owners::one> former;
@@ -98,6 +98,7 @@ applied_row read_applied(std::string_view value, const time_base& times) {
       x.backlog = from.getBacklog();
       x.backlog_bytes = from.getBacklogBytes();
       x.shared = from.getShared();
+      x.indexes_owners = from.getFormat() >= 2;
       return x;
     });
 }
@@ -122,6 +123,7 @@ session_row read_session(std::string_view value, const time_base& times) {
       x.incarnation = from.getIncarnation();
       x.epoch = from.getEpoch();
       x.owned = from.getOwned();
+      x.index_node = from.getIndexNode();
       x.expiry_interval = from.getExpiryInterval();
       x.expires = in.times.from_stored(from.getExpires());
       x.record = read(from.getRecord(), in);

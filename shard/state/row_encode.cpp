@@ -156,7 +156,7 @@ std::string encode_row(const applied_row& x, const time_base& times) {
       to.setLastEpoch(x.last_epoch);
       to.setNextDelayed(x.next_delayed);
       to.setNextFilter(x.next_filter);
-      to.setFormat(state_format);
+      to.setFormat(x.indexes_owners ? state_format : std::uint16_t{1});
       to.setSessions(x.sessions);
       to.setOffline(x.offline);
       to.setRetained(x.retained);
@@ -208,6 +208,7 @@ std::string encode_row(const session_row& x, const time_base& times) {
     to.setWillHeld(x.will_held);
     to.setExpiryInterval(x.expiry_interval);
     to.setOwned(x.owned);
+    to.setIndexNode(x.index_node);
     if (x.user)
       write(to.initUser(), *x.user);
     if (x.owner)

@@ -1,5 +1,6 @@
 // What a shard asks its disk, answered out of the state database.
 
+#include "shard/state/owner_index.hpp"
 #include "shard/state/retained_scan.hpp"
 #include "shard/state/shard_reader.hpp"
 #include "storage/keys.hpp"
@@ -27,6 +28,9 @@ public:
 private:
   std::optional<holder_rows> holders_of(const std::string& client_id) const;
   retained_finds page_of(const retained_wants& what) const;
+  /// Adds the keys of `range` behind `after`, until `keys` is a full page.
+  void add_owners(const owner_range& range, const std::string& after,
+                  std::vector<std::string>& keys) const;
 };
 
 /// What one session holds.
@@ -75,6 +79,22 @@ retained_finds finder::page_of(const retained_wants& what) const {
   return found;
 }
 
+void finder::add_owners(const owner_range& range, const std::string& after,
+                        std::vector<std::string>& keys) const {
+  const auto shard_size = storage::key_of(shard()).size();
+  const auto prefix = owned_key(shard(), range.prefix);
+  scan(row_family::owned, prefix,
+       owned_key(shard(), std::max(after, range.prefix)),
+       [&](std::string_view row_key, std::string_view) {
+         const auto key = row_key.substr(shard_size);
+         if (keys.size() == row_wants::owned_at_once || !range.contains(key))
+           return false;
+         if (key != after || after.empty())
+           keys.emplace_back(key);
+         return true;
+       });
+}
+
 disk_finds finder::operator()(const row_wants& what) const {
   row_finds found;
   found.token = what.token;
@@ -119,14 +139,9 @@ disk_finds finder::operator()(const row_wants& what) const {
   }
   if (what.owned) {
     found.owned_after = what.owned;
-    const auto prefix = storage::key_of(shard());
-    const auto after = owned_key(shard(), *what.owned);
-    scan(row_family::owned, prefix, after,
-         [&](std::string_view key, std::string_view) {
-           if (key != after || what.owned->empty())
-             found.owned.emplace_back(key.substr(prefix.size()));
-           return found.owned.size() < row_wants::owned_at_once;
-         });
+    found.owned_node = what.owned_node;
+    for (const auto& range : owner_ranges(what.owned_node))
+      add_owners(range, *what.owned, found.owned);
     found.more_owned = found.owned.size() == row_wants::owned_at_once;
   }
   return found;

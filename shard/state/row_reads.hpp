@@ -61,8 +61,10 @@ struct row_wants {
   std::vector<std::string> retained; ///< `retained_key`s
   std::vector<retained_wants> pages; ///< one for each read, equal ones too
   std::optional<timer_key> timers;   ///< those behind it
-  std::optional<std::string> owned;  ///< Client Identifiers behind it
+  std::optional<std::string> owned;  ///< `owner_key`s behind it
   std::vector<timer_key> delayed{};  ///< single `$delayed` messages
+  /// Limits `owned` to the keys with this node or with none; 0: all keys.
+  std::uint16_t owned_node = 0;
 
   bool empty() const noexcept {
     return sessions.empty() && holders.empty() && filters.empty()
@@ -86,6 +88,7 @@ struct row_finds {
   std::vector<std::string> owned;
   bool more_owned = false;
   std::vector<timer_row> delayed{}; ///< without a message: there is no row
+  std::uint16_t owned_node = 0;     ///< as it was asked for
 };
 
 /// Messages of some filters.

@@ -19,7 +19,7 @@ namespace troupe::shard {
 enum class row_family : std::uint8_t {
   applied,   ///< `applied_row`, one for each shard; `shared_record` by key
   session,   ///< `session_row` by Client Identifier
-  owned,     ///< nothing by Client Identifier: who owns its session
+  owned,     ///< nothing by `owner_key`: the sessions that have an owner
   filter,    ///< `filter_row` by filter and Share Name
   holder,    ///< `holder_row` and cursor by Client Identifier and filter number
   group,     ///< `group_row` by filter number
@@ -58,7 +58,7 @@ struct applied_row {
   struct proposer {
     node_life life = node_life::alone; ///< earlier ones are over
     std::uint64_t number = 0;          ///< of its entry applied last
-    /// Owners of an ended life behind this Client Identifier are not gone yet.
+    /// Owners of an ended life behind this `owner_key` are not gone yet.
     std::optional<std::string> ending{};
     /// `fence_command`s about its clients. An entry that was proposed before
     /// the node heard of all of them may have what these are about. It is not
@@ -76,6 +76,8 @@ struct applied_row {
   std::uint64_t backlog = 0;       ///< messages in pages
   std::uint64_t backlog_bytes = 0; ///< `bytes_of` these pages
   std::uint64_t shared = 0;        ///< messages in pages of several filters
+  /// Whether new owners in a cluster are indexed by their node.
+  bool indexes_owners = false;
 };
 
 /// A session that outlives its connection, or has a Will.
@@ -95,6 +97,8 @@ struct session_row {
   time_point claim_due = never;                 ///< when it waits no longer
   /// A drain holds the Will back until it is due, even if the session ends.
   bool will_held = false;
+  /// The node in the session's `owner_key`; 0: the key has none.
+  std::uint16_t index_node = 0;
 
   bool holds_will(time_point now) const noexcept {
     return will != nullptr && will_held && now < will_due;

@@ -4,7 +4,6 @@
 #include "shard/state/shard_state_machine.hpp"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 namespace troupe::shard {
@@ -158,9 +157,10 @@ void shard_state_machine::own(claim_command& x, time_point now) {
     row->will = x.will; // a will that still waited is replaced [MQTT-3.1.3-9]
     arm(x.client_id, *row, &session_row::will_due, never);
     arm(x.client_id, *row, &session_row::expires, never);
-    if (!std::exchange(row->owned, true))
-      owned_.set_blindly(x.client_id, true);
+    if (std::exchange(row->owned, true))
+      unindex_owner(x.client_id, *row);
     row->owner = x.who.life == node_life::alone ? client_ref{} : x.who;
+    index_owner(x.client_id, *row);
     row->epoch = answer.epoch = ++applied_.last_epoch;
     answer.incarnation = row->incarnation;
     row->expiry_interval = x.expiry_interval;
@@ -175,7 +175,7 @@ void shard_state_machine::leave(const std::string& client_id, session_row& row,
                                 time_point now) {
   row.owned = false;
   row.owner = {};
-  owned_.set_blindly(client_id, false);
+  unindex_owner(client_id, row);
   ++applied_.offline;
   // A client may have left before it knew that a filter is its own.
   give_exclusive_back(client_id, row.record->subscriptions);
@@ -187,6 +187,25 @@ void shard_state_machine::leave(const std::string& client_id, session_row& row,
   if (row.expiry_interval != never_expires)
     arm(client_id, row, &session_row::expires,
         now + std::chrono::seconds{row.expiry_interval});
+}
+
+void shard_state_machine::index_owner(const std::string& client_id,
+                                      session_row& row) {
+  if (applied_.indexes_owners)
+    row.index_node = static_cast<std::uint16_t>(node_of(row.owner.life));
+  owners_.set(row.index_node, client_id, true);
+}
+
+void shard_state_machine::unindex_owner(const std::string& client_id,
+                                        session_row& row) {
+  owners_.set(std::exchange(row.index_node, 0), client_id, false);
+}
+
+bool shard_state_machine::has_claim_against(node_life life) const {
+  return std::any_of(claimed_.begin(), claimed_.end(), [&](const auto& id) {
+    const auto* row = sessions_.peek(id);
+    return row != nullptr && row->claim != nullptr && row->owner.life == life;
+  });
 }
 
 // ---- lives of nodes --------------------------------------------------------
@@ -220,8 +239,10 @@ bool shard_state_machine::begin_entry(const log_entry& x) {
       && x.number <= at->number)
     return true;
   if (at->life != x.from || x.number != at->number + 1
-      || x.fences != at->fences)
+      || x.fences != at->fences) {
+    owners_.drop_page(); // it may have been read for this entry
     return false; // of a life that is over, or applied already, or to be mended
+  }
   at->number = x.number;
   return true;
 }
@@ -251,47 +272,29 @@ bool shard_state_machine::is_live(const client_ref& x) const {
   return x.life != node_life::alone && !is_over(x.life);
 }
 
-bool shard_state_machine::owned_behind(const std::string& after,
-                                       std::vector<std::string>& into) {
-  // What changed is in memory, the others are in the page of the disk.
-  const auto* page = owned_page_ ? &*owned_page_ : nullptr;
-  const bool more = page != nullptr && page->more_owned;
-  std::set<std::string> names;
-  if (page != nullptr)
-    for (const auto& x : page->owned)
-      if (!owned_.is_here(x))
-        names.insert(x);
-  for (auto at = owned_.rows().upper_bound(after);
-       at != owned_.rows().end() && (!more || at->first <= page->owned.back());
-       ++at)
-    if (at->second.row)
-      names.insert(at->first);
-  for (const auto& x : names) {
-    if (into.size() == row_wants::owned_at_once)
-      return true;
-    into.push_back(x);
-  }
-  return !more || into.size() == row_wants::owned_at_once;
-}
-
-std::vector<std::string>
-shard_state_machine::take_owned(const std::string& after,
-                                std::optional<std::string>& next) {
-  std::vector<std::string> owned;
-  owned_behind(after, owned);
-  owned_page_.reset();
-  reads_owned_ = false;
-  if (owned.size() == row_wants::owned_at_once)
-    next = owned.back();
-  return owned;
-}
-
 void shard_state_machine::on(restart_command& x, time_point now) {
-  std::optional<std::string> next;
-  for (const auto& name : take_owned(x.after, next))
-    vacate(name, now);
-  if (next)
-    effects_.propose_next(restart_command{*next});
+  const auto page = owners_.take({0, x.after});
+  for (const auto& client_id : page.client_ids)
+    vacate(client_id, now);
+  if (page.next)
+    effects_.propose_next(restart_command{*page.next});
+}
+
+std::optional<owner_index::position>
+shard_state_machine::position_of(const node_ended_command& x) const {
+  if (x.gives_back)
+    return std::nullopt;
+  const auto node = static_cast<std::uint16_t>(node_of(x.before));
+  // Only the latest pass over a node's owners goes on, and each page once. The
+  // page of an older pass would move `ending` past owners that remain.
+  const auto expects_page = [&](const applied_row::proposer& proposer) {
+    return node_of(proposer.life) == node && proposer.ending == x.after;
+  };
+  const auto& all = applied_.proposers;
+  if (applied_.indexes_owners && !x.after.empty()
+      && std::none_of(all.begin(), all.end(), expects_page))
+    return std::nullopt;
+  return owner_index::position{node, x.after};
 }
 
 void shard_state_machine::on(node_ended_command& x, time_point now) {
@@ -299,20 +302,27 @@ void shard_state_machine::on(node_ended_command& x, time_point now) {
     give_back(x.before);
     return;
   }
+  const auto from = position_of(x);
+  applied_.indexes_owners = applied_.indexes_owners || x.starts_owner_index;
   auto* const at = &proposer_of(x.before);
+  if (!from) {
+    owners_.drop_page();
+    return;
+  }
   if (x.after.empty())
     end_members();
-  std::optional<std::string> next;
-  for (const auto& name : take_owned(x.after, next))
-    if (!is_live(sessions_.find(name)->owner))
-      vacate(name, now);
-  at->ending = next;
-  if (!next) // those behind `x.after` are done with, whoever they waited for
+  const auto page = owners_.take(*from);
+  for (const auto& client_id : page.client_ids)
+    if (!is_live(sessions_.find(client_id)->owner))
+      vacate(client_id, now);
+  at->ending = page.next;
+  if (page.next)
+    effects_.propose_next(node_ended_command{x.before, *page.next});
+  else if (!applied_
+              .indexes_owners) // the pass has seen the owners of all nodes
     for (auto& y : applied_.proposers)
       if (y.ending && *y.ending >= x.after)
         y.ending.reset();
-  if (next)
-    effects_.propose_next(node_ended_command{x.before, *next});
 }
 
 void shard_state_machine::go_on_ending(std::vector<command>& next) const {

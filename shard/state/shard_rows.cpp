@@ -42,7 +42,7 @@ void write_holders(const std::string& client_id,
 
 std::size_t shard_state_machine::change_count() const noexcept {
   return records_.change_count() + sessions_.change_count()
-         + owned_.change_count() + filters_.change_count()
+         + owners_.change_count() + filters_.change_count()
          + holders_.change_count() + retained_.change_count()
          + timers_.change_count() + changed_groups_.size()
          + changed_outbox_.size() + changed_inbound_.size()
@@ -55,9 +55,7 @@ void shard_state_machine::take_changes(std::uint64_t index, row_writer& to) {
   sessions_.take_changes(index, [&](const std::string& id, auto& row) {
     to.session(id, row ? &*row : nullptr);
   });
-  owned_.take_changes(index, [&](const std::string& id, const auto& row) {
-    to.owned(id, row.has_value());
-  });
+  owners_.take_changes(index, to);
   filters_.take_changes(index, [&](const std::string& key, const auto& row) {
     filter_name name{{}, key};
     if (key.find('\0') != std::string::npos)
@@ -124,8 +122,7 @@ void shard_state_machine::stored(std::uint64_t index, time_point now) {
       [](const auto&, const auto& row) { return row.claim != nullptr; },
       [](const auto&...) {});
   places_.forget();
-  if (!reads_owned_) // the page may have been read before
-    owned_.evict(stored_);
+  owners_.evict(stored_);
   retained_.evict(stored_);
   exclusive_.evict( // only what is gone
     stored_, [](const auto&...) { return true; }, [](const auto&...) {});

@@ -160,7 +160,7 @@ void shard_state_machine::end_session(const std::string& client_id,
   give_exclusive_back(client_id, {});
   --applied_.sessions;
   if (row.owned) {
-    owned_.set_blindly(client_id, false);
+    unindex_owner(client_id, row);
   } else {
     --applied_.offline;
     if (!has_ended)

@@ -6,6 +6,7 @@
 #include "shard/state/effects.hpp"
 #include "shard/state/filter_set.hpp"
 #include "shard/state/filter_state.hpp"
+#include "shard/state/owner_index.hpp"
 #include "shard/state/resident_table.hpp"
 #include "shard/state/row_writer.hpp"
 #include "shard/state/sequence_table.hpp"
@@ -100,6 +101,8 @@ public:
       if (const auto* row = sessions_.peek(id); row != nullptr && row->claim)
         f(id, *row);
   }
+  /// Whether a claim waits for an owner of the node incarnation `life`.
+  bool has_claim_against(node_life life) const;
   /// Applies one command at the shard's time `now`.
   void apply(command& x, time_point now);
   /// Has publications logged that go unlogged because nobody held a filter of
@@ -297,8 +300,8 @@ private:
   void want_filter(std::string_view topic, row_wants& to);
   void want_retained(std::string_view topic, row_wants& to);
   void want_time(time_point now, row_wants& to);
-  /// The owned sessions behind `after`, a page of them.
-  void want_owned(const std::string& after, row_wants& to);
+  /// A page of owned sessions.
+  void want_owned(const owner_index::position& from, row_wants& to);
   bool may_be_held(std::string_view topic) const {
     return options_.exact_filters == nullptr
            || options_.exact_filters->may_have(topic);
@@ -388,14 +391,12 @@ private:
   /// The owner is gone without a release.
   void vacate(const std::string& client_id, time_point now);
   void leave(const std::string& client_id, session_row& row, time_point now);
-  /// The first `row_wants::owned_at_once` owned sessions behind a Client
-  /// Identifier, whichever of them this replica's disk has already.
-  /// @returns false: more of the disk has to be read for that.
-  bool owned_behind(const std::string& after, std::vector<std::string>& into);
-  /// Likewise, when `want` has read what there is to read.
-  /// @param next  behind which one there may be more.
-  std::vector<std::string> take_owned(const std::string& after,
-                                      std::optional<std::string>& next);
+  /// Adds the session to `owners_`, under the node of `row.owner`.
+  void index_owner(const std::string& client_id, session_row& row);
+  void unindex_owner(const std::string& client_id, session_row& row);
+  /// Where `x` goes on releasing sessions; nullopt if it releases none.
+  std::optional<owner_index::position>
+  position_of(const node_ended_command& x) const;
   // shard_sessions.cpp
   void end_session(const std::string& client_id, time_point now);
   /// The row if the owner of `epoch` has it still, to be changed.
@@ -500,7 +501,7 @@ private:
   hashed_rows<session_row> sessions_;
   std::set<std::string> claimed_; ///< since this process applies the log
   subscription_places places_;
-  resident_table<std::monostate> owned_;
+  owner_index owners_;
   hashed_rows<filter_state> filters_; ///< by `row_key`
   hashed_rows<holder_rows> holders_;
   resident_table<retained_row> retained_;
@@ -539,9 +540,6 @@ private:
 
   /// Pages for reads of the entry that is applied next.
   std::multimap<retained_wants, retained_finds> retained_pages_;
-  /// The sessions that were owned behind some Client Identifier, of the disk.
-  std::optional<row_finds> owned_page_;
-  bool reads_owned_ = false; ///< from the question for a page to its use
 
   // Reads that were asked for and not answered:
   struct fetching {

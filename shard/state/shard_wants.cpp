@@ -77,19 +77,11 @@ void shard_state_machine::want_time(time_point now, row_wants& to) {
                        });
 }
 
-void shard_state_machine::want_owned(const std::string& after, row_wants& to) {
-  if (!owned_page_ || owned_page_->owned_after != after) {
-    to.owned = after;
-    reads_owned_ = true;
-    return; // then again
-  }
-  std::vector<std::string> owned;
-  if (!owned_behind(after, owned)) {
-    to.owned = owned_page_->owned.back();
-    return;
-  }
-  for (const auto& name : owned)
-    want_session(name, to);
+void shard_state_machine::want_owned(const owner_index::position& from,
+                                     row_wants& to) {
+  if (const auto page = owners_.want(from, to))
+    for (const auto& client_id : page->client_ids)
+      want_session(client_id, to);
 }
 
 void shard_state_machine::want(const command& x, time_point now,
@@ -139,11 +131,11 @@ void shard_state_machine::want(const command& x, time_point now,
     }
     void operator()(const time_command&) const { of.want_time(now, to); }
     void operator()(const restart_command& c) const {
-      of.want_owned(c.after, to);
+      of.want_owned({0, c.after}, to);
     }
     void operator()(const node_ended_command& c) const {
-      if (!c.gives_back)
-        of.want_owned(c.after, to);
+      if (const auto from = of.position_of(c))
+        of.want_owned(*from, to);
     }
     void operator()(const forward_command& c) const {
       of.want(c.what->what, now, to);
@@ -209,14 +201,9 @@ void shard_state_machine::supply(row_finds&& found) {
   if (found.timers_after)
     timers_.supply(*found.timers_after, std::move(found.timers),
                    found.more_timers);
-  if (found.owned_after && owned_page_ && owned_page_->more_owned
-      && owned_page_->owned.back() == *found.owned_after) {
-    owned_page_->owned.insert(owned_page_->owned.end(), found.owned.begin(),
-                              found.owned.end());
-    owned_page_->more_owned = found.more_owned;
-  } else if (found.owned_after) {
-    owned_page_ = std::move(found);
-  }
+  if (found.owned_after)
+    owners_.supply({found.owned_node, std::move(*found.owned_after)},
+                   std::move(found.owned), found.more_owned);
 }
 
 void shard_state_machine::answer(disk_finds&& found, time_point now) {

@@ -119,7 +119,8 @@ public:
                  << x.patience.count() << x.only_resumes << x.fresh_until;
   }
   record_text& operator<<(const shard::node_ended_command& x) {
-    return *this << "node ended" << x.before << x.after << x.gives_back;
+    return *this << "node ended" << x.before << x.after << x.gives_back
+                 << x.starts_owner_index;
   }
   record_text& operator<<(const shard::node_slow_command& x) {
     return *this << "node slow" << x.life << x.slow;

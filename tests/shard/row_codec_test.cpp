@@ -304,10 +304,10 @@ BOOST_AUTO_TEST_CASE(a_shard_of_a_newer_format_is_refused) {
   // Behind segment table and root pointer: five words, nextFilter, format.
   const std::size_t at = 16 + 5 * 8 + 4;
   BOOST_REQUIRE(newer[at] == 1);
-  newer[at] = 2;
+  newer[at] = 3;
   BOOST_TEST(
     contains(problem_of(row_of(row_family::applied, applied_key(3), newer)),
-             "the shard has format 2, this version knows 1 to 1"));
+             "the shard has format 3, this version knows 1 to 2"));
 }
 
 BOOST_AUTO_TEST_CASE(the_time_of_a_shard_is_read_without_knowing_the_clock) {
