@@ -34,12 +34,13 @@ void space_guard::run() {
   }
 }
 
-std::uint64_t space_guard::ask() const {
+std::uint64_t space_guard::ask() {
   if (options_.free_bytes)
     return options_.free_bytes();
   struct statvfs of {};
   if (::statvfs(options_.directory.c_str(), &of) != 0)
     return std::numeric_limits<std::uint64_t>::max(); // a write will tell
+  total_.store(static_cast<std::uint64_t>(of.f_blocks) * of.f_frsize);
   return static_cast<std::uint64_t>(of.f_bavail) * of.f_frsize;
 }
 

@@ -45,19 +45,22 @@ public:
 
   space_level level() const noexcept { return level_.load(); } ///< any thread
   std::uint64_t free_bytes() const noexcept { return free_.load(); }
+  /// The size of the file system, or 0 if it is unknown.
+  std::uint64_t total_bytes() const noexcept { return total_.load(); }
 
   /// Looks now; for tests that wait for nothing.
   void look();
 
 private:
   void run();
-  std::uint64_t ask() const;
+  std::uint64_t ask();
   void keep_reserve(space_level level);
 
   space_options options_;
   listener changed_;
   std::atomic<space_level> level_{space_level::enough};
   std::atomic<std::uint64_t> free_{0};
+  std::atomic<std::uint64_t> total_{0};
   std::mutex mutex_;
   std::condition_variable wake_;
   bool stopping_ = false; ///< guarded by mutex_

@@ -49,6 +49,9 @@ public:
   std::uint64_t free_bytes() const noexcept {
     return space_ ? space_->free_bytes() : 0;
   }
+  std::uint64_t total_bytes() const noexcept {
+    return space_ ? space_->total_bytes() : 0;
+  }
   /// Whether `storage_options::on_out_of_space` was called. Any thread.
   bool ran_out_of_space() const noexcept { return out_of_space_.load(); }
   /// Who has too much of a disk that is getting full.

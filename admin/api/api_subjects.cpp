@@ -12,11 +12,11 @@ namespace troupe::admin {
 std::span<const api_subject> api_subjects() {
   static const std::vector<api_subject> all{
     {"Publish", publish_calls()},
-    {"Ask a device", device_calls()},
+    {"Requests to devices", device_calls()},
     {"Consume", consumer_calls()},
     {"API keys", key_calls()},
     {"Users", account_calls()},
-    {"Access rules", rule_calls()},
+    {"ACL rules", rule_calls()},
     {"Rules", rule_engine_calls()},
     {"Connectors", connector_calls()},
     {"Actions", action_calls()},
@@ -27,7 +27,7 @@ std::span<const api_subject> api_subjects() {
     {"Subscriptions", subscription_calls()},
     {"Retained messages", retained_calls()},
     {"Delayed messages", delayed_calls()},
-    {"Groups and troubles", group_calls()},
+    {"Shared groups and client problems", group_calls()},
     {"Streams", stream_calls()},
     {"Nodes", node_calls()},
     {"Cluster", cluster_calls()},
@@ -38,7 +38,7 @@ std::span<const api_subject> api_subjects() {
     {"Configuration", configuration_calls()},
     {"Bans", ban_calls()},
     {"Traces", trace_calls()},
-    {"People", people_calls()},
+    {"Dashboard users", people_calls()},
     {"Audit", audit_calls()},
     {"This document", document_calls()},
   };

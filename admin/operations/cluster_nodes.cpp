@@ -72,6 +72,16 @@ json::object cluster_object_of(const view::node& x, std::int64_t wall_ms) {
   return made;
 }
 
+/// The names of the nodes whose reports reach `x`; none while `x` is down.
+json::array nodes_heard_by(const view& now, const view::node& x) {
+  json::array names;
+  if (x.up)
+    for (const auto number : x.says.hears)
+      if (const auto* other = now.find(number); other != nullptr && other != &x)
+        names.emplace_back(other->name);
+  return names;
+}
+
 json::object cluster_object_of(const view& now, const view::shard& x) {
   json::array replicas;
   for (const auto& one : x.replicas)
@@ -121,8 +131,11 @@ json::value progress(bool done, const std::string& text) {
 json::object describe(const view& now, std::int64_t wall_ms,
                       std::chrono::milliseconds clock_differs) {
   json::array nodes;
-  for (const auto& x : now.nodes)
-    nodes.push_back(cluster_object_of(x, wall_ms));
+  for (const auto& x : now.nodes) {
+    auto row = cluster_object_of(x, wall_ms);
+    row["hears"] = nodes_heard_by(now, x);
+    nodes.push_back(std::move(row));
+  }
   json::array shards;
   for (const auto& x : now.shards)
     shards.push_back(cluster_object_of(now, x));

@@ -1,5 +1,6 @@
 #include "admin/operations/monitor.hpp"
 
+#include "actors/shards/node_storage.hpp"
 #include "base/version.hpp"
 #include "server/monitoring/process_figures.hpp"
 
@@ -27,6 +28,18 @@ json::object stats_of(const node_sums& now) {
     {"retained.count", now.retained},
     {"delayed.count", now.delayed},
   };
+}
+
+/// Adds nothing if the node stores no data, or if its disk cannot be measured.
+void add_disk_space(json::object& to, const actors::node_storage* disk) {
+  if (disk == nullptr || disk->total_bytes() == 0)
+    return;
+  const auto level = disk->space();
+  to["disk_total"] = disk->total_bytes();
+  to["disk_free"] = std::min(disk->free_bytes(), disk->total_bytes());
+  to["disk_space"] = level == storage::space_level::full  ? "full"
+                     : level == storage::space_level::low ? "low"
+                                                          : "enough";
 }
 
 } // namespace
@@ -142,24 +155,26 @@ json::object figures_of(actors::node& of) {
   const auto total = std::uint64_t{system.totalram} * system.mem_unit;
   const auto free =
     std::uint64_t{system.freeram + system.bufferram} * system.mem_unit;
-  return {{"node", of.options().name},
-          {"node_status", "running"},
-          {"version", TROUPE_VERSION},
-          {"edition", "Opensource"},
-          {"role", "core"},
-          {"uptime", of.uptime().count() * 1'000},
-          {"connections", now.sessions},
-          {"live_connections", now.connections},
-          {"cluster_sessions", now.sessions},
-          {"load1", load[0]},
-          {"load5", load[1]},
-          {"load15", load[2]},
-          {"max_fds", files.rlim_cur},
-          {"memory_total", total},
-          {"memory_used", total - free},
-          {"process_used", server::resident_bytes()},
-          {"counters", std::move(counters)},
-          {"stats", stats_of(now)}};
+  json::object figures{{"node", of.options().name},
+                       {"node_status", "running"},
+                       {"version", TROUPE_VERSION},
+                       {"edition", "Opensource"},
+                       {"role", "core"},
+                       {"uptime", of.uptime().count() * 1'000},
+                       {"connections", now.sessions},
+                       {"live_connections", now.connections},
+                       {"cluster_sessions", now.sessions},
+                       {"load1", load[0]},
+                       {"load5", load[1]},
+                       {"load15", load[2]},
+                       {"max_fds", files.rlim_cur},
+                       {"memory_total", total},
+                       {"memory_used", total - free},
+                       {"process_used", server::resident_bytes()},
+                       {"counters", std::move(counters)},
+                       {"stats", stats_of(now)}};
+  add_disk_space(figures, of.storage());
+  return figures;
 }
 
 } // namespace troupe::admin

@@ -4,6 +4,7 @@ import datetime
 import http.client
 import io
 import json
+import os
 import resource
 import time
 import unittest
@@ -423,6 +424,16 @@ class Reading(unittest.TestCase):
                                           node["live_connections"]))
         self.get(f"/nodes/{node['node']}", template="/nodes/{node}")
         self.api.get("/nodes/no", 404)
+        disk = os.statvfs(self.broker.data_dir)
+        self.assertEqual(disk.f_blocks * disk.f_frsize, node["disk_total"])
+        self.assertTrue(0 < node["disk_free"] <= node["disk_total"], node)
+        self.assertEqual([], self.get(f"/nodes/{node['node']}/links",
+                                      template="/nodes/{node}/links"))
+        self.api.get("/nodes/no/links", 404)
+        rates = self.get(f"/monitor_current/nodes/{node['node']}",
+                         template="/monitor_current/nodes/{node}")
+        self.assertEqual(1, rates["live_connections"])
+        self.api.get("/monitor_current/nodes/no", 404)
         metrics, = self.get("/metrics")
         self.assertGreaterEqual(metrics["packets.connect.received"], 1)
         self.assertEqual(1, self.get("/stats?aggregate=true")

@@ -435,7 +435,7 @@ BOOST_AUTO_TEST_CASE(no_call_is_of_the_scope_system_by_oversight) {
           && scope_of(x.path) == "system")
         BOOST_TEST((x.path.starts_with("/listeners")
                     || x.path.starts_with("/configs")
-                    || subject.name == "People"),
+                    || subject.name == "Dashboard users"),
                    x.path);
 }
 

@@ -4,6 +4,7 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/operations/cluster_history.hpp"
+#include "admin/operations/cluster_nodes.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_reports.hpp"
 #include "admin/operations/sampler.hpp"
@@ -43,6 +44,12 @@ constexpr api_field node_fields[] = {
       "The machine's memory in bytes, or as text with http.emqx_memory_format"),
   any("memory_used", "The machine's used memory, in the same format"),
   integer("process_used", "The resident memory of the process in bytes"),
+  integer("disk_total",
+          "The size of the data directory's file system in bytes"),
+  integer("disk_free", "The free bytes of that file system"),
+  text(
+    "disk_space",
+    "enough, low (below storage.low_space) or full (below storage.full_space)"),
   text("log_path", "The folder of log.file; empty: standard error"),
   text("reason", "Why the node does not answer"),
 };
@@ -93,13 +100,15 @@ api_result list_nodes(api_server& api, const api_request& request) {
   return json::value(std::move(all.rows));
 }
 
-base::result<json::object> find_node(api_server& api,
-                                     const api_request& request) {
+/// Runs an operation that returns one object on the node that the path names.
+base::result<json::object>
+find_node(api_server& api, const api_request& request,
+          const operation& what = ops::node_report{}) {
   const auto& name = request.parameter("node");
   if (std::ranges::count(node_names(api), name) == 0)
     return ops::not_found("there is no node " + server::printable(name)
                           + "; GET /nodes lists all");
-  auto one = ask_node_or_all(api, request, ops::node_report{}, name);
+  auto one = ask_node_or_all(api, request, what, name);
   if (one.failure)
     return *one.failure;
   return std::move(one.rows.at(0).as_object());
@@ -122,6 +131,28 @@ api_result node_metrics(api_server& api, const api_request& request) {
 api_result node_stats(api_server& api, const api_request& request) {
   auto x = find_node(api, request);
   return x ? api_result{std::move(x->at("stats"))} : to_api(x.error());
+}
+
+api_result node_rates(api_server& api, const api_request& request) {
+  auto x = find_node(api, request, ops::node_report{ops::report_kind::current});
+  return x ? api_result{json::value(std::move(*x))} : to_api(x.error());
+}
+
+api_result node_links(api_server& api, const api_request& request) {
+  json::array rows;
+  auto status = find_node(api, request, ops::cluster_status{});
+  // A conflict means that the node is not part of a cluster.
+  if (!status && status.error().kind != base::error_kind::conflict)
+    return to_api(status.error());
+  if (status)
+    for (const auto& x : status->at("nodes").as_array())
+      if (const auto* channels = x.as_object().if_contains("links"))
+        rows.push_back(json::object{{"node", x.at("node")},
+                                    {"address", x.at("address")},
+                                    {"up", x.at("up")},
+                                    {"clock_ahead_ms", x.at("clock_ahead_ms")},
+                                    {"channels", *channels}});
+  return json::value(std::move(rows));
 }
 
 /// Adds the figures of a node to those of others. Each has a replica of what is
@@ -279,6 +310,17 @@ constexpr api_field current_fields[] = {
   integer("sent_msg_rate", "Messages per second").must(),
   integer("dropped_msg_rate", "Messages per second").must(),
 };
+constexpr api_field link_fields[] = {
+  text("node", "The node at the other end of the link").must(),
+  text("address", "The cluster address of that node").must(),
+  boolean("up", "Whether that node was heard within the last seconds").must(),
+  integer("clock_ahead_ms",
+          "How far that node's clock is ahead; null while it is down")
+    .or_null(),
+  any("channels", "The connections consensus and bulk, each with up, "
+                  "round_trip_us, waiting_bytes, connections and last_end")
+    .must(),
+};
 constexpr api_field alarm_fields[] = {
   text("name", "The name of the alarm").must(),
   text("message", "The explanation of the alarm").must(),
@@ -314,6 +356,15 @@ constexpr api_outcome samples[] = {
   {200, "One sample for every ten seconds", object(sample_fields).many()}};
 constexpr api_outcome current[] = {
   {200, "All nodes together", object(current_fields)}};
+constexpr api_outcome current_of_node[] = {
+  {200, "The rates and counts of the node", object(current_fields)},
+  {404, "The cluster has no such node"},
+  {503, "The node does not answer"}};
+constexpr api_outcome links_of_node[] = {
+  {200, "A row for each other node; empty without a cluster",
+   object(link_fields).many()},
+  {404, "The cluster has no such node"},
+  {503, "The node does not answer"}};
 constexpr api_outcome count[] = {
   {200, "The number of sessions", integer({}, "")}};
 constexpr api_outcome forgotten[] = {
@@ -344,6 +395,8 @@ constexpr api_call calls[] = {
   get("/nodes/{node}/stats",
       "Show a node's numbers of clients, subscriptions and stored messages",
       &node_stats, numbers_or_none),
+  get("/nodes/{node}/links", "List the links from a node to the other nodes",
+      &node_links, links_of_node),
   get("/metrics", "Show the counters of all nodes", &all_metrics_of, numbers,
       aggregate),
   get("/stats",
@@ -354,6 +407,9 @@ constexpr api_call calls[] = {
       samples, since),
   get("/monitor_current", "Show the current message rates and clients",
       &monitor_current, current),
+  get("/monitor_current/nodes/{node}",
+      "Show the current message rates and clients of a node", &node_rates,
+      current_of_node),
   get("/sessions_count", "Count sessions", &sessions_count, count, count_since),
   get("/alarms", "List alarms", &list_alarms, alarm_page, alarm_parameters),
   {.method = api_method::del,
