@@ -108,6 +108,16 @@ BOOST_AUTO_TEST_CASE(a_clock_that_differs_and_a_replica_behind_are_faults) {
   BOOST_TEST(faults(x.view()) == "replica_behind:c ");
 }
 
+BOOST_AUTO_TEST_CASE(a_faulty_disk_is_named_in_place_of_the_lag_it_causes) {
+  seen_cluster x;
+  x.applied = {200, 200, 100};
+  x.pass(12);
+  auto seen = x.view();
+  seen.nodes[0].says.disk.state = cluster::members::disk_state::slow;
+  seen.nodes[2].says.disk.state = cluster::members::disk_state::full;
+  BOOST_TEST(faults(seen) == "node_disk_slow:a node_disk_full:c ");
+}
+
 BOOST_AUTO_TEST_CASE(faults_are_alarms_when_they_last) {
   seen_cluster x;
   cluster_rules rules;

@@ -1,26 +1,24 @@
 #!/usr/bin/env python3
 """A disk that fills up, for a broker whose disk is a file system in memory."""
 
-import ctypes
 import errno
 import json
 import os
 import pathlib
 import signal
 import struct
-import tempfile
 import time
 import unittest
 
 from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.packets import PUBREC, string
+from tests.support.small_disk import MEGABYTE, Disk, isolate_mounts
 from tests.support.waiting import PATIENCE, wait_until
 
 DAY = 86_400
 EXIT_STORAGE = 5
 QUOTA_EXCEEDED = 0x97
-MEGABYTE = 1 << 20
 LIMITS = ("mqtt.max_mqueue_len=infinity", "mqtt.max_mqueue_bytes=infinity")
 # More than a new write-ahead log, which takes 18 MB ahead, and what comes until
 # the broker looks again.
@@ -32,54 +30,9 @@ PACE = 20 * MEGABYTE  # a second
 NO_WATERMARKS = ("storage.low_space=0MB", "storage.full_space=0MB",
                  "storage.reserve=0MB")
 
-CLONE_NEWNS = 0x20000
-MS_REMOUNT, MS_REC, MS_PRIVATE = 32, 0x4000, 1 << 18
-libc = ctypes.CDLL(None, use_errno=True)
-
-
-def call(function, *arguments):
-    if function(*arguments) != 0:
-        number = ctypes.get_errno()
-        raise OSError(number, os.strerror(number))
-
 
 def setUpModule():
-    # Mounts of this process and its children: they go with it, however it ends.
-    try:
-        call(libc.unshare, CLONE_NEWNS)
-        call(libc.mount, b"none", b"/", None, MS_REC | MS_PRIVATE, None)
-    except OSError as why:
-        raise unittest.SkipTest(
-            f"a file system of the test's own cannot be mounted: {why}")
-
-
-class Disk:
-    """A small one, for this process and its children."""
-
-    def __init__(self, megabytes):
-        self.at = tempfile.mkdtemp(prefix="troupe-test-disk-")
-        try:
-            self.mount(megabytes, 0)
-        except OSError:
-            os.rmdir(self.at)
-            raise
-
-    def mount(self, megabytes, flags):
-        call(libc.mount, b"none", self.at.encode(), b"tmpfs", flags,
-             b"size=%d" % (megabytes * MEGABYTE))
-
-    def resize(self, megabytes):
-        self.mount(megabytes, MS_REMOUNT)
-
-    def free(self):
-        x = os.statvfs(self.at)
-        return x.f_bavail * x.f_frsize
-
-    def close(self):
-        try:
-            call(libc.umount2, self.at.encode(), 2)  # MNT_DETACH
-        finally:
-            os.rmdir(self.at)
+    isolate_mounts()
 
 
 class OnSmallDisk(unittest.TestCase):

@@ -5,3 +5,7 @@ set_tests_properties(cluster_processes_balancer PROPERTIES SKIP_RETURN_CODE 77)
 # It measures how long a silent node is waited for.
 set_tests_properties(cluster_processes_lives PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS audit)
+troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS disks)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS disk_outages)
+set_tests_properties(cluster_processes_disk_outages PROPERTIES RUN_SERIAL TRUE
+  SKIP_REGULAR_EXPRESSION "cannot be mounted")

@@ -51,6 +51,32 @@ BOOST_AUTO_TEST_CASE(a_leader_that_is_known_to_be_dead_is_followed_at_once) {
   BOOST_CHECK((all.c.log->leader() == node_id{2}));
 }
 
+BOOST_AUTO_TEST_CASE(a_replica_that_defers_elections_lets_another_one_win) {
+  for (int round = 0; round < 10; ++round) { // election timeouts are random
+    three all;
+    all.elect(1);
+    all.b.engine->defer_elections(true);
+    all.a.stop();
+    if (round == 0)
+      all.b.log->leader_is_dead();
+    all.b.turn();
+    all.wait(6s, {2, 3});
+    BOOST_TEST(all.c.log->leads());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_replica_that_defers_elections_leads_if_no_other_can) {
+  three all;
+  all.elect(1);
+  all.a.propose("x");
+  all.settle({1, 2});
+  all.b.engine->defer_elections(true);
+  all.b.turn();
+  all.a.stop();
+  all.wait(10s, {2, 3});
+  BOOST_TEST(all.b.log->leads());
+}
+
 BOOST_AUTO_TEST_CASE(the_next_one_follows_if_the_first_does_not) {
   three all;
   all.elect(1);
