@@ -4,6 +4,7 @@ import { render, type JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import "./style.css";
 import { call, CallError } from "./api";
+import { lazy } from "./parts/Lazy";
 import { listOf, Shell } from "./parts/Shell";
 import { Empty } from "./parts/Notice";
 import { AccessRules } from "./pages/AccessRules";
@@ -20,7 +21,6 @@ import { Keys } from "./pages/Keys";
 import { Listeners } from "./pages/Listeners";
 import { Log } from "./pages/Log";
 import { Login } from "./pages/Login";
-import { Nodes } from "./pages/Nodes";
 import { Overview } from "./pages/Overview";
 import { Resources } from "./pages/Resources";
 import { Retained } from "./pages/Retained";
@@ -54,7 +54,8 @@ const pages: Record<string, [() => JSX.Element | null, TextKey]> = {
   rules: [AccessRules, "rules.title"],
   bans: [Bans, "bans.title"],
   keys: [Keys, "keys.title"],
-  nodes: [Nodes, "nodes.title"],
+  nodes: [lazy(async () => (await import("./cluster/pages")).ClusterPage), "nodes.title"],
+  node: [lazy(async () => (await import("./cluster/pages")).NodePage), "node.name"],
   listeners: [Listeners, "listeners.title"],
   audit: [Audit, "audit.title"],
 };

@@ -115,6 +115,9 @@ export interface Node {
   memory_used?: number | string;
   process_used?: number;
   max_fds?: number;
+  disk_total?: number;
+  disk_free?: number;
+  disk_space?: "enough" | "low" | "full";
   reason?: string;
 }
 

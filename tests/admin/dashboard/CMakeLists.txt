@@ -7,7 +7,7 @@ troupe_test(admin_dashboard_texts TIER quick LABELS dashboard TIMEOUT 60 COMMAND
 # In a browser, with real brokers.
 set(scripts served pages changes data)
 if(TROUPE_RAFT)
-  list(APPEND scripts nodes)
+  list(APPEND scripts nodes cluster)
 endif()
 if(TROUPE_POSTGRESQL AND TROUPE_KAFKA)
   list(APPEND scripts story)

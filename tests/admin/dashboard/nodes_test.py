@@ -61,10 +61,9 @@ class ThreeNodes(Pages):
 
     def test_zz_a_node_that_is_killed_is_named_and_the_page_goes_on(self) -> None:
         """The last one, as it does not come back."""
-        text = self.see("nodes", "nodes.title", self.texts["state.running"])
-        self.assertEqual(3, text.count(self.texts["state.running"]))
+        self.see("nodes", "nodes.title", "3 of 3 nodes")
         self.nodes.nodes[2].process.kill()
-        self.browser.wait_for_text(self.texts["state.stopped"])
+        self.browser.wait_for_text("2 of 3 nodes")
         silent = self.texts["error.node"].split("{node}")[1].split("{reason}")[0]
         for page, title, some in (("clients", "clients.title", "till-0001"),
                                   ("", "troubles.title", "atm-0012")):

@@ -23,7 +23,7 @@ TEXTS = {name: json.loads((ROOT / f"admin/dashboard/texts/{name}.json").read_tex
          for name in ("en", "zh")}
 #: What Chromium says of every answer that is no success, however expected.
 REFUSED = "Failed to load resource: the server responded with a status of 4"
-WRONG = ("undefined", "NaN", "[object", "{n}", "{id}", "Invalid Date")
+WRONG = ("undefined", "NaN", "[object", "{n}", "{id}", "{node}", "Invalid Date")
 
 
 class Pages(unittest.TestCase):
@@ -49,6 +49,11 @@ class Pages(unittest.TestCase):
         cls.addClassCleanup(cls.api.connection.close)
         cls.fleet = everybody(cls.api, ports)
         cls.addClassCleanup(cls.fleet.close)
+        cls.open_dashboard(node)
+
+    @classmethod
+    def open_dashboard(cls, node: Any) -> None:
+        """Creates the administrator ann, and logs her in on the node's dashboard."""
         made = node.ctl("user", "create", "ann", "--role", "administrator")
         assert made.returncode == 0, made.stderr
         cls.password = made.stdout.strip().split(": ")[1]

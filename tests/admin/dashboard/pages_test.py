@@ -50,6 +50,7 @@ PAGES = [
     ("bans", "bans.title", "till-0666"),
     ("keys", "keys.title", "ann"),
     ("nodes", "nodes.title", "troupe"),
+    ("node/troupe", "nodes.title", " GB"),
     ("listeners", "listeners.title", "tcp:default"),
     ("audit", "audit.title", ""),
     ("audit?kind=change&path=api-key", "audit.title", "api-key create"),
@@ -82,6 +83,12 @@ class EachPage(Pages):
         for page, title, some in PAGES:
             self.see(page, title, some)
             self.assertEqual(360, self.browser.run("document.documentElement.scrollWidth"), page)
+
+    def test_a_single_node_offers_a_backup_but_no_drain(self) -> None:
+        text = self.see("nodes", "nodes.title", self.texts["cluster.single"])
+        self.assertIn(self.texts["backup.start"], text)
+        for key in ("drain.start", "rebalance.start", "replica.lag"):
+            self.assertNotIn(self.texts[key], text)
 
     def test_a_group_that_nobody_serves_has_its_backlog(self) -> None:
         self.see("groups", "groups.title", "archive")

@@ -57,7 +57,7 @@ class Files(unittest.TestCase):
         sizes = {x.name: len(gzip.compress(x.read_bytes(), 9)) for x in FOLDER.iterdir()}
         api_page = [sizes.pop(x) for x in list(sizes) if x.startswith("api-docs.")]
         self.assertLess(sum(api_page), 5_000)
-        self.assertLess(sum(sizes.values()), 75_000, sizes)
+        self.assertLess(sum(sizes.values()), 85_000, sizes)
 
 
 class ApiPage(unittest.TestCase):

@@ -1,7 +1,7 @@
 import { List } from "../parts/List";
 import { Amount, State } from "../parts/Notice";
 import type { Column } from "../parts/Table";
-import { link } from "../route";
+import { link, route } from "../route";
 import { clock, count, moment, t } from "../texts";
 import type { Client } from "../types";
 
@@ -20,6 +20,7 @@ const columns: Column<Client>[] = [
 ];
 
 export function Clients() {
+  const { query } = route.use();
   return (
     <>
       <p class="lead">{t("clients.lead")}</p>
@@ -29,6 +30,8 @@ export function Clients() {
         { name: "ip_address", label: "client.address" },
         { name: "conn_state", label: "client.state", options: [
           ["connected", "state.connected"], ["disconnected", "state.disconnected"]] },
+        // The page of a node links here with this filter.
+        ...(query.node ? [{ name: "node", label: "client.node" } as const] : []),
       ]} />
     </>
   );

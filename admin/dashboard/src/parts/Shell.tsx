@@ -33,7 +33,7 @@ const menu: [TextKey, [page: string, title: TextKey, key: string][]][] = [
 ];
 
 /** Pages about one thing, which write their own heading, and the list that each belongs to. */
-export const listOf: Record<string, string> = { client: "clients", "data-rule": "data-rules" };
+export const listOf: Record<string, string> = { client: "clients", "data-rule": "data-rules", node: "nodes" };
 
 function Figure({ name, value, tone }: { name: TextKey; value?: number; tone?: string }) {
   return (

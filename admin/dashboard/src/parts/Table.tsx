@@ -3,6 +3,7 @@
 
 import type { ComponentChildren } from "preact";
 import { t, type TextKey } from "../texts";
+import type { Tone } from "./Notice";
 
 export interface Column<Row> {
   title: TextKey | "";
@@ -13,12 +14,14 @@ export interface Column<Row> {
   minor?: boolean;
 }
 
-export function Table<Row>({ columns, rows, label, id }: {
+export function Table<Row>({ columns, rows, label, id, tone }: {
   columns: (Column<Row> | false)[];
   rows: Row[];
   label: TextKey;
   /** Tells rows apart: a dialog that is open stays with its row when others come. */
   id: (row: Row) => string;
+  /** Highlights a row that needs attention. */
+  tone?: (row: Row) => Tone | undefined;
 }) {
   const shown = columns.filter((x): x is Column<Row> => x !== false);
   // Two changes within a second, or a client that moves from node to node.
@@ -33,7 +36,7 @@ export function Table<Row>({ columns, rows, label, id }: {
         </thead>
         <tbody>
           {rows.map((row) => (
-            <tr key={unlike(id(row))}>
+            <tr key={unlike(id(row))} class={tone?.(row)}>
               {shown.map((x) => (
                 <td class={style(x)} data-title={x.title && t(x.title)}>{x.cell(row)}</td>
               ))}
