@@ -17,6 +17,7 @@ void connect_worker::begin(client& c) {
   // An identifier of its own for each connection, so that no session that is
   // still on its way out can slow the next one down.
   c.index = begun_++;
+  c.durable = options_.durable;
   begun_at_[c.receives] = clock::now();
   open(c);
 }

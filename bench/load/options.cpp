@@ -77,6 +77,9 @@ void add_connect(CLI::App& app, options& o) {
   add_count(*at, "-n,--connections", o.connections, "Connections in total");
   add_count(*at, "--concurrency", o.concurrency,
             "Connections at once, over all threads");
+  at->add_flag("--durable", o.durable,
+               "The sessions outlive their connections; a second run with the "
+               "same --client-prefix resumes them");
   add_ticket_use(*at, o);
   add_threads(*at, o);
 }

@@ -59,7 +59,7 @@ struct options {
   unsigned filters = 1'000'000;
   unsigned filters_per_packet = 500;
   unsigned messages = 100; ///< resume: per session; retained: all in all
-  bool durable = false;    ///< pairs: the subscribers' sessions
+  bool durable = false;    ///< connect; pairs: the subscribers' sessions
   bool check = true;       ///< durable, resume: the subscribers return
   unsigned readers = 10;   ///< broadcast: sessions that return
 

@@ -37,6 +37,7 @@ PUBLISHERS = 48  # whose topics are in nearly all of 16 shards
 WATCH_S = 12  # after a fault
 # A publisher whose shard is not concerned waits for a slow disk at most.
 WAITED_S = 0.1
+LAST_RELEASES_S = 0.5  # until the log has the end of the last connections
 RETURNING = 128  # clients, so that each of 16 shards has some of them
 
 
@@ -44,14 +45,17 @@ RETURNING = 128  # clients, so that each of 16 shards has some of them
 
 def generators(command: str, ports: list[int], pids: list[int],
                programs: Programs, times: list[str], topics: str = "bench",
-               meanwhile: typing.Callable[[], None] | None = None) -> Result:
+               meanwhile: typing.Callable[[], None] | None = None,
+               same_clients: bool = False) -> Result:
     """One for each node at the same time, as one result.
 
-    @param topics  how all of them begin.
+    @param topics        how all of them begin.
+    @param same_clients  each call uses the same Client Identifiers.
     """
     words = [[str(programs["bench"]), *shlex.split(command), *times, "--json",
               "--port", str(port), "--pid", str(pid),
-              "--topic-prefix", f"{topics}{i}/"]
+              "--topic-prefix", f"{topics}{i}/",
+              *(["--client-prefix", f"{topics}{i}"] if same_clients else [])]
              for i, (port, pid) in enumerate(zip(ports, pids))]
     found = []
     for done in run_all(words, LOAD_DEADLINE_S, meanwhile):
@@ -160,9 +164,35 @@ def measure_latency(row: Row, programs: Programs, times: list[str]) -> Result:
 def measure_connects(row: Row, programs: Programs, _: list[str]) -> Result:
     load = row.quick if programs["quick"] else row.command
     with running(programs) as nodes:
-        found = generators(load, nodes.ports, nodes.pids, programs, [])
-        nodes.check()
+        found = counted_connects(load, nodes, programs)
     return {**found, "apart": apart(load, row, programs)}
+
+
+def counted_connects(load: str, nodes: Nodes, programs: Programs,
+                     shift: int = 0) -> Result:
+    """Runs a `connect` load, and counts the log entries that it causes.
+
+    @param shift  each client connects that many nodes further on.
+    """
+    ports, pids = (x[shift:] + x[:shift] for x in (nodes.ports, nodes.pids))
+    before = entries(nodes)
+    found = generators(load, ports, pids, programs, [], same_clients=True)
+    time.sleep(LAST_RELEASES_S)
+    nodes.check()
+    return {**found, "entries_per_connect":
+            (entries(nodes) - before) / max(1, found["deliveries"])}
+
+
+def measure_reconnects(row: Row, programs: Programs, _: list[str]) -> Result:
+    """Durable sessions are created, and each is resumed on another node."""
+    load = row.quick if programs["quick"] else row.command
+    with running(programs) as nodes:
+        created = counted_connects(load, nodes, programs)
+        found = counted_connects(load, nodes, programs, shift=1)
+        resumed = sum(read_metrics(x.http_port)["troupe_session_resumed"]
+                      for x in nodes.all)
+    return {**found, "ok": created["ok"] and found["ok"]
+            and resumed >= found["deliveries"]}
 
 
 def apart(load: str, row: Row, programs: Programs) -> Result:

@@ -5,8 +5,8 @@ import math
 
 from bench_cluster import (ACKS, LATENCY, measure_acks, measure_connects,
                            measure_cut, measure_idle, measure_kill,
-                           measure_latency, measure_return, measure_steps,
-                           measure_stop)
+                           measure_latency, measure_reconnects, measure_return,
+                           measure_steps, measure_stop)
 from bench_durable_rows import NO_QUEUE_LIMIT, absolute, multiple, per_second
 from bench_endurance import growth, measure_endurance
 from bench_rows import TROUPE, Figure, Result, Row, cpu_each
@@ -68,6 +68,21 @@ def cluster_rows() -> list[Row]:
                          lambda r: growth(r[name]), 1.15, 1.05,
                          higher_is_better=False))
 
+    entries_each = less("log entries per connect",
+                        lambda r: r["entries_per_connect"], digits=2)
+
+    def reconnects(name: str, per_node: int) -> Row:
+        load = f"connect --durable --concurrency {per_node} --connections"
+        return row(name, "durable sessions resume on another node, "
+                   f"{3 * per_node:,} at once", f"{load} 10000",
+                   measure_reconnects,
+                   (absolute("reconnects per second", per_second),
+                    less("ms to CONNACK, p50", lambda r: p50(r) / 1000,
+                         digits=1),
+                    less("broker CPU per reconnect, all nodes, us", cpu_each),
+                    entries_each),
+                   quick=f"{load} 1000")
+
     def idle(shards: int, must: float, aim: float) -> Row:
         return row(f"cluster-idle-{shards}", f"nothing to do, {shards} shards",
                    str(shards), measure_idle,
@@ -118,8 +133,11 @@ def cluster_rows() -> list[Row]:
                   lambda r: p50(r) / 1000, 5, 2, digits=1),
              less("broker CPU per connect, all nodes, us", cpu_each),
              absolute("connects per second, three nodes that are each alone",
-                      lambda r: per_second(r["apart"]))),
+                      lambda r: per_second(r["apart"])),
+             entries_each),
             quick="connect --connections 1000 --concurrency 17"),
+        reconnects("cluster-reconnect", 17),
+        reconnects("cluster-reconnect-storm", 334),
         row("cluster-return", "back after 60 s away, 5,000 msg/s, 1 KiB",
             "pairs --pairs 25 --payload 1024 --qos 1 --rate 2500",
             measure_return,
