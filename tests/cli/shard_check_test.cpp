@@ -271,6 +271,17 @@ BOOST_AUTO_TEST_CASE(owned_sessions_are_known_as_such) {
   is(after([](row_collector& out, auto&) { out.owned("nobody", true); }),
      {"nobody is owned, but has no session"});
   is(after([](row_collector& out, auto& x) {
+       x.home.index_node = 2;
+       out.session("home", &x.home);
+       out.owned("home", false);
+       out.owned(owner_key(2, "home"), true);
+     }),
+     {});
+  is(after([](row_collector& out, auto&) {
+       out.owned(owner_key(2, "home"), true);
+     }),
+     {"home is indexed under another node than its session says"});
+  is(after([](row_collector& out, auto& x) {
        x.home.epoch = 10;
        out.session("home", &x.home);
      }),

@@ -369,6 +369,26 @@ BOOST_AUTO_TEST_CASE(timers_and_sockets_wake_a_sleeping_reactor) {
   on.stop_and_join();
 }
 
+BOOST_AUTO_TEST_CASE(a_turn_deadline_wakes_the_reactor_without_a_timer) {
+  struct waking_reactor final : reactor {
+    waking_reactor() : reactor(reactor_options{}) {}
+    void before_flush() override {
+      if (now() < due)
+        return set_turn_deadline(due);
+      due = std::chrono::steady_clock::time_point::max();
+      set_turn_deadline(due);
+      woke.set_value();
+    }
+    std::chrono::steady_clock::time_point due =
+      std::chrono::steady_clock::now() + 30ms;
+    std::promise<void> woke;
+  } on;
+  const auto woke = on.woke.get_future();
+  on.start();
+  BOOST_TEST((woke.wait_for(60s) == std::future_status::ready));
+  on.stop_and_join();
+}
+
 BOOST_AUTO_TEST_CASE(another_reactor_may_take_a_turn_for_a_sleeping_one) {
   test_reactor sleeper;
   test_reactor helper;

@@ -7,5 +7,6 @@ troupe_suites(shard registry_test.cpp resident_table_test.cpp retained_scan_test
   retained_test.cpp row_codec_test.cpp row_find_test.cpp row_keys_test.cpp
   sequence_table_test.cpp sessions_test.cpp shard_time_test.cpp slow_disk_test.cpp
   tables_test.cpp time_base_test.cpp timer_window_test.cpp)
+troupe_suites(shard owner_index_test.cpp)
 # These take minutes under the sanitizers.
 set_tests_properties(shard_log_codec shard_random PROPERTIES TIMEOUT 900)

@@ -302,6 +302,8 @@ void three_nodes::kill(std::uint32_t node) {
       its->process_ended(static_cast<shard::node_id>(node));
 }
 
+void three_nodes::stop(std::uint32_t node) { members_.at(node - 1)->end(); }
+
 void three_nodes::start(std::uint32_t node, bool waits) {
   members_.at(node - 1)->start();
   if (waits)

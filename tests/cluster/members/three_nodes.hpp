@@ -59,6 +59,8 @@ public:
 
   /// Its process ends at once; its clients see their connections end.
   void kill(std::uint32_t node);
+  /// A graceful shutdown, while the other nodes go on.
+  void stop(std::uint32_t node);
   /// And begins again on what it had on its disk.
   /// @param waits  until it has caught up.
   void start(std::uint32_t node, bool waits = true);

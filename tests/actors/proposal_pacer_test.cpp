@@ -1,0 +1,144 @@
+// When the shards of a reactor propose their entries in a cluster.
+
+#include "actors/shards/proposal_pacer.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+BOOST_AUTO_TEST_SUITE(proposal_pacer_test)
+
+using namespace std::chrono_literals;
+using namespace troupe::shard;
+using troupe::actors::proposal_pacer;
+using troupe::actors::proposal_urgency;
+using troupe::actors::proposal_waiters;
+
+namespace {
+
+using shards = std::vector<std::uint16_t>;
+constexpr time_point start{1h};
+constexpr auto awaited = proposal_urgency::awaited;
+constexpr auto deferrable = proposal_urgency::deferrable;
+constexpr auto immediate = proposal_urgency::immediate;
+
+proposal_urgency urgency(const std::vector<command>& commands,
+                         proposal_waiters waiters = {}) {
+  return troupe::actors::urgency_of(commands, waiters, 8);
+}
+
+command deferrable_release() {
+  release_command release;
+  release.deferrable = true;
+  return release;
+}
+
+command forwarding(command inner) {
+  return forward_command{
+    1, 1, std::make_shared<boxed_command>(boxed_command{std::move(inner)})};
+}
+
+/// Shards 0 to 3 have proposed at `start`.
+proposal_pacer loaded_pacer() {
+  proposal_pacer pacer{16, 1};
+  for (std::uint16_t shard = 0; shard < 4; ++shard)
+    pacer.proposed(shard, start);
+  pacer.end_round();
+  return pacer;
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(only_commands_that_nobody_waits_for_are_deferrable) {
+  BOOST_TEST((urgency({deferrable_release(), advance_command{},
+                       checkpoint_command{}, forwarded_command{},
+                       settled_command{}, forwarding(advance_command{})})
+              == deferrable));
+  for (const auto& other : std::vector<command>{
+         release_command{}, claim_command{}, publish_command{}, fetch_read{},
+         time_command{}, forwarding(hold_command{})})
+    BOOST_TEST((urgency({advance_command{}, other}) == awaited));
+  BOOST_TEST((urgency({deferrable_release()}, {.claim = true}) == awaited));
+  BOOST_TEST((urgency({forwarded_command{}}, {.will = true}) == awaited));
+}
+
+BOOST_AUTO_TEST_CASE(reads_and_large_entries_are_never_held_back) {
+  BOOST_TEST((urgency({fetch_read{}}) == immediate));
+  BOOST_TEST(
+    (urgency(std::vector<command>(8, advance_command{})) == immediate));
+  BOOST_TEST(loaded_pacer().may_propose(9, immediate, start));
+}
+
+BOOST_AUTO_TEST_CASE(deferred_commands_leave_20_ms_after_the_first_one) {
+  proposal_pacer pacer{16, 1};
+  BOOST_TEST(!pacer.may_propose(3, deferrable, start));
+  BOOST_TEST(!pacer.may_propose(3, deferrable, start + 19ms));
+  BOOST_TEST(pacer.take_due(start + 19ms).empty());
+  BOOST_TEST((pacer.next_deadline() == start + 20ms));
+  BOOST_TEST((pacer.take_due(start + 20ms) == shards{3}));
+  BOOST_TEST((pacer.next_deadline() == never));
+  BOOST_TEST(pacer.may_propose(3, deferrable, start + 20ms));
+}
+
+BOOST_AUTO_TEST_CASE(commands_that_left_with_another_entry_need_no_wake_up) {
+  proposal_pacer pacer{16, 1};
+  BOOST_TEST(!pacer.may_propose(3, deferrable, start));
+  BOOST_TEST(pacer.may_propose(3, awaited, start + 1ms));
+  pacer.proposed(3, start + 1ms);
+  BOOST_TEST(pacer.take_due(start + 1ms).empty());
+  BOOST_TEST((pacer.next_deadline() == never));
+  BOOST_TEST(!pacer.may_propose(3, deferrable, start + 30ms));
+}
+
+BOOST_AUTO_TEST_CASE(a_single_client_never_waits_for_a_round) {
+  for (const std::size_t reactors : {1U, 4U, 16U}) {
+    proposal_pacer pacer{16, reactors};
+    pacer.proposed(15, start); // its deferred commands
+    for (std::uint16_t shard = 0; shard < 15; ++shard) {
+      pacer.end_round();
+      BOOST_TEST(pacer.may_propose(shard, awaited, start));
+      pacer.proposed(shard, start);
+      pacer.finished(shard);
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_wildcard_subscription_reaches_all_shards_in_one_round) {
+  proposal_pacer pacer{16, 1};
+  for (std::uint16_t shard = 0; shard < 16; ++shard) {
+    BOOST_TEST(pacer.may_propose(shard, awaited, start));
+    pacer.proposed(shard, start);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(under_load_shards_propose_together_every_2_ms) {
+  auto pacer = loaded_pacer();
+  BOOST_TEST(!pacer.may_propose(7, awaited, start));
+  BOOST_TEST(!pacer.may_propose(8, awaited, start + 1ms));
+  BOOST_TEST(!pacer.may_propose(7, awaited, start + 1ms));
+  BOOST_TEST(pacer.take_due(start + 1ms).empty());
+  BOOST_TEST((pacer.next_deadline() == start + 2ms));
+  BOOST_TEST((pacer.take_due(start + 2ms) == shards{7, 8}));
+  for (const auto shard : shards{7, 8}) {
+    BOOST_TEST(pacer.may_propose(shard, awaited, start + 2ms));
+    pacer.proposed(shard, start + 2ms);
+  }
+  pacer.end_round();
+  BOOST_TEST(!pacer.may_propose(9, awaited, start + 3ms));
+}
+
+BOOST_AUTO_TEST_CASE(the_next_round_begins_early_when_the_load_ends) {
+  auto pacer = loaded_pacer();
+  BOOST_TEST(!pacer.may_propose(7, awaited, start));
+  pacer.finished(9); // it had nothing in flight
+  BOOST_TEST(pacer.take_due(start).empty());
+  pacer.finished(0);
+  BOOST_TEST((pacer.take_due(start) == shards{7}));
+}
+
+BOOST_AUTO_TEST_CASE(a_shutdown_takes_every_waiting_shard) {
+  auto pacer = loaded_pacer();
+  BOOST_TEST(!pacer.may_propose(7, awaited, start));
+  BOOST_TEST(!pacer.may_propose(8, deferrable, start));
+  BOOST_TEST((pacer.take_due(never) == shards{7, 8}));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
