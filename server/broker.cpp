@@ -189,6 +189,7 @@ void broker::start(operator_interfaces& operators) {
   membership_.emplace(
     settings_, options, log_, start_wait_, control_,
     [this](std::string_view what) { give_up(what); },
+    [this](std::string_view why) { exit_removed(why); },
     [this](const std::string& question, const auto& done) {
       operators_->answer_peer(question, done);
     });
@@ -240,6 +241,7 @@ void broker::start(operator_interfaces& operators) {
     tell_address(x.scheme, x.text);
   ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_));
   say_who_may_come();
+  serves_ = true;
   announce("ready");
   manager_.ready(
     "Serving clients on " + std::to_string(node_->listeners().size())
@@ -260,6 +262,31 @@ void broker::give_up(std::string_view what) {
                           + std::string{what});
   log_.flush();
   std::_Exit(exit_failure);
+}
+
+void broker::exit_removed(std::string_view why) {
+  // This is also enough for a waiting `troupe ctl cluster remove` to ask again.
+  constexpr std::chrono::seconds time_to_disconnect{1};
+  if (!serves_.load()) {
+    log_.error("cluster", "the broker cannot start, and exits with code "
+                            + std::to_string(exit_configuration) + ": "
+                            + std::string{why});
+    log_.flush();
+    std::_Exit(exit_configuration);
+  }
+  log_.info("cluster", "the broker disconnects its clients and exits: "
+                         + std::string{why});
+  auto& node = node_->shared();
+  node.drain.removed = true;
+  node.drain.unready = true;
+  node.drain.refuses_clients = true;
+  if (!node.stopping.load())
+    node.end_clients({.reason = protocol::reason_code::use_another_server,
+                      .cause = "this node was removed from the cluster"});
+  std::this_thread::sleep_for(time_to_disconnect);
+  log_.flush();
+  // A graceful shutdown would wait for commits that can no longer happen.
+  std::_Exit(exit_success);
 }
 
 observation broker::look() {

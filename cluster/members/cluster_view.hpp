@@ -42,6 +42,7 @@ struct node_report {
   /// The settings that should be equal on all nodes (`links/setting_list.hpp`).
   std::string settings{};
   disk_report disk{};
+  bool draining = false; ///< It refuses clients and should lead no shard.
 };
 
 struct cluster_view {

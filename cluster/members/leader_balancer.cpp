@@ -16,6 +16,8 @@ std::string_view disk_exclusion(const disk_report& disk) {
 } // namespace
 
 std::string_view leadership_exclusion(const cluster_view::node& node) {
+  if (node.says.draining)
+    return "it is being drained";
   if (node.resting)
     return "an operator has excluded it from leading";
   return disk_exclusion(node.says.disk); // This must be the last reason.

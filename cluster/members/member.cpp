@@ -280,6 +280,8 @@ void member::count_refusal(links::node_id peer, const links::ending& why) {
 }
 
 void member::heed(const links::ending& why) const {
+  if (why.by_peer && why.why == links::cause::removed && options_.on_removed)
+    options_.on_removed(why.text);
   // Another process is this node, and their answers would differ; or it is none
   // any more.
   if (why.by_peer
@@ -338,6 +340,7 @@ void member::broadcast_report(std::string settings) {
   own.version = options_.version;
   own.started_ms = started_ms_;
   own.wall_ms = wall_ms();
+  own.draining = node_->drain.refuses_clients.load();
   own.replicas = figures().replicas;
   own.disk = disk_.report(*node_);
   {

@@ -47,6 +47,9 @@ struct member_options {
   /// Called on any thread when this process must not go on: says why, and what
   /// to do. Does not return.
   std::function<void(std::string_view what)> on_failure;
+  /// Called instead of `on_failure`, if it is set, when the node learns that it
+  /// was removed from the cluster.
+  std::function<void(std::string_view why)> on_removed;
 };
 
 /// Has the links with the other nodes, and the replicas of the shards here.

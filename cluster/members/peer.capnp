@@ -19,6 +19,7 @@ struct NodeReport {
   hears @4 :List(UInt64); # the nodes that the sender heard recently
   settings @5 :Text;      # lines of "name = value"
   disk @6 :DiskStatus;
+  draining @7 :Bool; # the node refuses clients and should lead no shard
 }
 
 struct DiskStatus {

@@ -56,6 +56,7 @@ void write_report(wire::NodeReport::Builder out, const node_report& report) {
   out.setVersion(wire::as_text(report.version));
   out.setStartedMs(report.started_ms);
   out.setWallMs(report.wall_ms);
+  out.setDraining(report.draining);
   auto statuses =
     out.initReplicas(static_cast<unsigned>(report.replicas.size()));
   for (unsigned i = 0; i < statuses.size(); ++i)
@@ -72,6 +73,7 @@ node_report read_report(wire::NodeReport::Reader in) {
   report.version = wire::view_of(in.getVersion());
   report.started_ms = in.getStartedMs();
   report.wall_ms = in.getWallMs();
+  report.draining = in.getDraining();
   for (const auto replica : in.getReplicas())
     report.replicas.push_back(read_replica(replica));
   for (const auto node : in.getHears())

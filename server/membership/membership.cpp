@@ -120,6 +120,7 @@ membership::membership(const config::settings& given,
                        const actors::node_options& alone, log_writer& log,
                        start_wait& wait, boost::asio::io_context& control,
                        std::function<void(std::string_view)> on_failure,
+                       std::function<void(std::string_view)> on_removed,
                        answerer answers) {
   if (!given.cluster.enable) {
     if (given.storage.enable)
@@ -146,6 +147,7 @@ membership::membership(const config::settings& given,
   };
   const bool begins = enter_cluster(from, alone, made, wait);
   made.on_failure = std::move(on_failure);
+  made.on_removed = std::move(on_removed);
   made.version = TROUPE_VERSION;
   made.answer = [&control, answers = std::move(answers)](
                   cluster::links::node_id, std::string question,

@@ -43,6 +43,7 @@ public:
   /// blocked.
   /// @param alone  what the node would start with if it were alone.
   /// @param on_failure  ends the process; see `members::member_options`.
+  /// @param on_removed  ends the process of a node that was removed.
   /// @param log  outlives this.
   /// @param wait  is told what the start waits for. It outlives the start, and
   ///              is not asked after this.
@@ -52,6 +53,7 @@ public:
              log_writer& log, start_wait& wait,
              boost::asio::io_context& control,
              std::function<void(std::string_view what)> on_failure,
+             std::function<void(std::string_view why)> on_removed,
              answerer answers);
   ~membership(); ///< after the node
   membership(const membership&) = delete;

@@ -25,6 +25,7 @@ membership::membership(const config::settings& from,
                        log_writer& /*log*/, start_wait& /*wait*/,
                        boost::asio::io_context& /*control*/,
                        std::function<void(std::string_view)> /*on_failure*/,
+                       std::function<void(std::string_view)> /*on_removed*/,
                        answerer /*answers*/) {
   check(from);
   if (from.storage.enable)
