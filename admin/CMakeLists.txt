@@ -3,6 +3,8 @@ troupe_library(dashboard SOURCES ${dashboard})
 
 troupe_library(admin DEPENDS troupe::server troupe::dashboard Boost::url)
 troupe_optimize(troupe_admin 2)
+troupe_schemas(troupe_peer_protocol operations/peer_protocol.capnp)
+target_link_libraries(troupe_admin PRIVATE troupe_peer_protocol)
 # These batches are small, so that a change of the API is built quickly.
 troupe_batch(troupe_admin api/api_callers.cpp api/api_document.cpp
   api/api_conversion.cpp api/api_input.cpp api/api_path.cpp api/api_request.cpp api/api_subjects.cpp

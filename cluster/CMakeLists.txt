@@ -1,7 +1,5 @@
 add_subdirectory(links)
 if(TROUPE_RAFT)
   add_subdirectory(raft)
-  if(NOT TROUPE_WITHOUT_CAF)
-    add_subdirectory(members)
-  endif()
 endif()
+add_subdirectory(members)

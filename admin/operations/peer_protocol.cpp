@@ -1,108 +1,141 @@
 #include "admin/operations/peer_protocol.hpp"
 
 #include "admin/operations/errors.hpp"
-#include "server/text/json_fields.hpp"
+#include "admin/operations/peer_protocol.capnp.h"
+#include "cluster/members/peer_wire.hpp"
+
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::admin {
 
 namespace json = boost::json;
+namespace framing = cluster::members::wire;
 
 namespace {
 
 struct wire_error {
   base::error_kind kind;
-  std::string_view name;
-  /// Nodes of earlier versions send and read only this number. The first row
-  /// with a number gives its meaning.
-  std::uint64_t code;
+  peer_wire::ErrorKind sent;
 };
 
+/// Any other kind is `internal`.
 constexpr wire_error wire_errors[] = {
-  {base::error_kind::not_found, "not_found", 1},
-  {base::error_kind::invalid, "invalid", 2},
-  {base::error_kind::unavailable, "unavailable", 4},
-  {base::error_kind::internal, "internal", 5},
-  {base::error_kind::exists, "exists", 2},
-  {base::error_kind::conflict, "conflict", 1},
-  {base::error_kind::forbidden, "forbidden", 1},
-  {base::error_kind::exhausted, "exhausted", 1},
+  {base::error_kind::invalid, peer_wire::ErrorKind::INVALID},
+  {base::error_kind::not_found, peer_wire::ErrorKind::NOT_FOUND},
+  {base::error_kind::exists, peer_wire::ErrorKind::EXISTS},
+  {base::error_kind::conflict, peer_wire::ErrorKind::CONFLICT},
+  {base::error_kind::forbidden, peer_wire::ErrorKind::FORBIDDEN},
+  {base::error_kind::exhausted, peer_wire::ErrorKind::EXHAUSTED},
+  {base::error_kind::unavailable, peer_wire::ErrorKind::UNAVAILABLE},
 };
 
-base::error_kind kind_on_wire(const json::object& error) {
-  const auto name = server::text_in(error, "kind");
+peer_wire::ErrorKind kind_to_wire(base::error_kind kind) {
   for (const auto& row : wire_errors)
-    if (name.empty() ? row.code == server::number_in(error, "code")
-                     : row.name == name)
+    if (row.kind == kind)
+      return row.sent;
+  return peer_wire::ErrorKind::INTERNAL;
+}
+
+base::error_kind kind_from_wire(peer_wire::ErrorKind sent) {
+  for (const auto& row : wire_errors)
+    if (row.sent == sent)
       return row.kind;
   return base::error_kind::internal;
 }
 
-/// @returns an empty object if the text is not a JSON object.
-json::object parse_message(std::string_view message) {
+std::span<const std::uint8_t> message_bytes(std::string_view message) {
+  return {reinterpret_cast<const std::uint8_t*>(message.data()),
+          message.size()};
+}
+
+std::optional<json::value> parse_document(capnp::Data::Reader text) {
   boost::system::error_code error;
-  auto parsed = json::parse(message, error);
-  if (error || !parsed.is_object())
-    return {};
-  return std::move(parsed.get_object());
+  auto parsed = json::parse(framing::view_of(text), error);
+  if (error)
+    return std::nullopt;
+  return std::optional<json::value>{std::in_place, std::move(parsed)};
+}
+
+base::result<peer_request> read_request(peer_wire::Request::Reader in) {
+  const std::string name{framing::view_of(in.getOperation())};
+  const auto table = operation_table();
+  const auto entry =
+    std::find_if(table.begin(), table.end(),
+                 [&](const operation_entry& row) { return row.name == name; });
+  const auto fields = parse_document(in.getArguments());
+  auto what = entry != table.end() && fields && fields->is_object()
+                ? entry->decode(fields->get_object())
+                : std::nullopt;
+  if (!what)
+    return ops::unavailable("the node does not understand the request "
+                            + ops::in_quotes(name)
+                            + "; check that all nodes run the same version");
+  what->set_log_line(std::string{framing::view_of(in.getLogLine())});
+  return peer_request{std::move(*what),
+                      std::string{framing::view_of(in.getCaller())},
+                      in.getConnectedOnly()};
+}
+
+std::optional<operation_result> read_response(peer_wire::Response::Reader in) {
+  if (in.isError())
+    return operation_result{
+      base::error{kind_from_wire(in.getError().getKind()),
+                  std::string{framing::view_of(in.getError().getMessage())}}};
+  if (in.isAnswer())
+    if (auto answer = parse_document(in.getAnswer()))
+      return operation_result{std::move(*answer)};
+  return std::nullopt;
 }
 
 } // namespace
 
 std::string encode_request(const peer_request& request) {
-  auto fields = request.what.fields();
-  if (request.connected_only)
-    fields["live"] = true;
-  return json::serialize(json::object{{"command", request.what.info().name},
-                                      {"with", std::move(fields)},
-                                      {"by", request.caller},
-                                      {"log", request.what.log_line()}});
+  const std::string name{request.what.info().name};
+  const auto arguments = json::serialize(request.what.fields());
+  const auto& line = request.what.log_line();
+  return framing::build<peer_wire::Request>(
+    arguments.size() + line.size() + request.caller.size(),
+    [&](peer_wire::Request::Builder out) {
+      out.setOperation(framing::as_text(name));
+      out.setArguments(framing::as_data(arguments));
+      out.setCaller(framing::as_text(request.caller));
+      out.setLogLine(framing::as_text(line));
+      out.setConnectedOnly(request.connected_only);
+    });
 }
 
 base::result<peer_request> decode_request(std::string_view message) {
-  auto request = parse_message(message);
-  const auto name = server::text_in(request, "command");
-  const auto table = operation_table();
-  const auto entry =
-    std::find_if(table.begin(), table.end(),
-                 [&](const operation_entry& row) { return row.name == name; });
-  auto* fields = request["with"].if_object();
-  const bool connected_only = fields != nullptr && fields->erase("live") != 0;
-  auto what = entry != table.end() && fields != nullptr ? entry->decode(*fields)
-                                                        : std::nullopt;
-  if (!what)
-    return ops::unavailable("the node does not understand the request "
-                            + ops::in_quotes(name)
-                            + "; check that all nodes run the same version");
-  if (request.contains("log"))
-    what->set_log_line(server::text_in(request, "log"));
-  return peer_request{std::move(*what), server::text_in(request, "by"),
-                      connected_only};
+  try {
+    return framing::parse<peer_wire::Request>(message_bytes(message), "request",
+                                              read_request);
+  } catch (const shard::record_error& e) {
+    return ops::unavailable(std::string{"the node received a "} + e.what());
+  }
 }
 
 std::string encode_reply(operation_result&& result) {
-  json::object reply;
-  if (result)
-    reply["answer"] = std::move(*result);
-  else
-    for (const auto& row : wire_errors)
-      if (row.kind == result.error().kind)
-        reply["error"] = json::object{{"kind", row.name},
-                                      {"code", row.code},
-                                      {"text", result.error().message}};
-  return json::serialize(reply);
+  const auto text = result ? json::serialize(*result) : result.error().message;
+  return framing::build<peer_wire::Response>(
+    text.size(), [&](peer_wire::Response::Builder out) {
+      if (result)
+        return out.setAnswer(framing::as_data(text));
+      auto failure = out.initError();
+      failure.setKind(kind_to_wire(result.error().kind));
+      failure.setMessage(framing::as_text(text));
+    });
 }
 
 std::optional<operation_result> decode_reply(std::string_view message) {
-  auto reply = parse_message(message);
-  if (auto* answer = reply.if_contains("answer"))
-    return operation_result{std::move(*answer)};
-  const auto* error = reply["error"].if_object();
-  if (error == nullptr)
+  try {
+    return framing::parse<peer_wire::Response>(message_bytes(message),
+                                               "response", read_response);
+  } catch (const shard::record_error&) {
     return std::nullopt;
-  return operation_result{
-    base::error{kind_on_wire(*error), server::text_in(*error, "text")}};
+  }
 }
 
 } // namespace troupe::admin

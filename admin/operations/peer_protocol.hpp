@@ -1,8 +1,6 @@
 #pragma once
 // The messages in which one node has another node run an operation.
-//
-//     {"command":"clients show","with":{"id":"x","live":true},"by":"…"}
-//     {"answer":{…}}   or   {"error":{"kind":"not_found","code":1,"text":"…"}}
+// `peer_protocol.capnp` is their schema.
 
 #include "admin/operations/operation.hpp"
 

@@ -53,3 +53,40 @@ struct ClusterTime {
   nowMs @2 :Int64;
   greatestMs @3 :Int64; # the latest time that the sender has stored
 }
+
+struct Question {
+  id @0 :UInt64; # counts the sender's questions
+  body @1 :Data; # see admin/operations/peer_protocol.capnp
+}
+
+struct Reply {
+  id @0 :UInt64; # of the question
+  union {
+    answer @1 :Data;
+    tooLong @2 :Void;
+    busy @3 :Void;
+  }
+}
+
+struct SnapshotPart {
+  transfer @0 :UInt64; # the sender's number for the whole snapshot
+  number @1 :UInt32;   # from 0
+  last @2 :Bool;
+  start @3 :Data;      # a LogStart record of shard/log.capnp, as it is stored
+  rows @4 :List(Row);  # by family, then by key
+
+  struct Row {
+    family @0 :UInt8;
+    key @1 :Data;
+    value @2 :Data;
+  }
+}
+
+struct SnapshotAnswer {
+  transfer @0 :UInt64;
+  union {
+    wantsPart @1 :UInt64;
+    hasIndex @2 :UInt64; # the receiver's state includes this entry
+    failed @3 :Void;
+  }
+}

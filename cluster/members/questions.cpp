@@ -1,6 +1,7 @@
 #include "cluster/members/questions.hpp"
 
-#include "storage/keys.hpp"
+#include "cluster/members/peer.capnp.h"
+#include "cluster/members/peer_wire.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -9,20 +10,37 @@ namespace troupe::cluster::members {
 
 namespace {
 
-/// Before the text of a reply. A node that is newer may say others.
-enum class said : std::uint8_t { answer, too_long, busy };
+std::string encode_question(std::uint64_t id, std::string_view body) {
+  return wire::build<wire::Question>(body.size(),
+                                     [&](wire::Question::Builder out) {
+                                       out.setId(id);
+                                       out.setBody(wire::as_data(body));
+                                     });
+}
 
-constexpr std::size_t number_size = sizeof(std::uint64_t);
+std::string encode_reply(std::uint64_t id, wire::Reply::Which kind,
+                         std::string_view answer = {}) {
+  return wire::build<wire::Reply>(answer.size(), [&](wire::Reply::Builder out) {
+    out.setId(id);
+    if (kind == wire::Reply::ANSWER)
+      out.setAnswer(wire::as_data(answer));
+    else if (kind == wire::Reply::TOO_LONG)
+      out.setTooLong();
+    else
+      out.setBusy();
+  });
+}
 
-std::string why_not(std::uint8_t what) {
-  switch (static_cast<said>(what)) {
-  case said::too_long:
+/// Returns the answer, or the reason why the reply has none.
+std::string text_of_reply(wire::Reply::Reader in) {
+  switch (in.which()) {
+  case wire::Reply::ANSWER:
+    return std::string{wire::view_of(in.getAnswer())};
+  case wire::Reply::TOO_LONG:
     return "its answer is too long to be sent: ask for less, or ask that node "
            "itself";
-  case said::busy:
+  case wire::Reply::BUSY:
     return "it has too many questions to answer";
-  case said::answer:
-    break;
   }
   return "it refuses, for a reason that only a later version knows";
 }
@@ -62,32 +80,24 @@ void questions::ask(const std::vector<links::node_id>& whom,
     pending_.emplace(number, std::move(made));
   }
   for (const auto x : to)
-    send(x, letter_kind::question, storage::key_of(number) + text);
+    send(x, letter_kind::question, encode_question(number, text));
 }
 
 void questions::take(links::node_id from, letter_kind kind,
                      links::bytes_view bytes) {
-  const std::string_view all{reinterpret_cast<const char*>(bytes.data()),
-                             bytes.size()};
-  if (all.size() < number_size)
-    return;
-  const auto number = storage::get<std::uint64_t>(all);
-  const auto rest = all.substr(number_size);
   if (kind == letter_kind::question)
-    return answer(from, rest, number);
-  if (rest.empty())
-    return;
-  const auto what = static_cast<std::uint8_t>(rest.front());
-  const bool came = what == static_cast<std::uint8_t>(said::answer);
-  settle(from, number, came,
-         came ? std::string{rest.substr(1)} : why_not(what));
+    wire::parse<wire::Question>(
+      bytes, "question", [&](wire::Question::Reader in) {
+        answer(from, wire::view_of(in.getBody()), in.getId());
+      });
+  else
+    wire::parse<wire::Reply>(bytes, "reply", [&](wire::Reply::Reader in) {
+      settle(from, in.getId(), in.isAnswer(), text_of_reply(in));
+    });
 }
 
 void questions::answer(links::node_id from, std::string_view text,
                        std::uint64_t number) {
-  const auto head = [number](said what) {
-    return storage::key_of(number, static_cast<std::uint8_t>(what));
-  };
   bool busy = text.size() > limits_.question_max;
   if (!busy) {
     const std::lock_guard lock(mutex_);
@@ -96,17 +106,18 @@ void questions::answer(links::node_id from, std::string_view text,
     now += busy ? 0 : 1;
   }
   if (busy)
-    return send(from, letter_kind::reply, head(said::busy));
+    return send(from, letter_kind::reply,
+                encode_reply(number, wire::Reply::BUSY));
   answer_(from, std::string{text},
-          [this, from, head](const std::string& said_here) {
+          [this, from, number](const std::string& said_here) {
             {
               const std::lock_guard lock(mutex_);
               --answering_[from];
             }
             send(from, letter_kind::reply,
                  said_here.size() > limits_.answer_max
-                   ? head(said::too_long)
-                   : head(said::answer) + said_here);
+                   ? encode_reply(number, wire::Reply::TOO_LONG)
+                   : encode_reply(number, wire::Reply::ANSWER, said_here));
           });
 }
 

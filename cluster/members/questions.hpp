@@ -52,6 +52,7 @@ public:
            time_point until, listener told);
 
   /// A letter of kind `question` or `reply`.
+  /// @throws shard::record_error  if it is malformed.
   void take(links::node_id from, letter_kind kind, links::bytes_view bytes);
   void up(links::node_id peer);
   void down(links::node_id peer);

@@ -1,93 +1,84 @@
 #include "cluster/members/state_letters.hpp"
 
-#include "shard/record_error.hpp"
-#include "storage/keys.hpp"
+#include "cluster/members/peer.capnp.h"
+#include "cluster/members/peer_wire.hpp"
 
 namespace troupe::cluster::members {
 
 namespace {
 
-/// Cuts numbers and texts off the front of a letter.
-class cutter {
-public:
-  explicit cutter(std::string_view in) : in_(in) {}
-  explicit cutter(protocol::bytes_view in)
-    : in_(reinterpret_cast<const char*>(in.data()), in.size()) {}
-  bool empty() const noexcept { return in_.empty(); }
-  template <class T>
-  T number() {
-    return storage::get<T>(bytes(sizeof(T)));
+void write_part(wire::SnapshotPart::Builder out, const state_part& part) {
+  out.setTransfer(part.transfer);
+  out.setNumber(part.number);
+  out.setLast(part.last);
+  out.setStart(wire::as_data(part.start));
+  auto rows = out.initRows(static_cast<unsigned>(part.rows.size()));
+  for (unsigned i = 0; i < rows.size(); ++i) {
+    auto row = rows[i];
+    row.setFamily(part.rows[i].family);
+    row.setKey(wire::as_data(part.rows[i].key));
+    row.setValue(wire::as_data(part.rows[i].value));
   }
-  std::string_view text() { return bytes(number<std::uint32_t>()); }
-  std::string_view rest() { return bytes(in_.size()); }
+}
 
-private:
-  std::string_view bytes(std::size_t size) {
-    if (size > in_.size())
-      throw shard::record_error{"a letter about a state has lost its end"};
-    const auto cut = in_.substr(0, size);
-    in_.remove_prefix(size);
-    return cut;
+state_part read_part(wire::SnapshotPart::Reader in) {
+  state_part part;
+  part.transfer = in.getTransfer();
+  part.number = in.getNumber();
+  part.last = in.getLast();
+  part.start = wire::view_of(in.getStart());
+  const auto rows = in.getRows();
+  part.rows.reserve(rows.size());
+  for (const auto row : rows)
+    part.rows.push_back({row.getFamily(),
+                         std::string{wire::view_of(row.getKey())},
+                         std::string{wire::view_of(row.getValue())}});
+  return part;
+}
+
+state_answer read_answer(wire::SnapshotAnswer::Reader in) {
+  using what = state_answer::what;
+  switch (in.which()) {
+  case wire::SnapshotAnswer::WANTS_PART:
+    return {in.getTransfer(), what::next, in.getWantsPart()};
+  case wire::SnapshotAnswer::HAS_INDEX:
+    return {in.getTransfer(), what::has, in.getHasIndex()};
+  case wire::SnapshotAnswer::FAILED:
+    return {in.getTransfer(), what::fails, 0};
   }
-
-  std::string_view in_;
-};
-
-void put_text(std::string& to, std::string_view x) {
-  storage::put(to, static_cast<std::uint32_t>(x.size()));
-  to += x;
+  throw shard::record_error{"malformed snapshot answer: its kind is unknown"};
 }
 
 } // namespace
 
 std::string encode(const state_part& x) {
-  auto made = storage::key_of(x.transfer, x.number,
-                              static_cast<std::uint8_t>(x.last ? 1 : 0));
-  put_text(made, x.start);
-  made += x.rows;
-  return made;
+  constexpr std::size_t row_overhead = 40; // a `Row`, and padding
+  auto bytes = x.start.size();
+  for (const auto& row : x.rows)
+    bytes += row.key.size() + row.value.size() + row_overhead;
+  return wire::build<wire::SnapshotPart>(
+    bytes, [&](wire::SnapshotPart::Builder out) { write_part(out, x); });
 }
 
 state_part decode_part(protocol::bytes_view in) {
-  cutter from{in};
-  state_part made;
-  made.transfer = from.number<std::uint64_t>();
-  made.number = from.number<std::uint32_t>();
-  made.last = from.number<std::uint8_t>() != 0;
-  made.start = from.text();
-  made.rows = from.rest();
-  return made;
-}
-
-void add_row(std::string& to, std::uint8_t family, std::string_view key,
-             std::string_view value) {
-  storage::put(to, family);
-  put_text(to, key);
-  put_text(to, value);
-}
-
-void for_each_row(
-  std::string_view rows,
-  const std::function<void(std::uint8_t family, std::string_view key,
-                           std::string_view value)>& each) {
-  for (cutter from{rows}; !from.empty();) {
-    const auto family = from.number<std::uint8_t>();
-    const auto key = from.text();
-    each(family, key, from.text());
-  }
+  return wire::parse<wire::SnapshotPart>(in, "snapshot part", read_part);
 }
 
 std::string encode(const state_answer& x) {
-  return storage::key_of(x.transfer, static_cast<std::uint8_t>(x.is), x.number);
+  return wire::build<wire::SnapshotAnswer>(
+    0, [&](wire::SnapshotAnswer::Builder out) {
+      out.setTransfer(x.transfer);
+      if (x.is == state_answer::what::next)
+        out.setWantsPart(x.number);
+      else if (x.is == state_answer::what::has)
+        out.setHasIndex(x.number);
+      else
+        out.setFailed();
+    });
 }
 
 state_answer decode_answer(protocol::bytes_view in) {
-  cutter from{in};
-  state_answer made;
-  made.transfer = from.number<std::uint64_t>();
-  made.is = static_cast<state_answer::what>(from.number<std::uint8_t>());
-  made.number = from.number<std::uint64_t>();
-  return made;
+  return wire::parse<wire::SnapshotAnswer>(in, "snapshot answer", read_answer);
 }
 
 } // namespace troupe::cluster::members

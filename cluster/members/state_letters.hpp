@@ -3,12 +3,24 @@
 
 #include "protocol/types.hpp"
 
+#include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <string>
-#include <string_view>
+#include <vector>
 
 namespace troupe::cluster::members {
+
+struct state_row {
+  std::uint8_t family = 0;
+  std::string key;
+  std::string value;
+
+  static constexpr std::size_t overhead = 9;
+  /// The bytes that count toward the limits of a part and of memory.
+  std::size_t size() const noexcept {
+    return key.size() + value.size() + overhead;
+  }
+};
 
 /// Rows of a shard as of one index, one part of them. The receiver asks for
 /// each part when it has the one before.
@@ -17,19 +29,11 @@ struct state_part {
   std::uint32_t number = 0;   ///< from 0
   bool last = false;
   std::string start; ///< `encode_log_start` of that index
-  std::string rows;  ///< as `add_row` makes them
+  std::vector<state_row> rows;
 };
 std::string encode(const state_part& x);
 /// @throws cluster::record_error
 state_part decode_part(protocol::bytes_view in);
-
-void add_row(std::string& to, std::uint8_t family, std::string_view key,
-             std::string_view value);
-/// @throws cluster::record_error, and what `each` throws
-void for_each_row(
-  std::string_view rows,
-  const std::function<void(std::uint8_t family, std::string_view key,
-                           std::string_view value)>& each);
 
 /// What the receiver says to a part.
 struct state_answer {

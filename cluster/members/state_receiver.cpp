@@ -44,7 +44,8 @@ void state_receiver::take(node_id from, const state_part& x) {
     give_up();
     throw;
   }
-  now_->size += x.rows.size();
+  for (const auto& row : x.rows)
+    now_->size += row.size();
   if (now_->size > memory_)
     return write(std::move(rows), x.last);
   auto& all = now_->rows->few;
@@ -81,16 +82,15 @@ std::vector<storage::row> state_receiver::read(const state_part& x) {
                       std::exchange(now_->start_row, {})});
   };
   nobody target;
-  for_each_row(x.rows, [&](std::uint8_t family, std::string_view key,
-                           std::string_view value) {
+  for (const auto& [family, key, value] : x.rows) {
     if (family >= shard::row_family_names.size() || !key.starts_with(prefix))
       throw shard::record_error{"a state has rows of another shard"};
     if (family != applied || key > shard::start_key(at_.shard))
       add_start();
     load_row(static_cast<shard::row_family>(family), key, value, at_.shard,
              at_.disk.times(), target);
-    rows.push_back({family, std::string{key}, std::string{value}});
-  });
+    rows.push_back({family, key, value});
+  }
   if (x.last)
     add_start();
   return rows;

@@ -58,15 +58,18 @@ public:
   }
 
   /// @returns some rows; `last`: there are no others.
-  std::string next(std::size_t size, bool& last) {
-    std::string part;
+  std::vector<state_row> next(std::size_t size, bool& last) {
+    std::vector<state_row> part;
+    std::size_t bytes = 0;
     for (; family_ < rows_.size(); ++family_)
       for (auto& at = *rows_[family_]; at.valid(); at.next()) {
-        if (part.size() >= size)
+        if (bytes >= size)
           return part;
-        if (at.key() != shard::start_key(shard_)) // our own log's
-          add_row(part, static_cast<std::uint8_t>(family_), at.key(),
-                  at.value());
+        if (at.key() == shard::start_key(shard_)) // our own log's
+          continue;
+        part.push_back({static_cast<std::uint8_t>(family_),
+                        std::string{at.key()}, std::string{at.value()}});
+        bytes += part.back().size();
       }
     last = true;
     return part;

@@ -42,24 +42,33 @@ BOOST_AUTO_TEST_CASE(a_request_arrives_with_all_its_fields) {
 }
 
 BOOST_AUTO_TEST_CASE(a_request_that_is_not_fully_understood_is_refused) {
-  for (const auto* message :
-       {"", "[]", R"({"command":"nonsense","with":{}})",
-        R"({"command":"clients show"})",
-        R"({"command":"clients show","with":{"id":7}})",
-        R"({"command":"clients list","with":{"limit":-1}})",
-        R"({"command":"metrics","with":{"figures":"node"}})"})
-    BOOST_TEST(!decode_request(message), message);
+  const ops::query_clients query{.limit = 1'234};
+  const auto whole = encode_request({query, "uid 7", false});
+  BOOST_REQUIRE(static_cast<bool>(decode_request(whole)));
+  const auto changed = [&](std::string_view from, std::string_view to) {
+    return std::string{whole}.replace(whole.find(from), from.size(), to);
+  };
+  BOOST_TEST(!decode_request(changed("clients", "nothing")));
+  BOOST_TEST(!decode_request(changed("limit", "other")));
+  BOOST_TEST(!decode_request(changed("1234", "-123")));
+  BOOST_TEST(!decode_request(changed("1234", "true")));
+  BOOST_TEST(!decode_request(changed("1234", "{{{{")));
+  BOOST_TEST(!decode_request(R"({"command":"clients list","with":{}})"));
 }
 
-BOOST_AUTO_TEST_CASE(messages_of_earlier_versions_are_understood) {
-  const auto request =
-    decode_request(R"({"command":"clients disconnect","by":"uid 0",)"
-                   R"("with":{"id":"x","discard":"true","live":"true"}})");
-  BOOST_REQUIRE(static_cast<bool>(request));
-  BOOST_TEST(request->connected_only);
-  BOOST_TEST(request->what.log_line() == "clients disconnect x --discard");
-  const auto reply = decode_reply(R"({"error":{"code":1,"text":"no client"}})");
-  BOOST_TEST((reply.value().error().kind == error_kind::not_found));
+BOOST_AUTO_TEST_CASE(a_damaged_message_is_refused_without_an_exception) {
+  const auto request = encode_request({ops::query_clients{}, "uid 7", false});
+  const auto reply = encode_reply(json::parse(R"({"id":"x"})"));
+  BOOST_TEST(json::serialize(*decode_reply(reply).value()) == R"({"id":"x"})");
+  for (const auto& whole : {request, reply})
+    for (std::size_t i = 0; i < whole.size(); ++i) {
+      BOOST_TEST(!decode_request(whole.substr(0, i)));
+      BOOST_TEST(!decode_reply(whole.substr(0, i)).has_value());
+      auto damaged = whole;
+      damaged[i] = static_cast<char>(~damaged[i]);
+      BOOST_CHECK_NO_THROW(static_cast<void>(decode_request(damaged)));
+      BOOST_CHECK_NO_THROW(decode_reply(damaged));
+    }
 }
 
 BOOST_AUTO_TEST_CASE(an_error_keeps_its_kind_between_nodes) {

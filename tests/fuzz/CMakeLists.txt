@@ -17,10 +17,12 @@ foreach(target acl bans users)
 endforeach()
 troupe_fuzzer(fuzz_config DEPENDS troupe::config)
 troupe_fuzzer(fuzz_link DEPENDS troupe::links LABELS links codec)
+troupe_fuzzer(fuzz_peer_message DEPENDS troupe::peer_codecs LABELS members codec)
 troupe_fuzzer(fuzz_sql DEPENDS troupe::sql LABELS sql rules)
 
 # `<program> tests/fuzz/corpus` writes the seeds that are in the repository: those of
-# MQTT packets, of stored records, of what comes before MQTT, and of links between nodes.
+# MQTT packets, of stored records, of what comes before MQTT, of links between nodes,
+# and of the messages on these links.
 function(corpus_maker name)
   add_executable(${name} EXCLUDE_FROM_ALL ${name}.cpp)
   target_link_libraries(${name} PRIVATE troupe_test_options ${ARGN})
@@ -29,3 +31,4 @@ corpus_maker(make_corpus troupe::protocol_samples)
 corpus_maker(make_record_corpus troupe::shard)
 corpus_maker(make_net_corpus troupe::net troupe::test_support)
 corpus_maker(make_link_corpus troupe::links)
+corpus_maker(make_peer_corpus troupe::peer_codecs)

@@ -1,5 +1,6 @@
 // What nodes ask each other, without links.
 #include "cluster/members/questions.hpp"
+#include "shard/record_error.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -160,11 +161,16 @@ BOOST_AUTO_TEST_CASE(what_is_too_long_or_too_much_is_refused) {
   BOOST_TEST(x.said == "2 to 1: d\n3 to 1: d\n");
 }
 
-BOOST_AUTO_TEST_CASE(letters_without_sense_are_passed_over) {
+BOOST_AUTO_TEST_CASE(a_truncated_question_or_reply_is_refused) {
   three x;
-  const std::vector<std::uint8_t> some{0, 0, 0, 0, 0, 0, 0, 1};
-  for (std::size_t size = 0; size <= some.size(); ++size)
-    x.nodes[0].its->take(node_id{2}, letter_kind::reply, {some.data(), size});
+  x.ask("?");
+  const auto whole = x.on_its_way.front().second.bytes;
+  x.on_its_way.clear();
+  const auto* bytes = reinterpret_cast<const std::uint8_t*>(whole.data());
+  for (const auto kind : {letter_kind::question, letter_kind::reply})
+    for (std::size_t size = 0; size < whole.size(); ++size)
+      BOOST_CHECK_THROW(x.nodes[0].its->take(node_id{2}, kind, {bytes, size}),
+                        shard::record_error);
   BOOST_TEST(x.on_its_way.empty());
   BOOST_TEST(x.told == 0);
 }

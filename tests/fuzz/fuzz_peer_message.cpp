@@ -1,0 +1,94 @@
+// The messages between members. The first byte chooses the kind, and whether
+// the rest is aligned. A decoder refuses its input with a `record_error`, or
+// returns a value that survives being encoded and decoded again.
+
+#include "cluster/members/cluster_clock.hpp"
+#include "cluster/members/questions.hpp"
+#include "cluster/members/reports.hpp"
+#include "cluster/members/state_letters.hpp"
+#include "shard/record_error.hpp"
+
+#include <cstdlib>
+#include <optional>
+
+namespace {
+
+using namespace troupe::cluster;
+using namespace troupe::cluster::members;
+
+links::bytes_view bytes_of(const std::string& text) {
+  return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
+}
+
+template <class Decode>
+void round_trip(links::bytes_view input, Decode decode) {
+  std::string first;
+  try {
+    first = encode(decode(input));
+  } catch (const troupe::shard::record_error&) {
+    return;
+  }
+  if (encode(decode(bytes_of(first))) != first)
+    std::abort();
+}
+
+struct counting_transport final : post {
+  void send(std::vector<links::letter>& all) override { sent += all.size(); }
+  std::size_t sent = 0;
+};
+
+/// A question gets one reply unless it is refused, and a reply gets none.
+void take_question_or_reply(letter_kind kind, links::bytes_view input) {
+  constexpr links::node_id peer{2};
+  counting_transport transport;
+  questions node{transport,
+                 [](links::node_id, const std::string& question,
+                    const questions::reply& done) { done(question); }};
+  node.up(peer);
+  node.ask({peer}, "?", {}, [](const std::vector<node_answer>&) {});
+  std::size_t expected = transport.sent;
+  try {
+    node.take(peer, kind, input);
+    expected += kind == letter_kind::question ? 1 : 0;
+  } catch (const troupe::shard::record_error&) {
+    if (!node.open())
+      std::abort();
+  }
+  if (transport.sent != expected)
+    std::abort();
+}
+
+} // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data,
+                                      std::size_t size) {
+  if (size == 0)
+    return 0;
+  const std::vector<std::uint8_t> aligned(data + 1, data + size);
+  const auto input = data[0] < 128 ? links::bytes_view{aligned}
+                                   : links::bytes_view{data + 1, size - 1};
+  switch (const auto kind = static_cast<letter_kind>(data[0] % 16)) {
+  case letter_kind::state:
+    round_trip(input, decode_part);
+    break;
+  case letter_kind::answer:
+    round_trip(input, decode_answer);
+    break;
+  case letter_kind::report:
+    round_trip(input, decode_report);
+    break;
+  case letter_kind::time:
+    round_trip(input, [](links::bytes_view in) {
+      return decode_telling(
+        {reinterpret_cast<const char*>(in.data()), in.size()});
+    });
+    break;
+  case letter_kind::question:
+  case letter_kind::reply:
+    take_question_or_reply(kind, input);
+    break;
+  default: // `fuzz_log_entry` covers proposals
+    break;
+  }
+  return 0;
+}
