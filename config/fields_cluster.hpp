@@ -69,8 +69,16 @@ inline const auto fields<cluster> = field_list{
         {0, 4'096, "bytes"},
         reload::cold,
         "PEM file with the certificate authority (CA) that signs the nodes' "
-        "certificates. A cluster is identified by its name and by the first "
-        "certificate that this file had when the cluster was founded."},
+        "certificates. It may have several CAs, for example while one "
+        "replaces another. A reload reads the file again, and closes the links "
+        "of nodes whose CA is no longer in it."},
+  field{&cluster::crlfile,
+        "crlfile",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "PEM file with a certificate revocation list (CRL) of each CA in "
+        "cluster.cacertfile. Nodes with a revoked certificate are refused, and "
+        "a reload closes their links. A list that has expired still applies."},
   field{&cluster::certfile,
         "certfile",
         {0, 4'096, "bytes"},

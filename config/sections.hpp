@@ -171,6 +171,7 @@ struct cluster {
   std::string discovery_server; ///< as `address`; empty: the system's
   address bind{"0.0.0.0", 7883};
   std::string cacertfile;
+  std::string crlfile;
   std::string certfile;
   std::string keyfile;
   std::string password;

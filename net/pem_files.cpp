@@ -104,6 +104,25 @@ void trust_authorities(SSL_CTX* to, const std::string& file) {
                  "with -----BEGIN CERTIFICATE-----");
 }
 
+void trust_revocation_lists(SSL_CTX* to, const std::string& file) {
+  const auto text = text_of(file);
+  const auto from = bio_of(text);
+  auto* store = SSL_CTX_get_cert_store(to);
+  std::size_t lists = 0;
+  while (auto* one =
+           PEM_read_bio_X509_CRL(from.get(), nullptr, nullptr, nullptr)) {
+    X509_STORE_add_crl(store, one);
+    X509_CRL_free(one);
+    ++lists;
+  }
+  demand_end(file, lists + 1, "revocation list");
+  if (lists == 0)
+    refuse(file, "holds no revocation list in PEM form; one begins with "
+                 "-----BEGIN X509 CRL-----");
+  X509_STORE_set_flags(store,
+                       X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+}
+
 bio_ptr bio_of(const std::string& text) {
   return bio_ptr{BIO_new_mem_buf(text.data(), static_cast<int>(text.size()))};
 }

@@ -27,6 +27,11 @@ std::string text_of(const std::string& file);
 /// @throws tls_error  there is none, or one is damaged.
 void trust_authorities(SSL_CTX* to, const std::string& file);
 
+/// Makes `to` check whole certificate chains against the revocation lists in a
+/// PEM file.
+/// @throws tls_error  if the file has no list, or a damaged one.
+void trust_revocation_lists(SSL_CTX* to, const std::string& file);
+
 /// Reads from `text`, which has to outlive it.
 bio_ptr bio_of(const std::string& text);
 

@@ -242,24 +242,8 @@ void tls_context::state::demand_issuer() const {
 void tls_context::state::trust_clients(SSL_CTX* x) {
   if (!options.ca_file.empty())
     trust_authorities(x, options.ca_file);
-  if (!options.crl_file.empty()) {
-    const auto text = text_of(options.crl_file);
-    const auto from = bio_of(text);
-    auto* store = SSL_CTX_get_cert_store(x);
-    std::size_t lists = 0;
-    while (auto* one =
-             PEM_read_bio_X509_CRL(from.get(), nullptr, nullptr, nullptr)) {
-      X509_STORE_add_crl(store, one);
-      X509_CRL_free(one);
-      ++lists;
-    }
-    demand_end(options.crl_file, lists + 1, "revocation list");
-    if (lists == 0)
-      refuse(options.crl_file, "holds no revocation list in PEM form; one "
-                               "begins with -----BEGIN X509 CRL-----");
-    X509_STORE_set_flags(store,
-                         X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
-  }
+  if (!options.crl_file.empty())
+    trust_revocation_lists(x, options.crl_file);
   SSL_CTX_set_verify_depth(x, options.depth);
   // Whoever signs itself, or was made for a server only, is refused here.
   SSL_CTX_set_purpose(x, X509_PURPOSE_SSL_CLIENT);

@@ -504,7 +504,7 @@ reload_report broker::try_to_reload() {
     return report;
   report.losses = access_.losses(checked.accounts);
   const auto before = node_->listeners();
-  attempt(report.problems, [&] { membership_->reload_certificates(); });
+  attempt(report.problems, [&] { membership_->reload_certificates(now); });
   if (!report.problems.empty())
     return report;
   // Nobody comes in through a new listener by the old rules.

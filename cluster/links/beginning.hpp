@@ -62,4 +62,16 @@ constexpr bool are_one(cluster_id a, cluster_id b) noexcept {
   return a == b;
 }
 
+/// Returns false for a node that still looks for its cluster.
+constexpr bool has_data(const hello& node) noexcept {
+  return beginning_of(node.cluster) != 0;
+}
+/// A node without data cannot derive its cluster's identifier once the CA has
+/// been replaced, so the cluster's name and its certificate are enough.
+inline bool are_one(const hello& a, const hello& b) {
+  return are_one(a.cluster, b.cluster)
+         || ((!has_data(a) || !has_data(b))
+             && a.cluster_name == b.cluster_name);
+}
+
 } // namespace troupe::cluster::links

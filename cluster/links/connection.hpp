@@ -76,6 +76,7 @@ public:
   const std::vector<std::string>& names() const noexcept {
     return tls_.peer_names();
   }
+  const tls_session& tls() const noexcept { return tls_; }
   bool authenticated() const noexcept { return tls_.established(); }
   const std::string& address() const noexcept { return address_; }
   links::lane lane() const noexcept { return link_.lane(); }

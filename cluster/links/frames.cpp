@@ -164,7 +164,7 @@ frame read(wire::Frame::Reader from) {
     return ending{static_cast<cause>(its.getCause()),
                   protocol::printable(protocol::shortened(
                     {text.begin(), text.size()}, ending_text_max)),
-                  true};
+                  true, its.getNextStart()};
   }
   }
   return std::monostate{};
@@ -215,6 +215,7 @@ struct writer {
           [&](wire::Frame::Builder it) {
             auto its = it.initEnding();
             its.setCause(static_cast<std::uint16_t>(x.why));
+            its.setNextStart(x.next_start);
             write_text(text, [&](unsigned size) { return its.initText(size); });
           });
   }

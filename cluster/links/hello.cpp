@@ -54,6 +54,10 @@ std::string_view name_of(cause x) noexcept {
     return "connection_refused";
   case cause::unreachable:
     return "unreachable";
+  case cause::start_taken:
+    return "start_taken";
+  case cause::not_ready:
+    return "not_ready";
   }
   return "unknown";
 }

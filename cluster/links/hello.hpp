@@ -24,8 +24,8 @@ std::string_view name_of(lane x) noexcept;
 
 /// Versions of the protocol that a build speaks.
 struct version_range {
-  std::uint16_t lowest = 3;
-  std::uint16_t highest = 3;
+  std::uint16_t lowest = 4;
+  std::uint16_t highest = 4;
 };
 
 /// How a node introduces itself.
@@ -75,6 +75,9 @@ enum class cause : std::uint16_t {
   malformed = 24,          ///< bytes that are no frame, or against the rules
   connection_refused = 25, ///< a dead process, or a firewall
   unreachable = 26,        ///< no connection: name, network or time-out
+  // These are regular answers to a node without data.
+  start_taken = 27, ///< it must take the number `ending::next_start`
+  not_ready = 28,   ///< it must ask again when this node has loaded its state
 };
 std::string_view name_of(cause x) noexcept;
 /// Whether trying again at once is of no use.
@@ -84,7 +87,8 @@ struct ending {
   cause why = cause::unknown;
   /// For people at both ends, so it names both: what is wrong, what to do.
   std::string text;
-  bool by_peer = false; ///< the other end said so
+  bool by_peer = false;         ///< the other end said so
+  std::uint64_t next_start = 0; ///< set for `cause::start_taken`
 };
 
 /// `node 2 "b"`, for such texts.

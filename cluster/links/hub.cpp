@@ -101,9 +101,9 @@ void hub::set_peers(std::vector<peer_address> peers) {
     [its = state_.get(), all = std::move(peers)] { its->core.set_peers(all); });
 }
 
-void hub::reload_certificates() {
-  auto made = std::make_shared<const node_tls>(state_->options.certificates,
-                                               state_->options.own.node_name);
+void hub::reload_certificates(const certificate_files& files) {
+  auto made =
+    std::make_shared<const node_tls>(files, state_->options.own.node_name);
   state_->later([its = state_.get(), tls = std::move(made)]() mutable {
     its->core.use(std::move(tls));
   });

@@ -141,9 +141,10 @@ public:
   /// and is not any more is disconnected as `removed`; `hub_events::admit` has
   /// to refuse it from then on.
   void set_peers(std::vector<peer_address> peers);
-  /// Reads the files of certificates again, for new connections; those that are
-  /// open go on. @throws net::tls_error  the earlier ones stay in use.
-  void reload_certificates();
+  /// Reads the certificate files again. Open links go on, unless the peer's
+  /// certificate is now revoked or its CA is no longer trusted.
+  /// @throws net::tls_error  the earlier ones stay in use.
+  void reload_certificates(const certificate_files& files);
 
   /// @returns false: the message was dropped, since the lane is not up, too
   ///          much waits in it, or the peer takes none of that length.

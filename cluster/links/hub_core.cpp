@@ -91,6 +91,30 @@ void hub_core::stop() {
     io_.stop();
 }
 
+void hub_core::use(std::shared_ptr<const node_tls> tls) {
+  tls_ = std::move(tls);
+  std::vector<std::shared_ptr<connection>> all;
+  all.reserve(connections_.size());
+  for (const auto& [x, its] : connections_)
+    all.push_back(its.its);
+  for (const auto& x : all)
+    if (const auto& theirs = x->link().peer(); theirs && !x->link().has_ended())
+      if (const auto refused = distrust(*x, *theirs))
+        x->end(refused->why, refused->text);
+}
+
+std::optional<ending> hub_core::distrust(const connection& x,
+                                         const hello& theirs) const {
+  const auto problem = x.tls().problem_under(*tls_);
+  if (problem.empty())
+    return std::nullopt;
+  return ending{cause::wrong_certificate,
+                who(options_.own)
+                  + " no longer accepts the certificate with which "
+                  + who(theirs) + " connected: " + problem
+                  + ". That node can connect again with a valid certificate"};
+}
+
 // ---- connections ------------------------------------------------------------
 
 void hub_core::accept() {
@@ -194,6 +218,9 @@ void hub_core::add(lane_status& to, const connection& x) {
 }
 
 void hub_core::log(node_id member, const ending& why, const std::string& line) {
+  if (why.why == cause::start_taken || why.why == cause::not_ready
+      || why.why == cause::stopped)
+    return; // these are no faults
   // A peer may send any number as its cause.
   const auto kind = name_of(why.why) == "unknown" ? cause::unknown : why.why;
   const auto kept_back =
@@ -241,10 +268,13 @@ void hub_core::release(node_id from, std::size_t bytes) {
 
 std::optional<ending> hub_core::judge(connection& x, const hello& theirs,
                                       hello& own) {
+  // The files may have been reloaded during the TLS handshake.
+  if (auto refused = distrust(x, theirs))
+    return refused;
   const auto& names = x.names();
   if (std::find(names.begin(), names.end(), theirs.node_name) == names.end())
     return wrong_certificate(own, theirs, names);
-  if (!are_one(own.cluster, theirs.cluster)) { // only after a recovery
+  if (!are_one(own, theirs)) { // only after a recovery
     events_.on_recovery(own, theirs);
     return compare(own, theirs, node_id::none);
   }
@@ -257,6 +287,10 @@ std::optional<ending> hub_core::judge(connection& x, const hello& theirs,
     its.place = from.rules.begin(own);
   auto made = from.rules.judge(*its.place, own, theirs);
   close(theirs.node, made.give_way);
+  // A node without data is no copy: it has only forgotten its earlier starts.
+  if (made.refused && made.refused->why != cause::duplicate
+      && !has_data(theirs))
+    return start_taken(own, theirs, from.rules.incarnation() + 1);
   return made.refused;
 }
 

@@ -32,7 +32,8 @@ public:
   /// Stops `io` when the peers have been told.
   void stop();
   void set_peers(const std::vector<peer_address>& peers);
-  void use(std::shared_ptr<const node_tls> tls) { tls_ = std::move(tls); }
+  /// Replaces the TLS context, and ends the links that it would not accept.
+  void use(std::shared_ptr<const node_tls> tls);
   void deliver_mail();
   void release(node_id peer, std::size_t bytes);
 
@@ -75,6 +76,9 @@ private:
                const connection_options& options);
   void tick();
   void publish();
+  /// Returns why the current TLS context refuses the peer of `x`, or nothing.
+  std::optional<ending> distrust(const connection& x,
+                                 const hello& theirs) const;
   static void add(lane_status& to, const connection& x);
   void log(node_id member, const ending& why, const std::string& line);
   std::optional<ending> judge(connection& x, const hello& theirs,

@@ -59,4 +59,5 @@ struct Hello {
 struct Ending {
   cause @0 :UInt16; # see `links::cause`
   text @1 :Text;    # for people: what is wrong and what to do; up to 1,000 bytes
+  nextStart @2 :UInt64; # the start number that a node without data must take
 }

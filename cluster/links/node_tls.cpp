@@ -24,8 +24,17 @@ constexpr const char* wanted_purposes =
   "it has to be for servers and for clients (extendedKeyUsage serverAuth and "
   "clientAuth)";
 
-/// OpenSSL looks at the purpose of this connection only.
 int verify(int good, X509_STORE_CTX* of) {
+  // An outdated list still revokes what it names. Refusing all peers because
+  // of its date would stop the cluster at the next reconnect.
+  if (const auto error = X509_STORE_CTX_get_error(of);
+      good == 0
+      && (error == X509_V_ERR_CRL_HAS_EXPIRED
+          || error == X509_V_ERR_CRL_NOT_YET_VALID)) {
+    X509_STORE_CTX_set_error(of, X509_V_OK);
+    return 1;
+  }
+  // OpenSSL looks at the purpose of this connection only.
   if (good == 1 && X509_STORE_CTX_get_error_depth(of) == 0
       && !is_for_nodes(X509_STORE_CTX_get_current_cert(of))) {
     X509_STORE_CTX_set_error(of, X509_V_ERR_INVALID_PURPOSE);
@@ -34,14 +43,67 @@ int verify(int good, X509_STORE_CTX* of) {
   return good;
 }
 
+/// Returns OpenSSL's verdict on a node's certificate, which is `X509_V_OK` if
+/// `context` accepts it.
+int verdict_on(SSL_CTX* context, X509* certificate, STACK_OF(X509) * issuers,
+               unsigned long flags) {
+  const std::unique_ptr<X509_STORE_CTX, net::openssl_free<X509_STORE_CTX_free>>
+    check{X509_STORE_CTX_new()};
+  if (!check
+      || X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context),
+                             certificate, issuers)
+           != 1)
+    throw std::bad_alloc{};
+  X509_STORE_CTX_set_verify_cb(check.get(), verify);
+  X509_STORE_CTX_set_flags(check.get(), flags);
+  const bool good = X509_verify_cert(check.get()) == 1;
+  ERR_clear_error();
+  const auto error = X509_STORE_CTX_get_error(check.get());
+  if (good)
+    return X509_V_OK;
+  return error == X509_V_OK ? X509_V_ERR_UNSPECIFIED : error;
+}
+
+/// OpenSSL refuses every certificate of a CA that has no list, so a reload
+/// without one would close the links of healthy nodes.
+void demand_list_of_each_ca(SSL_CTX* context, const certificate_files& files) {
+  const auto* objects =
+    X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
+  const auto count = sk_X509_OBJECT_num(objects);
+  for (int i = 0; i < count; ++i) {
+    auto* ca = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(objects, i));
+    bool listed = ca == nullptr;
+    for (int k = 0; k < count && !listed; ++k) {
+      auto* list = X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(objects, k));
+      listed =
+        list != nullptr && X509_CRL_verify(list, X509_get0_pubkey(ca)) == 1;
+    }
+    ERR_clear_error();
+    if (!listed)
+      net::refuse(files.crl, "has no revocation list that is signed by the CA "
+                               + net::subject_of(*ca) + " in " + files.ca
+                               + ": append the list of each CA to this file");
+  }
+}
+
+std::string remedy_for(long verdict) {
+  if (verdict == X509_V_ERR_INVALID_PURPOSE)
+    return wanted_purposes;
+  if (verdict == X509_V_ERR_CERT_REVOKED)
+    return "that node needs a new certificate";
+  return "it has to be issued by the cluster's authority";
+}
+
 /// What an alert of the peer means for whoever reads the log.
 std::string told(int reason, const std::string& text) {
   switch (reason) {
+  case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
+    return "the peer refuses this node's certificate because it is revoked: "
+           "install a new one, and reload this node";
   case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
   case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
   case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
   case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
-  case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
   case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
   case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
     return "the peer does not accept this node's certificate (" + text
@@ -72,6 +134,10 @@ node_tls::node_tls(const certificate_files& files, const std::string& name)
   SSL_CTX_set_verify(x, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                      verify);
   net::trust_authorities(x, files.ca);
+  if (!files.crl.empty()) {
+    net::trust_revocation_lists(x, files.crl);
+    demand_list_of_each_ca(x, files);
+  }
   const auto who =
     net::read_identity(files.certificate, files.key, files.key_password);
   demand_own(who.certificate, who.issuers, files, name);
@@ -93,25 +159,19 @@ void node_tls::demand_own(const net::x509_ptr& certificate,
                 "is for another node: the DNS names of its subjectAltName do "
                 "not have \""
                   + protocol::printable(name) + "\", the name of this one");
-  const std::unique_ptr<X509_STORE_CTX, net::openssl_free<X509_STORE_CTX_free>>
-    check{X509_STORE_CTX_new()};
   const std::unique_ptr<STACK_OF(X509), void (*)(STACK_OF(X509)*)> chain{
     sk_X509_new_null(), [](STACK_OF(X509) * all) { sk_X509_free(all); }};
   for (const auto& one : issuers)
     sk_X509_push(chain.get(), one.get());
-  if (!check
-      || X509_STORE_CTX_init(
-           check.get(), SSL_CTX_get_cert_store(context_.get()), x, chain.get())
-           != 1)
-    throw std::bad_alloc{};
-  if (X509_verify_cert(check.get()) != 1)
-    net::refuse(
-      files.certificate,
-      std::string{"would be refused by the other nodes, which trust "
-                  "the authorities in "}
-        + files.ca + ": "
-        + X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get())));
-  ERR_clear_error();
+  const auto verdict = verdict_on(context_.get(), x, chain.get(), 0);
+  if (verdict == X509_V_ERR_CERT_REVOKED)
+    net::refuse(files.certificate, "is revoked by " + files.crl
+                                     + ": give this node a new certificate");
+  if (verdict != X509_V_OK)
+    net::refuse(files.certificate,
+                std::string{"would be refused by the other nodes, which trust "
+                            "the authorities in "}
+                  + files.ca + ": " + X509_verify_cert_error_string(verdict));
 }
 
 // ---- bytes between OpenSSL and the session ----------------------------------
@@ -193,6 +253,15 @@ void tls_session::handshake() {
   established_ = true;
 }
 
+std::string tls_session::problem_under(const node_tls& other) const {
+  if (&other == context_.get())
+    return {};
+  const auto verdict =
+    verdict_on(other.native(), SSL_get0_peer_certificate(tls_.get()),
+               SSL_get_peer_cert_chain(tls_.get()), X509_V_FLAG_NO_CHECK_TIME);
+  return verdict == X509_V_OK ? "" : X509_verify_cert_error_string(verdict);
+}
+
 void tls_session::fail(int result) {
   const auto kind = SSL_get_error(tls_.get(), result);
   if (kind == SSL_ERROR_WANT_READ || kind == SSL_ERROR_WANT_WRITE)
@@ -213,9 +282,7 @@ void tls_session::fail(int result) {
     trouble_ = "the peer's certificate"
                + (peer ? ' ' + net::subject_of(*peer) : std::string{})
                + " is refused: " + X509_verify_cert_error_string(verified)
-               + (verified == X509_V_ERR_INVALID_PURPOSE
-                    ? std::string{"; "} + wanted_purposes
-                    : "; it has to be issued by the cluster's authority");
+               + "; " + remedy_for(verified);
   } else if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
     trouble_ = "the peer has shown no certificate; nodes need one of the "
                "cluster's authority";

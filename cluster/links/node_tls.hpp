@@ -20,6 +20,7 @@ struct certificate_files {
   std::string key;
   std::string key_password; ///< empty: the key is not encrypted
   std::string ca;           ///< authorities of the cluster's nodes
+  std::string crl{};        ///< their revocation lists; empty: none are checked
 };
 
 /// What all connections of a node share. Immutable, thread-safe.
@@ -80,6 +81,10 @@ public:
   std::uint64_t key_changes() const noexcept { return key_changes_; }
   /// The DNS names in the peer's certificate, once established.
   const std::vector<std::string>& peer_names() const noexcept { return names_; }
+  /// Verifies the peer's certificate again with another context's CAs and
+  /// revocation lists, once established. Expiry since the handshake is ignored.
+  /// @returns why it is refused, or an empty text.
+  std::string problem_under(const node_tls& other) const;
 
 private:
   friend struct memory_bio;

@@ -40,7 +40,7 @@ std::optional<ending> compare(const hello& own, const hello& theirs,
     return superseded(theirs);
   if (supersedes(theirs.cluster, own.cluster))
     return superseded(own);
-  if (!are_one(own.cluster, theirs.cluster)) {
+  if (!are_one(own, theirs)) {
     auto a = own.cluster;
     auto b = theirs.cluster;
     set_beginning(a, 0);
@@ -58,12 +58,12 @@ std::optional<ending> compare(const hello& own, const hello& theirs,
                       "other, or let one join with an empty data directory"};
   }
   if (!common_version(own, theirs))
-    return ending{cause::no_common_version,
-                  who(theirs) + " speaks " + versions_of(theirs)
-                    + " of the protocol between nodes, " + who(own) + ' '
-                    + versions_of(own)
-                    + ": upgrade the older one, by a release between the two "
-                      "if they are far apart"};
+    return ending{
+      cause::no_common_version,
+      who(theirs) + " speaks " + versions_of(theirs)
+        + " of the protocol between nodes, " + who(own) + ' ' + versions_of(own)
+        + ": upgrade the older one. These builds cannot run in one "
+          "cluster, so stop all nodes, upgrade them, and start them again"};
   if (own.node == theirs.node)
     return own_number(own, theirs);
   if (expected != node_id::none && theirs.node != expected)
@@ -102,6 +102,18 @@ ending removed(const hello& own, const hello& theirs) {
             + who(own)
             + ": stop it; it can join again with an empty data directory, "
               "after troupe ctl cluster join"};
+}
+
+ending start_taken(const hello& own, const hello& theirs, std::uint64_t next) {
+  return {cause::start_taken,
+          who(own) + " knows earlier starts of " + who(theirs)
+            + ", which continues with start number " + std::to_string(next),
+          false, next};
+}
+
+ending not_ready(const hello& own, const hello& theirs) {
+  return {cause::not_ready, who(own) + " admits " + who(theirs)
+                              + " once a majority of the nodes with data runs"};
 }
 
 ending superseded(const hello& old) {

@@ -19,6 +19,10 @@ std::optional<ending> compare(const hello& own, const hello& theirs,
 ending not_a_member(const hello& own, const hello& theirs);
 /// `theirs` was taken out of the cluster.
 ending removed(const hello& own, const hello& theirs);
+/// `theirs` has no data, and must start with the number `next` or a later one.
+ending start_taken(const hello& own, const hello& theirs, std::uint64_t next);
+/// `theirs` has no data, and `own` does not know its earlier starts yet.
+ending not_ready(const hello& own, const hello& theirs);
 /// A recovery has replaced the cluster of `old`.
 ending superseded(const hello& old);
 /// The certificate that `theirs` has shown is not its own.

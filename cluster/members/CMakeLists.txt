@@ -1,13 +1,20 @@
 troupe_schemas(troupe_peer_messages peer.capnp)
 
-troupe_library(members DEPENDS troupe::actors troupe::links troupe::raft)
+# The decoders need neither CAF nor Go, so that the fuzzing build has them.
+troupe_library(peer_codecs DEPENDS troupe::links troupe::shard)
+target_link_libraries(troupe_peer_codecs PRIVATE troupe_peer_messages)
+troupe_batch(troupe_peer_codecs cluster_clock.cpp questions.cpp report_codec.cpp
+  state_letters.cpp)
+if(NOT TROUPE_RAFT OR TROUPE_WITHOUT_CAF)
+  return()
+endif()
+
+troupe_library(members DEPENDS troupe::actors troupe::peer_codecs troupe::raft)
 target_link_libraries(troupe_members PRIVATE troupe_peer_messages)
 troupe_batch(troupe_members growth.cpp introduction.cpp kept_entries.cpp lives.cpp
   life_watch.cpp replicas.cpp member.cpp node_roster.cpp state_sender.cpp)
 troupe_batch(troupe_members clock_sync.cpp leader_balancer.cpp leader_spread.cpp
-  membership_planner.cpp node_list.cpp reports.cpp)
-troupe_batch(troupe_members cluster_clock.cpp questions.cpp report_codec.cpp
-  state_letters.cpp)
+  membership_planner.cpp node_list.cpp reports.cpp start_gate.cpp)
 troupe_batch(troupe_members disk_guard.cpp)
 troupe_batch(troupe_members disk_policy.cpp slow_disk_detector.cpp)
 troupe_batch(troupe_members recovery.cpp)

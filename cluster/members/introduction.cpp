@@ -8,6 +8,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <stdexcept>
 #include <utility>
 
@@ -29,13 +30,19 @@ public:
     made.own = options.own;
     made.bind = options.bind;
     made.certificates = options.certificates;
-    made.retry_max = 200ms;
+    made.retry_min = made.retry_max = 200ms;
     links::hub_events& events = *this; // a base that is nobody else's
     hub_ = std::make_unique<links::hub>(made, events);
   }
   ~question() { hub_->stop(); }
   question(const question&) = delete;
   question& operator=(const question&) = delete;
+
+  /// The start number that the others have asked for, or 0.
+  std::uint64_t next_start() {
+    const std::lock_guard lock(mutex_);
+    return next_start_;
+  }
 
   /// @returns none: the others know later starts of this node.
   std::optional<introduced> wait() {
@@ -48,16 +55,18 @@ public:
     std::unique_lock lock(mutex_);
     std::optional<clock::time_point> answered;
     for (std::string told;;) {
-      if (is_known_)
-        return std::nullopt;
       const auto found = cluster_of_others();
-      const bool begun = found != links::cluster_id{};
-      const bool all = heard_.size() == peers.size();
       const auto now = clock::now();
-      if (begun && !answered)
+      if (!answered && (found != links::cluster_id{} || next_start_ != 0))
         answered = now;
-      if (answered ? all || now - *answered >= patience
-                   : all && options_.may_begin)
+      // Handshakes that are cut short would make the peers log warnings.
+      const bool complete = answered
+                            && (answers_.size() == peers.size() * links::lanes
+                                || now - *answered >= patience);
+      if (complete && next_start_ != 0)
+        return std::nullopt;
+      if (answered ? complete
+                   : heard_.size() == peers.size() && options_.may_begin)
         return introduced{found, options_.own.incarnation};
       if (auto text = whom_it_waits_for(); text != told) {
         told = text;
@@ -113,26 +122,31 @@ private:
     return known ? std::nullopt
                  : std::optional{links::not_a_member(own, theirs)};
   }
-  void on_up(links::lane /*x*/, const links::hello& theirs) override {
+  void on_up(links::lane x, const links::hello& theirs) override {
     const std::lock_guard lock(mutex_);
     heard_[theirs.node] = theirs;
+    answers_.emplace(theirs.node, x);
     changed_.notify_all();
   }
-  void on_down(links::node_id peer, links::lane /*x*/,
+  void on_down(links::node_id peer, links::lane x,
                const links::ending& why) override {
-    heed(peer, why);
+    heed(peer, x, why);
   }
-  void on_unreachable(links::node_id peer, links::lane /*x*/,
+  void on_unreachable(links::node_id peer, links::lane x,
                       const links::ending& why) override {
-    heed(peer, why);
+    heed(peer, x, why);
   }
   /// What a node has said counts while it is there.
-  void heed(links::node_id peer, const links::ending& why) {
+  void heed(links::node_id peer, links::lane x, const links::ending& why) {
     const std::lock_guard lock(mutex_);
-    // A start with the number of its last one is taken for a copy.
-    is_known_ |= why.by_peer
-                 && (why.why == links::cause::older_incarnation
-                     || why.why == links::cause::clone);
+    if (why.by_peer && why.why == links::cause::start_taken)
+      next_start_ =
+        std::max({next_start_, why.next_start, options_.own.incarnation + 1});
+    if (why.why == links::cause::start_taken
+        || why.why == links::cause::not_ready)
+      answers_.emplace(peer, x);
+    else if (!heard_.contains(peer) || !links::has_data(heard_.at(peer)))
+      answers_.erase({peer, x});
     unreached_[peer] = why.text;
     if (const auto at = heard_.find(peer);
         at != heard_.end() && links::beginning_of(at->second.cluster) == 0)
@@ -156,7 +170,9 @@ private:
   std::condition_variable changed_;
   std::map<links::node_id, links::hello> heard_;    ///< guarded by mutex_
   std::map<links::node_id, std::string> unreached_; ///< why; likewise
-  bool is_known_ = false;                           ///< likewise
+  /// The channels on which a peer has judged this start number; likewise.
+  std::set<std::pair<links::node_id, links::lane>> answers_;
+  std::uint64_t next_start_ = 0; ///< likewise
 };
 
 } // namespace
@@ -167,9 +183,7 @@ introduced introduce(introduction_options options) {
     question x{options};
     if (const auto found = x.wait())
       return *found;
-    // It had data once. Nobody says how often it has started, and a number that
-    // is too large does no harm.
-    options.own.incarnation *= 2;
+    options.own.incarnation = x.next_start();
   }
 }
 

@@ -39,6 +39,7 @@ member::member(member_options options)
   : options_(std::move(options)),
     roster_(options_.own.node, options_.nodes),
     clock_(options_.own.node, options_.voters, *this),
+    starts_(options_.voters),
     disk_(options_.slow_disk_threshold, options_.node_timeout),
     questions_(*this, options_.answer),
     started_ms_(wall_ms()),
@@ -165,14 +166,23 @@ void member::let_lead(const known_node& x, bool leads) {
 
 std::optional<links::ending> member::admit(const links::hello& own,
                                            const links::hello& theirs) {
+  if (auto refused = roster_.refusal(own, theirs))
+    return refused;
+  // Links forget the peer's starts when this node restarts; the state does not.
+  start_gate::knowledge known;
   if (has_logs_.load()) {
-    // Links forget it when this node starts; the state does not.
-    const auto starts = figures().starts;
-    if (const auto seen = starts.find(static_cast<std::uint32_t>(theirs.node));
-        seen != starts.end() && theirs.incarnation < seen->second)
-      return links::older_incarnation(own, theirs, seen->second);
+    const auto all = figures();
+    known.current =
+      std::any_of(all.replicas.begin(), all.replicas.end(), [](const auto& x) {
+        return x.shard == shard::shared_records::shard && x.applied != 0
+               && x.leader != links::node_id::none;
+      });
+    if (const auto seen =
+          all.starts.find(static_cast<std::uint32_t>(theirs.node));
+        seen != all.starts.end())
+      known.last_start = seen->second;
   }
-  return roster_.refusal(own, theirs);
+  return starts_.check(own, theirs, known);
 }
 
 void member::on_up(links::lane x, const links::hello& theirs) {

@@ -10,6 +10,7 @@
 #include "cluster/members/questions.hpp"
 #include "cluster/members/replicas.hpp"
 #include "cluster/members/reports.hpp"
+#include "cluster/members/start_gate.hpp"
 
 #include <array>
 #include <atomic>
@@ -74,7 +75,9 @@ public:
   void stop();
 
   /// See `links::hub`.
-  void reload_certificates() { hub_->reload_certificates(); }
+  void reload_certificates(const links::certificate_files& files) {
+    hub_->reload_certificates(files);
+  }
 
   // On any thread, from the start of the node to `stop`.
 
@@ -153,6 +156,7 @@ private:
   std::unique_ptr<links::hub> hub_;
   node_roster roster_;
   clock_sync clock_;
+  start_gate starts_; ///< used on the hub's thread
   /// All logs are there: letters for shards find them.
   std::atomic<bool> has_logs_{false};
   std::map<links::node_id, std::array<bool, links::lanes>>

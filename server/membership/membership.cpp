@@ -24,7 +24,8 @@ namespace troupe::server {
 namespace {
 
 cluster::links::certificate_files files_of(const config::cluster& from) {
-  return {from.certfile, from.keyfile, from.password, from.cacertfile};
+  return {from.certfile, from.keyfile, from.password, from.cacertfile,
+          from.crlfile};
 }
 
 std::vector<cluster::members::known_node>
@@ -188,9 +189,9 @@ void membership::stop() {
     state_->its.stop();
 }
 
-void membership::reload_certificates() {
+void membership::reload_certificates(const config::settings& from) {
   if (state_)
-    state_->its.reload_certificates();
+    state_->its.reload_certificates(files_of(from.cluster));
 }
 
 void membership::reloaded(const config::settings& configured) {

@@ -65,7 +65,7 @@ public:
   /// After the node has stopped.
   void stop();
   /// @throws std::runtime_error  the files cannot be used; nothing has changed.
-  void reload_certificates();
+  void reload_certificates(const config::settings& from);
 
   // On the thread that runs `control`, while the node runs.
 

@@ -36,7 +36,7 @@ membership::~membership() = default;
 void membership::join(actors::node_options& /*options*/) {}
 void membership::wait_for_place() const {}
 void membership::stop() {}
-void membership::reload_certificates() {}
+void membership::reload_certificates(const config::settings& /*from*/) {}
 void membership::look_around() {}
 void membership::reloaded(const config::settings& /*configured*/) {}
 std::optional<cluster::members::cluster_view> membership::view() const {

@@ -189,11 +189,12 @@ BOOST_AUTO_TEST_CASE(certificates_are_replaced_while_it_runs) {
     std::filesystem::copy_file(
       later.folder / name, files.folder / name,
       std::filesystem::copy_options::overwrite_existing);
-  a.hub->reload_certificates();
+  a.hub->reload_certificates(a.options.certificates);
   BOOST_TEST(a.wait_up(b));
   // What cannot be used changes nothing.
   files.folder.write("node1.pem", "nothing");
-  BOOST_CHECK_THROW(a.hub->reload_certificates(), net::tls_error);
+  BOOST_CHECK_THROW(a.hub->reload_certificates(a.options.certificates),
+                    net::tls_error);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,4 +1,5 @@
 #include "cluster/links/node_tls.hpp"
+#include "net/pem_files.hpp"
 #include "tests/cluster/links/hub_support.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -70,6 +71,31 @@ BOOST_AUTO_TEST_CASE(keys_change_while_data_flows) {
   }
   BOOST_TEST(a.key_changes() == 10);
   BOOST_TEST(b.key_changes() == 0);
+}
+
+BOOST_AUTO_TEST_CASE(a_list_with_a_wrong_date_refuses_only_what_it_revokes) {
+  test::cluster_files files;
+  auto own = files.node("a");
+  const auto good = std::make_shared<const node_tls>(files.node("b"), "b");
+  const auto bad = std::make_shared<const node_tls>(files.node("c"), "c");
+  const auto tomorrow =
+    std::chrono::system_clock::now() + std::chrono::hours{12};
+  files.authority.revoke(net::text_of(files.files_of("c").certificate),
+                         tomorrow);
+  files.folder.write("crl.pem", files.authority.revoked(tomorrow));
+  own.crl = files.folder.path("crl.pem");
+  const auto context = std::make_shared<const node_tls>(own, "a");
+  for (const auto& other : {good, bad}) {
+    tls_session a{context, true};
+    tls_session peer{other, false};
+    for (int i = 0; i < 3; ++i) {
+      carry(a, peer);
+      carry(peer, a);
+    }
+    BOOST_TEST(a.established() == (other == good), a.trouble());
+    BOOST_TEST((a.trouble().find("revoked") != std::string::npos)
+               == (other == bad));
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

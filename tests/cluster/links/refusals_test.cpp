@@ -1,5 +1,6 @@
 // Each refusal is told to both ends, with what is wrong and what to do.
 
+#include "cluster/links/beginning.hpp"
 #include "cluster/links/refusals.hpp"
 #include "tests/cluster/links/link_support.hpp"
 
@@ -60,6 +61,25 @@ BOOST_AUTO_TEST_CASE(another_cluster) {
   check(x, cause::other_cluster,
         {"node 1 \"a\"", "node 2 \"b\"", "\"plant\" (07070707", "\"office\"",
          "correct the address"});
+}
+
+BOOST_AUTO_TEST_CASE(a_node_without_data_finds_its_cluster_under_another_ca) {
+  auto empty = node(2, "b");
+  empty.cluster.fill(8);
+  set_beginning(empty.cluster, 0);
+  link_pair same_name{empty, node(1, "a")};
+  same_name.run();
+  BOOST_TEST(same_name.dialer.up.has_value());
+  empty.cluster_name = "office";
+  link_pair other_name{empty, node(1, "a")};
+  check(other_name, cause::other_cluster, {"\"office\""});
+}
+
+BOOST_AUTO_TEST_CASE(a_build_with_hand_packed_messages_is_refused) {
+  auto released = node(2, "b");
+  released.versions = {3, 3};
+  link_pair x{released, node(1, "a")};
+  check(x, cause::no_common_version, {"speaks version 3", "stop all nodes"});
 }
 
 BOOST_AUTO_TEST_CASE(no_common_version) {

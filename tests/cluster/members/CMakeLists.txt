@@ -8,5 +8,5 @@ troupe_suites(cluster_members three_nodes.cpp clocks_test.cpp exclusive_test.cpp
 troupe_test_program(cluster_policies TIER quick LABELS members DEPENDS troupe::members)
 troupe_suites(cluster_policies disk_policy_test.cpp slow_disk_detector_test.cpp
   leader_balancer_test.cpp membership_planner_test.cpp
-  node_roster_test.cpp)
+  node_roster_test.cpp start_gate_test.cpp)
 troupe_suites(cluster_members entries_test.cpp)
