@@ -1,6 +1,7 @@
 #include "admin/admin_service.hpp"
 
 #include "admin/http_service.hpp"
+#include "admin/operations/drain_service.hpp"
 #include "admin/start_desk.hpp"
 #include "server/broker.hpp"
 #include "server/settings/checked_settings.hpp"
@@ -15,10 +16,13 @@ admin_service::admin_service(server::broker& broker,
     answers_(runner_, control),
     http_(std::make_unique<http_service>(
       broker.settings(), broker, runner_, control,
-      page_sources{broker.settings().node.name,
-                   [this] { return broker_.stopping(); },
-                   [this] { return broker_.look(); },
-                   [this] { return broker_.unready(); }})),
+      page_sources{
+        broker.settings().node.name,
+        [this] { return broker_.stopping(); },
+        [this] { return broker_.look(); },
+        [this] { return broker_.unready(); },
+        {},
+        [this] { return broker_.node().shared().drain.unready.load(); }})),
     ctl_(control, broker.settings().ctl.group_access,
          [this](std::string_view request, const std::string& user,
                 const ctl_server::reply& reply) {
@@ -66,6 +70,8 @@ void admin_service::report_progress(const server::start_wait& wait) {
 
 void admin_service::start() {
   progress_.reset();
+  drain_ = std::make_unique<drain_service>(runner_);
+  services_.drain = drain_.get();
   services_.audit.start(broker_.node().shared().records,
                         [&log = broker_.log()](const std::string& message) {
                           log.error("audit", message);
@@ -91,6 +97,7 @@ void admin_service::answer_peer(const std::string& request,
 }
 
 void admin_service::join() {
+  drain_->join();
   http_->join();
   answers_.join();
   runner_.join();

@@ -12,6 +12,7 @@
 
 namespace troupe::admin {
 
+class drain_service;
 class http_service;
 class start_desk;
 
@@ -40,6 +41,7 @@ private:
   server::broker& broker_;
   node_services services_;
   operation_runner runner_;
+  std::unique_ptr<drain_service> drain_; ///< once the node has started
   ctl_answers answers_;
   std::vector<api_key> next_file_keys_; ///< read, and not in force yet
   std::unique_ptr<http_service> http_;

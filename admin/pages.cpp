@@ -54,6 +54,21 @@ page status_page(std::string_view query, const page_sources& from) {
   return made;
 }
 
+/// A load balancer that sees 404 sends no new clients, and keeps the existing
+/// connections, which it may cut after a 503.
+page ready_page(std::string_view, const page_sources& from) {
+  auto made = status_page({}, from);
+  if (made.status != 200)
+    return made;
+  const bool draining = from.draining && from.draining();
+  made.status = draining ? 404 : 200;
+  made.body = "Node " + from.node_name
+              + (draining ? " is draining or rebalancing; send new clients to "
+                            "other nodes\n"
+                          : " is ready for clients\n");
+  return made;
+}
+
 page metrics_page(std::string_view, const page_sources& from) {
   page made;
   if (from.stopping()) {
@@ -77,6 +92,7 @@ struct route {
 };
 constexpr route routes[] = {{"/status", status_page},
                             {"/api/v5/status", status_page},
+                            {"/ready", ready_page},
                             {"/metrics", metrics_page}};
 
 } // namespace

@@ -16,6 +16,7 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   settings/ocsp_stapler.cpp settings/options.cpp settings/shared_settings.cpp
   text/json_fields.cpp text/table.cpp)
 troupe_batch(troupe_server monitoring/disk_alarms.cpp process/space_wait.cpp)
+troupe_batch(troupe_server membership/drain_policy.cpp membership/drain_progress.cpp)
 
 if(TROUPE_RAFT)
   target_link_libraries(troupe_server PUBLIC troupe::members resolv)

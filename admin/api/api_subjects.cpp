@@ -31,6 +31,8 @@ std::span<const api_subject> api_subjects() {
     {"Streams", stream_calls()},
     {"Nodes", node_calls()},
     {"Cluster", cluster_calls()},
+    {"Drain and rebalance", drain_calls()},
+    {"Load rebalance of EMQX", load_rebalance_calls()},
     {"Prometheus", prometheus_calls()},
     {"Calls of emqx-exporter", exporter_calls()},
     {"Listeners", listener_calls()},

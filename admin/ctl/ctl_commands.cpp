@@ -7,6 +7,7 @@
 #include "admin/ctl/ctl_clients.hpp"
 #include "admin/ctl/ctl_cluster.hpp"
 #include "admin/ctl/ctl_dead_letters.hpp"
+#include "admin/ctl/ctl_drain.hpp"
 #include "admin/ctl/ctl_hops.hpp"
 #include "admin/ctl/ctl_leases.hpp"
 #include "admin/ctl/ctl_listeners.hpp"
@@ -52,6 +53,20 @@ constexpr ctl_argument transfer_places[] = {
   {"NAME", "name", "A node of the cluster"},
   {"--back", "back", "Allow the node to lead shards again", flag},
 };
+constexpr ctl_argument drain_arguments[] = {
+  {"[NODE]", "name", "A node of the cluster; by default the one that is asked"},
+  {"--rate", "rate",
+   "Clients per second and node; cluster.drain_rate by default"},
+  {"--server-reference", "server_reference",
+   "Where MQTT 5.0 clients are told to connect, such as HOST:PORT"},
+  {"--wait", "wait",
+   "Show the progress until the end; the exit code is 0 only after success",
+   flag},
+  {"--timeout", "timeout", "Stop waiting after this many seconds"},
+  {"--cancel", "cancel", "Stop moving clients, and accept new ones again",
+   flag},
+};
+constexpr auto rebalance_arguments = std::span{drain_arguments}.subspan(1);
 constexpr ctl_argument client_place[] = {
   {"ID", "id", "Client identifier"},
 };
@@ -223,6 +238,17 @@ constexpr ctl_command commands[] = {
    "stopped",
    transfer_places, runs<ops::transfer_leadership>, print_cluster_change,
    nullptr, see_to_end},
+  {"cluster drain",
+   "Move all clients away from a node, and tell whether it can be stopped",
+   drain_arguments, drain_handler, print_drain, nullptr, follow_drain},
+  {"cluster rebalance",
+   "Move clients away from nodes that have over 1.1 times the mean",
+   rebalance_arguments, rebalance_handler, print_drain, nullptr, follow_drain},
+  {"cluster progress",
+   "Show the clients of each node, and any drain or rebalance",
+   {},
+   runs<ops::list_drains>,
+   print_drain},
   {"clients list", "List the clients that are connected", list_clients,
    runs<ops::list_clients>, print_clients},
   {"clients show", "Show a client, connected or not, and its subscriptions",

@@ -37,9 +37,9 @@ base::result<void> check_common_options(const json::object& with) {
 }
 
 /// The command as it was typed, for the log. Empty if it changes nothing.
-std::string log_line_of(const ctl_request& asked) {
+std::string log_line_of(const ctl_request& asked, const operation& what) {
   const auto& command = *asked.command;
-  if (!command.info().changes)
+  if (!what.info().changes)
     return {};
   std::string words;
   for (const auto& x : command.arguments) {
@@ -51,7 +51,8 @@ std::string log_line_of(const ctl_request& asked) {
       words += ' ' + ops::log_word(server::text_in(asked.with, x.key));
   }
   // Without its optional argument, a command such as `log level` only reads.
-  if (words.empty() && !command.arguments.empty())
+  if (words.empty() && command.arguments.size() == 1
+      && command.arguments.front().name.starts_with('['))
     return {};
   return std::string{command.name} + words;
 }
@@ -101,7 +102,7 @@ base::result<operation> operation_of(const ctl_request& asked) {
     return valid.error();
   auto what = asked.command->answer.translate(asked.with);
   if (what)
-    what->set_log_line(log_line_of(asked));
+    what->set_log_line(log_line_of(asked, *what));
   return what;
 }
 

@@ -25,7 +25,7 @@ constexpr api_scope scopes[] = {
    " authentication authorization "},
   {"monitoring", "Metrics, alarms, traces and the log",
    " metrics stats monitor monitor_current prometheus alarms trace log "},
-  {"cluster_operations", "Nodes", " nodes cluster "},
+  {"cluster_operations", "Nodes", " nodes cluster load_rebalance "},
   {"system", "Listeners and changed settings", ""},
   {"audit", "The audit log", " audit "},
   {"gateways",

@@ -1,10 +1,14 @@
 #include "admin/operations/cluster_nodes.hpp"
 
+#include "admin/operations/drain.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/node_services.hpp"
+#include "admin/operations/operation_runner.hpp"
 #include "base/wall_time.hpp"
 #include "config/cluster_nodes.hpp"
 #include "server/broker.hpp"
 #include "server/monitoring/cluster_rules.hpp"
+#include "server/text/json_fields.hpp"
 
 #include <fmt/format.h>
 
@@ -113,13 +117,25 @@ std::string summary_of(const view& now) {
 
 /// The membership reports a refusal by an exception.
 template <class F>
-operation_result change_members(const control_context& context, F change) {
+operation_result change_members(const operation_context& context, F change) {
   try {
     return change();
   } catch (const std::exception& refusal) {
     return context.node.shared().cut_off.load() ? unavailable(refusal.what())
                                                 : conflict(refusal.what());
   }
+}
+
+/// Whether the node runs, and the others have a majority among themselves.
+bool can_drain_and_leave(const view& now, const std::string& name) {
+  bool runs = false;
+  std::size_t others_running = 0;
+  for (const auto& node : now.nodes)
+    if (node.name == name)
+      runs = node.here || node.up;
+    else if (node.here || node.up)
+      ++others_running;
+  return runs && others_running * 2 > now.nodes.size() - 1;
 }
 
 json::value progress(bool done, const std::string& text) {
@@ -163,16 +179,17 @@ operation_result join_node::run(const control_context& context) const {
   const auto text = std::to_string(number) + ' ' + name + ' ' + address;
   const auto member = config::read_cluster_node(text);
   if (!member)
-    return invalid(server::printable(text)
-                   + " is no node: give its number (1 to 4095), its "
-                     "name and its address, such as 4 d 192.0.2.4:7883");
+    return invalid(
+      server::printable(text)
+      + " does not describe a node; give its number (1 to "
+        "4095), its name and its address, such as 4 d 192.0.2.4:7883");
   return change_members(context, [&] {
     context.broker.cluster().join_node(*member);
     return progress(
       true, "node " + member->name
               + " may join. Start it with an empty data directory, and with "
-                "cluster.nodes that names the others first and then "
-              + text + "; troupe ctl cluster status shows how far it is");
+                "a cluster.nodes that lists the other nodes first and then "
+              + text + "; troupe ctl cluster status shows its progress");
   });
 }
 
@@ -181,15 +198,32 @@ std::string join_node::log_text() const {
          + log_word(address);
 }
 
-operation_result remove_node::run(const control_context& context) const {
-  return change_members(context, [&] {
-    const bool done = context.broker.cluster().remove_node(name);
+operation_result remove_node::run(const operation_context& context) const {
+  const auto reply = [this](bool done) {
     return progress(done,
                     "node " + server::printable(name)
-                      + (done ? " is removed: its process ends, and the "
-                                "others refuse it from now on"
-                              : " is leaving: troupe ctl cluster status "
-                                "lists it until no shard has a replica there"));
+                      + (done ? " is removed; its process exits, and the other "
+                                "nodes refuse it from now on"
+                              : " is leaving; troupe ctl cluster status lists "
+                                "it until it has no replica left"));
+  };
+  if (name == context.node.options().name
+      && context.node.shared().drain.removed.load())
+    return reply(true);
+  auto& runner = *context.services.runner;
+  const auto now = runner.on_control(
+    [](server::broker& broker) { return broker.cluster().view(); });
+  // Sessions can move only while the node still has its replicas.
+  if (now && can_drain_and_leave(*now, name))
+    if (const auto drain = drain_for_removal(context, name)) {
+      if (!*drain)
+        return drain->error();
+      return progress(false, server::text_in((*drain)->as_object(), "text")
+                               + "; the removal continues by itself");
+    }
+  return runner.on_control([&](server::broker& broker) {
+    return change_members(
+      context, [&] { return reply(broker.cluster().remove_node(name)); });
   });
 }
 
@@ -204,10 +238,10 @@ transfer_leadership::run(const control_context& context) const {
                               + " may lead shards again");
     return progress(
       done, "node " + server::printable(name)
-              + (done ? " leads no shard, and will not until it has started "
-                        "again: it can be stopped"
-                      : " still leads shards, until another node has all that "
-                        "it has: see troupe ctl cluster status"));
+              + (done ? " leads no shard, and will not lead one until it "
+                        "restarts; it can be stopped"
+                      : " still leads shards, because no other replica has "
+                        "caught up yet; see troupe ctl cluster status"));
   });
 }
 

@@ -29,11 +29,12 @@ struct join_node {
 };
 BOOST_DESCRIBE_STRUCT(join_node, (), (number, name, address))
 
+/// A running node is drained first, and then leaves by itself.
 struct remove_node {
   static constexpr operation_traits traits{.name = "cluster remove",
                                            .changes = true};
   std::string name{};
-  operation_result run(const control_context& context) const;
+  operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
 BOOST_DESCRIBE_STRUCT(remove_node, (), (name))

@@ -6,6 +6,7 @@
 #include "admin/operations/cluster_nodes.hpp"
 #include "admin/operations/configuration.hpp"
 #include "admin/operations/dead_letters.hpp"
+#include "admin/operations/drain.hpp"
 #include "admin/operations/groups.hpp"
 #include "admin/operations/keys.hpp"
 #include "admin/operations/listeners.hpp"
@@ -63,6 +64,13 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::join_node>,
   entry_of<ops::remove_node>,
   entry_of<ops::transfer_leadership>,
+  entry_of<ops::show_drain>,
+  entry_of<ops::drain_node>,
+  entry_of<ops::cancel_drain>,
+  entry_of<ops::list_drains>,
+  entry_of<ops::rebalance_clients>,
+  entry_of<ops::cancel_rebalance>,
+  entry_of<ops::shed_clients>,
   entry_of<ops::node_status>,
   entry_of<ops::list_metrics>,
   entry_of<ops::node_report>,

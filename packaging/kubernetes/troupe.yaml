@@ -97,8 +97,8 @@ spec:
         prometheus.io/scrape: "true"
         prometheus.io/port: "18083"
     spec:
-      # Above node.shutdown_timeout, in which sessions are handed over.
-      terminationGracePeriodSeconds: 30
+      # The timeout of the drain below, and 30 s for node.shutdown_timeout.
+      terminationGracePeriodSeconds: 300
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -133,8 +133,17 @@ spec:
           # No liveness probe: the broker ends itself when a part of it fails,
           # and a node that waits for others must not be killed for that.
           readinessProbe:
-            httpGet: { path: /status, port: http }
-            periodSeconds: 5
+            # It fails during a drain or rebalance, within cluster.drain_wait.
+            httpGet: { path: /ready, port: http }
+            periodSeconds: 1
+            failureThreshold: 3
+          # The clients move to the other nodes before a pod stops. Allow
+          # clients / cluster.drain_rate + 20 seconds: 270 are enough for 250,000.
+          # If the drain is refused, the pod stops at once.
+          lifecycle:
+            preStop:
+              exec:
+                command: [troupe, ctl, cluster, drain, --wait, --timeout, "270"]
           resources:
             requests: { cpu: "1", memory: 2Gi }
             limits: { memory: 2Gi }

@@ -59,8 +59,8 @@ api_result invite_node(api_server& api, const api_request& request) {
   }
   if (address.empty())
     return api_result::failure(400, "BAD_REQUEST",
-                               "the parameter address is missing: it is where "
-                               "the others reach the node, HOST:PORT");
+                               "the parameter address is missing; give the "
+                               "HOST:PORT at which other nodes reach the node");
   const auto number = request.number("number", api.on_control(next_number));
   return from_change(
     api.run(request,
@@ -73,7 +73,7 @@ api_result remove_node(api_server& api, const api_request& request) {
   if (std::ranges::count(node_names(api), name) == 0)
     return api_result::failure(404, "NOT_FOUND",
                                "there is no node " + server::printable(name)
-                                 + "; GET /cluster has all");
+                                 + "; GET /cluster lists all nodes");
   // This node would end before it could tell that it has left.
   const auto until = std::chrono::steady_clock::now()
                      + (name == api.node().options().name ? 0s : 20s);
@@ -103,9 +103,12 @@ constexpr api_field change_fields[] = {
   text("text", "The next step").must(),
 };
 constexpr api_field invitation[] = {
-  text("address", "HOST:PORT where the others reach it; of a node NAME@HOST by "
-                  "default that host, with this node's port"),
-  integer("number", "As its cluster.nodes has it; by default the next one")
+  text("address",
+       "The HOST:PORT at which other nodes reach the node. For a node "
+       "NAME@HOST, the default is that host with this node's port"),
+  integer(
+    "number",
+    "The node's number in its cluster.nodes; the next free one by default")
     .in(1, 4'095),
 };
 
@@ -116,7 +119,7 @@ constexpr api_outcome invited[] = {
   {200, "The node may join, and then receives all data", object(change_fields)},
   {400, "The cluster refuses, and says why"}};
 constexpr api_outcome removed[] = {
-  {202, "The node is still leaving", object(change_fields)},
+  {202, "The node is still draining or leaving", object(change_fields)},
   {204, "The node has left the cluster"},
   {400, "The cluster refuses, and says why"},
   {404, "There is no such node"}};

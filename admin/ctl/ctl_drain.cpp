@@ -1,0 +1,161 @@
+#include "admin/ctl/ctl_drain.hpp"
+
+#include "admin/operations/errors.hpp"
+#include "server/text/json_fields.hpp"
+#include "server/text/table.hpp"
+
+#include <chrono>
+#include <cstdio>
+#include <set>
+#include <thread>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+
+/// The argument that marks a poll of `--wait`. It is not on the command line.
+constexpr const char* poll_key = "poll";
+
+template <class Start>
+base::result<operation> translate_start(const json::object& with) {
+  std::uint32_t rate = 0;
+  if (const auto* text = with.if_contains("rate");
+      text != nullptr && !field_codec::decode(*text, rate))
+    return ops::invalid(
+      "--rate " + ops::in_quotes(server::text_in(with, "rate"))
+      + " is not valid; give 1 to " + std::to_string(ops::drain_rate_max)
+      + " clients per second");
+  return translate_with<&read_fields<Start>>(with);
+}
+
+/// Returns the time limit of `--wait`, which is 0 if there is none.
+base::result<std::chrono::seconds> read_wait_options(const json::object& with) {
+  if (with.contains("cancel")
+      && (with.contains("rate") || with.contains("server_reference")
+          || with.contains("wait")))
+    return ops::invalid("--cancel cannot be combined with other options");
+  std::uint32_t seconds = 0;
+  if (const auto* text = with.if_contains("timeout")) {
+    if (!field_codec::decode(*text, seconds) || seconds == 0)
+      return ops::invalid("--timeout "
+                          + ops::in_quotes(server::text_in(with, "timeout"))
+                          + " is not valid; give a positive number of seconds");
+    if (!with.contains("wait"))
+      return ops::invalid("--timeout needs --wait");
+  }
+  return std::chrono::seconds{seconds};
+}
+
+/// The nodes that are active in the status of all nodes.
+std::set<std::string> active_nodes(const json::object& status) {
+  std::set<std::string> names;
+  if (const auto* nodes = status.if_contains("nodes"))
+    for (const auto& node : nodes->as_array())
+      if (node.at("active").as_bool())
+        names.insert(server::text_in(node.as_object(), "node"));
+  return names;
+}
+
+/// Whether a drain has made the node safe to stop, or all `donors` of a
+/// rebalance have moved their share.
+bool has_succeeded(const json::object& status, std::set<std::string> donors) {
+  const auto* nodes = status.if_contains("nodes");
+  if (nodes == nullptr)
+    return status.at("safe_to_stop").as_bool();
+  for (const auto& node : nodes->as_array())
+    if (server::text_in(node.as_object(), "state") == "rebalanced")
+      donors.erase(server::text_in(node.as_object(), "node"));
+  return donors.empty();
+}
+
+void show_now(const std::string& text) {
+  std::fputs(text.c_str(), stdout);
+  std::fflush(stdout);
+}
+
+std::string drain_line(const json::object& status) {
+  return server::printable(server::text_in(status, "text")) + '\n';
+}
+
+} // namespace
+
+base::result<operation> translate_drain(const json::object& with) {
+  if (with.contains(poll_key))
+    return translate_with<&read_fields<ops::show_drain>>(with);
+  if (with.contains("cancel"))
+    return translate_with<&read_fields<ops::cancel_drain>>(with);
+  return translate_start<ops::drain_node>(with);
+}
+
+base::result<operation> translate_rebalance(const json::object& with) {
+  if (with.contains(poll_key))
+    return operation{ops::list_drains{}};
+  if (with.contains("cancel"))
+    return operation{ops::cancel_rebalance{}};
+  return translate_start<ops::rebalance_clients>(with);
+}
+
+int follow_drain(const ctl_exchange& ask, const json::object& with,
+                 bool as_json) {
+  using namespace std::chrono_literals;
+  using std::chrono::steady_clock;
+  const auto timeout = read_wait_options(with);
+  if (!timeout)
+    return tell_failure(to_failure(timeout.error()));
+  const bool waits = with.contains("wait");
+  const auto started_at = steady_clock::now();
+  auto request = with;
+  std::set<std::string> donors;
+  std::string shown;
+  for (unsigned round = 0;; ++round) {
+    const auto answer = ask(request);
+    if (const auto* why = std::get_if<ctl_failure>(&answer))
+      return tell_failure(*why);
+    const auto& got = std::get<json::value>(answer);
+    const auto& status = got.as_object();
+    if (round == 0)
+      donors = active_nodes(status);
+    const bool active = status.at("active").as_bool();
+    const bool expired =
+      *timeout != 0s && steady_clock::now() - started_at >= *timeout;
+    if (!waits || !active || expired) {
+      show_now(as_json ? server::printable_json(json::serialize(got)) + '\n'
+                       : print_drain(got));
+      if (waits && active)
+        return tell_failure({server::exit_unavailable,
+                             "the time of --timeout has passed, and the work "
+                             "goes on; see troupe ctl cluster progress"});
+      return !waits || has_succeeded(status, donors) ? server::exit_success
+                                                     : server::exit_failure;
+    }
+    if (!as_json && round % 4 == 0 && drain_line(status) != shown) {
+      shown = drain_line(status);
+      show_now(shown);
+    }
+    request[poll_key] = "true";
+    std::this_thread::sleep_for(250ms);
+  }
+}
+
+std::string print_drain(const json::value& answer) {
+  const auto& status = answer.as_object();
+  const auto* nodes = status.if_contains("nodes");
+  if (nodes == nullptr)
+    return drain_line(status);
+  server::table rows(
+    {"node", "clients", "process", "state", "moved", "remaining"});
+  for (const auto& each : nodes->as_array()) {
+    const auto& node = each.as_object();
+    rows.add({server::text_in(node, "node"), server::text_in(node, "clients"),
+              server::text_in(node, "process"), server::text_in(node, "state"),
+              server::text_in(node, "moved"),
+              server::text_in(node, "remaining")});
+  }
+  for (const auto& name : status.at("unreachable").as_array())
+    rows.add({name.as_string().c_str(), "", "", "no answer", "", ""});
+  return drain_line(status) + '\n' + rows.text();
+}
+
+} // namespace troupe::admin

@@ -1,0 +1,322 @@
+#include "admin/operations/drain.hpp"
+
+#include "admin/operations/drain_service.hpp"
+#include "admin/operations/errors.hpp"
+#include "admin/operations/node_services.hpp"
+#include "admin/operations/operation_runner.hpp"
+#include "base/text_file.hpp"
+#include "server/broker.hpp"
+#include "server/text/json_fields.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace troupe::admin::ops {
+
+namespace json = boost::json;
+
+namespace {
+
+using server::drain_state;
+
+base::error not_in_a_cluster() {
+  return conflict("this node is not in a cluster (cluster.enable is false), so "
+                  "there is no other node to move its clients to");
+}
+
+bool is_elsewhere(const operation_context& context, const std::string& name) {
+  return !name.empty() && name != context.node.options().name;
+}
+
+/// Checks the options that a drain and a rebalance have in common.
+template <class Op>
+base::result<void> check_drain_options(const Op& options) {
+  if (options.rate && (*options.rate == 0 || *options.rate > drain_rate_max))
+    return invalid(fmt::format("the rate {} is out of range; give 1 to {} "
+                               "clients per second",
+                               *options.rate, drain_rate_max));
+  if (options.wait_ms > drain_wait_max_ms)
+    return invalid("the wait for load balancers must be at most 10 minutes");
+  const auto& reference = options.server_reference;
+  const auto is_control = [](unsigned char c) { return c < 0x20 || c == 0x7F; };
+  if (reference.size() > server_reference_max || !base::is_utf8(reference)
+      || std::any_of(reference.begin(), reference.end(), is_control))
+    return invalid(fmt::format(
+      "the Server Reference must be at most {} bytes of UTF-8 without control "
+      "characters, such as mqtt.example.com:1883",
+      server_reference_max));
+  return {};
+}
+
+/// Fills in the options that are not given from this node's settings.
+template <class Op>
+server::drain_request drain_request_of(const operation_context& context,
+                                       const Op& options) {
+  auto request = context.services.runner->on_control([](server::broker& of) {
+    const auto& settings = of.settings().cluster;
+    return server::drain_request{
+      .rate = settings.drain_rate,
+      .wait = settings.drain_wait,
+      .will_hold =
+        std::chrono::ceil<std::chrono::seconds>(settings.drain_will_hold)};
+  });
+  request.rate = options.rate.value_or(request.rate);
+  if (options.wait_ms)
+    request.wait = std::chrono::milliseconds{*options.wait_ms};
+  request.server_reference = options.server_reference;
+  return request;
+}
+
+/// The rest of a sentence that begins with the node's name.
+std::string drain_sentence(const drain_snapshot& now,
+                           const std::string& obstacle) {
+  const auto& progress = now.progress;
+  const auto* process = progress.request().clients ? "rebalance" : "drain";
+  switch (progress.state()) {
+  case drain_state::idle:
+    return "is not draining or rebalancing";
+  case drain_state::waiting:
+    return fmt::format("waits for load balancers, and then moves {} clients",
+                       progress.remaining());
+  case drain_state::moving:
+    return fmt::format("has moved {} clients and has {} left to move, at {} "
+                       "per second{}",
+                       progress.moved(), progress.remaining(),
+                       progress.current_rate(),
+                       progress.current_rate() < progress.request().rate
+                         ? " because another node is overloaded"
+                         : "");
+  case drain_state::finishing:
+    return "has no clients left, and hands over sessions and leadership";
+  case drain_state::drained:
+    if (now.removing)
+      return "is drained, and is leaving the cluster";
+    return obstacle.empty()
+             ? "is drained and can be stopped safely"
+             : "is drained, but cannot be stopped safely: " + obstacle;
+  case drain_state::rebalanced:
+    return fmt::format("has moved {} clients in a rebalance", progress.moved());
+  case drain_state::cancelled:
+    break;
+  }
+  return fmt::format("accepts clients again; its {} was cancelled after {} "
+                     "clients",
+                     process, progress.moved());
+}
+
+operation_result local_drain_status(const operation_context& context) {
+  const auto& name = context.node.options().name;
+  const auto verdict = judge_stop_here(*context.services.runner);
+  const auto now = context.services.drain->snapshot();
+  const auto& progress = now.progress;
+  const auto& request = progress.request();
+  auto obstacle = verdict.obstacle;
+  if (obstacle.empty() && (!now.released || now.clients != 0))
+    obstacle = "the sessions of its last clients are not committed yet";
+  const auto elapsed = progress.elapsed(std::chrono::steady_clock::now());
+  json::object status{
+    {"node", name},
+    {"process", nullptr},
+    {"state", std::string{server::to_string(progress.state())}},
+    {"active", progress.active()},
+    {"starting", now.starting},
+    {"clients", now.clients},
+    {"initial_clients", progress.initial_clients()},
+    {"moved", progress.moved()},
+    {"remaining", progress.remaining()},
+    {"percent", progress.percent()},
+    {"rate", request.rate},
+    {"current_rate", progress.current_rate()},
+    {"seconds", static_cast<double>(elapsed.count()) / 1'000},
+    {"server_reference", request.server_reference},
+    {"will_hold_seconds", request.will_hold.count()},
+    {"leaders", verdict.leaders},
+    {"overloaded", now.overloaded},
+    {"removing", now.removing},
+    {"safe_to_stop",
+     progress.state() == drain_state::drained && obstacle.empty()},
+    {"text", "node " + name + ' ' + drain_sentence(now, obstacle)}};
+  if (progress.state() != drain_state::idle)
+    status["process"] = request.clients ? "rebalance" : "drain";
+  return json::value(std::move(status));
+}
+
+} // namespace
+
+server::stop_verdict judge_stop_here(operation_runner& runner) {
+  return runner.on_control([](server::broker& broker) {
+    return server::judge_stop(
+      broker.cluster().view().value_or(cluster::members::cluster_view{}));
+  });
+}
+
+// ---- drain -----------------------------------------------------------------
+
+operation_result show_drain::run(const operation_context& context) const {
+  if (is_elsewhere(context, name))
+    return context.services.runner->run_on(name, *this, context.caller);
+  if (!context.node.shared().clustered())
+    return not_in_a_cluster();
+  return local_drain_status(context);
+}
+
+operation_result drain_node::run(const operation_context& context) const {
+  if (const auto valid = check_drain_options(*this); !valid)
+    return valid.error();
+  if (is_elsewhere(context, name))
+    return context.services.runner->run_on(name, *this, context.caller);
+  if (!context.node.shared().clustered())
+    return not_in_a_cluster();
+  auto& service = *context.services.drain;
+  const auto amend = [&] {
+    return service.amend(rate, server_reference, remove);
+  };
+  const auto start =
+    [&](const drain_service::node_loads& loads) -> base::result<void> {
+    if (amend()) // The same request came twice at once.
+      return {};
+    auto result = server::check_drain(context.node.options().name, loads);
+    if (result)
+      result = service.start(drain_request_of(context, *this));
+    if (result)
+      amend();
+    return result;
+  };
+  if (!amend())
+    if (const auto started = service.take_turn(start); !started)
+      return started.error();
+  return local_drain_status(context);
+}
+
+std::string drain_node::log_text() const { return log_word(name); }
+
+operation_result cancel_drain::run(const operation_context& context) const {
+  if (is_elsewhere(context, name))
+    return context.services.runner->run_on(name, *this, context.caller);
+  if (!context.node.shared().clustered())
+    return not_in_a_cluster();
+  if (const auto cancelled = context.services.drain->cancel_drain(); !cancelled)
+    return cancelled.error();
+  return local_drain_status(context);
+}
+
+std::string cancel_drain::log_text() const { return log_word(name); }
+
+std::optional<operation_result>
+drain_for_removal(const operation_context& context, const std::string& name) {
+  auto& runner = *context.services.runner;
+  auto status = runner.run_on(name, show_drain{}, context.caller);
+  if (status && !status->at("removing").as_bool()) {
+    drain_node request{.name = name, .remove = true};
+    if (server::number_in(status->as_object(), "clients") == 0)
+      request.wait_ms = 0;
+    status = runner.run_on(name, request, context.caller);
+  }
+  if (!status && status.error().kind != base::error_kind::conflict)
+    return std::nullopt;
+  return status;
+}
+
+// ---- rebalance -------------------------------------------------------------
+
+operation_result list_drains::run(const operation_context& context) const {
+  if (!context.node.shared().clustered())
+    return not_in_a_cluster();
+  auto replies = context.services.runner->gather(show_drain{}, context.caller);
+  std::sort(
+    replies.begin(), replies.end(),
+    [](const node_reply& a, const node_reply& b) { return a.node < b.node; });
+  json::array nodes;
+  json::array unreachable;
+  std::string text;
+  bool active = false;
+  for (auto& reply : replies) {
+    if (!reply.result) {
+      unreachable.emplace_back(reply.node);
+      continue;
+    }
+    const auto& status = reply.result->as_object();
+    const bool is_active = status.at("active").as_bool();
+    active = active || is_active;
+    if (is_active || server::text_in(status, "state") == "drained")
+      text += (text.empty() ? "" : "; ") + server::text_in(status, "text");
+    nodes.push_back(std::move(*reply.result));
+  }
+  if (text.empty())
+    text = "no drain or rebalance is in progress";
+  return json::value(json::object{{"nodes", std::move(nodes)},
+                                  {"unreachable", std::move(unreachable)},
+                                  {"active", active},
+                                  {"text", text}});
+}
+
+operation_result
+rebalance_clients::run(const operation_context& context) const {
+  if (const auto valid = check_drain_options(*this); !valid)
+    return valid.error();
+  if (!context.node.shared().clustered())
+    return not_in_a_cluster();
+  auto& runner = *context.services.runner;
+  bool balanced = false;
+  const auto start =
+    [&](const drain_service::node_loads& loads) -> base::result<void> {
+    const auto plan =
+      server::plan_rebalance(loads, {threshold_percent, excess_min, nodes});
+    if (!plan)
+      return plan.error();
+    balanced = plan->empty();
+    for (const auto& share : *plan) {
+      const auto reply = runner.run_on(
+        share.node,
+        shed_clients{share.clients, rate, server_reference, wait_ms},
+        context.caller);
+      if (!reply) { // A refused request leaves nothing running.
+        runner.gather(shed_clients{}, context.caller);
+        return reply.error();
+      }
+    }
+    return {};
+  };
+  if (const auto started = context.services.drain->take_turn(start); !started)
+    return started.error();
+  auto status = list_drains{}.run(context);
+  if (status && balanced)
+    status->as_object()["text"] =
+      "the clients are balanced already, so none is moved";
+  return status;
+}
+
+operation_result cancel_rebalance::run(const operation_context& context) const {
+  if (!context.node.shared().clustered())
+    return not_in_a_cluster();
+  bool found = false;
+  for (const auto& reply :
+       context.services.runner->gather(shed_clients{}, context.caller)) {
+    if (reply.status == node_reply::state::silent)
+      return unavailable("node " + reply.node
+                         + " does not answer, so it may go on rebalancing; the "
+                           "other nodes have stopped");
+    found = found || (reply.result && *reply.result == true);
+  }
+  if (!found)
+    return conflict("no rebalance is in progress");
+  return list_drains{}.run(context);
+}
+
+operation_result shed_clients::run(const operation_context& context) const {
+  auto& service = *context.services.drain;
+  if (clients == 0)
+    return json::value(service.cancel_rebalance());
+  auto request = drain_request_of(context, *this);
+  request.clients = clients;
+  if (const auto started = service.start(std::move(request)); !started)
+    return started.error();
+  return json::value(true);
+}
+
+std::string shed_clients::log_text() const {
+  return clients == 0 ? std::string{"cancel"} : std::to_string(clients);
+}
+
+} // namespace troupe::admin::ops

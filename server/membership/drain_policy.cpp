@@ -1,0 +1,150 @@
+#include "server/membership/drain_policy.hpp"
+
+#include "server/text/text.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace troupe::server {
+
+namespace {
+
+using cluster::members::cluster_view;
+
+/// Reports are a second old, so a replica that is less late counts as current.
+constexpr std::chrono::seconds replica_lag_max{3};
+
+base::error drain_conflict(std::string message) {
+  return {base::error_kind::conflict, std::move(message)};
+}
+
+base::result<void> check_no_other_drain(std::string_view self,
+                                        const std::vector<node_load>& nodes) {
+  for (const auto& node : nodes)
+    if (node.draining && node.name != self)
+      return drain_conflict(fmt::format(
+        "node {0} is draining or drained; restart it first, or run troupe ctl "
+        "cluster drain {0} --cancel",
+        node.name));
+  for (const auto& node : nodes)
+    if (node.is == node_load::presence::silent)
+      return base::error{
+        base::error_kind::unavailable,
+        fmt::format("node {} does not answer; try again when it is back or "
+                    "has been declared dead (cluster.node_timeout)",
+                    node.name)};
+  return {};
+}
+
+std::size_t voters_of(const cluster_view& view, std::uint16_t shard) {
+  std::size_t voters = 0;
+  for (const auto& node : view.nodes)
+    for (const auto& replica : node.says.replicas)
+      if (node.up && replica.shard == shard)
+        voters = std::max<std::size_t>(voters, replica.voters);
+  return voters;
+}
+
+} // namespace
+
+start_turn turn_of(std::string_view self, const std::vector<node_load>& nodes) {
+  auto turn = start_turn::go;
+  for (const auto& node : nodes) {
+    if (!node.starting || node.name == self)
+      continue;
+    if (node.name < self)
+      return start_turn::yield;
+    turn = start_turn::wait;
+  }
+  return turn;
+}
+
+base::result<void> check_drain(std::string_view self,
+                               const std::vector<node_load>& nodes) {
+  if (auto alone = check_no_other_drain(self, nodes); !alone)
+    return alone;
+  const auto takes_clients = [&](const node_load& node) {
+    return node.name != self && node.is == node_load::presence::serving;
+  };
+  if (std::none_of(nodes.begin(), nodes.end(), takes_clients))
+    return drain_conflict(fmt::format(
+      "node {} is the last running node, so its clients would have nowhere to "
+      "go; start another node first, or stop this one without a drain",
+      self));
+  return {};
+}
+
+base::result<std::vector<rebalance_share>>
+plan_rebalance(const std::vector<node_load>& nodes,
+               const rebalance_limits& limits) {
+  for (const auto& name : limits.nodes)
+    if (std::none_of(nodes.begin(), nodes.end(),
+                     [&](const node_load& node) { return node.name == name; }))
+      return base::error{base::error_kind::invalid,
+                         "there is no node " + printable(shortened(name, 256))
+                           + "; see troupe ctl cluster status"};
+  if (const auto alone = check_no_other_drain({}, nodes); !alone)
+    return alone.error();
+  std::vector<const node_load*> members;
+  std::uint64_t total = 0;
+  for (const auto& node : nodes) {
+    if (node.rebalancing)
+      return drain_conflict("a rebalance is in progress; wait for its end, or "
+                            "run troupe ctl cluster rebalance --cancel");
+    if (node.is == node_load::presence::serving
+        && (limits.nodes.empty()
+            || std::count(limits.nodes.begin(), limits.nodes.end(), node.name)
+                 != 0)) {
+      members.push_back(&node);
+      total += node.clients;
+    }
+  }
+  const auto count = members.size();
+  if (count < 2)
+    return drain_conflict("a rebalance needs at least two running nodes");
+  const auto mean = (total + count - 1) / count;
+  std::vector<rebalance_share> plan;
+  for (const auto* node : members)
+    if (node->clients * count * 100 > total * limits.threshold_percent
+        && node->clients >= mean + limits.excess_min)
+      plan.push_back({node->name, node->clients - mean});
+  return plan;
+}
+
+stop_verdict judge_stop(const cluster_view& view) {
+  stop_verdict verdict;
+  std::size_t without_majority = 0; // even when all running replicas catch up
+  std::size_t lagging = 0;
+  for (const auto& shard : view.shards) {
+    std::size_t running = 0;
+    std::size_t current = 0;
+    for (const auto& replica : shard.replicas)
+      if (replica.on != view.here && replica.up && replica.votes) {
+        ++running;
+        current += replica.follows && replica.late < replica_lag_max ? 1U : 0U;
+      }
+    const auto voters = voters_of(view, shard.number);
+    verdict.leaders += shard.leader == view.here ? 1U : 0U;
+    without_majority += running * 2 <= voters ? 1U : 0U;
+    lagging += current * 2 <= voters ? 1U : 0U;
+  }
+  verdict.temporary = without_majority == 0;
+  if (view.shards.empty())
+    verdict.obstacle = "the state of the shards is not known yet";
+  else if (without_majority != 0)
+    verdict.obstacle = fmt::format(
+      "{} of {} shards would have no majority without it; start or add other "
+      "nodes first",
+      without_majority, view.shards.size());
+  else if (lagging != 0)
+    verdict.obstacle =
+      fmt::format("other replicas of {} shards have not caught up; see troupe "
+                  "ctl cluster status",
+                  lagging);
+  else if (verdict.leaders != 0)
+    verdict.obstacle = fmt::format("it still leads {} shards", verdict.leaders);
+  return verdict;
+}
+
+} // namespace troupe::server

@@ -1,0 +1,70 @@
+#pragma once
+// The decisions about a drain or rebalance that concern the whole cluster.
+
+#include "base/result.hpp"
+#include "cluster/members/cluster_view.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::server {
+
+/// What a node replies when it is asked before a drain or rebalance.
+struct node_load {
+  enum class presence : std::uint8_t {
+    serving,
+    silent, ///< It did not answer, and it may be draining.
+    absent, ///< It is stopping, or the cluster has declared it dead.
+  };
+  std::string name;
+  std::uint64_t clients = 0;
+  presence is = presence::serving;
+  bool starting = false; ///< It is deciding about a drain or rebalance itself.
+  bool draining = false;
+  bool rebalancing = false;
+  bool overloaded = false;
+};
+
+/// The nodes take turns to start a drain or rebalance. A node first shows that
+/// it is `starting`, and then asks the others. Of two nodes that do so at once,
+/// at least one therefore sees the other, and the lower name goes first.
+enum class start_turn : std::uint8_t {
+  go,
+  wait,  ///< Ask again.
+  yield, ///< Stop showing `starting` for a moment, and then ask again.
+};
+start_turn turn_of(std::string_view self, const std::vector<node_load>& nodes);
+
+/// Refuses a second drain, and the drain of the last node.
+base::result<void> check_drain(std::string_view self,
+                               const std::vector<node_load>& nodes);
+
+struct rebalance_limits {
+  /// A node gives clients away if it has more than this percentage of the mean,
+  std::uint32_t threshold_percent = 110;
+  /// and at least this many clients more than the mean.
+  std::uint64_t excess_min = 1;
+  std::vector<std::string> nodes{}; ///< that take part; empty means all
+};
+struct rebalance_share {
+  std::string node;
+  std::uint64_t clients = 0; ///< to disconnect
+};
+/// Brings the nodes above the threshold down to the mean. The plan is empty if
+/// the cluster is balanced.
+base::result<std::vector<rebalance_share>>
+plan_rebalance(const std::vector<node_load>& nodes,
+               const rebalance_limits& limits);
+
+/// Whether the cluster goes on without a pause if the viewing node stops.
+struct stop_verdict {
+  std::size_t leaders = 0; ///< shards that the node leads
+  std::string obstacle{};  ///< empty if it is safe to stop the node
+  /// The obstacle is likely to pass within seconds, as a leadership does.
+  bool temporary = false;
+};
+stop_verdict judge_stop(const cluster::members::cluster_view& view);
+
+} // namespace troupe::server
