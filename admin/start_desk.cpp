@@ -1,5 +1,6 @@
 #include "admin/start_desk.hpp"
 
+#include "actors/observation/trace_event.hpp"
 #include "admin/ctl/ctl_commands.hpp"
 #include "server/monitoring/log.hpp"
 
@@ -73,12 +74,30 @@ std::string start_desk::answer(std::string_view request) const {
   if (auto* why = std::get_if<ctl_failure>(&read))
     return ctl_reply(std::move(*why));
   const auto text = "node " + settings_.node.name + " is starting: it " + now();
-  if (std::get<ctl_request>(read).command->name != "cluster status")
+  boost::json::array alarms;
+  boost::json::array problems;
+  for (const auto& alarm : wait_.alarms()) {
+    boost::json::object details;
+    for (const auto& [name, value] : alarm.details)
+      details[name] = value;
+    alarms.push_back(
+      boost::json::object{{"name", alarm.name},
+                          {"message", alarm.message},
+                          {"details", std::move(details)},
+                          {"activate_at", actors::utc_of(alarm.activated_ms)},
+                          {"deactivate_at", nullptr}});
+    problems.push_back(
+      boost::json::object{{"name", alarm.name}, {"message", alarm.message}});
+  }
+  const auto command = std::get<ctl_request>(read).command->name;
+  if (command == "alarms" && !alarms.empty())
+    return ctl_reply(boost::json::value(std::move(alarms)));
+  if (command != "cluster status")
     return ctl_reply(ctl_failure{server::exit_unavailable, text});
   return ctl_reply(boost::json::value{{"node", settings_.node.name},
                                       {"cluster", settings_.cluster.name},
                                       {"summary", text},
-                                      {"problems", boost::json::array{}},
+                                      {"problems", std::move(problems)},
                                       {"nodes", boost::json::array{}},
                                       {"shards", boost::json::array{}}});
 }

@@ -316,7 +316,13 @@ void broker::start_anew() {
   manager_.begins_again();
   node.end_clients({.reason = protocol::reason_code::use_another_server,
                     .cause = "the other nodes have given this one up"});
-  std::this_thread::sleep_for(to_tell_clients);
+  const auto deadline = std::chrono::steady_clock::now() + to_tell_clients;
+  while (std::chrono::steady_clock::now() < deadline
+         && std::any_of(node.reactors.begin(), node.reactors.end(),
+                        [](const auto& reactor) {
+                          return reactor->numbers().connections.load() != 0;
+                        }))
+    std::this_thread::sleep_for(std::chrono::milliseconds{2});
   log_.flush();
   // What was acknowledged is on the disk: nothing else has to be closed.
   const auto why = begin_again(lives_);

@@ -261,8 +261,8 @@ struct node_ended_command {
   bool starts_owner_index = true;
 };
 
-/// In a cluster: the disk of a node has become slow or full, or has recovered.
-/// Shared groups prefer their members on other nodes to those on a slow one.
+/// In a cluster: a node has a slow or full disk or refuses connections, or has
+/// recovered. Shared groups prefer their members on other nodes meanwhile.
 struct node_slow_command {
   node_life life = node_life::alone;
   bool slow = true;

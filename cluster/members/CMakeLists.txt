@@ -17,5 +17,6 @@ troupe_batch(troupe_members clock_sync.cpp leader_balancer.cpp leader_spread.cpp
   membership_planner.cpp node_list.cpp reports.cpp start_gate.cpp)
 troupe_batch(troupe_members disk_guard.cpp)
 troupe_batch(troupe_members disk_policy.cpp slow_disk_detector.cpp)
-troupe_batch(troupe_members recovery.cpp)
+troupe_batch(troupe_members notice.cpp)
+troupe_batch(troupe_members offline_shards.cpp recovery.cpp shard_alignment.cpp)
 troupe_batch(troupe_members state_receiver.cpp)

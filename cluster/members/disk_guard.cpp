@@ -6,7 +6,6 @@
 
 #include <string>
 #include <utility>
-#include <vector>
 
 namespace troupe::cluster::members {
 
@@ -40,21 +39,6 @@ void log_participation(const actors::shared_state& node, participation next,
                                              : actors::log_level::warning,
             .cause = "cluster.disk",
             .text = text});
-}
-
-/// Tells the shards which nodes their shared groups should avoid.
-void mark_faulty_nodes(actors::shared_state& node, const cluster_view& view) {
-  std::vector<std::uint32_t> faulty;
-  for (const auto& member : view.nodes)
-    if (member.says.disk.state != disk_state::ok)
-      faulty.push_back(static_cast<std::uint32_t>(member.number));
-  const auto reactors = node.reactors.size();
-  for (std::size_t first = 0; first < reactors; ++first)
-    node.reactors[first]->post([&node, faulty, first, reactors] {
-      for (auto i = first; i < node.shard_actors.size(); i += reactors)
-        if (auto* actor = node.shard_actors[i])
-          actor->mark_slow_nodes(faulty);
-    });
 }
 
 } // namespace
@@ -105,7 +89,6 @@ void disk_guard::act(actors::shared_state& node, const cluster_view& view) {
     log_participation(node, next, disk.state);
     node.withdrawn.store(withdrawn);
   }
-  mark_faulty_nodes(node, view);
 }
 
 } // namespace troupe::cluster::members

@@ -19,6 +19,7 @@ enum class letter_kind : std::uint8_t {
   question, ///< for `questions::take`
   reply,    ///< to a question, likewise
   report,   ///< for `reports::take`
+  notice,   ///< `notice`
 };
 
 constexpr bool belongs_to_shard(letter_kind kind) noexcept {

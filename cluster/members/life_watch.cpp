@@ -11,6 +11,13 @@ namespace troupe::cluster::members {
 
 using standing = lease::standing;
 
+std::optional<shard::node_life>
+first_live_incarnation(const actors::record_board& records,
+                       std::uint32_t node) {
+  const auto found = records.find(ended_key(node));
+  return found ? read_ended(found->value) : std::nullopt;
+}
+
 life_watch::life_watch(actors::reactor& on, cluster::raft_log& log,
                        std::chrono::milliseconds span)
   : on_(on),
@@ -45,6 +52,14 @@ void life_watch::tick() {
     end_lives();
   else if (!refuse_at_)
     on_.shared().given_up();
+}
+
+void life_watch::process_ended(shard::node_id node) {
+  const auto& first = *on_.shared().shard_actors[shard::shared_records::shard];
+  for (const auto& known : first.state().proposers())
+    if (known.number != 0
+        && shard::node_of(known.life) == static_cast<std::uint32_t>(node))
+      lives_.ended(shard::next_life(known.life));
 }
 
 void life_watch::tell_deadline() {
@@ -100,8 +115,8 @@ void life_watch::end_clients(bool only_new) {
 
 bool life_watch::is_given_up() const {
   const auto self = on_.shared().options.life;
-  const auto found = on_.shared().records.find(ended_key(shard::node_of(self)));
-  const auto before = found ? read_ended(found->value) : std::nullopt;
+  const auto before =
+    first_live_incarnation(on_.shared().records, shard::node_of(self));
   return before && shard::is_before(self, *before);
 }
 

@@ -12,6 +12,11 @@
 
 namespace troupe::cluster::members {
 
+/// Returns the first incarnation of `node` that the cluster metadata does not
+/// declare dead, or nothing if it declares none dead. Any thread.
+std::optional<shard::node_life>
+first_live_incarnation(const actors::record_board& records, std::uint32_t node);
+
 /// Asks shard 0 for a lease again and again, has clients end without one, and
 /// where that shard is led writes down which nodes have ended. On the reactor
 /// of shard 0, while the shard's log lives.
@@ -24,9 +29,10 @@ public:
   void heard(shard::node_id from) {
     lives_.heard(static_cast<std::uint32_t>(from));
   }
-  void process_ended(shard::node_id x) {
-    lives_.process_ended(static_cast<std::uint32_t>(x));
-  }
+  /// See `lives::ended`.
+  void ended(shard::node_life before) { lives_.ended(before); }
+  /// Does the same for the latest incarnation that shard 0 knows of `node`.
+  void process_ended(shard::node_id node);
   /// Several times a second. What it asks of the log is for the engine's next
   /// turn.
   void tick();

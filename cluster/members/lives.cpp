@@ -14,6 +14,12 @@ constexpr std::chrono::milliseconds longest_tick{500};
 
 } // namespace
 
+void lives::ended(shard::node_life before) {
+  auto& known = all_[shard::node_of(before)].ended_before;
+  if (!shard::is_before(before, known))
+    known = before;
+}
+
 std::vector<shard::node_life>
 lives::tick(time_point now, bool leads,
             const std::vector<shard::node_life>& begun) {
@@ -27,7 +33,8 @@ lives::tick(time_point now, bool leads,
     auto& its = all_[shard::node_of(life)];
     const bool counts = !std::exchange(its.just_heard, false) && leads;
     its.silent = counts ? its.silent + passed : std::chrono::nanoseconds{0};
-    if (leads && (its.dead || its.silent > span_))
+    if (leads
+        && (shard::is_before(life, its.ended_before) || its.silent > span_))
       over.push_back(life);
   }
   return over;

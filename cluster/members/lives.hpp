@@ -24,9 +24,10 @@ public:
   explicit lives(std::chrono::milliseconds span) : span_(span) {}
 
   /// Anything came from that node.
-  void heard(std::uint32_t from) { all_[from] = {.just_heard = true}; }
-  /// Its process has ended, as a refused connection proves.
-  void process_ended(std::uint32_t from) { all_[from].dead = true; }
+  void heard(std::uint32_t from) { all_[from].just_heard = true; }
+  /// The node's incarnations before this one serve no clients, as the node
+  /// itself has said. A refused connection is no such proof.
+  void ended(shard::node_life before);
 
   /// To be called several times a second.
   /// @param leads  whether it is for this node to decide. What was before it
@@ -40,7 +41,7 @@ public:
 private:
   struct node {
     std::chrono::nanoseconds silent{0};
-    bool dead = false;
+    shard::node_life ended_before = shard::node_life::alone;
     bool just_heard = false; ///< since the last tick, perhaps a moment ago
   };
   std::chrono::milliseconds span_;

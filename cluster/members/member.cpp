@@ -1,6 +1,9 @@
 #include "cluster/members/member.hpp"
 
+#include "cluster/links/beginning.hpp"
 #include "cluster/links/refusals.hpp"
+#include "cluster/members/notice.hpp"
+#include "protocol/safe_text.hpp"
 #include "shard/record_error.hpp"
 
 #include <algorithm>
@@ -104,6 +107,8 @@ member::make_log(actors::log_parts&& parts) {
         take_nodes(now);
       });
     has_logs_.store(true);
+    if (recovery_.is_superseded())
+      node.withdrawn.store(true);
   }
   return made;
 }
@@ -166,6 +171,9 @@ void member::let_lead(const known_node& x, bool leads) {
 
 std::optional<links::ending> member::admit(const links::hello& own,
                                            const links::hello& theirs) {
+  // A node without data must join the recovered cluster and not the old one.
+  if (recovery_.is_superseded() && !links::has_data(theirs))
+    return links::superseded(own);
   if (auto refused = roster_.refusal(own, theirs))
     return refused;
   // Links forget the peer's starts when this node restarts; the state does not.
@@ -185,8 +193,73 @@ std::optional<links::ending> member::admit(const links::hello& own,
   return starts_.check(own, theirs, known);
 }
 
+void member::on_recovery(const links::hello& own, const links::hello& theirs) {
+  if (links::supersedes(own.cluster, theirs.cluster))
+    recovery_.met_superseded(protocol::printable(theirs.node_name), now());
+  else if (!roster_.refusal(own, theirs)) // only a member can stop this node
+    supersede(theirs.node_name);
+}
+
+void member::supersede(const std::string& by) {
+  if (!recovery_.supersede(by))
+    return;
+  if (has_logs_.load())
+    node_->withdrawn.store(true);
+  for (const auto& [peer, its] : peers_)
+    if (its.any_up())
+      send_notice(peer);
+  if (options_.on_superseded)
+    options_.on_superseded(by);
+}
+
+void member::send_notice(links::node_id peer) {
+  notice message{.superseded_by = recovery_.superseded_by()};
+  if (has_logs_.load())
+    if (const auto first = first_live_incarnation(
+          node_->records, static_cast<std::uint32_t>(peer));
+        first && shard::is_before(peers_[peer].life, *first))
+      message.ended_before = *first;
+  if (message.superseded_by.empty()
+      && message.ended_before == shard::node_life::alone)
+    return;
+  for (const auto lane : {links::lane::consensus, links::lane::bulk})
+    if (peers_[peer].up[static_cast<std::size_t>(lane)])
+      hub_->send(
+        {peer, lane, channel_of(letter_kind::notice, 0), encode(message)});
+}
+
+void member::take_notice(links::bytes_view bytes) {
+  const auto message = decode_notice(bytes);
+  if (!message.superseded_by.empty())
+    supersede(message.superseded_by);
+  // The log would tell the same, but only after this node has caught up.
+  else if (has_logs_.load()
+           && shard::is_before(node_->options.life, message.ended_before))
+    node_->given_up();
+}
+
+bool member::reaches_majority() const {
+  const auto voters = roster_.voters();
+  const auto reached =
+    std::count_if(voters.begin(), voters.end(), [&](shard::node_id voter) {
+      const auto number = static_cast<links::node_id>(voter);
+      const auto peer = peers_.find(number);
+      return number == options_.own.node
+             || (peer != peers_.end() && peer->second.any_up());
+    });
+  return 2 * static_cast<std::size_t>(reached) > voters.size();
+}
+
 void member::on_up(links::lane x, const links::hello& theirs) {
-  up_[theirs.node][static_cast<std::size_t>(x)] = true;
+  const bool has_data = links::has_data(theirs);
+  const auto life = has_data
+                      ? shard::life_of(static_cast<std::uint32_t>(theirs.node),
+                                       theirs.incarnation)
+                      : shard::node_life::alone;
+  peers_[theirs.node].up[static_cast<std::size_t>(x)] = true;
+  peers_[theirs.node].life = life;
+  recovery_.rejoined(theirs.node_name);
+  send_notice(theirs.node);
   if (x == links::lane::bulk) {
     questions_.up(theirs.node);
     clock_.peer_connected(theirs.node);
@@ -196,6 +269,8 @@ void member::on_up(links::lane x, const links::hello& theirs) {
   for (const auto& its : replicas_) // proposals take both lanes
     if (its)
       its->link_came_up(static_cast<shard::node_id>(theirs.node), x);
+  if (has_data) // a later start proves that the earlier ones have ended
+    of_shard_[shard::shared_records::shard]->incarnations_ended(life);
 }
 
 void member::on_down(links::node_id peer, links::lane x,
@@ -203,7 +278,13 @@ void member::on_down(links::node_id peer, links::lane x,
   count_refusal(peer, why);
   if (x == links::lane::bulk)
     questions_.down(peer);
-  up_[peer][static_cast<std::size_t>(x)] = false;
+  auto& gone = peers_[peer];
+  gone.up[static_cast<std::size_t>(x)] = false;
+  // Unlike a reset, this can only come from the process itself.
+  if (why.by_peer && why.why == links::cause::stopped && has_logs_.load()
+      && gone.life != shard::node_life::alone)
+    of_shard_[shard::shared_records::shard]->incarnations_ended(
+      shard::next_life(gone.life));
   if (x == links::lane::bulk)
     clock_.peer_disconnected(peer);
   heed(why);
@@ -219,11 +300,14 @@ void member::on_unreachable(links::node_id peer, links::lane /*x*/,
     const std::lock_guard lock(view_mutex_);
     reports_.forget(peer);
   }
-  const auto& up = up_[peer];
-  const bool any = std::find(up.begin(), up.end(), true) != up.end();
+  if (peers_[peer].any_up())
+    return;
+  // If this is the isolated node, an election would only raise its terms, and
+  // depose sound leaders when it returns.
+  const bool elects = reaches_majority();
   for (const auto& its : replicas_)
     if (its)
-      its->process_ended(static_cast<shard::node_id>(peer), !any);
+      its->connection_refused(static_cast<shard::node_id>(peer), elects);
 }
 
 bool member::on_message(links::node_id peer, links::lane x,
@@ -236,7 +320,7 @@ bool member::on_message(links::node_id peer, links::lane x,
                                     + links::to_string(peer) + ": " + e.what());
     return true;
   }
-  if (!has_logs_.load() || disk_.is_suspended())
+  if (!has_logs_.load() || disk_.is_suspended() || recovery_.is_superseded())
     return true; // whoever sent it sends it again
   const auto shard = shard_in(channel);
   if (shard >= of_shard_.size())
@@ -255,7 +339,11 @@ bool member::take_node_message(links::node_id from, letter_kind kind,
     questions_.take(from, kind, bytes);
     return true;
   case letter_kind::time:
-    clock_.receive(from, bytes);
+    if (!recovery_.is_superseded()) // its start must not go on
+      clock_.receive(from, bytes);
+    return true;
+  case letter_kind::notice:
+    take_notice(bytes);
     return true;
   case letter_kind::report: {
     auto report = decode_report(bytes);
@@ -326,7 +414,17 @@ replicas::figures member::figures() const {
 void member::look_around(std::string settings) {
   disk_.measure(*node_);
   broadcast_report(std::move(settings));
-  disk_.act(*node_, view());
+  if (recovery_.is_superseded())
+    return;
+  const auto seen = view();
+  disk_.act(*node_, seen);
+  std::vector<std::uint32_t> faulty;
+  for (const auto& node : seen.nodes)
+    if (node.says.disk.state != disk_state::ok)
+      faulty.push_back(static_cast<std::uint32_t>(node.number));
+  for (const auto& its : replicas_)
+    if (its)
+      its->set_faulty_disks(faulty);
   keep_nodes();
   balance_leaders();
 }
@@ -388,6 +486,8 @@ cluster_view member::view() const {
   cluster_view made;
   made.here = options_.own.node;
   made.counters = figures().counters;
+  made.superseded_by = recovery_.superseded_by();
+  made.superseded_nodes = recovery_.superseded_nodes(now());
   for (const auto& x : nodes()) {
     auto& its = made.nodes.emplace_back();
     its.number = x.number;
@@ -413,7 +513,7 @@ cluster_view member::view() const {
 // ---- on reactors -----------------------------------------------------------
 
 void member::send(std::vector<links::letter>& all) {
-  if (disk_.is_suspended())
+  if (disk_.is_suspended() || recovery_.is_superseded())
     std::erase_if(all, [](const links::letter& message) {
       return belongs_to_shard(kind_in(message.channel));
     });

@@ -8,6 +8,7 @@
 #include "cluster/members/leader_balancer.hpp"
 #include "cluster/members/node_roster.hpp"
 #include "cluster/members/questions.hpp"
+#include "cluster/members/recovery_watch.hpp"
 #include "cluster/members/replicas.hpp"
 #include "cluster/members/reports.hpp"
 #include "cluster/members/start_gate.hpp"
@@ -51,6 +52,11 @@ struct member_options {
   /// Called instead of `on_failure`, if it is set, when the node learns that it
   /// was removed from the cluster.
   std::function<void(std::string_view why)> on_removed;
+  /// The node that told an earlier start of a recovery; see `on_superseded`.
+  std::string superseded_by{};
+  /// Called once on the links' thread when the node `by` reports that a
+  /// recovery has replaced this cluster. This node has stopped serving by then.
+  std::function<void(const std::string& by)> on_superseded{};
 };
 
 /// Has the links with the other nodes, and the replicas of the shards here.
@@ -91,6 +97,8 @@ public:
   cluster_view view() const;
   /// Likewise, and from `join` on: the links alone.
   std::vector<links::peer_status> link_status() const { return hub_->status(); }
+  /// See `cluster_view::superseded_by`. It may be called during the start.
+  std::string superseded_by() const { return recovery_.superseded_by(); }
   /// Nodes that count for majorities in any shard, or are about to; 0: not
   /// known yet.
   std::uint32_t voters() const;
@@ -115,6 +123,8 @@ private:
   // On the hub's thread.
   std::optional<links::ending> admit(const links::hello& own,
                                      const links::hello& theirs) override;
+  void on_recovery(const links::hello& own,
+                   const links::hello& theirs) override;
   void on_up(links::lane x, const links::hello& theirs) override;
   void on_down(links::node_id peer, links::lane x,
                const links::ending& why) override;
@@ -143,6 +153,13 @@ private:
   /// @throws shard::record_error  if the message is malformed.
   bool take_node_message(links::node_id from, letter_kind kind,
                          links::bytes_view bytes);
+  /// Tells a connected peer if it is dead or superseded.
+  void send_notice(links::node_id peer);
+  void take_notice(links::bytes_view bytes);
+  /// Stops serving for good, and tells the other nodes of the old cluster.
+  void supersede(const std::string& by);
+  /// Whether this node has links to enough voters to win an election.
+  bool reaches_majority() const;
   /// Of this node, from all its reactors.
   replicas::figures figures() const;
   void count_refusal(links::node_id peer, const links::ending& why);
@@ -159,8 +176,14 @@ private:
   start_gate starts_; ///< used on the hub's thread
   /// All logs are there: letters for shards find them.
   std::atomic<bool> has_logs_{false};
-  std::map<links::node_id, std::array<bool, links::lanes>>
-    up_; ///< hub's thread
+  struct peer_links {
+    std::array<bool, links::lanes> up{};
+    /// Of the process that connected last. `alone`: it had no data.
+    shard::node_life life = shard::node_life::alone;
+    bool any_up() const noexcept { return up != decltype(up){}; }
+  };
+  std::map<links::node_id, peer_links> peers_; ///< hub's thread
+  recovery_watch recovery_{options_.superseded_by};
   std::size_t shards_ = 0;
   std::size_t logs_ = 0; ///< that were made
   /// By reactor and by shard; complete when `has_logs_` is set.

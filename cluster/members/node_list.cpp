@@ -10,7 +10,8 @@ namespace troupe::cluster::members {
 
 namespace {
 
-constexpr std::array<std::string_view, 3> words{"member", "leaving", "removed"};
+constexpr std::array<std::string_view, 4> words{"member", "leaving", "removed",
+                                                "lost"};
 
 std::string name_all(const std::vector<known_node>& nodes) {
   std::string made;
@@ -74,8 +75,7 @@ const node_list::entry* node_list::find(std::string_view name) const noexcept {
   // A later node may have the name of one that was removed.
   const entry* found = nullptr;
   for (const auto& one : all_)
-    if (one.who.name == name
-        && (found == nullptr || one.is != standing::removed))
+    if (one.who.name == name && (found == nullptr || !one.is_gone()))
       found = &one;
   return found;
 }
@@ -86,7 +86,7 @@ void node_list::join(const known_node& x) {
       throw list_refusal{"node " + who.name
                          + " is still leaving: try again when troupe ctl "
                            "cluster status does not list it any more"};
-    if (is == standing::removed)
+    if (is == standing::removed || is == standing::lost)
       continue;
     if (who == x)
       throw list_refusal{"node " + who.name
@@ -100,6 +100,9 @@ void node_list::join(const known_node& x) {
                          + ": each node has its own number, name and address"};
   }
   std::erase_if(all_, [&](const entry& y) { return y.who.number == x.number; });
+  for (auto& old : all_) // the new node would be dialed in its place
+    if (old.is == standing::lost && old.who.address == x.address)
+      old.is = standing::removed;
   const auto at = std::find_if(all_.begin(), all_.end(), [&](const entry& y) {
     return y.who.number > x.number;
   });
@@ -109,6 +112,10 @@ void node_list::join(const known_node& x) {
 void node_list::leave(std::string_view name,
                       const std::set<links::node_id>& up) {
   const auto* found = find(name);
+  if (found != nullptr && found->is == standing::lost) {
+    all_[static_cast<std::size_t>(found - all_.data())].is = standing::removed;
+    return;
+  }
   if (found == nullptr || found->is != standing::member)
     throw list_refusal{"there is no node " + std::string{name}
                        + " in the cluster; its nodes are "
@@ -138,6 +145,14 @@ void node_list::left(links::node_id x) {
   for (auto& one : all_)
     if (one.who.number == x && one.is == standing::leaving)
       one.is = standing::removed;
+}
+
+void node_list::recover(links::node_id survivor) {
+  for (auto& one : all_)
+    if (one.who.number == survivor)
+      one.is = standing::member;
+    else if (one.is != standing::removed)
+      one.is = standing::lost;
 }
 
 } // namespace troupe::cluster::members

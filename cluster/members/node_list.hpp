@@ -36,10 +36,16 @@ public:
     member,
     leaving, ///< shards are taking it out
     removed, ///< its data is of no use any more
+    /// Left out by a recovery. It is no member, but it is still dialed, so that
+    /// it stops serving if it returns with its old data.
+    lost,
   };
   struct entry {
     known_node who;
     standing is = standing::member;
+    bool is_gone() const noexcept {
+      return is == standing::removed || is == standing::lost;
+    }
     friend bool operator==(const entry&, const entry&) = default;
   };
 
@@ -64,6 +70,8 @@ public:
   void leave(std::string_view name, const std::set<links::node_id>& up);
   /// No shard has a replica there any more.
   void left(links::node_id x);
+  /// Makes `survivor` the only member, and marks the other members as lost.
+  void recover(links::node_id survivor);
 
 private:
   std::vector<entry> all_; ///< by number

@@ -37,7 +37,7 @@ std::vector<known_node> node_roster::nodes() const {
     return configured_;
   std::vector<known_node> found;
   for (const auto& entry : list_.all())
-    if (entry.is != node_list::standing::removed)
+    if (!entry.is_gone())
       found.push_back(entry.who);
   return found;
 }
@@ -49,16 +49,21 @@ node_list node_roster::list() const {
 
 std::vector<links::peer_address> node_roster::peers() const {
   std::vector<links::peer_address> found;
-  for (const auto& node : nodes()) {
-    if (node.number == self_)
+  auto known = list();
+  if (known.all().empty())
+    known = node_list{configured_};
+  for (const auto& entry : known.all()) {
+    const auto& node = entry.who;
+    if (node.number == self_ || entry.is == node_list::standing::removed)
       continue;
     // This node may reach a peer at another address than the others do.
     const auto own = std::find_if(
       configured_.begin(), configured_.end(), [&](const known_node& other) {
         return other.number == node.number && other.name == node.name;
       });
-    found.push_back(
-      {node.number, own == configured_.end() ? node.address : own->address});
+    found.push_back({node.number,
+                     own == configured_.end() ? node.address : own->address, 0,
+                     entry.is == node_list::standing::lost});
   }
   return found;
 }
@@ -78,7 +83,8 @@ node_roster::refusal(const links::hello& own,
   const std::lock_guard lock(mutex_);
   const auto known = list_.all().empty() ? node_list{configured_} : list_;
   const auto* found = known.find(theirs.node);
-  if (found == nullptr || found->who.name != theirs.node_name)
+  if (found == nullptr || found->who.name != theirs.node_name
+      || found->is == node_list::standing::lost)
     return links::not_a_member(own, theirs);
   if (found->is == node_list::standing::removed)
     return links::removed(own, theirs);

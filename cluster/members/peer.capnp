@@ -90,3 +90,9 @@ struct SnapshotAnswer {
     failed @3 :Void;
   }
 }
+
+struct Notice {
+  # Sent when a link comes up, if the receiver must stop serving.
+  endedBefore @0 :UInt32; # its incarnations before this one are dead; 0: none
+  supersededBy @1 :Text;  # the node that reported a recovery; empty: none
+}

@@ -1,12 +1,13 @@
 #include "cluster/members/recovery.hpp"
 
-#include "actors/shards/node_storage.hpp"
+#include "cluster/members/lives.hpp"
+#include "cluster/members/offline_shards.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state/row_codec.hpp"
 #include "shard/state/shared_records.hpp"
 
 #include <algorithm>
-#include <memory>
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -72,42 +73,86 @@ log_tail read_tail(actors::node_storage& in, std::uint16_t shard) {
   return made;
 }
 
-std::unique_ptr<actors::node_storage> open(const actors::node_options& as) {
-  auto world = as.world;
-  // Nobody calls it, but it says that the entries are not those of a node that
-  // is alone.
-  world.make_log = [](actors::log_parts&&) { return nullptr; };
-  return std::make_unique<actors::node_storage>(*as.storage, world,
-                                                as.actors.shards);
+std::optional<node_list> read_nodes(offline_shards& shards) {
+  found row;
+  if (!shards.read(row_family::applied, shared_records::shard,
+                   shard::record_key(shared_records::shard, node_list::key),
+                   row))
+    return std::nullopt;
+  return node_list{row.record.value};
 }
 
-std::optional<std::pair<node_list, std::uint64_t>>
-read_nodes(actors::node_storage& in) {
-  const auto key = shard::record_key(shared_records::shard, node_list::key);
-  const auto row = in.state().get(applied, key);
-  if (!row)
-    return std::nullopt;
-  found its;
-  load_row(row_family::applied, key, *row, shared_records::shard, in.times(),
-           its);
-  return std::pair{node_list{its.record.value}, its.record.revision};
+/// Makes `self` the only voter of each shard's log, and keeps its entries.
+void restart_logs(offline_shards& shards, shard::node_id self) {
+  auto& log = shards.disk().log();
+  for (std::uint16_t i = 0; i < shards.count(); ++i) {
+    auto tail = read_tail(shards.disk(), i);
+    if (tail.start.index == 0)
+      continue;
+    tail.start.members.voters = {self};
+    auto index = tail.start.index;
+    log.restart(i, index, shard::encode_log_start(tail.start));
+    for (auto& x : tail.entries)
+      log.append(i, ++index, std::move(x));
+  }
+  log.start([](std::span<const storage::appended>) {});
+  log.stop();
 }
+
+/// Marks the other nodes as lost, and declares their incarnations dead. Shard 0
+/// may not know their latest incarnations, so all shards are searched.
+void dismiss_other_nodes(offline_shards& shards, shard::node_id self) {
+  std::map<std::uint32_t, shard::node_life> ended_before;
+  for (std::uint16_t i = 0; i < shards.count(); ++i)
+    for (const auto& node : shards.applied(i).proposers) {
+      const auto next =
+        node.number == 0 ? node.life : shard::next_life(node.life);
+      auto& latest =
+        ended_before.try_emplace(shard::node_of(next), next).first->second;
+      if (shard::is_before(latest, next))
+        latest = next;
+    }
+  ended_before.erase(static_cast<std::uint32_t>(self));
+  std::vector<shard::command> writes;
+  writes.reserve(ended_before.size() + 1);
+  for (const auto& [node, next] : ended_before)
+    writes.emplace_back(shard::put_record_command{
+      ended_key(node), ended_value(next), shard::put_record_command::any});
+  if (auto nodes = read_nodes(shards)) {
+    nodes->recover(static_cast<links::node_id>(self));
+    writes.emplace_back(
+      shard::put_record_command{std::string{node_list::key}, nodes->text(),
+                                shard::put_record_command::any});
+  }
+  shards.apply(shared_records::shard, std::move(writes));
+}
+
+/// Collects the subscriptions that the cluster metadata requires.
+struct required_holds final : shard::row_target {
+  explicit required_holds(const record_holds& finder) : holds_of(finder) {}
+  void load_record(std::string&& key, shard::shared_record&& record) override {
+    for (auto& hold : holds_of(key, record))
+      all.push_back(std::move(hold));
+  }
+  const record_holds& holds_of;
+  std::vector<shard::hold_command> all;
+};
 
 } // namespace
 
 remains look_at_remains(const actors::node_options& as, shard::node_id self) {
-  const auto disk = open(as);
+  offline_shards shards{as};
   remains made;
-  made.shards = as.actors.shards;
-  for (std::size_t i = 0; i < made.shards; ++i) {
-    const auto tail = read_tail(*disk, static_cast<std::uint16_t>(i));
+  made.shards = shards.count();
+  for (std::uint16_t i = 0; i < shards.count(); ++i) {
+    const auto tail = read_tail(shards.disk(), i);
     made.empty += tail.start.index == 0 ? 1 : 0;
     made.unsettled += tail.entries.size();
   }
-  const auto nodes = read_nodes(*disk);
+  const auto nodes = read_nodes(shards);
   if (!nodes)
     return made;
-  for (const auto& x : nodes->first.members())
+  for (const auto& x : nodes->members())
     if (x.number == static_cast<links::node_id>(self))
       made.node = x.name;
     else
@@ -115,34 +160,22 @@ remains look_at_remains(const actors::node_options& as, shard::node_id self) {
   return made;
 }
 
-void go_on_alone(const actors::node_options& as, shard::node_id self) {
-  const auto disk = open(as);
-  for (std::uint16_t i = 0; i < as.actors.shards; ++i) {
-    auto tail = read_tail(*disk, i);
-    if (tail.start.index == 0)
-      continue;
-    tail.start.members.voters = {self};
-    auto index = tail.start.index;
-    disk->log().restart(i, index, shard::encode_log_start(tail.start));
-    for (auto& x : tail.entries)
-      disk->log().append(i, ++index, std::move(x));
+alignment_report go_on_alone(const actors::node_options& as,
+                             shard::node_id self,
+                             const record_holds& holds_of) {
+  {
+    offline_shards shards{as};
+    restart_logs(shards, self);
   }
-  disk->log().start([](std::span<const storage::appended>) {});
-  disk->log().stop();
-  const auto nodes = read_nodes(*disk);
-  if (!nodes)
-    return;
-  std::vector<known_node> own;
-  for (const auto& x : nodes->first.members())
-    if (x.number == static_cast<links::node_id>(self))
-      own.push_back(x);
-  disk->state().start([](std::uint16_t, std::uint64_t) {});
-  disk->state().write(
-    shared_records::shard, 0,
-    {{applied, shard::record_key(shared_records::shard, node_list::key),
-      shard::encode_row(
-        shard::shared_record{nodes->second, node_list{own}.text()})}});
-  disk->state().stop();
+  offline_shards shards{as};
+  for (std::uint16_t i = 0; i < shards.count(); ++i)
+    shards.replay(i);
+  dismiss_other_nodes(shards, self);
+  required_holds sinks{holds_of};
+  shards.scan(row_family::applied, shared_records::shard, sinks);
+  const auto report = align_shards(shards, sinks.all);
+  shards.close();
+  return report;
 }
 
 } // namespace troupe::cluster::members

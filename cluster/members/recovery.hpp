@@ -3,11 +3,15 @@
 
 #include "actors/options.hpp"
 #include "cluster/members/node_list.hpp"
+#include "cluster/members/shard_alignment.hpp"
 #include "shard/log/members.hpp"
+#include "shard/state/rows.hpp"
 
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <string>
+#include <vector>
 
 namespace troupe::cluster::members {
 
@@ -25,10 +29,15 @@ struct remains {
 /// @throws storage::storage_error, cluster::record_error
 remains look_at_remains(const actors::node_options& as, shard::node_id self);
 
-/// Makes this node the only one of the cluster, with all that its logs have.
-/// The others must never be started on their old data: they join again with
-/// empty directories. A crash leaves what the next call goes on with.
+/// Returns the subscriptions that belong to a record of the cluster metadata.
+using record_holds = std::function<std::vector<shard::hold_command>(
+  const std::string& key, const shard::shared_record& record)>;
+
+/// Makes this node the only one of the cluster, with all that its logs have,
+/// and aligns its shards. The others join again with empty directories. A crash
+/// leaves what the next call goes on with.
 /// @throws likewise
-void go_on_alone(const actors::node_options& as, shard::node_id self);
+alignment_report go_on_alone(const actors::node_options& as,
+                             shard::node_id self, const record_holds& holds_of);
 
 } // namespace troupe::cluster::members

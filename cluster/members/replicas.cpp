@@ -158,8 +158,10 @@ public:
            && !planner_.is_removing() && all.learners.empty()
            && all.voters.size() == of_.options_.voters.size();
   }
-  void tick() {
+  /// @param avoided  the nodes that shared subscriptions should avoid.
+  void tick(const std::vector<std::uint32_t>& avoided) {
     log_.retry();
+    actor_.mark_slow_nodes(avoided);
     change_members();
     end_lives();
     actor_.serve_without([this](shard::node_life owner) {
@@ -312,6 +314,7 @@ void replicas::receive(node_id from, std::uint16_t channel,
 
 void replicas::link_came_up(node_id peer, links::lane in) {
   on_.post([this, peer, in] {
+    refusing_.erase(static_cast<std::uint32_t>(peer));
     for (auto* x : logs_)
       if (x != nullptr) {
         if (in == links::lane::bulk)
@@ -331,19 +334,32 @@ void replicas::disk_lost(node_id peer) {
   });
 }
 
-void replicas::process_ended(node_id peer, bool for_sure) {
-  on_.post([this, peer, for_sure] {
-    stir();
-    if (watch_ && for_sure)
-      watch_->process_ended(peer);
-    for (auto* x : logs_)
-      if (x != nullptr) {
-        x->sender().lose(peer);
-        if (x->its().raft().leader() == peer)
-          x->its().raft().leader_is_dead();
-      }
-    schedule();
+void replicas::connection_refused(node_id peer, bool elects) {
+  on_.post([this, peer, elects] {
+    refusing_.insert(static_cast<std::uint32_t>(peer));
+    lose_peer(peer, elects);
   });
+}
+
+void replicas::process_ended(node_id peer) {
+  on_.post([this, peer] {
+    if (watch_)
+      watch_->process_ended(peer);
+    lose_peer(peer, true);
+  });
+}
+
+void replicas::incarnations_ended(shard::node_life before) {
+  on_.post([this, before] {
+    if (!watch_)
+      return;
+    watch_->ended(before);
+    stir();
+  });
+}
+
+void replicas::set_faulty_disks(std::vector<std::uint32_t> nodes) {
+  on_.post([this, nodes = std::move(nodes)] { faulty_disks_ = nodes; });
 }
 
 replicas::figures replicas::look() const {
@@ -387,6 +403,17 @@ void replicas::tick_before_letters() {
     engine_.advance(now);
 }
 
+void replicas::lose_peer(node_id peer, bool elects) {
+  stir();
+  for (auto* x : logs_)
+    if (x != nullptr) {
+      x->sender().lose(peer);
+      if (elects && x->its().raft().leader() == peer)
+        x->its().raft().leader_is_dead();
+    }
+  schedule();
+}
+
 void replicas::take_received() {
   std::vector<received> all;
   {
@@ -399,6 +426,7 @@ void replicas::take_received() {
     if (watch_)
       watch_->heard(x.from);
     heard_[static_cast<std::uint32_t>(x.from)] = on_.now();
+    refusing_.erase(static_cast<std::uint32_t>(x.from));
     hand_on(x);
     if (x.owed)
       owed[x.from] += x.bytes.size();
@@ -539,9 +567,11 @@ void replicas::tick() {
   std::size_t complete = 0;
   bool may_rest = !on_.shared().cut_off.load(); // a lease ends on time
   look_for_ended_lives();
+  auto avoided = faulty_disks_;
+  avoided.insert(avoided.end(), refusing_.begin(), refusing_.end());
   for (auto* x : logs_)
     if (x != nullptr) {
-      x->tick();
+      x->tick(avoided);
       may_rest = may_rest && x->may_rest();
       joined += x->has_voters(own) ? 1 : 0;
       complete +=

@@ -76,9 +76,19 @@ public:
   /// taken out, and joins as one that is new. It must not start before that:
   /// what it once confirmed would be taken for granted. Any thread.
   void disk_lost(shard::node_id peer);
-  /// Its process has ended. Any thread.
-  /// @param for_sure  no link to it is up.
-  void process_ended(shard::node_id peer, bool for_sure = true);
+  /// `peer` has no link and refuses connections. Its process may have ended, or
+  /// a firewall may be in the way, so it keeps its sessions. Shared
+  /// subscriptions avoid it until it is heard again. Any thread.
+  /// @param elects  whether to replace it as a leader at once.
+  void connection_refused(shard::node_id peer, bool elects = true);
+  /// `peer` has said that it serves no clients any more. It is declared dead
+  /// and replaced as a leader at once. Any thread.
+  void process_ended(shard::node_id peer);
+  /// See `lives::ended`. Any thread.
+  void incarnations_ended(shard::node_life before);
+  /// Sets the nodes that shared subscriptions avoid for their disks. Any
+  /// thread.
+  void set_faulty_disks(std::vector<std::uint32_t> nodes);
 
   /// Who is to have replicas from now on: others join, or are taken out. Any
   /// thread.
@@ -108,6 +118,7 @@ private:
   };
 
   shard::node_id self() const noexcept { return engine_.self(); }
+  void lose_peer(shard::node_id peer, bool elects);
   void take_received();
   void hand_on(const received& x);
   /// The engine has something to do: in the next turn.
@@ -141,6 +152,9 @@ private:
   std::vector<shard::node_life> ended_; ///< those before are over
   /// When something came from a node last.
   std::map<std::uint32_t, std::chrono::steady_clock::time_point> heard_;
+  /// The nodes that have refused a connection since they were last heard.
+  std::set<std::uint32_t> refusing_;
+  std::vector<std::uint32_t> faulty_disks_;
   bool scheduled_ = false;
   bool ticks_ = false;
 

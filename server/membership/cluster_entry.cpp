@@ -47,8 +47,15 @@ cluster::links::cluster_id derive_id(const config::cluster& from) {
   return made;
 }
 
-/// @returns none if it is not what `links::to_string` writes.
-std::optional<cluster::links::cluster_id> read_id(const std::string& hex) {
+std::uint64_t random_number() {
+  std::random_device random;
+  return std::uint64_t{random()} << 32U | random();
+}
+
+} // namespace
+
+std::optional<cluster::links::cluster_id>
+read_cluster_id(const std::string& hex) {
   cluster::links::cluster_id made{};
   if (hex.size() != 2 * made.size()
       || hex.find_first_not_of("0123456789abcdef") != std::string::npos)
@@ -58,13 +65,6 @@ std::optional<cluster::links::cluster_id> read_id(const std::string& hex) {
       static_cast<std::uint8_t>(std::stoul(hex.substr(2 * i, 2), nullptr, 16));
   return made;
 }
-
-std::uint64_t random_number() {
-  std::random_device random;
-  return std::uint64_t{random()} << 32U | random();
-}
-
-} // namespace
 
 cluster::links::hello introduce(const config::settings& from) {
   cluster::links::hello made;
@@ -120,7 +120,7 @@ bool enter_cluster(const config::settings& from,
   }
   identity.cluster = cluster::links::to_string(as.own.cluster);
   const auto data = storage::begin_life(directory, shards, identity);
-  const auto id = read_id(data.cluster);
+  const auto id = read_cluster_id(data.cluster);
   if (!id)
     throw std::runtime_error(directory
                              + "/format has no identifier of a cluster: "

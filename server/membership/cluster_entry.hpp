@@ -8,6 +8,10 @@
 
 namespace troupe::server {
 
+/// Returns nothing if the text is not what `links::to_string` writes.
+std::optional<cluster::links::cluster_id>
+read_cluster_id(const std::string& hex);
+
 /// Who this node is, as its configuration says.
 /// @throws std::runtime_error  a file cannot be used.
 cluster::links::hello introduce(const config::settings& from);

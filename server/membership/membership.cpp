@@ -1,12 +1,15 @@
 #include "server/membership/membership.hpp"
 
 #include "base/version.hpp"
+#include "base/wall_time.hpp"
 #include "cluster/links/setting_list.hpp"
 #include "config/cluster_nodes.hpp"
 #include "config/text.hpp"
 #include "server/membership/cluster_entry.hpp"
 #include "server/membership/compared_settings.hpp"
 #include "server/membership/node_discovery.hpp"
+#include "server/membership/superseded_file.hpp"
+#include "server/monitoring/cluster_rules.hpp"
 #include "storage/error.hpp"
 #include "storage/member_data.hpp"
 
@@ -63,6 +66,8 @@ struct membership::state {
 
   /// What the node's start waits for: the other nodes. On any thread.
   std::string waits() const {
+    if (const auto by = its.superseded_by(); !by.empty())
+      return "will not serve: " + superseded_fault(by).message;
     const auto links = its.link_status();
     std::vector<node_in_reach> all;
     for (const auto& x : its.nodes()) {
@@ -149,6 +154,22 @@ membership::membership(const config::settings& given,
   const bool begins = enter_cluster(from, alone, made, wait);
   made.on_failure = std::move(on_failure);
   made.on_removed = std::move(on_removed);
+  // The alarms of a running node come from its view, but a superseded node
+  // never gets that far after a restart.
+  const auto report_superseded = [&log, &wait](const std::string& by) {
+    const auto fault = superseded_fault(by);
+    log.error("cluster", fault.name + ": " + fault.message);
+    wait.raise({fault.name, fault.message, fault.details, base::wall_ms()});
+  };
+  made.superseded_by = read_superseded(from.node.data_dir);
+  if (!made.superseded_by.empty())
+    report_superseded(made.superseded_by);
+  made.on_superseded = [&log, report_superseded,
+                        directory = from.node.data_dir](const std::string& by) {
+    if (const auto written = write_superseded(directory, by); !written)
+      log.error("cluster", written.error().message);
+    report_superseded(by);
+  };
   made.version = TROUPE_VERSION;
   made.answer = [&control, answers = std::move(answers)](
                   cluster::links::node_id, std::string question,
@@ -270,7 +291,8 @@ void membership::join_node(const config::cluster_node& x) {
 bool membership::remove_node(const std::string& name) {
   const auto list = its().list();
   if (const auto* x = list.find(name);
-      x != nullptr && x->is != cluster::members::node_list::standing::member)
+      x != nullptr && x->is != cluster::members::node_list::standing::member
+      && x->is != cluster::members::node_list::standing::lost)
     return x->is == cluster::members::node_list::standing::removed;
   std::set<cluster::links::node_id> up;
   for (const auto& x : its().view().nodes)

@@ -1,15 +1,18 @@
 #include "server/membership/recover_command.hpp"
 
+#include "cluster/links/beginning.hpp"
 #include "cluster/members/recovery.hpp"
 #include "config/cluster_nodes.hpp"
+#include "rules/sinks/dead_letters/dead_letter_store.hpp"
+#include "rules/sinks/definitions/holds.hpp"
+#include "server/membership/cluster_entry.hpp"
+#include "server/membership/superseded_file.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
 #include "server/process/user_eyes.hpp"
 #include "server/settings/options.hpp"
 #include "storage/error.hpp"
 #include "storage/member_data.hpp"
-
-#include <fmt/format.h>
 
 #include <cstdio>
 #include <random>
@@ -24,13 +27,32 @@ namespace {
 /// one refuse each other from now on.
 void part_from_others(const std::string& directory) {
   auto format = storage::data_format::read(directory);
-  // The second half of the identifier (cluster/links/beginning.hpp).
-  auto& id = format.member->cluster;
-  std::random_device random;
-  const auto half = fmt::format("{:08x}{:08x}", random(), random());
-  id.replace(id.size() / 2, std::string::npos, half);
+  const auto old = read_cluster_id(format.member->cluster);
+  if (!old)
+    throw storage::storage_error{directory
+                                 + "/format has no identifier of a cluster: "
+                                   "restore that file"};
+  format.member->cluster = cluster::links::to_string(
+    cluster::links::recovered_from(*old, std::random_device{}()));
   format.member->voters = 1;
   format.write(directory);
+}
+
+/// Rules and dead-letter queues subscribe when their records are written.
+std::vector<shard::hold_command>
+holds_of_record(const std::string& key, const shard::shared_record& record) {
+  if (const auto rule = rules::sinks::rule_in_record(key, record.value))
+    return rules::sinks::holds_between({}, *rule);
+  return rules::sinks::dead_letter_store::holds_of_record(key);
+}
+
+void describe(const cluster::members::alignment_report& repaired) {
+  std::printf(
+    "The shards were aligned: %zu outboxes, %zu missing and %zu orphaned "
+    "subscriptions,\n%zu QoS 2 states and %zu exclusive filters were "
+    "repaired.\n",
+    repaired.outboxes, repaired.filters_added, repaired.filters_removed,
+    repaired.qos2_states, repaired.exclusive_filters);
 }
 
 void describe(const cluster::members::remains& x) {
@@ -66,6 +88,13 @@ int recover_cluster(const config::settings& from, bool accepts_loss) try {
     throw storage::storage_error{directory
                                  + " has no data of a cluster: choose a node "
                                    "that has"};
+  if (const auto by = read_superseded(directory); !by.empty())
+    throw std::runtime_error{
+      "the cluster was recovered already, as node " + by
+      + " has reported: let this node join it with an empty data directory. To "
+        "recover from this node instead, first stop that cluster for good, and "
+        "delete "
+      + directory + "/superseded"};
   const auto as = node_options_of(from, {});
   const shard::node_id self{own->number};
   const auto found = cluster::members::look_at_remains(as, self);
@@ -80,10 +109,11 @@ int recover_cluster(const config::settings& from, bool accepts_loss) try {
     return exit_failure;
   }
   part_from_others(directory);
-  cluster::members::go_on_alone(as, self);
+  describe(cluster::members::go_on_alone(as, self, holds_of_record));
   std::printf(
     "This node is the whole cluster now. Start it, and add others with "
-    "troupe ctl cluster join.\n");
+    "troupe ctl cluster join.\nLost nodes that return with their data stop "
+    "serving as soon as they reach this node.\n");
   return exit_success;
 } catch (const storage::storage_error& e) {
   std::fprintf(stderr, "troupe: %s\n", e.what());

@@ -67,9 +67,36 @@ std::string name_shards(const std::vector<std::uint16_t>& all) {
   return text;
 }
 
+cluster_fault superseded_fault(const std::string& by) {
+  return {
+    "cluster_superseded",
+    "troupe ctl cluster recover has replaced this node's cluster, as node " + by
+      + " reports. This node serves no clients, and its data is kept. "
+        "Stop it, move its data directory away, run troupe ctl cluster "
+        "join on node "
+      + by
+      + ", and start it again. To keep the old cluster instead, stop all "
+        "nodes, empty the data directories of the recovered cluster, and "
+        "delete the file superseded in those of the old one",
+    {{"node", by}},
+    milliseconds{0}};
+}
+
 std::vector<cluster_fault> faults_of(const view& now,
                                      milliseconds clock_differs) {
+  if (!now.superseded_by.empty()) // all other faults follow from it
+    return {superseded_fault(now.superseded_by)};
   std::vector<cluster_fault> all;
+  for (const auto& name : now.superseded_nodes)
+    all.push_back(
+      {"superseded_node:" + name,
+       "node " + name
+         + " runs with data from before troupe ctl cluster recover, which may "
+           "have messages that this cluster lacks. Stop it, move its data "
+           "directory away, run troupe ctl cluster join here, and start it "
+           "again",
+       {{"node", name}},
+       milliseconds{0}});
   std::vector<std::uint16_t> leaderless;
   std::map<cluster::links::node_id,
            std::pair<std::vector<std::uint16_t>, milliseconds>>
@@ -149,6 +176,8 @@ std::vector<cluster_fault> faults_of(const view& now,
 }
 
 std::string why_cut_off(const view& now) {
+  if (!now.superseded_by.empty())
+    return superseded_fault(now.superseded_by).message;
   std::string missing;
   for (const auto& x : now.nodes)
     if (!x.up)

@@ -1,6 +1,7 @@
 #pragma once
 // What a start waits for, in words.
 
+#include <cstdint>
 #include <functional>
 #include <mutex>
 #include <string>
@@ -39,9 +40,26 @@ public:
     return from_ ? from_() : std::string{};
   }
 
+  /// A fault that keeps the start from ending until an operator acts.
+  struct alarm {
+    std::string name;
+    std::string message;
+    std::vector<std::pair<std::string, std::string>> details;
+    std::int64_t activated_ms = 0; ///< since 1970
+  };
+  void raise(alarm fault) {
+    const std::lock_guard lock(mutex_);
+    alarms_.push_back(std::move(fault));
+  }
+  std::vector<alarm> alarms() const {
+    const std::lock_guard lock(mutex_);
+    return alarms_;
+  }
+
 private:
   mutable std::mutex mutex_;
   std::function<std::string()> from_;
+  std::vector<alarm> alarms_;
 };
 
 } // namespace troupe::server

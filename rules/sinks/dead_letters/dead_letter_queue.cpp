@@ -17,10 +17,18 @@ dead_letter letter_of(const protocol::outbound& stored) {
 
 } // namespace
 
+std::string dead_letter_queue::holder_of(const std::string& name) {
+  return shard::sink_holder(shard::dead_letter_owner, name);
+}
+
+std::string dead_letter_queue::topic_of(const std::string& name) {
+  return shard::own_topic(shard::dead_letter_owner) + '/' + name;
+}
+
 dead_letter_queue::dead_letter_queue(shard_port& port, std::string name)
   : port_(port),
-    holder_(shard::sink_holder(shard::dead_letter_owner, name)),
-    topic_(shard::own_topic(shard::dead_letter_owner) + '/' + name),
+    holder_(holder_of(name)),
+    topic_(topic_of(name)),
     shard_(shard::shard_of(topic_, port.shards())),
     stats_{.name = std::move(name)} {}
 

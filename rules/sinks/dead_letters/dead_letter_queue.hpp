@@ -20,8 +20,9 @@ public:
   /// @param port  outlives this.
   dead_letter_queue(shard_port& port, std::string name);
 
-  const std::string& holder() const noexcept { return holder_; }
-  const std::string& topic() const noexcept { return topic_; }
+  /// The subscriber and the topic under which a queue's letters are stored.
+  static std::string holder_of(const std::string& name);
+  static std::string topic_of(const std::string& name);
 
   /// Waits until the letters are committed. The subscription must exist.
   base::result<void> append(std::span<const dead_letter> letters,

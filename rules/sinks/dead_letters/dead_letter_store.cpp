@@ -51,6 +51,18 @@ dead_letter_queue& dead_letter_store::queue_named(const std::string& name) {
   return queues_.try_emplace(name, port_, name).first->second;
 }
 
+std::vector<shard::hold_command>
+dead_letter_store::holds_of_record(const std::string& key) {
+  if (!key.starts_with(queue_record_prefix))
+    return {};
+  const auto name = key.substr(queue_record_prefix.size());
+  shard::hold_command hold;
+  hold.client_id = dead_letter_queue::holder_of(name);
+  hold.subscription.filter = dead_letter_queue::topic_of(name);
+  hold.subscription.options.maximum_qos = protocol::qos::at_least_once;
+  return {hold};
+}
+
 base::result<void> dead_letter_store::subscribe(const std::string& name,
                                                 const std::stop_token& stop) {
   if (const std::lock_guard lock(mutex_); subscribed_.contains(name))
@@ -61,12 +73,10 @@ base::result<void> dead_letter_store::subscribe(const std::string& name,
   auto& queue = queue_named(name);
   const auto key = queue_record_prefix + name;
   if (!port_.records().find(key)) {
-    shard::hold_command hold;
-    hold.client_id = queue.holder();
-    hold.subscription.filter = queue.topic();
-    hold.subscription.options.maximum_qos = protocol::qos::at_least_once;
     // If another node comes first, its record has the same subscription.
-    if (port_.records().put_and_wait(key, random_id(), 0, {hold}).what
+    if (port_.records()
+          .put_and_wait(key, random_id(), 0, holds_of_record(key))
+          .what
         == actors::record_board::outcome::no_majority)
       return no_majority;
   }

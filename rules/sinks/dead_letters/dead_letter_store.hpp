@@ -2,6 +2,7 @@
 // All queues of dead letters, with their size limit and their alarms.
 
 #include "rules/sinks/dead_letters/dead_letter_queue.hpp"
+#include "shard/command.hpp"
 
 #include <atomic>
 #include <map>
@@ -22,6 +23,11 @@ class dead_letter_store {
 public:
   /// @param port  outlives this.
   explicit dead_letter_store(node_port& port);
+
+  /// Returns the subscription of the queue that a record of the cluster
+  /// metadata names, or nothing for any other record.
+  static std::vector<shard::hold_command>
+  holds_of_record(const std::string& key);
 
   /// Ends the thread. Call it while the node still runs.
   void stop();

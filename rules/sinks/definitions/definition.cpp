@@ -103,6 +103,14 @@ std::optional<definition> find(const actors::record_board& in, subject of,
   return found ? std::optional{read(of, id, *found)} : std::nullopt;
 }
 
+std::optional<definition> rule_in_record(const std::string& key,
+                                         const std::string& value) {
+  const auto prefix = prefix_of(subject::rule);
+  if (!key.starts_with(prefix))
+    return std::nullopt;
+  return read(subject::rule, key.substr(prefix.size()), {0, value});
+}
+
 std::vector<definition> find_all(const actors::record_board& in, subject of) {
   const auto prefix = prefix_of(of);
   std::vector<definition> all;

@@ -57,6 +57,9 @@ struct definition {
 
 std::optional<definition> find(const actors::record_board& in, subject of,
                                const std::string& id);
+/// Returns the rule that a record of the cluster metadata defines, if any.
+std::optional<definition> rule_in_record(const std::string& key,
+                                         const std::string& value);
 /// By id.
 std::vector<definition> find_all(const actors::record_board& in, subject of);
 

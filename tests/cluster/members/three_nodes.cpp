@@ -299,7 +299,7 @@ void three_nodes::kill(std::uint32_t node) {
   members_.at(node - 1)->end();
   for (auto& x : members_)
     for (auto& [on, its] : x->replicas)
-      its->process_ended(static_cast<shard::node_id>(node));
+      its->connection_refused(static_cast<shard::node_id>(node));
 }
 
 void three_nodes::stop(std::uint32_t node) { members_.at(node - 1)->end(); }

@@ -354,7 +354,7 @@ void nodes::on_link_up(std::uint32_t at, std::uint32_t peer) {
 
 void nodes::on_process_ended(std::uint32_t at, std::uint32_t peer) {
   for (auto& [on, its] : members_[at]->replicas)
-    its->process_ended(id_of(peer));
+    its->connection_refused(id_of(peer));
 }
 
 // ---- what must be true -----------------------------------------------------

@@ -1,0 +1,141 @@
+#include "cluster/members/offline_shards.hpp"
+
+#include "shard/log/raft_records.hpp"
+#include "shard/log_codec.hpp"
+#include "shard/state/no_effects.hpp"
+#include "storage/keys.hpp"
+
+#include <utility>
+
+namespace troupe::cluster::members {
+
+namespace {
+
+actors::environment offline_environment(actors::environment world) {
+  // It is never called, but it marks the log's entries as those of a member.
+  world.make_log = [](actors::log_parts&&) { return nullptr; };
+  // The databases get no threads, so a write is done when `step` returns.
+  world.drive = [] { return false; };
+  return world;
+}
+
+} // namespace
+
+/// The state machine of one shard, on the rows of the disk.
+class offline_shards::loaded_shard {
+public:
+  loaded_shard(offline_shards& all, std::uint16_t number)
+    : all_(all),
+      number_(number),
+      rows_(all.disk_.state()),
+      state_(options(), effects_) {
+    shard::load_shard(rows_, number_, all_.disk_.times(), state_);
+  }
+
+  shard::shard_state_machine& state() noexcept { return state_; }
+
+  void apply(shard::command& command, shard::time_point now) {
+    while (true) {
+      shard::row_wants wants;
+      state_.want(command, now, wants);
+      if (wants.empty())
+        break;
+      state_.answer(
+        shard::find(rows_, number_, all_.disk_.times(), std::move(wants)), now);
+    }
+    state_.apply(command, now);
+  }
+
+  void store(shard::log_index applied) {
+    shard::row_collector changes{number_, all_.disk_.times()};
+    state_.take_changes(applied, changes);
+    all_.write(number_, changes.take());
+  }
+
+private:
+  shard::shard_options options() const {
+    shard::shard_options made;
+    made.shard = number_;
+    made.shards = all_.count_;
+    made.in_cluster = true;
+    made.has_disk = true;
+    return made;
+  }
+
+  offline_shards& all_;
+  std::uint16_t number_;
+  shard::stored_rows rows_;
+  shard::no_effects effects_;
+  shard::shard_state_machine state_;
+};
+
+offline_shards::offline_shards(const actors::node_options& options)
+  : count_(static_cast<std::uint16_t>(options.actors.shards)),
+    disk_(*options.storage, offline_environment(options.world), count_) {
+  disk_.state().start([](std::uint16_t, std::uint64_t) {});
+}
+
+void offline_shards::scan(shard::row_family family, std::uint16_t number,
+                          shard::row_target& target) {
+  disk_.state().scan(static_cast<std::uint8_t>(family), storage::key_of(number),
+                     [&](std::string_view key, std::string_view value) {
+                       load_row(family, key, value, number, disk_.times(),
+                                target);
+                       return true;
+                     });
+}
+
+bool offline_shards::read(shard::row_family family, std::uint16_t number,
+                          const std::string& key, shard::row_target& target) {
+  const auto value = disk_.state().get(static_cast<std::uint8_t>(family), key);
+  if (value)
+    load_row(family, key, *value, number, disk_.times(), target);
+  return value.has_value();
+}
+
+shard::applied_row offline_shards::applied(std::uint16_t number) {
+  struct counters final : shard::row_target {
+    shard::applied_row row;
+    void load(const shard::applied_row& stored) override { row = stored; }
+  } found;
+  read(shard::row_family::applied, number, shard::applied_key(number), found);
+  return found.row;
+}
+
+void offline_shards::replay(std::uint16_t number) {
+  loaded_shard loaded{*this, number};
+  auto last = loaded.state().applied_index();
+  disk_.log().read(
+    number, last + 1,
+    [&](std::uint64_t index, std::span<const std::uint8_t> bytes) {
+      last = index;
+      const auto logged = shard::decode_raft_entry(bytes);
+      if (logged.type != shard::entry_type::commands || logged.bytes.empty())
+        return true;
+      auto entry = shard::decode_entry(logged.bytes, disk_.times());
+      if (loaded.state().begin_entry(entry))
+        for (auto& command : entry.commands)
+          loaded.apply(command, entry.at);
+      return true;
+    });
+  loaded.store(last);
+}
+
+void offline_shards::apply(std::uint16_t number,
+                           std::vector<shard::command> commands) {
+  if (commands.empty())
+    return;
+  loaded_shard loaded{*this, number};
+  for (auto& command : commands)
+    loaded.apply(command, loaded.state().last_time());
+  loaded.store(loaded.state().applied_index());
+}
+
+void offline_shards::write(std::uint16_t number,
+                           std::vector<storage::row> rows) {
+  disk_.state().write(number, 0, std::move(rows));
+  while (disk_.state().step()) {
+  }
+}
+
+} // namespace troupe::cluster::members

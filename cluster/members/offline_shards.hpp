@@ -1,0 +1,50 @@
+#pragma once
+// Reads and changes the shards in the data directory of a stopped member.
+
+#include "actors/options.hpp"
+#include "actors/shards/node_storage.hpp"
+#include "shard/state/row_codec.hpp"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace troupe::cluster::members {
+
+/// Opens the databases of a cluster member that does not run. Changes bypass
+/// Raft, so they are correct only if no other replica is ever used again. Each
+/// change is atomic and is visible to the next call. All calls block on the
+/// disk and throw `storage::storage_error` or `shard::record_error`.
+class offline_shards {
+public:
+  /// @param options  of a single node, with the data's number of shards.
+  explicit offline_shards(const actors::node_options& options);
+
+  std::uint16_t count() const noexcept { return count_; }
+  actors::node_storage& disk() noexcept { return disk_; }
+
+  /// Passes all rows of one family of a shard to `target`.
+  void scan(shard::row_family family, std::uint16_t number,
+            shard::row_target& target);
+  /// Passes one row to `target`. Returns false if the row does not exist.
+  bool read(shard::row_family family, std::uint16_t number,
+            const std::string& key, shard::row_target& target);
+  /// Returns a shard's counters. Their index is 0 if the shard has no state.
+  shard::applied_row applied(std::uint16_t number);
+
+  /// Applies all entries of a shard's log, whether committed or not.
+  void replay(std::uint16_t number);
+  /// Applies commands to a shard without logging them.
+  void apply(std::uint16_t number, std::vector<shard::command> commands);
+  void write(std::uint16_t number, std::vector<storage::row> rows);
+  /// Syncs the changes. Nothing can be changed afterwards.
+  void close() { disk_.state().stop(); }
+
+private:
+  class loaded_shard;
+
+  std::uint16_t count_;
+  actors::node_storage disk_;
+};
+
+} // namespace troupe::cluster::members
