@@ -58,6 +58,21 @@ BOOST_AUTO_TEST_CASE(a_missing_node_is_named_with_what_to_do) {
   BOOST_TEST(brokers_of(x.view()) == "a,b");
 }
 
+BOOST_AUTO_TEST_CASE(both_sides_of_a_recovery_have_an_alarm) {
+  seen_cluster x;
+  x.pass();
+  auto recovered = x.view();
+  recovered.superseded_nodes = {"d"};
+  BOOST_TEST(faults(recovered) == "superseded_node:d ");
+  x.up = {true, false, false};
+  x.pass(5);
+  auto old = x.view();
+  old.superseded_by = "c";
+  BOOST_TEST(faults(old) == "cluster_superseded ");
+  BOOST_TEST(why_cut_off(old).find("cluster join on node c")
+             != std::string::npos);
+}
+
 BOOST_AUTO_TEST_CASE(without_a_majority_the_missing_are_named) {
   seen_cluster x;
   x.pass();

@@ -31,7 +31,7 @@ std::uint32_t other(std::uint32_t node, std::uint32_t by = 1) {
 
 } // namespace
 
-BOOST_AUTO_TEST_CASE(the_clients_of_a_dead_node_are_gone_at_once) {
+BOOST_AUTO_TEST_CASE(the_clients_of_a_dead_node_are_gone_after_the_timeout) {
   for (const bool leader : {false, true}) {
     three_nodes all{with_leases()};
     const auto dies = leader ? all.leader() : other(all.leader());
@@ -40,7 +40,9 @@ BOOST_AUTO_TEST_CASE(the_clients_of_a_dead_node_are_gone_at_once) {
     all.subscribe(reader, "will");
     all.connect(dies, with_will);
     all.kill(dies);
-    all.advance(3s); // an election, perhaps
+    all.advance(9s);
+    BOOST_TEST(reader.got.empty()); // a firewall would look the same
+    all.advance(3s);
     BOOST_TEST(reader.payloads() == lines{"gone"}, each);
     // Its session expires as if it had disconnected.
     all.advance(21s);
@@ -65,7 +67,7 @@ BOOST_AUTO_TEST_CASE(a_client_taken_from_a_silent_node_is_reported_once) {
       BOOST_TEST(reader.got.size() == 1U);
     }
     all.kill(silent);
-    all.advance(4s);
+    all.advance(12s);
     BOOST_TEST_REQUIRE(reader.got.size() == 1U);
     BOOST_TEST(reader.got[0].payload.find("takenover") != std::string::npos);
   }
@@ -242,7 +244,7 @@ BOOST_AUTO_TEST_CASE(
   all.advance(200ms);
   BOOST_TEST(lost.got.size() == 5U);
   all.kill(1);
-  all.advance(3s);
+  all.advance(12s);
   BOOST_TEST(left.got.size() == 10U);
 }
 

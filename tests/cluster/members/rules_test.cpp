@@ -97,10 +97,10 @@ BOOST_AUTO_TEST_CASE(a_process_that_has_ended_is_given_up_at_once) {
   lives all{10s};
   auto now = start;
   const lives_list begun{life_of(2, 5), life_of(3, 1)};
-  all.process_ended(2);
+  all.ended(life_of(2, 6));
+  all.ended(life_of(2, 4)); // older news changes nothing
   BOOST_TEST((pass(all, now, 100ms, begun) == lives_list{life_of(2, 5)}));
   BOOST_TEST(pass(all, now, 100ms, begun, false).empty());
-  all.heard(2); // its next process
   BOOST_TEST(pass(all, now, 100ms, {life_of(2, 6)}).empty());
 }
 

@@ -163,7 +163,7 @@ namespace {
 /// Whether node 3 gets a state after it has missed 3 MB of one shard's log.
 bool gets_state_after_missing(const std::string& topic, bool dies) {
   troupe::cluster::members::replica_options how;
-  how.node_timeout = 60s;
+  how.node_timeout = dies ? 4s : 60s;
   three_nodes all{how};
   make_session(all, 1);
   if (dies)

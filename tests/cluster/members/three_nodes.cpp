@@ -4,6 +4,7 @@
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/members/growth.hpp"
+#include "cluster/members/recovery.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/keys.hpp"
@@ -78,7 +79,8 @@ struct three_nodes::member final : cluster::members::post {
         auto how = all.how_;
         how.self = node->options().life;
         for (std::uint32_t i = 1; i <= count; ++i)
-          how.voters.push_back(static_cast<shard::node_id>(i));
+          if (all.survivor_ == 0 || all.survivor_ == i)
+            how.voters.push_back(static_cast<shard::node_id>(i));
         its =
           std::make_unique<cluster::members::replicas>(parts.on, how, *this);
       }
@@ -108,6 +110,7 @@ struct three_nodes::member final : cluster::members::post {
   bool killed = false; ///< what it does while it is taken down, nobody sees
   bool paused = false;
   bool is_cut = false;
+  bool state_stalled = false;
   bool given_up = false;
   std::chrono::milliseconds slow_by{0};
   temporary_directory directory;
@@ -202,7 +205,8 @@ bool three_nodes::take_turns() {
       worked |= on->turn(now_);
     }
     for (const auto which : node_storage::all_work)
-      worked |= x->node->storage()->step(which);
+      if (which != node_storage::work::state || !x->state_stalled)
+        worked |= x->node->storage()->step(which);
   }
   for (auto left = on_its_way_.size(); left != 0; --left) {
     auto next = std::move(on_its_way_.front());
@@ -316,6 +320,55 @@ void three_nodes::pause(std::uint32_t node, bool stopped) {
 
 void three_nodes::cut(std::uint32_t node, bool is_cut) {
   members_.at(node - 1)->is_cut = is_cut;
+}
+
+void three_nodes::reject(std::uint32_t node) {
+  cut(node);
+  for (auto& x : members_)
+    for (auto& [on, its] : x->replicas)
+      for (std::uint32_t peer = 1; peer <= count; ++peer)
+        if ((x->number == node) != (peer == node))
+          its->connection_refused(static_cast<shard::node_id>(peer),
+                                  x->number != node);
+}
+
+void three_nodes::stall_state(std::uint32_t node, bool stalled) {
+  members_.at(node - 1)->state_stalled = stalled;
+}
+
+cluster::members::alignment_report
+three_nodes::recover(std::uint32_t node,
+                     const std::vector<shard::hold_command>& sink_holds) {
+  using std::filesystem::copy_options;
+  auto& survivor = *members_.at(node - 1);
+  temporary_directory left; // as a process that is killed leaves it
+  std::filesystem::copy(survivor.directory.path(), left.path(),
+                        copy_options::recursive);
+  for (auto& x : members_)
+    x->killed = true;
+  for (auto& x : members_)
+    if (x->node != nullptr)
+      x->end();
+  behind_ = 0;
+  held_back_.clear();
+  on_its_way_.clear();
+  wipe(node);
+  std::filesystem::copy(left.path(), survivor.directory.path(),
+                        copy_options::recursive);
+  survivor_ = node;
+  bool first = true;
+  const auto report = cluster::members::go_on_alone(
+    survivor.options(), static_cast<shard::node_id>(node),
+    [&](const std::string&, const shard::shared_record&) {
+      return std::exchange(first, false) ? sink_holds
+                                         : std::vector<shard::hold_command>{};
+    });
+  start(node);
+  return report;
+}
+
+actors::node& three_nodes::running_node(std::uint32_t number) {
+  return *members_.at(number - 1)->node;
 }
 
 void three_nodes::slow_down(std::uint32_t node, std::chrono::milliseconds by) {

@@ -3,6 +3,7 @@
 
 #include "actors/node.hpp"
 #include "cluster/members/replicas.hpp"
+#include "cluster/members/shard_alignment.hpp"
 #include "tests/actors/client.hpp"
 #include "tests/support/temporary_directory.hpp"
 
@@ -69,6 +70,16 @@ public:
   void pause(std::uint32_t node, bool stopped = true);
   /// It reaches nobody, or does again; its clients reach it.
   void cut(std::uint32_t node, bool is_cut = true);
+  /// Cuts the node off as a firewall does that refuses connections.
+  void reject(std::uint32_t node);
+  /// Stops or resumes the writes of the node's state database.
+  void stall_state(std::uint32_t node, bool stalled);
+  /// Kills all nodes, and starts this one as the only member of the cluster.
+  /// @param sink_holds  the subscriptions that rules are supposed to have.
+  cluster::members::alignment_report
+  recover(std::uint32_t node,
+          const std::vector<shard::hold_command>& sink_holds);
+  actors::node& running_node(std::uint32_t number);
   /// What it proposes takes so long to the others.
   void slow_down(std::uint32_t node, std::chrono::milliseconds by);
   /// It was told that the others have given it up.
@@ -123,7 +134,8 @@ private:
   cluster::members::replica_options how_;
   configuration configures_;
   std::chrono::milliseconds apart_{0};
-  bool alone_ = false; ///< before `grow`
+  bool alone_ = false;         ///< before `grow`
+  std::uint32_t survivor_ = 0; ///< the only voter after `recover`
   std::map<cluster::members::letter_kind, std::size_t> sent_;
   std::chrono::steady_clock::time_point now_{1h};
   std::deque<letter> on_its_way_;

@@ -272,8 +272,7 @@ class Members(Running):
         self.asked(self.a, *words, "--accept-loss")
         self.cluster.start(self.a)
         self.b.start()  # it was not lost after all
-        wait_until(lambda: "two clusters that began apart" in
-                   self.b.log(), "b is not refused")
+        wait_until(lambda: "cluster_superseded" in self.b.log(), "b is not refused")
         self.b.kill()
         shutil.rmtree(self.b.data_dir)
         self.asked(self.a, "cluster", "join", 2, "b", self.b.address)

@@ -63,10 +63,12 @@ class Lives(ClusterCase):
                 print(f"given up after {time.monotonic() - began:.3f} s", flush=True)
                 watcher.take(WILLS)  # a shard publishes them when it knows
                 stopped.process.send_signal(signal.SIGCONT)
+                began = time.monotonic()
                 wait_until(lambda: "begins again" in stopped.log(),
                            "it does not notice that it was given up")
                 wait_until(lambda: self.answer_of(stopped) == 0,
                            "it does not serve again")
+                print(f"serves again after {time.monotonic() - began:.3f} s", flush=True)
                 self.assertTrue(stopped.runs())  # the same process
                 # What was moved stays where it is.
                 with Client(stopped.port) as sender:

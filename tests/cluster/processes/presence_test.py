@@ -30,7 +30,7 @@ class Presence(ClusterCase):
 
     def test_client_events_of_all_nodes_arrive_once(self) -> None:
         watcher = self.client(0, "watcher")
-        watcher.socket.settimeout(20)
+        watcher.socket.settimeout(40)  # A killed node is declared dead after ten seconds.
         watcher.subscribe("$SYS/brokers/c/clients/#")
 
         def events(count: int) -> dict[str, dict[str, object]]:
