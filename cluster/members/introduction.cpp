@@ -80,8 +80,12 @@ private:
   links::cluster_id cluster_of_others() const {
     const links::hello* found = nullptr;
     for (const auto& [node, x] : heard_) {
+      // A lost node may not have learned of a recovery yet.
+      if (found != nullptr && links::supersedes(found->cluster, x.cluster))
+        continue;
       if (found != nullptr && links::beginning_of(x.cluster) != 0
-          && x.cluster != found->cluster)
+          && x.cluster != found->cluster
+          && !links::supersedes(x.cluster, found->cluster))
         throw std::runtime_error(
           links::who(*found) + " and " + links::who(x)
           + " have data of two clusters that began apart from each other, and "
