@@ -60,3 +60,5 @@ troupe_batch(troupe_admin ctl/ctl_answers.cpp ctl/ctl_commands.cpp ctl/ctl_reque
 troupe_batch(troupe_admin operations/cluster_history.cpp operations/sampler.cpp)
 troupe_batch(troupe_admin api/calls/calls_drain.cpp api/calls/calls_load_rebalance.cpp
   ctl/ctl_drain.cpp operations/drain.cpp operations/drain_service.cpp)
+troupe_batch(troupe_admin api/calls/calls_backups.cpp ctl/ctl_backups.cpp
+  operations/backups.cpp)

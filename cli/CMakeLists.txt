@@ -1,8 +1,9 @@
 troupe_library(cli DEPENDS troupe::admin)
 troupe_optimize(troupe_cli 1)
-troupe_batch(troupe_cli config_commands.cpp data_commands.cpp import/erlang_terms.cpp
+troupe_batch(troupe_cli config_commands.cpp import/erlang_terms.cpp
   completion.cpp serve.cpp)
-troupe_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.cpp
+troupe_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.cpp)
+troupe_batch(troupe_cli data_check.cpp data_commands.cpp log_check.cpp outbox_check.cpp
   shard_check.cpp)
 troupe_batch(troupe_cli import/emqx_values.cpp import/emqx_import.cpp
   import/emqx_listeners.cpp import/emqx_authentication.cpp import/emqx_authorization.cpp

@@ -1,12 +1,12 @@
 #include "cli/data_commands.hpp"
 
-#include "cli/shard_check.hpp"
+#include "cli/data_check.hpp"
+#include "server/backup/row_restore.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
 #include "server/process/user_eyes.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"
-#include "shard/log_codec.hpp"
 #include "shard/record_error.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/data_format.hpp"
@@ -22,6 +22,7 @@
 #include <fcntl.h>
 #include <optional>
 #include <stdexcept>
+#include <sys/stat.h>
 #include <system_error>
 #include <unistd.h>
 
@@ -31,44 +32,10 @@ namespace {
 
 constexpr std::size_t families = shard::row_family_names.size();
 
-/// Both databases of a directory that no broker uses.
-struct databases {
-  explicit databases(const std::filesystem::path& directory)
-    : format(whole(directory)),
-      lock(directory),
-      log(log_options(directory)),
-      state(state_options(directory)) {}
-
-  /// Opening would make what is not there.
-  static storage::data_format whole(const std::filesystem::path& directory) {
-    auto format = storage::data_format::read(directory);
-    for (const auto* name : {"log.db", "state.db"})
-      if (!std::filesystem::is_directory(directory / name))
-        throw storage::storage_error(directory.string() + " has no " + name
-                                     + ": restore it from a backup");
-    return format;
-  }
-
-  static storage::log_store_options
-  log_options(const std::filesystem::path& directory) {
-    storage::log_store_options options;
-    options.directory = directory / "log.db";
-    return options;
-  }
-  static storage::state_store_options
-  state_options(const std::filesystem::path& directory) {
-    storage::state_store_options options;
-    options.directory = directory / "state.db";
-    options.families.assign(shard::row_family_names.begin(),
-                            shard::row_family_names.end());
-    return options;
-  }
-
-  storage::data_format format;
-  server::data_directory lock;
-  storage::log_store log;
-  storage::state_store state;
-};
+/// What a restore writes. The last one makes the directory a data directory, so
+/// it is written when the others are on the disk.
+constexpr const char* data_names[] = {"log.db", "state.db",
+                                      server::bans_file_name, "format"};
 
 int report_failure(const std::exception& why) {
   std::fprintf(stderr, "troupe: %s\n", why.what());
@@ -78,36 +45,25 @@ int report_failure(const std::exception& why) {
   return of_data ? server::exit_storage : server::exit_unavailable;
 }
 
-/// @returns problems.
-std::vector<std::string> check(const databases& in) {
-  const shard::time_base times{shard::time_point{}, 0};
-  const shard::stored_rows rows{in.state};
-  std::vector<std::string> all;
-  in.log.verify();
-  in.state.verify();
-  for (std::uint32_t i = 0; i < in.format.shards; ++i) {
-    const auto shard = static_cast<std::uint16_t>(i);
-    shard_check one{rows, shard};
-    try {
-      one.run();
-      const auto first = in.log.first_index(shard);
-      const auto last = in.log.last_index(shard);
-      if (last < one.applied() || first > one.applied() + 1)
-        one.tell("its state is at entry " + std::to_string(one.applied())
-                 + ", its log has " + std::to_string(first) + " to "
-                 + std::to_string(last));
-      in.log.read(shard, first,
-                  [&](std::uint64_t, std::span<const std::uint8_t> entry) {
-                    shard::decode_entry(entry, times);
-                    return true;
-                  });
-    } catch (const std::exception& e) {
-      one.tell(e.what());
-    }
-    const auto problems = one.problems();
-    all.insert(all.end(), problems.begin(), problems.end());
+int report_failure(const base::error& why) {
+  std::fprintf(stderr, "troupe: %s\n", server::printable(why.message).c_str());
+  return why.kind == base::error_kind::unavailable ? server::exit_unavailable
+                                                   : server::exit_storage;
+}
+
+/// @param advice  follows the number of problems, if there are any.
+int report_findings(const data_findings& found, std::uint32_t shards,
+                    const char* advice) {
+  for (const auto& x : found.notes)
+    std::printf("note: %s\n", x.c_str());
+  for (const auto& x : found.problems)
+    std::printf("%s\n", server::printable(x).c_str());
+  if (const auto count = found.problems.size(); count != 0) {
+    std::printf("%zu problem%s: %s\n", count, count == 1 ? "" : "s", advice);
+    return server::exit_storage;
   }
-  return all;
+  std::printf("the data of %u shards is sound\n", shards);
+  return server::exit_success;
 }
 
 void close_to_others(const std::filesystem::path& of) {
@@ -136,65 +92,127 @@ private:
   std::optional<server::user_eyes> as_;
 };
 
-/// All of it or nothing. @throws std::runtime_error
-void copy_data(const std::filesystem::path& from,
-               const std::filesystem::path& to) {
-  // The last one makes it a data directory: then the others are on the disk.
-  constexpr const char* names[] = {"log.db", "state.db", server::bans_file_name,
-                                   "format"};
-  constexpr const char* last = names[std::size(names) - 1];
-  const auto sync = [&] {
-    const int fd = ::open(to.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const bool synced = fd >= 0 && ::syncfs(fd) == 0;
-    const std::error_code why{errno, std::generic_category()};
-    if (fd >= 0)
-      ::close(fd);
-    if (!synced)
-      throw std::filesystem::filesystem_error("cannot sync", to, why);
-  };
-  try {
-    for (const auto* name : names) {
-      if (name == last)
-        sync();
-      if (name == server::bans_file_name
-          && !std::filesystem::exists(from / name))
-        continue; // nobody was banned, or an earlier version made the backup
-      std::filesystem::copy(from / name, to / name,
-                            std::filesystem::copy_options::recursive);
-      close_to_others(to / name); // a copy has the rights of what was copied
-    }
-    sync();
-  } catch (const std::filesystem::filesystem_error& why) {
-    std::error_code ignored;
-    for (const auto* name : names)
-      std::filesystem::remove_all(to / name, ignored);
-    throw std::runtime_error("the backup cannot be copied to " + to.string()
-                             + ": " + why.code().message()
-                             + "; nothing of it was left there");
+void sync_file_system(const std::filesystem::path& directory) {
+  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const bool synced = fd >= 0 && ::syncfs(fd) == 0;
+  const std::error_code why{errno, std::generic_category()};
+  if (fd >= 0)
+    ::close(fd);
+  if (!synced)
+    throw std::filesystem::filesystem_error("cannot sync", directory, why);
+}
+
+/// Copies the backup of a single node, except for the file `format`.
+void copy_databases(const std::filesystem::path& from,
+                    const std::filesystem::path& to) {
+  for (const std::string_view name : data_names) {
+    if (name == "format" || !std::filesystem::exists(from / name))
+      continue; // The bans are missing if nobody was banned.
+    std::filesystem::copy(from / name, to / name,
+                          std::filesystem::copy_options::recursive);
+    close_to_others(to / name); // A copy has the permissions of its original.
   }
+}
+
+/// Lets the broker's user open what root has restored into its directory.
+void give_to_owner(const std::filesystem::path& directory) {
+  struct stat owner {};
+  if (::geteuid() != 0 || ::stat(directory.c_str(), &owner) != 0
+      || owner.st_uid == 0)
+    return;
+  const auto give = [&](const std::filesystem::path& path) {
+    if (::lchown(path.c_str(), owner.st_uid, owner.st_gid) != 0
+        && errno != ENOENT)
+      throw std::filesystem::filesystem_error("cannot change the owner", path,
+                                              {errno, std::generic_category()});
+  };
+  give(directory / "troupe.lock");
+  for (const auto* name : data_names) {
+    if (std::filesystem::is_directory(directory / name))
+      for (const auto& x :
+           std::filesystem::directory_iterator(directory / name))
+        give(x.path());
+    give(directory / name);
+  }
+}
+
+/// A locked directory without data. Unless `keep` is called, the destructor
+/// removes what a restore has written there.
+class restore_target {
+public:
+  /// @throws std::runtime_error  the directory is in use, or has data.
+  explicit restore_target(const std::filesystem::path& directory)
+    : directory_(directory),
+      lock_(directory) {
+    for (const auto* name : data_names)
+      if (std::filesystem::exists(directory / name))
+        throw std::runtime_error(
+          directory.string() + " has data already (" + name
+          + "): name an empty directory with --data-dir");
+  }
+  ~restore_target() {
+    std::error_code ignored;
+    if (!keeps_)
+      for (const auto* name : data_names)
+        std::filesystem::remove_all(directory_ / name, ignored);
+  }
+  restore_target(const restore_target&) = delete;
+  restore_target& operator=(const restore_target&) = delete;
+
+  void keep() noexcept { keeps_ = true; }
+
+private:
+  std::filesystem::path directory_;
+  server::data_directory lock_;
+  bool keeps_ = false;
+};
+
+/// @throws storage::storage_error  it is not a whole backup of a single node.
+storage::data_format format_of_backup(const std::filesystem::path& backup) {
+  auto format = require_databases(backup);
+  if (format.member)
+    throw storage::storage_error(
+      backup.string() + " is not a backup, but the data directory of node "
+      + std::to_string(format.member->node) + " of the cluster "
+      + format.member->cluster_name
+      + "; make a backup with troupe ctl backup, or, if the cluster is lost, "
+        "run troupe ctl cluster recover on this directory");
+  return format;
+}
+
+int check_backup(const std::filesystem::path& directory) {
+  const auto manifest = verify_cluster_backup(directory);
+  if (!manifest)
+    return report_failure(manifest.error());
+  const auto found = check_cluster_backup(directory, *manifest);
+  if (!found)
+    return report_failure(found.error());
+  return report_findings(*found, manifest->shards, "restore another backup");
 }
 
 } // namespace
 
 int check_data(const std::filesystem::path& directory) try {
+  if (is_cluster_backup(directory))
+    return check_backup(directory);
   const owner_rights as{directory};
+  require_databases(directory); // The lock would create a missing directory.
+  const server::data_directory lock{directory};
   const databases in{directory};
-  const auto problems = check(in);
-  for (const auto& x : problems)
-    std::printf("%s\n", server::printable(x).c_str());
-  if (!problems.empty()) {
-    std::printf("%zu problem%s: restore the directory from a backup\n",
-                problems.size(), problems.size() == 1 ? "" : "s");
-    return server::exit_storage;
-  }
-  std::printf("the data of %u shards is sound\n", in.format.shards);
-  return server::exit_success;
+  return report_findings(
+    check_databases(in), in.format.shards,
+    in.format.member
+      ? "start the node with an empty data directory if a majority of its "
+        "cluster is healthy, or else restore a backup"
+      : "restore the directory from a backup");
 } catch (const std::exception& e) {
   return report_failure(e);
 }
 
 int show_data(const std::filesystem::path& directory, bool as_json) try {
   const owner_rights as{directory};
+  require_databases(directory); // The lock would create a missing directory.
+  const server::data_directory lock{directory};
   const databases in{directory};
   boost::json::array shards;
   std::vector<std::string> heading{"shard", "first entry", "last entry"};
@@ -243,18 +261,42 @@ int show_data(const std::filesystem::path& directory, bool as_json) try {
 
 int restore_data(const std::filesystem::path& backup,
                  const std::filesystem::path& directory) try {
-  databases::whole(backup);
-  {
-    const server::data_directory lock{directory};
-    for (const auto* name :
-         {"format", "log.db", "state.db", server::bans_file_name})
-      if (std::filesystem::exists(directory / name))
-        throw std::runtime_error(
-          directory.string() + " has data already (" + name
-          + "): name an empty directory with --data-dir");
-    copy_data(backup, directory);
+  const bool of_cluster = is_cluster_backup(backup);
+  auto format = of_cluster ? storage::data_format{} : format_of_backup(backup);
+  // Existing data is refused before the checksums take their time, but a bad
+  // backup creates no directory.
+  std::optional<restore_target> target;
+  if (!of_cluster || std::filesystem::exists(directory))
+    target.emplace(directory);
+  if (of_cluster) {
+    const auto manifest = verify_cluster_backup(backup);
+    if (!manifest)
+      return report_failure(manifest.error());
+    if (!target)
+      target.emplace(directory);
+    if (const auto restored =
+          server::restore_rows(backup, *manifest, directory);
+        !restored)
+      return report_failure(restored.error());
+    format.shards = manifest->shards;
+  } else {
+    copy_databases(backup, directory);
   }
-  return check_data(directory);
+  sync_file_system(directory);
+  format.write(directory);
+  const auto found = check_databases(databases{directory});
+  give_to_owner(directory);
+  // Data that can be read stays, since it may be the operator's only copy.
+  target->keep();
+  return report_findings(
+    found, format.shards,
+    "the data was restored anyway; if you have another backup, empty the "
+    "directory and restore that one");
+} catch (const std::filesystem::filesystem_error& e) {
+  return report_failure(
+    base::error{base::error_kind::unavailable,
+                "the backup cannot be copied to " + directory.string() + ": "
+                  + e.code().message() + "; nothing of it was left there"});
 } catch (const std::exception& e) {
   return report_failure(e);
 }

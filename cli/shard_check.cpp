@@ -94,7 +94,7 @@ void shard_check::run() {
     if (x.holders != x.found)
       tell(number(id) + " has " + std::to_string(x.holders)
            + " holders, there are rows of " + std::to_string(x.found));
-    if (x.found == 0)
+    if (x.found == 0 && !x.has_members)
       tell(number(id) + " has no holder");
     if (x.shared && !x.has_group)
       tell(number(id) + " is shared and has no row of its group");
@@ -131,6 +131,7 @@ void shard_check::load_filter(shard::filter_name&& name,
   }
   at->second.holders = x.holders;
   at->second.shared = name.shared();
+  at->second.floor = x.floor;
 }
 
 void shard_check::load_holder_cursor(const std::string& client_id,
@@ -171,6 +172,7 @@ void shard_check::load_group(std::uint32_t filter, shard::group_row&& x) {
     return;
   }
   at->second.has_group = true;
+  at->second.has_members = x.nodes && !x.nodes->members.empty();
   at->second.done = x.open.empty() ? x.up_to : x.open.front() - 1;
 }
 
@@ -189,7 +191,8 @@ void shard_check::load_page(std::uint32_t filter, std::uint64_t last,
   if (at == filters_.end())
     return; // nobody needs it: it is cleaned away some day
   for (const auto& entry : x.entries) {
-    if (entry.message || entry.sequence <= at->second.done)
+    if (entry.message
+        || entry.sequence <= std::max(at->second.done, at->second.floor))
       continue;
     const auto of =
       number(filter) + " needs message " + std::to_string(entry.sequence);

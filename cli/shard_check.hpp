@@ -35,8 +35,10 @@ private:
     std::uint64_t holders = 0;              ///< as its row says
     std::uint64_t found = 0;                ///< rows of holders
     std::uint64_t done = ~std::uint64_t{0}; ///< everybody is, up to here
+    std::uint64_t floor = 0; ///< a retention limit dropped all up to here
     bool shared = false;
     bool has_group = false;
+    bool has_members = false; ///< they keep a group alive in a cluster
   };
 
   void read(shard::row_family family);

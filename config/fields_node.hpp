@@ -218,6 +218,10 @@ inline const auto fields<storage> = field_list{
         {0_KB, 65'536_MB},
         reload::cold,
         "Size of a reserve file. The file is deleted when the disk is full, so "
-        "that writes in progress can finish."}};
+        "that writes in progress can finish."},
+  field{&storage::backup_dir, "backup_dir", reload::cold,
+        "Directory for the backups that the HTTP API, the dashboard and troupe "
+        "ctl backups start. A relative path starts in node.data_dir. Choose "
+        "another disk, so that the backups survive the loss of this one."}};
 
 } // namespace troupe::config

@@ -165,6 +165,7 @@ void checker::paths() {
       problems_.push_back(about(key, "a path has no zero bytes"));
   };
   check("node.data_dir", s_.node.data_dir);
+  check("storage.backup_dir", s_.storage.backup_dir);
   check("log.file", s_.log.file);
   check("ctl.socket", s_.ctl.socket);
 }

@@ -209,6 +209,7 @@ struct storage {
   byte_size low_space = 1'024_MB;
   byte_size full_space = 256_MB;
   byte_size reserve = 16_MB;
+  std::string backup_dir = "backups";
 };
 
 /// `[auth]`

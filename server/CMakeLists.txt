@@ -1,4 +1,5 @@
 find_package(spdlog REQUIRED)
+find_package(ZLIB REQUIRED)
 
 troupe_library(server DEPENDS troupe::config troupe::auth troupe::actors troupe::links
   troupe::sinks spdlog::spdlog)
@@ -17,6 +18,10 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   text/json_fields.cpp text/table.cpp)
 troupe_batch(troupe_server monitoring/disk_alarms.cpp process/space_wait.cpp)
 troupe_batch(troupe_server membership/drain_policy.cpp membership/drain_progress.cpp)
+target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
+troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
+  backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp
+  backup/row_restore.cpp backup/single_node_rows.cpp)
 
 if(TROUPE_RAFT)
   target_link_libraries(troupe_server PUBLIC troupe::members resolv)

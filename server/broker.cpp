@@ -2,6 +2,7 @@
 
 #include "actors/shards/node_storage.hpp"
 #include "rules/sinks/rule_service.hpp"
+#include "server/backup/backup_service.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
 #include "server/process/space_wait.hpp"
@@ -227,6 +228,11 @@ void broker::start(operator_interfaces& operators) {
     start_wait_.set(std::string{});
     begin_api_settings();
   }
+  backups_ = std::make_shared<backup_service>(
+    *node_,
+    std::filesystem::path{settings_.node.data_dir}
+      / settings_.storage.backup_dir,
+    log_);
   bans_.hand_over();
   node_->on_bans_changed([this] { bans_.changed(); });
   bans_.watch();
@@ -293,6 +299,7 @@ observation broker::look() {
   auto made = observe(*node_);
   made.cluster = membership_->view();
   made.rules = rules_->engine().look();
+  made.backups = backups_->stats();
   return made;
 }
 
@@ -374,6 +381,7 @@ void broker::stop() {
   stopper_ = std::thread([this] {
     rules_->stop();
     operators_->join();
+    backups_->stop();
     access_.stop();
     node_->stop();
     membership_->stop();

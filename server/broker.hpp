@@ -35,6 +35,7 @@ class rule_service;
 
 namespace troupe::server {
 
+class backup_service;
 class shared_settings;
 struct checked_settings;
 
@@ -106,6 +107,8 @@ public:
   const config::settings& settings() const { return settings_; }
   /// Thread-safe itself, once the broker has started.
   rules::sinks::rule_service& rules() { return *rules_; }
+  /// Thread-safe itself, once the broker has started.
+  backup_service& backups() { return *backups_; }
   const config::sources& sources() const { return sources_; }
   /// Those that were changed over the HTTP API.
   shared_settings& api_settings() { return *api_settings_; }
@@ -145,6 +148,7 @@ private:
   std::optional<shared_access> shared_access_; ///< likewise
   std::optional<actors::node> node_;
   std::shared_ptr<rules::sinks::rule_service> rules_;
+  std::shared_ptr<backup_service> backups_;
   ocsp_stapler ocsp_;
   std::optional<health> health_;
   std::optional<watchdog> watchdog_;

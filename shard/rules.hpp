@@ -14,6 +14,7 @@ enum class rule : std::uint8_t {
   limits_are_logged,    ///< and not taken from a node's configuration
   leases_end,           ///< a node that no majority answers serves nobody
   wills_come_first,     ///< CONNACK waits for the previous connection's Will
+  backups_pause,        ///< until all shards are captured at one instant
 };
 
 // Whoever releases a program defines NDEBUG: nothing is left of it there.

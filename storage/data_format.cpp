@@ -89,7 +89,11 @@ data_format data_format::read(const std::filesystem::path& directory) {
   std::string troupe, word;
   std::int64_t version = 0; // with a sign: a stream takes -1 for 2^32 - 1
   std::int64_t shards = 0;
-  if (!(in >> troupe >> version) || troupe != "troupe-data" || version < 1)
+  if (in >> troupe && troupe == backup_mark)
+    throw storage_error(directory.string()
+                        + " is the backup of a cluster, not a data directory; "
+                          "troupe restore makes a data directory of it");
+  if (!(in >> version) || troupe != "troupe-data" || version < 1)
     throw storage_error(path.string()
                         + " is damaged: restore the directory from a backup");
   if (version > newest)

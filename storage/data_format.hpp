@@ -20,6 +20,9 @@ struct member_identity {
 /// The file `format` beside the databases.
 struct data_format {
   static constexpr std::uint32_t newest = 1;
+  /// The content of the file in a cluster's backup, so that no broker takes the
+  /// backup for an empty data directory.
+  static constexpr const char* backup_mark = "troupe-backup";
   std::uint32_t version = newest;
   std::uint32_t shards = 0;                ///< that keys were made with
   std::optional<member_identity> member{}; ///< none: of a node that is alone

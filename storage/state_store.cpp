@@ -121,6 +121,10 @@ void state_store::write(std::uint16_t shard, std::uint64_t applied_index,
 
 void state_store::sync_soon() { impl_->writer.push({0, 0, {}, true}); }
 
+void state_store::after_writes(std::function<void()> f) {
+  impl_->writer.push({0, 0, {}, false, std::move(f)});
+}
+
 void state_store::start(listener told) { impl_->writer.start(std::move(told)); }
 
 bool state_store::step() { return impl_->writer.step(); }

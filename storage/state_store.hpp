@@ -121,6 +121,10 @@ public:
   /// Somebody waits for what was written so far: it is synced as soon as the
   /// writer has carried it out, not when the interval ends.
   void sync_soon();
+  /// Calls `f` on the writer thread, after the writes that were handed over so
+  /// far and before all later ones. A cursor that `f` opens therefore has
+  /// exactly those. `f` must not throw, and is dropped like a write.
+  void after_writes(std::function<void()> f);
 
   // ---- running --------------------------------------------------------------
   /// Begins to write. `told` is called on the writer thread (or from `step` and

@@ -19,7 +19,7 @@ constexpr std::size_t overhead = 16;
 } // namespace
 
 void state_writer::push(state_task task) {
-  if (!task.only_syncs)
+  if (!task.only_syncs && !task.call)
     pushed_.fetch_add(1, std::memory_order_relaxed);
   queue_.push(std::move(task));
 }
@@ -65,6 +65,8 @@ bool state_writer::carry_out() {
   for (const auto& task : tasks_)
     if (task.only_syncs)
       awaited = true;
+    else if (task.call)
+      task.call();
     else if (!write(task))
       return false;
   return !(awaited || sync_is_due()) || sync();

@@ -20,7 +20,8 @@ struct state_task {
   std::uint16_t shard = 0;
   std::uint64_t applied_index = 0;
   std::vector<row> rows;
-  bool only_syncs = false; ///< soon: the other members have nothing
+  bool only_syncs = false;      ///< soon: the other members have nothing
+  std::function<void()> call{}; ///< if set, the other members are unused
 };
 
 /// Carries out tasks in order, syncs now and then, tells. Borrows its

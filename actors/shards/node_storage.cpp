@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cassert>
 #include <chrono>
 #include <ctime>
 #include <malloc.h>
@@ -285,9 +286,7 @@ void node_storage::backup(
   const std::filesystem::path& directory,
   const std::function<void(const std::filesystem::path&)>& add_others) {
   const auto format = storage::data_format::read(options_.directory);
-  if (format.member) // its log is of no use to a node that is alone
-    throw storage::storage_error("a member of a cluster cannot be backed up "
-                                 "yet; the other nodes have what it has");
+  assert(!format.member); // A cluster needs a `backup_cut`.
   // A log that begins where the state ends, or before: so nothing is trimmed
   // meanwhile, and the state is copied first.
   {

@@ -263,6 +263,7 @@ bool shard_actor::leads() const noexcept {
 bool shard_actor::may_propose() const noexcept {
   return here().shared().clustered()
            ? applying_ == nullptr && committed_.empty() && !replaced_
+               && !pause_.armed()
            : leads();
 }
 
@@ -592,6 +593,9 @@ void shard_actor::on_timer() {
   arm();
 }
 
-void shard_actor::on_end() { net::timing_wheel::disarm(*this); }
+void shard_actor::on_end() {
+  net::timing_wheel::disarm(*this);
+  net::timing_wheel::disarm(pause_);
+}
 
 } // namespace troupe::actors

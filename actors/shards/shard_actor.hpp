@@ -89,6 +89,15 @@ public:
                std::shared_ptr<std::vector<storage::row>> rows,
                std::function<void(std::uint64_t number)> taken);
 
+  // For the backup of a cluster (`backup_cut`):
+  /// Proposes no new entry until `resume_proposals`, or for `limit` at most.
+  void pause_proposals(std::chrono::milliseconds limit);
+  void resume_proposals();
+  /// Hands all applied entries to the state database, and returns the index of
+  /// the last one. Returns nullopt while a snapshot replaces the state.
+  std::optional<shard::log_index> flush_applied();
+  void read_index(const shard::replicated_log::read_done& done);
+
   /// Whether commands wait to be committed or applied.
   bool busy() const noexcept {
     return next_ != nullptr || applying_ != nullptr || !committed_.empty()
@@ -269,7 +278,15 @@ private:
     }
   };
 
+  /// It is armed while proposals are paused.
+  struct pause_timer final : net::timing_wheel::timer {
+    explicit pause_timer(shard_actor& x) : actor(x) {}
+    void on_timer() override { actor.resume_proposals(); }
+    shard_actor& actor;
+  };
+
   std::uint16_t shard_;
+  pause_timer pause_{*this};
   std::unique_ptr<shard::shard_state_machine> state_; ///< never null
   std::optional<replacement> replaced_; ///< while `state_` gives way
   std::size_t questions_ = 0;           ///< to the disk, not answered yet

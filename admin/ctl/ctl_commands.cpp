@@ -3,6 +3,7 @@
 #include "admin/ctl/ctl_alarms.hpp"
 #include "admin/ctl/ctl_api_keys.hpp"
 #include "admin/ctl/ctl_backlog.hpp"
+#include "admin/ctl/ctl_backups.hpp"
 #include "admin/ctl/ctl_bans.hpp"
 #include "admin/ctl/ctl_clients.hpp"
 #include "admin/ctl/ctl_cluster.hpp"
@@ -19,6 +20,7 @@
 #include "admin/ctl/ctl_top.hpp"
 #include "admin/ctl/ctl_trace.hpp"
 #include "admin/ctl/ctl_users.hpp"
+#include "admin/operations/backups.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/cluster_nodes.hpp"
 #include "admin/operations/dead_letters.hpp"
@@ -205,7 +207,13 @@ constexpr ctl_argument user_unlock_places[] = {
   {"--address", "address", "The client address to unlock"},
 };
 constexpr ctl_argument directory_place[] = {
-  {"DIR", "directory", "A new directory on the same file system"},
+  {"DIR", "directory", "The absolute path of a new directory"},
+};
+constexpr ctl_argument backup_name_option[] = {
+  {"--name", "name", "The backup's name; backup-DATE-TIME by default"},
+};
+constexpr ctl_argument backup_name_place[] = {
+  {"NAME", "name", "A backup in storage.backup_dir"},
 };
 
 // ---- the table -------------------------------------------------------------
@@ -405,6 +413,15 @@ constexpr ctl_command commands[] = {
    user_unlock_places, runs<ops::unlock_login>, print_unlocked_login},
   {"backup", "Copy the data of the running broker to a directory",
    directory_place, runs<ops::back_up>, print_backup},
+  {"backups start", "Start a backup in storage.backup_dir without waiting",
+   backup_name_option, runs<ops::start_backup>, print_started_backup},
+  {"backups list",
+   "List the backups of a node, with their progress",
+   {},
+   runs<ops::list_backups>,
+   print_backups},
+  {"backups delete", "Delete a backup, or cancel it while it runs",
+   backup_name_place, runs<ops::delete_backup>, print_deleted_backup},
 };
 
 constexpr ctl_group groups[] = {
@@ -422,6 +439,7 @@ constexpr ctl_group groups[] = {
    "List, replay and purge messages that could not be delivered"},
   {"api-key", "Manage the keys of the HTTP API"},
   {"user", "Manage dashboard users, which are not MQTT users"},
+  {"backups", "Start, list and delete backups in storage.backup_dir"},
   {"trace", "Record the events of clients, addresses and topics in files"},
 };
 

@@ -45,12 +45,4 @@ std::string print_metrics(const json::value& answer) {
   return rows.text();
 }
 
-// ---- backup ----------------------------------------------------------------
-
-std::string print_backup(const json::value& answer) {
-  return "the data was copied to "
-         + server::printable(server::text_in(answer.as_object(), "backup"))
-         + "; troupe restore makes a data directory of it\n";
-}
-
 } // namespace troupe::admin

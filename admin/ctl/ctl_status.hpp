@@ -9,6 +9,4 @@ std::string print_status(const boost::json::value& answer);
 
 std::string print_metrics(const boost::json::value& answer);
 
-std::string print_backup(const boost::json::value& answer);
-
 } // namespace troupe::admin

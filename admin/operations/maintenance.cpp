@@ -1,13 +1,9 @@
 #include "admin/operations/maintenance.hpp"
 
-#include "actors/shards/node_storage.hpp"
 #include "admin/operations/errors.hpp"
-#include "base/whole_file.hpp"
 #include "server/broker.hpp"
-#include "server/process/data_directory.hpp"
 
 #include <algorithm>
-#include <mutex>
 
 namespace troupe::admin::ops {
 
@@ -104,31 +100,6 @@ operation_result reopen_log::run(const control_context& context) const {
                     + " cannot be opened again: see the log, which goes "
                       "on in the file as it was");
   return json::value(json::object{{"file", file}});
-}
-
-operation_result back_up::run(const operation_context& context) const {
-  constexpr std::uint64_t largest_file = std::uint64_t{1} << 30;
-  static std::mutex one_at_a_time;
-  const std::unique_lock lock(one_at_a_time, std::try_to_lock);
-  if (!lock)
-    return unavailable("another backup is under way");
-  auto* const storage = context.node.storage();
-  if (storage == nullptr)
-    return conflict("there is nothing to copy: storage.enable is false");
-  if (!std::filesystem::path{directory}.is_absolute())
-    return invalid("DIR has to be an absolute path: the broker may run in "
-                   "another directory");
-  try {
-    storage->backup(directory, [&](const std::filesystem::path& to) {
-      const auto bans = storage->options().directory / server::bans_file_name;
-      if (std::filesystem::exists(bans)) // Its last line may be incomplete.
-        base::replace_file(to / server::bans_file_name,
-                           base::read_whole_file(bans, largest_file));
-    });
-  } catch (const std::exception& failure) {
-    return unavailable(failure.what());
-  }
-  return json::value(json::object{{"backup", directory}});
 }
 
 } // namespace troupe::admin::ops

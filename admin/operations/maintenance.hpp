@@ -1,5 +1,5 @@
 #pragma once
-// Operations on the configuration, the log and the data of one node.
+// Operations on the configuration and the log of one node.
 
 #include "admin/operations/operation.hpp"
 #include "config/load.hpp"
@@ -36,15 +36,6 @@ struct reopen_log {
                                            .scope = operation_scope::objects};
   operation_result run(const control_context& context) const;
 };
-
-/// Copies the data of the running broker to a new directory.
-struct back_up {
-  static constexpr operation_traits traits{
-    .name = "backup", .changes = true, .takes_long = true};
-  std::string directory{};
-  operation_result run(const operation_context& context) const;
-};
-BOOST_DESCRIBE_STRUCT(back_up, (), (directory))
 
 /// The differences: `{"changed":[{"key","before","after","takes_effect"}]}`.
 boost::json::object diff_answer(const std::vector<config::changed>& all);

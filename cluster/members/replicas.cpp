@@ -127,6 +127,11 @@ public:
     of_.stir();
     of_.schedule();
   }
+  void read_index(const read_done& done) override {
+    log_.raft().read_index(done);
+    of_.stir();
+    of_.schedule();
+  }
   cluster::member_log& its() noexcept { return log_; }
   state_sender& sender() noexcept { return sender_; }
   state_receiver& receiver() noexcept { return receiver_; }

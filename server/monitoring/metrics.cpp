@@ -1,6 +1,7 @@
 #include "server/monitoring/metrics.hpp"
 
 #include "base/version.hpp"
+#include "server/backup/backup_metrics.hpp"
 #include "server/monitoring/rule_metrics.hpp"
 
 #include <fmt/format.h>
@@ -512,6 +513,7 @@ const std::vector<metric>& all_metrics() {
     add_hops(all);
     add_waiting(all);
     add_storage(all);
+    add_backup_metrics(all.rows);
     add_cluster(all);
     add_rule_metrics(all.rows);
     add_process(all);

@@ -3,6 +3,7 @@
 
 #include "actors/node.hpp"
 #include "cluster/members/cluster_view.hpp"
+#include "server/backup/backup_stats.hpp"
 #include "server/monitoring/process_figures.hpp"
 
 #include <functional>
@@ -27,8 +28,9 @@ struct observation {
   std::optional<cluster::members::cluster_view>
     cluster{};                                          ///< if it is a member
   std::shared_ptr<const rules::sinks::figures> rules{}; ///< null: not asked
-  bool draining = false;                                ///< or rebalancing
-  std::uint64_t drain_remaining = 0;                    ///< clients
+  backup_stats backups{};
+  bool draining = false;             ///< or rebalancing
+  std::uint64_t drain_remaining = 0; ///< clients
 };
 
 /// Asks the reactors and the system. Not on a reactor's thread: it waits.

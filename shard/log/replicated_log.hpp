@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 
 namespace troupe::shard {
 
@@ -25,6 +26,9 @@ public:
   /// again, here or wherever the leader is now.
   using lost = std::function<void(const entry_ptr&)>;
 
+  /// Gets the last index that was reported, or nullopt without a majority.
+  using read_done = std::function<void(std::optional<log_index>)>;
+
   virtual ~replicated_log() = default;
   /// Whether this replica is the one to propose to, and everything that others
   /// had committed before was reported. It begins to lead right before it
@@ -44,6 +48,9 @@ public:
   /// The shard's entries up to `index` are in the log's store; 0: the log's
   /// other data there is, as it was given last.
   virtual void appended(log_index) {}
+  /// Calls `done` once every entry that was committed before this call has been
+  /// reported. Only a log with other replicas answers with an index.
+  virtual void read_index(const read_done& done) { done(std::nullopt); }
 };
 
 } // namespace troupe::shard

@@ -1,0 +1,146 @@
+#include "cli/data_check.hpp"
+
+#include "cli/log_check.hpp"
+#include "cli/outbox_check.hpp"
+#include "cli/shard_check.hpp"
+#include "server/backup/row_archive.hpp"
+#include "storage/keys.hpp"
+
+#include <fstream>
+
+namespace troupe::cli {
+
+namespace {
+
+storage::log_store_options log_in(const std::filesystem::path& directory) {
+  storage::log_store_options options;
+  options.directory = directory / "log.db";
+  return options;
+}
+
+storage::state_store_options state_in(const std::filesystem::path& directory) {
+  storage::state_store_options options;
+  options.directory = directory / "state.db";
+  options.families.assign(shard::row_family_names.begin(),
+                          shard::row_family_names.end());
+  return options;
+}
+
+void read_outbox(const storage::state_store& state, std::uint16_t shard,
+                 outbox_check& into) {
+  const shard::time_base times{shard::time_point{}, 0};
+  outbox_rows target{into, shard};
+  for (const auto family :
+       {shard::row_family::applied, shard::row_family::outbox})
+    state.scan(static_cast<std::uint8_t>(family), storage::key_of(shard),
+               [&](std::string_view key, std::string_view value) {
+                 shard::load_row(family, key, value, shard, times, target);
+                 return true;
+               });
+}
+
+} // namespace
+
+storage::data_format require_databases(const std::filesystem::path& directory) {
+  auto format = storage::data_format::read(directory);
+  for (const auto* name : {"log.db", "state.db"})
+    if (!std::filesystem::is_directory(directory / name))
+      throw storage::storage_error(directory.string() + " has no " + name
+                                   + ": restore it from a backup");
+  return format;
+}
+
+databases::databases(const std::filesystem::path& directory)
+  : format(require_databases(directory)),
+    log(log_in(directory)),
+    state(state_in(directory)) {}
+
+data_findings check_databases(const databases& in) {
+  const shard::stored_rows rows{in.state};
+  data_findings found;
+  outbox_check outboxes;
+  in.log.verify();
+  in.state.verify();
+  for (std::uint32_t i = 0; i < in.format.shards; ++i) {
+    const auto shard = static_cast<std::uint16_t>(i);
+    shard_check one{rows, shard};
+    try {
+      one.run();
+      read_outbox(in.state, shard, outboxes);
+      const auto log = check_log(in.log, rows, shard, one.applied());
+      for (const auto& problem : log.problems)
+        one.tell(problem);
+      if (log.has_unapplied)
+        outboxes.set_unfinished(shard);
+    } catch (const std::exception& failure) {
+      one.tell(failure.what());
+    }
+    const auto problems = one.problems();
+    found.problems.insert(found.problems.end(), problems.begin(),
+                          problems.end());
+  }
+  if (!found.problems.empty()) // A damaged shard would fit no other.
+    return found;
+  auto misfits = outboxes.problems();
+  if (!in.format.member || in.format.member->voters == 1)
+    found.problems = std::move(misfits);
+  else if (!misfits.empty())
+    found.notes.push_back(
+      "the outboxes of " + std::to_string(misfits.size())
+      + " pairs of shards do not fit, because this node's replicas stopped at "
+        "different moments; the node catches up when it rejoins its cluster");
+  return found;
+}
+
+bool is_cluster_backup(const std::filesystem::path& directory) {
+  std::error_code ignored;
+  if (std::filesystem::exists(directory / "state.db", ignored))
+    return false;
+  if (server::backup_manifest::exists(directory)) {
+    const auto manifest = server::backup_manifest::read(directory);
+    return !manifest || manifest->has_row_files;
+  }
+  std::string word;
+  std::ifstream{directory / "format"} >> word;
+  return word == storage::data_format::backup_mark;
+}
+
+base::result<server::backup_manifest>
+verify_cluster_backup(const std::filesystem::path& directory) {
+  if (!server::backup_manifest::exists(directory))
+    return base::error{base::error_kind::invalid,
+                       "the backup is damaged: " + directory.string()
+                         + " has no " + server::backup_manifest::file_name
+                         + "; restore another backup"};
+  auto manifest = server::backup_manifest::read(directory);
+  if (!manifest)
+    return manifest;
+  if (const auto intact = server::verify_row_files(directory, *manifest);
+      !intact)
+    return intact.error();
+  return manifest;
+}
+
+base::result<data_findings>
+check_cluster_backup(const std::filesystem::path& directory,
+                     const server::backup_manifest& manifest) {
+  const shard::time_base times{shard::time_point{}, manifest.started_ms};
+  outbox_check outboxes;
+  const auto read = server::read_row_files(
+    directory, [&](shard::row_family family, std::string_view key,
+                   std::string_view value) {
+      if (key.size() < sizeof(std::uint16_t)
+          || storage::get<std::uint16_t>(key) >= manifest.shards)
+        throw shard::record_error{
+          "the backup is damaged: it has a row of a shard that its manifest "
+          "does not name; restore another backup"};
+      const auto shard = storage::get<std::uint16_t>(key);
+      outbox_rows target{outboxes, shard};
+      shard::load_row(family, key, value, shard, times, target);
+    });
+  if (!read)
+    return read.error();
+  return data_findings{outboxes.problems(), {}};
+}
+
+} // namespace troupe::cli

@@ -1,0 +1,226 @@
+#include "server/backup/backup_job.hpp"
+
+#include "actors/node.hpp"
+#include "actors/shards/node_storage.hpp"
+#include "base/wall_time.hpp"
+#include "base/whole_file.hpp"
+#include "server/backup/row_archive.hpp"
+#include "server/process/data_directory.hpp"
+#include "server/text/table.hpp"
+#include "storage/data_format.hpp"
+
+#include <cerrno>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <thread>
+#include <unistd.h>
+
+namespace troupe::server {
+
+namespace {
+
+/// Sorts behind every key, since no shard has the number 65535.
+constexpr std::string_view behind_all_keys = "\xff\xff";
+
+/// The directory that contains `path`, even if that ends with a slash.
+std::filesystem::path parent_of(const std::filesystem::path& path) {
+  return (path.has_filename() ? path : path.parent_path()).parent_path();
+}
+
+bool share_a_disk(const std::filesystem::path& a,
+                  const std::filesystem::path& b) {
+  struct stat first {};
+  struct stat second {};
+  return ::stat(a.c_str(), &first) == 0 && ::stat(b.c_str(), &second) == 0
+         && first.st_dev == second.st_dev;
+}
+
+/// Makes the names in a directory survive a power failure.
+void sync_names(const std::filesystem::path& directory) {
+  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) // The broker may be allowed to write there, but not to read.
+    return;
+  const bool synced = ::fsync(fd) == 0;
+  const std::error_code why{errno, std::generic_category()};
+  ::close(fd);
+  if (!synced)
+    throw std::filesystem::filesystem_error("cannot sync", directory, why);
+}
+
+} // namespace
+
+backup_job::backup_job(actors::node& node, std::filesystem::path directory)
+  : node_(node),
+    directory_(std::move(directory)),
+    started_ms_(base::wall_ms()) {
+  manifest_.has_row_files = node.shared().clustered();
+  manifest_.node = node.options().name;
+  manifest_.shards = static_cast<std::uint32_t>(node.options().actors.shards);
+  manifest_.started_ms = started_ms_;
+  manifest_.attempts = 1;
+}
+
+base::result<void> backup_job::check_wanted() const {
+  if (cancelled_)
+    return base::error{base::error_kind::conflict, "the backup was cancelled"};
+  if (node_.shared().no_more_questions.load())
+    return base::error{base::error_kind::unavailable,
+                       "the backup was given up, because the broker stops"};
+  return {};
+}
+
+base::result<void> backup_job::check_space(std::uint64_t bytes) const {
+  const auto& data = node_.storage()->options();
+  const auto parent = parent_of(directory_);
+  const std::uint64_t margin =
+    share_a_disk(parent, data.directory) ? 2 * data.full_space : 0;
+  struct statvfs disk {};
+  if (::statvfs(parent.c_str(), &disk) != 0)
+    return {}; // Writing reports what is wrong.
+  const std::uint64_t available = disk.f_bavail * disk.f_frsize;
+  if (available > bytes + margin)
+    return {};
+  return base::error{
+    base::error_kind::conflict,
+    "there is no room for the backup " + directory_.string() + ": only "
+      + print_bytes(available) + " are free"
+      + (bytes == 0 ? "" : ", and it needs at least " + print_bytes(bytes))
+      + (margin == 0 ? ""
+                     : "; " + print_bytes(margin)
+                         + " (twice storage.full_space) must stay free for the "
+                           "node's own data")
+      + "; make room, or choose another disk"};
+}
+
+base::result<void> backup_job::prepare(bool checks_space) {
+  std::error_code error;
+  if (std::filesystem::exists(
+        std::filesystem::symlink_status(directory_, error)))
+    return base::error{base::error_kind::conflict,
+                       directory_.string()
+                         + " exists already; choose a new name"};
+  const auto parent = parent_of(directory_);
+  if (::eaccess(parent.c_str(), W_OK | X_OK) != 0) {
+    error.assign(errno, std::generic_category());
+    return base::error{base::error_kind::conflict,
+                       directory_.string()
+                         + " cannot be created: " + error.message()
+                         + "; choose a place in an existing directory that "
+                           "the broker may write to"};
+  }
+  if (checks_space || manifest_.has_row_files) {
+    // A lower bound: the files also hold rows that were replaced or deleted.
+    const auto files = node_.storage()->state().disk();
+    if (auto fits = check_space((files.sst + files.blob) / 2); !fits)
+      return fits;
+  }
+  if (!manifest_.has_row_files)
+    return {};
+  cut_.emplace(node_, [this] {
+    std::this_thread::sleep_for(std::chrono::microseconds{500});
+    return static_cast<bool>(check_wanted());
+  });
+  auto reserved = cut_->reserve();
+  if (!reserved)
+    cut_.reset();
+  return reserved;
+}
+
+base::result<backup_manifest> backup_job::run() {
+  base::result<void> copied;
+  try {
+    copied = manifest_.has_row_files ? copy_cluster() : copy_databases();
+  } catch (const std::filesystem::filesystem_error& failure) {
+    copied = base::error{base::error_kind::unavailable,
+                         directory_.string()
+                           + " cannot be written: " + failure.code().message()};
+  } catch (const std::exception& failure) {
+    copied = base::error{base::error_kind::unavailable, failure.what()};
+  }
+  cut_.reset();
+  if (copied)
+    return manifest_;
+  if (std::error_code ignored; created_)
+    std::filesystem::remove_all(directory_, ignored);
+  const auto wanted = check_wanted();
+  return wanted ? copied.error() : wanted.error();
+}
+
+void backup_job::finish_manifest() {
+  for (const auto& entry :
+       std::filesystem::recursive_directory_iterator{directory_})
+    if (entry.is_regular_file())
+      manifest_.bytes += entry.file_size();
+  manifest_.complete = true;
+  manifest_.finished_ms = base::wall_ms();
+  manifest_.write(directory_);
+  sync_names(parent_of(directory_));
+}
+
+base::result<void> backup_job::copy_databases() {
+  constexpr std::uint64_t bans_size_max = std::uint64_t{1} << 30;
+  auto& disk = *node_.storage();
+  total_ = disk.state().disk().total() + disk.log().disk().total();
+  copying_ = true;
+  disk.backup(directory_, [&](const std::filesystem::path& to) {
+    const auto bans = disk.options().directory / bans_file_name;
+    if (std::filesystem::exists(bans)) // Its last line may be incomplete.
+      base::replace_file(to / bans_file_name,
+                         base::read_whole_file(bans, bans_size_max));
+  });
+  created_ = true;
+  finish_manifest();
+  return {};
+}
+
+base::result<void> backup_job::copy_cluster() {
+  created_ = std::filesystem::create_directory(directory_);
+  if (!created_)
+    return base::error{base::error_kind::conflict,
+                       directory_.string()
+                         + " exists already; choose a new name"};
+  // Both files come first, so that a crash leaves a recognizable directory.
+  manifest_.write(directory_);
+  base::replace_file(directory_ / "format",
+                     std::string{storage::data_format::backup_mark} + '\n');
+  auto snapshot = cut_->take();
+  if (!snapshot)
+    return snapshot.error();
+  manifest_.pause_ms = snapshot->pause.count();
+  manifest_.attempts = snapshot->attempts;
+  if (auto copied = copy_rows(*snapshot); !copied)
+    return copied;
+  finish_manifest();
+  return {};
+}
+
+base::result<void> backup_job::copy_rows(actors::cluster_snapshot& snapshot) {
+  const auto& state = node_.storage()->state();
+  const auto families = static_cast<std::uint8_t>(snapshot.families.size());
+  std::vector<std::uint64_t> sizes(families);
+  for (std::uint8_t i = 0; i < families; ++i) {
+    sizes[i] = state.estimated_bytes(i, {}, behind_all_keys);
+    total_ += sizes[i];
+  }
+  copying_ = true;
+  for (std::uint8_t i = 0; i < families; ++i) {
+    const std::uint64_t before = done_;
+    const auto name = row_file_name(static_cast<shard::row_family>(i));
+    const auto written = write_row_file(
+      directory_ / name, *snapshot.families[i], [&](std::string_view key) {
+        const auto part = std::min(sizes[i], state.estimated_bytes(i, {}, key));
+        done_ = std::max(done_.load(), before + part);
+        const auto wanted = check_wanted();
+        return wanted ? check_space(0) : wanted;
+      });
+    if (!written)
+      return written.error();
+    manifest_.files[name] = *written;
+    snapshot.families[i].reset(); // The database may delete its files now.
+    done_ = before + sizes[i];
+  }
+  return check_wanted();
+}
+
+} // namespace troupe::server

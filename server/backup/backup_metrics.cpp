@@ -1,0 +1,39 @@
+#include "server/backup/backup_metrics.hpp"
+
+namespace troupe::server {
+
+void add_backup_metrics(std::vector<metric>& to) {
+  const auto add_gauge = [&](const char* name, const char* help, auto member,
+                             double divide_by) {
+    to.push_back(
+      {std::string{"troupe_backup_"} + name,
+       metric_type::gauge,
+       help,
+       {},
+       [=](const observation& of, std::vector<sample>& out) {
+         out.push_back(
+           {{}, static_cast<double>(of.backups.*member) / divide_by});
+       }});
+  };
+  add_gauge("running", "1 while this node makes a backup",
+            &backup_stats::running, 1);
+  add_gauge("last_success_timestamp_seconds",
+            "Unix time at which the last successful backup on any node "
+            "finished, or 0. It survives restarts",
+            &backup_stats::last_finished_ms, 1e3);
+  add_gauge("last_pause_seconds",
+            "How long the last successful backup paused the cluster's writes",
+            &backup_stats::last_pause_ms, 1e3);
+  add_gauge("last_size_bytes", "Size of the last successful backup",
+            &backup_stats::last_bytes, 1);
+  to.push_back({"troupe_backups_total", metric_type::counter,
+                "Backups that succeeded or failed on this node", "result",
+                [](const observation& of, std::vector<sample>& out) {
+                  out.push_back({"result=\"succeeded\"",
+                                 static_cast<double>(of.backups.succeeded)});
+                  out.push_back({"result=\"failed\"",
+                                 static_cast<double>(of.backups.failed)});
+                }});
+}
+
+} // namespace troupe::server

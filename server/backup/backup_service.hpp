@@ -1,0 +1,83 @@
+#pragma once
+// The backups of a node: it runs one at a time, and lists and deletes them.
+
+#include "base/result.hpp"
+#include "server/backup/backup_stats.hpp"
+
+#include <condition_variable>
+#include <cstdint>
+#include <filesystem>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+#include <vector>
+
+namespace troupe::actors {
+class node;
+} // namespace troupe::actors
+
+namespace troupe::server {
+
+class backup_job;
+class log_writer;
+
+struct backup_status {
+  enum class stage : std::uint8_t { pausing, copying, done, failed };
+  std::filesystem::path directory;
+  stage at = stage::failed;
+  std::int64_t started_ms = 0;  ///< Unix time
+  std::int64_t finished_ms = 0; ///< 0 while it runs
+  std::uint64_t bytes_done = 0;
+  std::uint64_t bytes_total = 0; ///< an estimate while it runs
+  std::int64_t pause_ms = 0;
+  std::uint32_t attempts = 0;
+  std::string error;
+};
+
+/// Thread-safe. All methods but `stats` block, so they are for worker threads.
+class backup_service {
+public:
+  /// @param node  has started.
+  /// @param root  the directory of named backups.
+  backup_service(actors::node& node, const std::filesystem::path& root,
+                 log_writer& log);
+  ~backup_service();
+  backup_service(const backup_service&) = delete;
+  backup_service& operator=(const backup_service&) = delete;
+
+  /// Writes a backup to a new directory, and returns when it is complete.
+  base::result<backup_status> run(const std::filesystem::path& directory);
+  /// Starts a backup below the root, and returns while it runs.
+  /// @param name  empty chooses one from the time.
+  base::result<backup_status> start(std::string name);
+  /// Deletes a backup below the root, or cancels it if it is running.
+  base::result<void> remove(const std::string& name);
+  /// The running backup, the last one, and those below the root; newest first.
+  std::vector<backup_status> list() const;
+  backup_stats stats() const;
+  /// Cancels a running backup and waits for it. Call it before the node stops.
+  void stop();
+
+private:
+  using job_ptr = std::shared_ptr<backup_job>;
+
+  base::result<job_ptr> begin(const std::filesystem::path& directory,
+                              bool checks_space);
+  base::result<backup_status> complete(backup_job& job);
+
+  actors::node& node_;
+  const std::filesystem::path root_;
+  log_writer& log_;
+
+  mutable std::mutex mutex_; ///< guards all that follows
+  std::condition_variable finished_;
+  job_ptr job_; ///< null unless a backup runs
+  std::optional<backup_status> last_;
+  std::uint64_t succeeded_ = 0;
+  std::uint64_t failed_ = 0;
+  std::thread worker_; ///< of the last `start`
+};
+
+} // namespace troupe::server

@@ -1,0 +1,190 @@
+#include "server/backup/row_archive.hpp"
+
+#include "base/secrets.hpp"
+#include "storage/keys.hpp"
+
+#include <openssl/evp.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <fcntl.h>
+#include <memory>
+#include <unistd.h>
+#include <zlib.h>
+
+namespace troupe::server {
+
+namespace {
+
+constexpr std::size_t archive_chunk = std::size_t{1} << 20;
+/// A row begins with the sizes of its key and its value.
+constexpr std::size_t row_head_size = 2 * sizeof(std::uint32_t);
+
+struct gzip_closer {
+  void operator()(gzFile file) const noexcept { ::gzclose(file); }
+};
+using gzip_file = std::unique_ptr<gzFile_s, gzip_closer>;
+
+struct stdio_closer {
+  void operator()(std::FILE* file) const noexcept { std::fclose(file); }
+};
+using stdio_file = std::unique_ptr<std::FILE, stdio_closer>;
+
+/// The error for a system call that has just failed.
+base::error file_error(const std::filesystem::path& path, const char* what) {
+  const int number = errno;
+  return {base::error_kind::unavailable,
+          path.string() + " cannot be " + what + ": " + std::strerror(number)};
+}
+
+base::error damaged_file(const std::filesystem::path& path,
+                         const std::string& how) {
+  return {base::error_kind::invalid, "the backup is damaged: " + path.string()
+                                       + ' ' + how
+                                       + "; restore another backup"};
+}
+
+base::result<backup_manifest::file>
+hash_file(const std::filesystem::path& path) {
+  const stdio_file in{std::fopen(path.c_str(), "rbe")};
+  if (!in)
+    return file_error(path, "read");
+  const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> context{
+    EVP_MD_CTX_new(), &EVP_MD_CTX_free};
+  bool hashed =
+    context && EVP_DigestInit_ex(context.get(), EVP_sha256(), nullptr) == 1;
+  backup_manifest::file found;
+  std::string chunk(archive_chunk, '\0');
+  while (const auto size =
+           std::fread(chunk.data(), 1, chunk.size(), in.get())) {
+    hashed = hashed && EVP_DigestUpdate(context.get(), chunk.data(), size) == 1;
+    found.bytes += size;
+  }
+  if (std::ferror(in.get()) != 0)
+    return file_error(path, "read");
+  base::digest digest{};
+  if (!hashed || EVP_DigestFinal_ex(context.get(), digest.data(), nullptr) != 1)
+    return base::error{base::error_kind::internal, "OpenSSL offers no SHA-256"};
+  found.sha256 = base::to_hex(base::view(digest));
+  return found;
+}
+
+} // namespace
+
+std::string row_file_name(shard::row_family family) {
+  return std::string{shard::row_family_names[static_cast<std::size_t>(family)]}
+         + ".rows.gz";
+}
+
+base::result<backup_manifest::file>
+write_row_file(const std::filesystem::path& path, storage::row_cursor& rows,
+               const row_progress& progress) {
+  // zlib closes its own descriptor, and this one remains for the sync.
+  const stdio_file file{std::fopen(path.c_str(), "wbxe")};
+  if (!file)
+    return file_error(path, "created");
+  const int fd = ::fileno(file.get());
+  gzip_file out{::gzdopen(::fcntl(fd, F_DUPFD_CLOEXEC, 0), "wb1")};
+  if (!out)
+    return file_error(path, "created");
+  std::string chunk;
+  const auto write_chunk = [&] {
+    const bool written =
+      ::gzfwrite(chunk.data(), 1, chunk.size(), out.get()) == chunk.size();
+    chunk.clear();
+    return written;
+  };
+  for (rows.seek({}); rows.valid(); rows.next()) {
+    storage::put(chunk, static_cast<std::uint32_t>(rows.key().size()));
+    storage::put(chunk, static_cast<std::uint32_t>(rows.value().size()));
+    chunk.append(rows.key()).append(rows.value());
+    if (chunk.size() < archive_chunk)
+      continue;
+    if (!write_chunk())
+      return file_error(path, "written");
+    if (const auto goes_on = progress(rows.key()); !goes_on)
+      return goes_on.error();
+  }
+  if (!write_chunk() || ::gzclose(out.release()) != Z_OK || ::fsync(fd) != 0)
+    return file_error(path, "written");
+  return hash_file(path);
+}
+
+base::result<void> verify_row_files(const std::filesystem::path& directory,
+                                    const backup_manifest& manifest) {
+  if (!manifest.complete)
+    return base::error{base::error_kind::invalid,
+                       "the backup in " + directory.string()
+                         + " is incomplete, because it was interrupted or is "
+                           "still running; restore another backup"};
+  // The sizes come first, so that a truncated backup is refused at once.
+  for (const bool reads_content : {false, true})
+    for (std::size_t i = 0; i < shard::row_family_names.size(); ++i) {
+      const auto name = row_file_name(static_cast<shard::row_family>(i));
+      const auto path = directory / name;
+      const auto listed = manifest.files.find(name);
+      if (listed == manifest.files.end())
+        return damaged_file(path, "is not listed in the manifest");
+      std::error_code error;
+      const auto bytes = std::filesystem::file_size(path, error);
+      if (error)
+        return damaged_file(path, "is missing");
+      if (bytes != listed->second.bytes)
+        return damaged_file(path, "has " + std::to_string(bytes)
+                                    + " bytes instead of "
+                                    + std::to_string(listed->second.bytes));
+      if (!reads_content)
+        continue;
+      const auto found = hash_file(path);
+      if (!found)
+        return found.error();
+      if (found->sha256 != listed->second.sha256)
+        return damaged_file(path, "does not match its checksum");
+    }
+  return {};
+}
+
+base::result<void> read_row_files(
+  const std::filesystem::path& directory,
+  const std::function<void(shard::row_family family, std::string_view key,
+                           std::string_view value)>& each) {
+  for (std::size_t i = 0; i < shard::row_family_names.size(); ++i) {
+    const auto family = static_cast<shard::row_family>(i);
+    const auto path = directory / row_file_name(family);
+    const gzip_file in{::gzopen(path.c_str(), "rbe")};
+    if (!in)
+      return file_error(path, "read");
+    // In chunks, so that a wrong size does not allocate gigabytes.
+    const auto read = [&](std::string& into, std::size_t size) {
+      for (into.clear(); into.size() < size;) {
+        const auto before = into.size();
+        const auto part = std::min(size - before, archive_chunk);
+        into.resize(before + part);
+        const auto got = ::gzfread(into.data() + before, 1, part, in.get());
+        into.resize(before + got);
+        if (got != part)
+          return false;
+      }
+      return true;
+    };
+    std::string head;
+    std::string key;
+    std::string value;
+    while (read(head, row_head_size)) {
+      if (!read(key, storage::get<std::uint32_t>(head))
+          || !read(value,
+                   storage::get<std::uint32_t>(head, sizeof(std::uint32_t))))
+        break;
+      each(family, key, value);
+    }
+    int status = Z_OK;
+    ::gzerror(in.get(), &status);
+    if (!head.empty() || status != Z_OK)
+      return damaged_file(path, "cannot be decoded");
+  }
+  return {};
+}
+
+} // namespace troupe::server
