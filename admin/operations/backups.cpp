@@ -80,8 +80,12 @@ operation_result start_backup::run(const operation_context& context) const {
 
 operation_result list_backups::run(const operation_context& context) const {
   boost::json::array rows;
-  for (const auto& status : backups_of(context).list())
-    rows.push_back(describe_backup(status, context));
+  const auto& backups = backups_of(context);
+  for (const auto& status : backups.list()) {
+    auto row = describe_backup(status, context);
+    row.as_object()["deletable"] = backups.is_below_root(status.directory);
+    rows.push_back(std::move(row));
+  }
   return boost::json::value(std::move(rows));
 }
 

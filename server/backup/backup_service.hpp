@@ -54,6 +54,10 @@ public:
   base::result<backup_status> start(std::string name);
   /// Deletes a backup below the root, or cancels it if it is running.
   base::result<void> remove(const std::string& name);
+  /// Whether `remove` with the directory's name would delete this directory.
+  bool is_below_root(const std::filesystem::path& directory) const {
+    return directory == root_ / directory.filename();
+  }
   /// The running backup, the last one, and those below the root; newest first.
   std::vector<backup_status> list() const;
   backup_stats stats() const;

@@ -67,6 +67,9 @@ constexpr api_field backup_fields[] = {
                       "done")
     .must(),
   text("error", "Why it failed").or_null().must(),
+  boolean("deletable",
+          "Only in the list: whether the backup is in storage.backup_dir, so "
+          "that DELETE with its name deletes it"),
 };
 constexpr api_field list_fields[] = {
   object("data", "The backups, newest first", backup_fields).many().must(),

@@ -180,9 +180,15 @@ class HealthyCluster(ClusterPages):
         backup, = self.api.get("/backups")["data"]
         self.assertEqual(("b", "nightly"), (backup["node"], backup["name"]))
         self.assertIn(backup["backup"], self.browser.text())
+        # A backup of the same name in another directory cannot be deleted by that name.
+        elsewhere = str(self.cluster.directory / "nightly")
+        self.assertEqual(0, self.cluster.nodes[1].ctl("backup", elsewhere).returncode)
+        self.browser.wait_for_text(elsewhere)
         self.do("act.delete", "nightly")
-        self.browser.wait_for_text(self.texts["backups.none"])
-        wait_until(lambda: not pathlib.Path(backup["backup"]).exists(), "the backup remains")
+        self.gone(backup["backup"])
+        self.assertFalse(pathlib.Path(backup["backup"]).exists())
+        self.assertIn(elsewhere, self.browser.text())
+        self.assertNotIn(self.texts["act.delete"], self.browser.text())
 
     def test_a_viewer_sees_a_drain_but_gets_no_button(self) -> None:
         key = self.broker.ctl("api-key", "create", "wall", "--role", "viewer").stdout.strip()
@@ -218,6 +224,7 @@ class FailingNode(ClusterPages):
         self.expect_state("c", "down", "bad")
         self.expect_cell("a", "node.links", "1 of 2")
         self.browser.wait_for_text("2 of 3 nodes")
+        self.browser.wait_for_text(self.texts["backups.missing"].format(node="c"))
         self.see("node/c", "nodes.title", self.texts["replicas.title"])
         self.browser.wait_for("!!document.querySelector('.problem')")
         self.see("node/b", "nodes.title", self.texts["link.round_trip"])

@@ -38,6 +38,9 @@ export function Backups({ view }: { view: ClusterView }) {
       </div>
       {error && <Failure error={error} again={again} />}
       {!value && !error && <Empty>{t("wait")}</Empty>}
+      {view.nodes.filter((x) => !x.answers).map((x) => (
+        <p key={x.name} class="help">{t("backups.missing", { node: x.name })}</p>
+      ))}
       {value?.data.length === 0 && <Empty>{t("backups.none")}</Empty>}
       {value && value.data.length > 0 && (
         <Table<Backup> id={(x) => `${x.node} ${x.backup}`} label="backups.title" rows={value.data} columns={[
@@ -47,7 +50,7 @@ export function Backups({ view }: { view: ClusterView }) {
           { title: "node.state", cell: (x) => <Progress of={x} /> },
           { title: "message.size", kind: "number", cell: size },
           { title: "backup.started", kind: "number", cell: (x) => clock(moment(x.started_at) ?? 0) },
-          { title: "", kind: "act", cell: (x) => (x.state === "running"
+          { title: "", kind: "act", cell: (x) => x.deletable && (x.state === "running"
             ? <Act key="stop" label="backup.stop" quiet danger title={t("backup.stop_ask", { name: x.name })}
               text={t("backup.stop_help")} act={() => remove(x)} done={again} />
             : <Act key="delete" label="act.delete" quiet danger title={t("backup.delete_ask", { name: x.name })}

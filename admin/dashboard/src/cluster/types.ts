@@ -84,4 +84,6 @@ export interface Backup {
   bytes_total: number;
   percent: number;
   error: string | null;
+  /** False for a directory that `troupe ctl backup` has chosen. Its name may be that of another backup. */
+  deletable: boolean;
 }
