@@ -205,6 +205,8 @@ base::result<void> backup_job::copy_rows(actors::cluster_snapshot& snapshot) {
   }
   copying_ = true;
   for (std::uint8_t i = 0; i < families; ++i) {
+    if (auto wanted = check_wanted(); !wanted)
+      return wanted;
     const std::uint64_t before = done_;
     const auto name = row_file_name(static_cast<shard::row_family>(i));
     const auto written = write_row_file(

@@ -1,5 +1,5 @@
 troupe_test_program(cli TIER quick LABELS cli DEPENDS troupe::cli)
-troupe_suites(cli emqx_formats_test.cpp shard_check_test.cpp)
+troupe_suites(cli emqx_formats_test.cpp outbox_check_test.cpp shard_check_test.cpp)
 
 troupe_scripts(cli TIER standard LABELS cli SCRIPTS data description import
   import_access import_property passwd)

@@ -11,3 +11,4 @@ troupe_suites(cluster_policies disk_policy_test.cpp slow_disk_detector_test.cpp
   node_roster_test.cpp start_gate_test.cpp)
 troupe_suites(cluster_members entries_test.cpp)
 troupe_suites(cluster_members recovery_test.cpp resets_test.cpp)
+troupe_suites(cluster_members backup_test.cpp)

@@ -1,0 +1,261 @@
+// The cut of a backup, with lagging replicas, load and dying leaders.
+
+#include "actors/shards/backup_cut.hpp"
+#include "shard/rules.hpp"
+#include "shard/state/row_codec.hpp"
+#include "storage/keys.hpp"
+#include "tests/cluster/members/three_nodes.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <set>
+
+BOOST_AUTO_TEST_SUITE(backup_test)
+
+using namespace troupe::test;
+using troupe::actors::backup_cut;
+using troupe::actors::cluster_snapshot;
+using troupe::base::error_kind;
+
+namespace {
+
+constexpr std::size_t backup_shards = 4;
+
+/// A topic or Client Identifier that hashes to the shard.
+std::string name_in_shard(std::uint16_t number) {
+  for (int i = 0;; ++i)
+    if (auto name = "name" + std::to_string(i);
+        troupe::shard::shard_of(name, backup_shards) == number)
+      return name;
+}
+
+/// What the tests read from a snapshot.
+class snapshot_content final : troupe::shard::row_target {
+public:
+  explicit snapshot_content(const cluster_snapshot& snapshot) {
+    const troupe::shard::time_base times{{}, 1'700'000'000'000};
+    for (std::size_t i = 0; i < snapshot.families.size(); ++i) {
+      auto& rows = *snapshot.families[i];
+      for (rows.seek({}); rows.valid(); rows.next()) {
+        shard_ = troupe::storage::get<std::uint16_t>(rows.key());
+        load_row(static_cast<troupe::shard::row_family>(i), rows.key(),
+                 rows.value(), shard_, times, *this);
+      }
+    }
+  }
+
+  /// Whether no shard has applied a command that its sender has not sent.
+  bool outboxes_fit() {
+    for (auto& [to, position] : positions_)
+      for (const auto& from : position.applied_from)
+        if (from.sequence > troupe::shard::sequence_of(
+              positions_.at(from.shard).forwarded, to))
+          return false;
+    return true;
+  }
+
+  std::set<std::string> retained; ///< topics
+
+private:
+  void load(const troupe::shard::applied_row& x) override {
+    positions_[shard_] = x;
+  }
+  void load_retained(troupe::shard::retained_row&& x) override {
+    retained.emplace(x.message->topic());
+  }
+
+  std::uint16_t shard_ = 0;
+  std::map<std::uint16_t, troupe::shard::applied_row> positions_;
+};
+
+struct backup_cluster {
+  backup_cluster() {
+    for (std::uint32_t i = 1; i <= three_nodes::count; ++i)
+      backup_cut::follow_pauses(all.running_node(i).shared());
+    all.advance(100ms);
+  }
+  ~backup_cluster() { set_broken(troupe::shard::rule::none); }
+  backup_cluster(const backup_cluster&) = delete;
+  backup_cluster& operator=(const backup_cluster&) = delete;
+
+  static void set_broken([[maybe_unused]] troupe::shard::rule rule) {
+#ifndef NDEBUG
+    troupe::shard::broken_rule = rule;
+#endif
+  }
+
+  /// For a `backup_cut`.
+  std::function<bool()> waiting() {
+    return [this] {
+      if (each_step)
+        each_step();
+      all.advance(5ms);
+      return true;
+    };
+  }
+
+  /// Keeps every shard busy from that node. Returns the publisher.
+  client& publish_at_each_step(std::uint32_t node) {
+    auto& publisher = all.connect(node, {.id = "busy"});
+    each_step = [&publisher] {
+      for (std::uint16_t i = 0; i < backup_shards; ++i)
+        publisher.publish(name_in_shard(i), "load", {.retain = true});
+    };
+    return publisher;
+  }
+
+  /// Backs up a node whose shard 0 lags behind its other shards.
+  snapshot_content back_up_lagging_node() {
+    const auto leader = all.leader(0);
+    const auto lagging = leader % three_nodes::count + 1;
+    backup_cut cut{all.running_node(lagging), waiting()};
+    BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
+    all.hold_back(lagging);
+    auto& device = all.connect(
+      leader, {.id = name_in_shard(0), .clean_start = false, .expiry = 1'000});
+    all.subscribe(device, "commands/#");
+    device.publish(name_in_shard(0), "acknowledged", {.retain = true});
+    all.advance(50ms);
+    BOOST_REQUIRE(device.completed == 1U);
+    each_step = [this, steps = 0]() mutable {
+      if (++steps == 20)
+        all.hold_back(0);
+    };
+    const auto snapshot = cut.take();
+    all.hold_back(0);
+    BOOST_REQUIRE(static_cast<bool>(snapshot));
+    return snapshot_content{*snapshot};
+  }
+
+  three_nodes all;
+  std::function<void()> each_step;
+};
+
+} // namespace
+
+BOOST_FIXTURE_TEST_CASE(a_lagging_replica_catches_up_before_the_cut,
+                        backup_cluster) {
+  auto content = back_up_lagging_node();
+  BOOST_TEST(content.retained.contains(name_in_shard(0)));
+  BOOST_TEST(content.outboxes_fit());
+}
+
+BOOST_FIXTURE_TEST_CASE(a_backup_without_the_pause_is_noticed, backup_cluster) {
+  if (!troupe::shard::rules_can_break)
+    return;
+  set_broken(troupe::shard::rule::backups_pause);
+  auto content = back_up_lagging_node();
+  BOOST_TEST(!content.retained.contains(name_in_shard(0)));
+  BOOST_TEST(!content.outboxes_fit());
+}
+
+BOOST_FIXTURE_TEST_CASE(only_a_busy_cluster_is_paused, backup_cluster) {
+  all.advance(1s);
+  backup_cut cut{all.running_node(1), waiting()};
+  BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
+  BOOST_TEST(cut.take()->pause.count() == 0);
+  auto& publisher = publish_at_each_step(2);
+  const auto snapshot = cut.take();
+  BOOST_REQUIRE(static_cast<bool>(snapshot));
+  BOOST_TEST(snapshot->pause.count() > 0);
+  BOOST_TEST(snapshot->pause.count() < 100);
+  BOOST_TEST(snapshot->attempts == 1U);
+  each_step = {};
+  all.advance(20ms);
+  const auto before = publisher.completed;
+  publisher.publish("after", "the pause");
+  all.advance(20ms);
+  BOOST_TEST(publisher.completed == before + 1);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_pause_that_nobody_ends_lasts_less_than_a_second,
+                        backup_cluster) {
+  auto& publisher = all.connect(2, {.id = "waiting"});
+  auto& first = all.running_node(1);
+  first.shared().records.put(
+    std::string{backup_cut::record_key},
+    std::to_string(static_cast<std::uint32_t>(first.options().life))
+      + " paused",
+    0, {});
+  all.advance(10ms);
+  publisher.publish("t", "late");
+  all.advance(800ms);
+  BOOST_TEST(publisher.completed == 0U);
+  all.advance(180ms);
+  BOOST_TEST(publisher.completed == 1U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_leader_may_die_at_each_step_of_the_cut,
+                        backup_cluster) {
+  for (int fatal_step = 1; fatal_step <= 6; ++fatal_step)
+    BOOST_TEST_CONTEXT("step " << fatal_step) {
+      const auto victim = all.leader(0);
+      const auto survivor = victim % three_nodes::count + 1;
+      const auto topic = "before/" + std::to_string(fatal_step);
+      auto& publisher = publish_at_each_step(survivor);
+      publisher.publish(topic, "acknowledged", {.retain = true});
+      all.advance(100ms);
+      BOOST_REQUIRE(publisher.completed == 1U);
+      const auto load = std::exchange(each_step, {});
+      {
+        backup_cut cut{all.running_node(survivor), waiting()};
+        BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
+        int steps = 0;
+        each_step = [&] {
+          if (++steps == fatal_step)
+            all.kill(victim);
+          load();
+        };
+        const auto snapshot = cut.take();
+        each_step = {};
+        BOOST_REQUIRE(steps >= fatal_step);
+        BOOST_REQUIRE(static_cast<bool>(snapshot));
+        snapshot_content content{*snapshot};
+        BOOST_TEST(content.retained.contains(topic));
+        BOOST_TEST(content.outboxes_fit());
+      }
+      all.start(victim);
+      backup_cut::follow_pauses(all.running_node(victim).shared());
+    }
+}
+
+BOOST_FIXTURE_TEST_CASE(a_cluster_makes_one_backup_at_a_time, backup_cluster) {
+  backup_cut second{all.running_node(2), waiting()};
+  {
+    backup_cut first{all.running_node(1), waiting()};
+    BOOST_REQUIRE(static_cast<bool>(first.reserve()));
+    const auto refused = second.reserve();
+    BOOST_REQUIRE(!refused);
+    BOOST_TEST((refused.error().kind == error_kind::conflict));
+  }
+  BOOST_TEST(static_cast<bool>(second.reserve()));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_dead_node_does_not_block_later_backups,
+                        backup_cluster) {
+  auto& first = all.running_node(1);
+  first.shared().records.put(
+    std::string{backup_cut::record_key},
+    std::to_string(static_cast<std::uint32_t>(first.options().life)), 0, {});
+  all.advance(100ms);
+  backup_cut cut{all.running_node(2), waiting()};
+  BOOST_TEST(!cut.reserve());
+  all.kill(1);
+  all.advance(3s);
+  all.give_up(1);
+  all.advance(100ms);
+  BOOST_TEST(static_cast<bool>(cut.reserve()));
+  BOOST_TEST(static_cast<bool>(cut.take()));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_node_without_a_majority_makes_no_backup,
+                        backup_cluster) {
+  backup_cut cut{all.running_node(1), waiting()};
+  BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
+  all.cut(1);
+  const auto snapshot = cut.take();
+  BOOST_REQUIRE(!snapshot);
+  BOOST_TEST((snapshot.error().kind == error_kind::unavailable));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
