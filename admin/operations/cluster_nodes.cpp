@@ -130,11 +130,13 @@ operation_result change_members(const operation_context& context, F change) {
 bool can_drain_and_leave(const view& now, const std::string& name) {
   bool runs = false;
   std::size_t others_running = 0;
-  for (const auto& node : now.nodes)
+  for (const auto& node : now.nodes) {
+    const bool serves = (node.here || node.up) && node.says.disk.is_usable();
     if (node.name == name)
-      runs = node.here || node.up;
-    else if (node.here || node.up)
+      runs = serves;
+    else if (serves)
       ++others_running;
+  }
   return runs && others_running * 2 > now.nodes.size() - 1;
 }
 

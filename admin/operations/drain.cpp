@@ -121,6 +121,7 @@ operation_result local_drain_status(const operation_context& context) {
     {"state", std::string{server::to_string(progress.state())}},
     {"active", progress.active()},
     {"starting", now.starting},
+    {"serving", !context.node.shared().cut_off.load()},
     {"clients", now.clients},
     {"initial_clients", progress.initial_clients()},
     {"moved", progress.moved()},
@@ -169,6 +170,9 @@ operation_result drain_node::run(const operation_context& context) const {
   if (!context.node.shared().clustered())
     return not_in_a_cluster();
   auto& service = *context.services.drain;
+  if (remove)
+    if (auto refusal = service.take_removal_refusal(); !refusal.empty())
+      return conflict(std::move(refusal));
   const auto amend = [&] {
     return service.amend(rate, server_reference, remove);
   };

@@ -37,6 +37,8 @@ server::node_load load_of(const node_reply& reply) {
   const auto& status = reply.result->as_object();
   const bool active = status.at("active").as_bool();
   const auto process = server::text_in(status, "process");
+  if (!status.at("serving").as_bool())
+    load.is = presence::absent;
   load.clients = server::number_in(status, "clients");
   load.starting = status.at("starting").as_bool();
   load.draining = (active && process == "drain")
@@ -130,6 +132,11 @@ bool drain_service::amend(std::optional<std::uint32_t> rate,
   return true;
 }
 
+std::string drain_service::take_removal_refusal() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(removal_refusal_, {});
+}
+
 base::result<void> drain_service::cancel_drain() {
   const std::lock_guard lock(mutex_);
   const auto& name = runner_.node().options().name;
@@ -139,6 +146,7 @@ base::result<void> drain_service::cancel_drain() {
     return ops::conflict("node " + name
                          + " is leaving the cluster, which cannot be undone");
   removal_ = removal::none;
+  removal_refusal_.clear();
   progress_.cancel(steady_clock::now());
   publish();
   return {};
@@ -299,6 +307,7 @@ void drain_service::leave_cluster() {
                                  + refusal.what());
     const std::lock_guard lock(mutex_);
     removal_ = removal::none;
+    removal_refusal_ = refusal.what();
   }
 }
 

@@ -54,6 +54,9 @@ public:
   /// @returns false if there is none.
   bool amend(std::optional<std::uint32_t> rate,
              const std::string& server_reference, bool remove);
+  /// Why the drained node could not leave the cluster, or an empty text. Each
+  /// refusal is returned once, so that the removal can be tried again.
+  std::string take_removal_refusal();
   base::result<void> cancel_drain();
   /// @returns false if this node is not rebalancing.
   bool cancel_rebalance();
@@ -91,6 +94,7 @@ private:
   /// Increases with each change of state, so that a late result is ignored.
   std::uint64_t epoch_ = 0;
   removal removal_ = removal::none;
+  std::string removal_refusal_;
   bool starting_ = false;
   bool released_ = false;
   bool stopped_ = false;

@@ -37,6 +37,10 @@ base::result<void> check_no_other_drain(std::string_view self,
   return {};
 }
 
+bool has_usable_disk(const cluster_view::node* node) {
+  return node != nullptr && node->says.disk.is_usable();
+}
+
 std::size_t voters_of(const cluster_view& view, std::uint16_t shard) {
   std::size_t voters = 0;
   for (const auto& node : view.nodes)
@@ -120,7 +124,8 @@ stop_verdict judge_stop(const cluster_view& view) {
     std::size_t running = 0;
     std::size_t current = 0;
     for (const auto& replica : shard.replicas)
-      if (replica.on != view.here && replica.up && replica.votes) {
+      if (replica.on != view.here && replica.up && replica.votes
+          && has_usable_disk(view.find(replica.on))) {
         ++running;
         current += replica.follows && replica.late < replica_lag_max ? 1U : 0U;
       }

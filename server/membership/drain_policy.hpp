@@ -16,7 +16,7 @@ struct node_load {
   enum class presence : std::uint8_t {
     serving,
     silent, ///< It did not answer, and it may be draining.
-    absent, ///< It is stopping, or the cluster has declared it dead.
+    absent, ///< It is stopping, cannot serve, or was declared dead.
   };
   std::string name;
   std::uint64_t clients = 0;

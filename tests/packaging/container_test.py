@@ -178,7 +178,19 @@ class Kubernetes(InFolder):
     def test_the_probe_asks_for_a_page_that_is_there(self) -> None:
         probe = self.container["readinessProbe"]["httpGet"]
         with Broker(http=True) as broker:
-            self.assertIn("is started", broker.get(probe["path"]))
+            self.assertIn("is ready", broker.get(probe["path"]))
+
+    def test_a_pod_drains_within_its_grace_period(self) -> None:
+        program, ctl, *words = self.container["lifecycle"]["preStop"]["exec"]["command"]
+        self.assertEqual(("troupe", "ctl"), (program, ctl))
+        self.assertGreater(self.pod["terminationGracePeriodSeconds"],
+                           int(words[words.index("--timeout") + 1]) + 15)
+        probe = self.container["readinessProbe"]
+        wait = re.search(r'^drain_wait = "(\d+)s"$', troupe("config", "show").stdout, re.M)
+        assert wait
+        self.assertLess(probe["periodSeconds"] * probe["failureThreshold"], int(wait[1]))
+        with Broker() as broker:
+            self.assertIn("not in a cluster", broker.ctl(*words).stderr)
 
     def unknown_fields(self, given: dict[str, Any], *change: str) -> list[str]:
         """Of an object that Kubernetes' own types read, change and write. No

@@ -64,6 +64,16 @@ class UnitTest(unittest.TestCase):
         self.assertEqual("notify", self.unit["Type"])
         self.assertGreaterEqual(self.unit.seconds("WatchdogSec"), 10)
 
+    def test_a_stop_drains_first_and_goes_on_if_the_drain_is_refused(self) -> None:
+        program, ctl, option, file, *words = self.unit.command("ExecStop")
+        # With the leading "-", systemd ignores the exit code.
+        self.assertEqual(["-/usr/bin/troupe", "ctl", "--config", "/etc/troupe/troupe.toml"],
+                         [program, ctl, option, file])
+        self.assertLess(int(words[words.index("--timeout") + 1]),
+                        self.unit.seconds("TimeoutStopSec"))
+        with Broker() as broker:
+            self.assertIn("not in a cluster", broker.ctl(*words).stderr)
+
     def test_what_does_not_mend_itself_is_not_tried_again(self):
         header = (SOURCE / "server/process/exit_codes.hpp").read_text()
         codes = dict(re.findall(r"^  exit_(\w+) = (\d+),", header, re.M))

@@ -80,6 +80,7 @@ constexpr api_field status_fields[] = {
   boolean("active", "Whether the process is in progress").must(),
   boolean("starting", "Whether the node is checking a request to start one")
     .must(),
+  boolean("serving", "Whether the node has a quorum and a usable disk").must(),
   integer("clients", "The clients that are connected now").must(),
   integer("initial_clients", "The clients at the start of the process").must(),
   integer("moved", "The clients that were disconnected").must(),

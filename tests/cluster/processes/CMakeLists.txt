@@ -16,3 +16,8 @@ troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS resets)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS backup)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS backup_figures)
 set_tests_properties(cluster_processes_backup_figures PROPERTIES RUN_SERIAL TRUE)
+troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS drain)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 SCRIPTS
+  maintenance rolling_restart)
+set_tests_properties(cluster_processes_rolling_restart PROPERTIES RUN_SERIAL TRUE
+  SKIP_RETURN_CODE 77)

@@ -3,24 +3,17 @@
 
 import os
 import pathlib
-import re
-import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 import time
 import unittest
 
-from scripts.free_ports import free_port
 from tests.support.client import TlsClient
 from tests.support.cluster import Cluster
-from tests.support.paths import ROOT
+from tests.support.haproxy import HAPROXY, Haproxy
 from tests.support.tls_files import TlsFiles
 from tests.support.waiting import PATIENCE
-
-HAPROXY = shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin")
-EXAMPLE = ROOT / "packaging" / "haproxy.cfg"
 
 
 class Balancer(unittest.TestCase):
@@ -34,44 +27,7 @@ class Balancer(unittest.TestCase):
             "listeners.ssl.balancer.proxy_protocol=true",
             "allow_anonymous=true", http=True)
         self.addCleanup(self.cluster.close)
-        self.port = free_port()
-        self.start_haproxy()
-
-    def configuration(self):
-        """The example with the addresses of this test."""
-        text = EXAMPLE.read_text()
-        text, found = re.subn(r"bind :8883", f"bind 127.0.0.1:{self.port}",
-                              text)
-        self.assertEqual(found, 1)
-        # Each takes two of the files that this process may have.
-        text = text.replace("maxconn 100000", "maxconn 100")
-        for i, node in enumerate(self.cluster.nodes, start=1):
-            text, found = re.subn(
-                rf"^(  server \w+) 192.0.2.{i}:8884 port 18083$",
-                rf"\1 127.0.0.1:{node.port_of('ssl:balancer')} "
-                f"port {node.http_port}", text, flags=re.M)
-            self.assertEqual(found, 1)
-        return text
-
-    def start_haproxy(self):
-        file = self.home / "haproxy.cfg"
-        file.write_text(self.configuration())
-        with open(self.home / "haproxy.log", "wb") as log:
-            self.haproxy = subprocess.Popen(
-                [HAPROXY, "-db", "-f", str(file)], stdin=subprocess.DEVNULL,
-                stdout=log, stderr=log)
-        self.addCleanup(self.haproxy.wait)
-        self.addCleanup(self.haproxy.kill)
-        until = time.monotonic() + PATIENCE
-        while True:
-            try:
-                self.client("first").socket.close()
-                return
-            except OSError:
-                log = (self.home / "haproxy.log").read_text()
-                self.assertIsNone(self.haproxy.poll(), log)
-                self.assertLess(time.monotonic(), until, log)
-                time.sleep(0.02)
+        self.port = self.enterContext(Haproxy(self.cluster, "ssl:balancer")).port
 
     def client(self, name):
         made = TlsClient(self.port, self.files.ca)

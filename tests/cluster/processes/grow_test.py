@@ -183,7 +183,7 @@ class Members(Running):
         self.assertIn("node c has the number 3", answer.stderr)
         answer = self.ctl(self.a, "cluster", "join", 4, "d", "nowhere")
         self.assertEqual(answer.returncode, 2)
-        self.assertIn("is no node", answer.stderr)
+        self.assertIn("does not describe a node", answer.stderr)
         self.edit(self.d, [self.a, self.b, self.c, self.d])
         self.d.start()
         wait_until(lambda: "troupe ctl cluster join" in self.d.log(),

@@ -1,0 +1,132 @@
+// Which drains and rebalances may start, and when a node can be stopped.
+
+#include "server/membership/drain_policy.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+BOOST_AUTO_TEST_SUITE(drain_policy_test)
+
+using namespace troupe::server;
+using troupe::base::error_kind;
+using troupe::cluster::links::node_id;
+using troupe::cluster::members::cluster_view;
+
+namespace {
+
+using loads = std::vector<node_load>;
+using presence = node_load::presence;
+
+/// `a:10 b:20`, or the message of the refusal.
+std::string plan_of(const loads& nodes, const rebalance_limits& limits = {}) {
+  const auto plan = plan_rebalance(nodes, limits);
+  if (!plan)
+    return plan.error().message;
+  std::string text;
+  for (const auto& share : *plan)
+    text += (text.empty() ? "" : " ") + share.node + ':'
+            + std::to_string(share.clients);
+  return text;
+}
+
+/// One shard that node 2 leads, as node 1 sees it.
+cluster_view healthy_view(std::uint16_t voters) {
+  cluster_view view;
+  view.here = node_id{1};
+  auto& shard = view.shards.emplace_back();
+  shard.leader = node_id{2};
+  for (std::uint64_t i = 1; i <= voters; ++i) {
+    auto& node = view.nodes.emplace_back();
+    node.number = node_id{i};
+    node.up = true;
+    node.says.replicas.push_back({.voters = voters});
+    shard.replicas.push_back({.on = node_id{i}, .up = true, .follows = true});
+  }
+  return view;
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(
+  of_two_nodes_that_start_at_once_the_lower_name_goes_first) {
+  loads nodes{{"a"}, {"b"}, {"c"}};
+  nodes[0].starting = nodes[1].starting = true;
+  BOOST_CHECK(turn_of("a", nodes) == start_turn::wait);
+  BOOST_CHECK(turn_of("b", nodes) == start_turn::yield);
+  nodes[1].starting = false;
+  BOOST_CHECK(turn_of("a", nodes) == start_turn::go);
+}
+
+BOOST_AUTO_TEST_CASE(a_drain_needs_another_node_and_no_other_drain) {
+  loads nodes{{"a"}, {"b"}, {"c"}};
+  nodes[1].rebalancing = true;
+  nodes[2].is = presence::absent;
+  BOOST_CHECK(check_drain("a", nodes));
+  nodes[2].is = presence::silent;
+  BOOST_CHECK(check_drain("a", nodes).error().kind == error_kind::unavailable);
+  nodes[1].draining = true;
+  BOOST_TEST(
+    check_drain("a", nodes).error().message.starts_with("node b is draining"));
+  for (const auto& alone :
+       {loads{{"a"}}, loads{{"a"}, {"b", 0, presence::absent}}})
+    BOOST_TEST(check_drain("a", alone)
+                 .error()
+                 .message.starts_with("node a is the last"));
+}
+
+BOOST_AUTO_TEST_CASE(a_rebalance_brings_nodes_above_the_threshold_to_the_mean) {
+  BOOST_TEST(plan_of({{"a", 0}, {"b", 5'000}, {"c", 5'000}})
+             == "b:1666 c:1666");
+  BOOST_TEST(plan_of({{"a", 900}, {"b", 1'000}, {"c", 1'100}}) == "");
+  BOOST_TEST(plan_of({{"a", 899}, {"b", 1'000}, {"c", 1'101}}) == "c:101");
+  BOOST_TEST(plan_of({{"a", 0}, {"b", 0}, {"c", 1}}) == "");
+  BOOST_TEST(plan_of({{"a", 0}, {"b", 0}}) == "");
+  BOOST_TEST(plan_of({{"a", 0, presence::absent}, {"b", 50}, {"c", 50}}) == "");
+}
+
+BOOST_AUTO_TEST_CASE(
+  a_rebalance_keeps_to_its_limits_and_says_why_it_is_refused) {
+  loads nodes{{"a", 0}, {"b", 100}, {"c", 200}};
+  BOOST_TEST(plan_of(nodes, {.threshold_percent = 200}) == "");
+  BOOST_TEST(plan_of(nodes, {.excess_min = 101}) == "");
+  BOOST_TEST(plan_of(nodes, {.nodes = {"a", "b"}}) == "b:50");
+  BOOST_TEST(
+    plan_of(nodes, {.nodes = {"x"}}).starts_with("there is no node x"));
+  BOOST_TEST(plan_of({{"a", 9}}).ends_with("two running nodes"));
+  nodes[2].rebalancing = true;
+  BOOST_TEST(plan_of(nodes).starts_with("a rebalance is in progress"));
+  nodes[0].draining = true;
+  BOOST_TEST(plan_of(nodes).starts_with("node a is draining"));
+}
+
+BOOST_AUTO_TEST_CASE(a_node_can_stop_if_a_current_majority_remains) {
+  BOOST_TEST(judge_stop(healthy_view(3)).obstacle == "");
+  BOOST_TEST(!judge_stop(healthy_view(2)).temporary);
+  BOOST_TEST(judge_stop(cluster_view{}).obstacle != "");
+  auto view = healthy_view(5);
+  auto& replicas = view.shards[0].replicas;
+  replicas.pop_back(); // A voter that was never heard of still counts.
+  BOOST_TEST(judge_stop(view).obstacle == "");
+  replicas[3].late = std::chrono::seconds{10};
+  BOOST_TEST(judge_stop(view).obstacle.starts_with("other replicas"));
+  BOOST_TEST(judge_stop(view).temporary);
+  replicas[3].up = false;
+  BOOST_TEST(judge_stop(view).obstacle.starts_with("1 of 1 shards"));
+  BOOST_TEST(!judge_stop(view).temporary);
+}
+
+BOOST_AUTO_TEST_CASE(a_replica_with_an_unusable_disk_is_no_part_of_a_majority) {
+  auto view = healthy_view(3);
+  view.nodes[2].says.disk.suspended = true;
+  BOOST_TEST(judge_stop(view).obstacle.starts_with("1 of 1 shards"));
+}
+
+BOOST_AUTO_TEST_CASE(a_leader_cannot_stop_yet) {
+  auto view = healthy_view(3);
+  view.shards[0].leader = view.here;
+  const auto verdict = judge_stop(view);
+  BOOST_TEST(verdict.leaders == 1U);
+  BOOST_TEST(verdict.obstacle == "it still leads 1 shards");
+  BOOST_TEST(verdict.temporary);
+}
+
+BOOST_AUTO_TEST_SUITE_END()

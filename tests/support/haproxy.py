@@ -1,0 +1,67 @@
+"""HAProxy in front of three nodes, configured as in packaging/haproxy.cfg."""
+
+import os
+import pathlib
+import re
+import shutil
+import socket
+import subprocess
+import tempfile
+
+from scripts.free_ports import free_port
+from tests.support.cluster import Cluster
+from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
+
+HAPROXY = shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin")
+EXAMPLE = ROOT / "packaging" / "haproxy.cfg"
+
+
+class Haproxy:
+    """A running load balancer for a listener that expects the PROXY protocol.
+
+    @param clients  the most connections; each of them takes two file descriptors
+    """
+
+    def __init__(self, cluster: Cluster, listener: str, clients: int = 100) -> None:
+        assert HAPROXY is not None, "haproxy is not installed"
+        self.port: int = free_port()
+        text, found = re.subn(r"bind :8883", f"bind 127.0.0.1:{self.port}", EXAMPLE.read_text())
+        assert found == 1
+        text = text.replace("maxconn 100000", f"maxconn {clients}")
+        for i, node in enumerate(cluster.nodes, start=1):
+            text, found = re.subn(
+                rf"^(  server \w+) 192.0.2.{i}:8884 port 18083$",
+                rf"\1 127.0.0.1:{node.port_of(listener)} port {node.http_port}", text, flags=re.M)
+            assert found == 1
+        self.scratch = tempfile.TemporaryDirectory(prefix="troupe-balancer-")
+        self.folder = pathlib.Path(self.scratch.name)
+        (self.folder / "haproxy.cfg").write_text(text)
+        with open(self.folder / "haproxy.log", "wb") as log:
+            self.process = subprocess.Popen(
+                [HAPROXY, "-db", "-f", str(self.folder / "haproxy.cfg")],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        try:
+            wait_until(self.listens, self.log)
+        except BaseException:
+            self.close()
+            raise
+
+    def listens(self) -> bool:
+        assert self.process.poll() is None, self.log()
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.port)) == 0
+
+    def log(self) -> str:
+        return (self.folder / "haproxy.log").read_text()
+
+    def close(self) -> None:
+        self.process.kill()
+        self.process.wait()
+        self.scratch.cleanup()
+
+    def __enter__(self) -> "Haproxy":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
