@@ -56,8 +56,7 @@ base::result<void> restore_state(const std::filesystem::path& backup,
       if (failure.happened())
         return;
       if (auto converted = converter.convert(family, key, value))
-        batch.push_back({static_cast<std::uint8_t>(family), std::string{key},
-                         std::move(converted)});
+        batch.push_back(std::move(*converted));
       batch_bytes += key.size() + value.size();
       if (batch_bytes < batch_bytes_max)
         return;

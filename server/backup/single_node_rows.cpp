@@ -2,6 +2,7 @@
 
 #include "actors/clients/shared_refusals.hpp"
 #include "shard/log/raft_records.hpp"
+#include "shard/state/owner_index.hpp"
 #include "storage/keys.hpp"
 
 #include <algorithm>
@@ -22,20 +23,24 @@ bool is_about_nodes(std::string_view name) {
 
 } // namespace
 
-std::optional<std::string> single_node_rows::convert(shard::row_family family,
-                                                     std::string_view key,
-                                                     std::string_view value) {
+std::optional<storage::row> single_node_rows::convert(shard::row_family family,
+                                                      std::string_view key,
+                                                      std::string_view value) {
   if (key.size() < sizeof shard_)
     throw shard::record_error{"the key of a row names no shard"};
   shard_ = storage::get<std::uint16_t>(key);
+  key_ = key;
   result_.emplace(value);
   shard::load_row(family, key, value, shard_, times_, *this);
-  if ((family == shard::row_family::applied && key == shard::start_key(shard_))
+  if (!result_
+      || (family == shard::row_family::applied
+          && key == shard::start_key(shard_))
       || (family == shard::row_family::group && removed_groups_.contains(key))
       || (family == shard::row_family::exclusive
           && !kept_exclusive_.contains(key)))
     return std::nullopt;
-  return std::move(result_);
+  return storage::row{static_cast<std::uint8_t>(family), std::move(key_),
+                      std::move(result_)};
 }
 
 void single_node_rows::load(const shard::applied_row& x) {
@@ -64,9 +69,14 @@ void single_node_rows::load_session(const std::string& client_id,
   if (!x.owned && x.claim == nullptr)
     return;
   x.owner = {};
+  x.index_node = 0;
   x.claim = nullptr;
   x.claim_due = shard::never;
   result_ = shard::encode_row(x, times_);
+}
+
+void single_node_rows::load_owned(const std::string& key) {
+  key_ = shard::owned_key(shard_, shard::client_id_of_owner_key(key));
 }
 
 void single_node_rows::load_filter(shard::filter_name&& name,

@@ -22,11 +22,11 @@ public:
   explicit single_node_rows(const shard::time_base& times) : times_(times) {}
 
   /// Takes the rows in the order of their families.
-  /// @returns the new value, or nullopt if a single node has no such row.
+  /// @returns the new row, or nullopt if a single node has no such row.
   /// @throws shard::record_error
-  std::optional<std::string> convert(shard::row_family family,
-                                     std::string_view key,
-                                     std::string_view value);
+  std::optional<storage::row> convert(shard::row_family family,
+                                      std::string_view key,
+                                      std::string_view value);
 
   /// The lines of the file in which a single node keeps its bans.
   const std::string& bans() const noexcept { return bans_; }
@@ -41,6 +41,7 @@ private:
   void load_record(std::string&& name, shard::shared_record&& x) override;
   void load_session(const std::string& client_id,
                     shard::session_row&& x) override;
+  void load_owned(const std::string& key) override;
   void load_filter(shard::filter_name&& name,
                    const shard::filter_row& x) override;
   void load_group(std::uint32_t filter, shard::group_row&& x) override;
@@ -48,8 +49,11 @@ private:
   void load_outbox(std::uint16_t to, shard::forward_command&& x) override;
 
   shard::time_base times_;
-  std::uint16_t shard_ = 0;           ///< of the current row
-  std::optional<std::string> result_; ///< of the current row
+  // Of the current row:
+  std::uint16_t shard_ = 0;
+  std::string key_;
+  std::optional<std::string> result_;
+
   std::string bans_;
   std::map<std::uint16_t, shard::applied_row> positions_;
   /// Keys of the groups that only connected members kept alive.
