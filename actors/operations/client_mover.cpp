@@ -67,6 +67,18 @@ std::uint64_t client_mover::move_on(std::size_t index, std::uint64_t count,
   return asked.get();
 }
 
+void client_mover::flush_releases() const {
+  for (const auto& each : node_.reactors) {
+    const auto done = std::make_shared<std::promise<void>>();
+    const auto flushed = done->get_future();
+    each->post([on = each.get(), done] {
+      on->send_batches();
+      done->set_value();
+    });
+    flushed.wait();
+  }
+}
+
 std::uint64_t client_mover::clients() const {
   return static_cast<std::uint64_t>(
     std::max<std::int64_t>(0, sum_of(node_, &metrics::sessions)));

@@ -22,6 +22,10 @@ public:
   /// @returns the number of clients that were asked for the first time.
   std::uint64_t move(std::uint64_t count, bool force);
 
+  /// Waits until the reactors have passed the sessions of closed connections on
+  /// to the shards. For any thread that is not a reactor.
+  void flush_releases() const;
+
   /// The clients that have a session on this node. For any thread.
   std::uint64_t clients() const;
   /// Whether this node should be sent fewer new clients. For any thread.

@@ -272,6 +272,7 @@ void drain_service::hand_over() {
       && (state != drain_state::drained || released))
     return;
   if (!released) {
+    mover_.flush_releases();
     actors::commands_by_shard all;
     for (std::size_t i = 0; i < runner_.node().options().actors.shards; ++i)
       all.try_emplace(static_cast<std::uint16_t>(i));
