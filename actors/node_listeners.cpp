@@ -20,7 +20,7 @@ void node::open(const listener_options& of) {
   auto address = local ? net::endpoint{} : net::endpoint::parse(of.bind);
   if (!address)
     throw std::runtime_error("listener " + of.id() + ": \"" + of.bind
-                             + "\" is no address, e.g. 127.0.0.1:1883");
+                             + "\" is not an address, such as 127.0.0.1:1883");
   open_listener opened{of, {}, {}};
   listener_state* first = nullptr;
   // One reactor after the other: the first may have to learn its port.

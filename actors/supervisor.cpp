@@ -47,12 +47,12 @@ caf::behavior supervisor(caf::stateful_actor<supervisor_state>* self,
                          supervisor_options options) {
   self->set_down_handler([=](const caf::down_msg& down) {
     if (!options.of->shared().stopping.load())
-      options.of->shared().log(
-        {log_level::error,
-         "actor.down",
-         "a part of the node ended: " + caf::to_string(down.source),
-         {},
-         {}});
+      options.of->shared().log({log_level::error,
+                                "actor.down",
+                                "a component of the node has terminated: "
+                                  + caf::to_string(down.source),
+                                {},
+                                {}});
   });
   for (const auto& shard : options.of->shared().shards)
     self->monitor(shard);

@@ -48,12 +48,12 @@ public:
       else if (key.str() == "rule")
         read_rules(node, key.source().begin);
       else
-        wrong(key.source().begin,
-              quoted(key.str())
-                + " is not known here: a file has no_match and [[rule]] tables"
-                + (is_rule_key(key.str())
-                     ? "; write this one below a line [[rule]]"
-                     : ""));
+        wrong(
+          key.source().begin,
+          quoted(key.str())
+            + " is unknown: an ACL file contains no_match and [[rule]] tables"
+            + (is_rule_key(key.str()) ? "; write this key below a line [[rule]]"
+                                      : ""));
     }
   }
 
@@ -125,7 +125,7 @@ private:
     if (text && text->get() == "deny")
       return decision::deny;
     wrong(node.source().begin, std::string{key}
-                                 + " is \"allow\" or \"deny\", not "
+                                 + " must be \"allow\" or \"deny\", not "
                                  + describe(node));
     return std::nullopt;
   }
@@ -141,7 +141,7 @@ private:
       if (const auto* const table = one.as_table())
         read_rule(*table);
       else
-        wrong(one.source().begin, "a rule is a table, not " + describe(one)
+        wrong(one.source().begin, "a rule must be a table, not " + describe(one)
                                     + ": write it below a line [[rule]]");
     }
   }
@@ -153,8 +153,9 @@ private:
     for (auto&& [key, node] : table)
       read_key(key, node, rule);
     if (!table.contains("permission"))
-      wrong(at, "this rule does not say what it does: add permission = "
-                "\"allow\" or \"deny\"");
+      wrong(
+        at,
+        "this rule has no permission: add permission = \"allow\" or \"deny\"");
     if (rule.all_topics && table.contains("topics"))
       wrong(at, "this rule has both topics and all_topics: remove one of them");
     if (!rule.all_topics && !table.contains("topics"))
@@ -162,7 +163,7 @@ private:
                 "for all");
     if (rule.retain && rule.subscribe)
       wrong(table.get("retain")->source().begin,
-            "retain is about publications alone: add action = \"publish\" to "
+            "retain applies only to publishing: add action = \"publish\" to "
             "this rule");
     const auto names = std::max<std::size_t>(
       1, rule.users.empty() ? rule.clients.size() : rule.users.size());
@@ -224,7 +225,7 @@ private:
     };
     if (!is("publish") && !is("subscribe") && !is("all"))
       wrong(node.source().begin,
-            "action is \"publish\", \"subscribe\" or \"all\", not "
+            "action must be \"publish\", \"subscribe\" or \"all\", not "
               + describe(node));
     rule.publish = !is("subscribe");
     rule.subscribe = !is("publish");
@@ -235,7 +236,7 @@ private:
       rule.retain = is->get();
     else
       wrong(node.source().begin,
-            "retain is true or false, not " + describe(node));
+            "retain must be true or false, not " + describe(node));
   }
 
   /// Calls `use` with each element, or with what is no list.
@@ -263,7 +264,8 @@ private:
         rule.qos = static_cast<std::uint8_t>(rule.qos | (1U << level->get()));
       else
         wrong(one.source().begin,
-              "qos is 0, 1 or 2, or a list of these, not " + describe(one));
+              "qos must be 0, 1 or 2, or a list of these, not "
+                + describe(one));
     });
   }
 
@@ -275,9 +277,9 @@ private:
       const auto* const text = one.as_string();
       std::string problem;
       if (!text)
-        problem = "is a text or a list of texts, not " + describe(one);
+        problem = "must be a string or a list of strings, not " + describe(one);
       else if (text->get().empty())
-        problem = "is empty: nothing has this name";
+        problem = "is empty, which matches nothing";
       else
         problem = check(text->get());
       if (text && problem.empty())
@@ -292,8 +294,8 @@ private:
     texts_with(name, node, into, [&](std::string_view text) -> std::string {
       if (text.find("${") != std::string_view::npos)
         return quoted(text)
-               + " holds a placeholder: these stand in topics "
-                 "alone";
+               + " contains a placeholder, but placeholders are allowed only "
+                 "in topics";
       if (name == "listener")
         return text.find(':') != std::string_view::npos
                  ? std::string{}
@@ -301,7 +303,8 @@ private:
                      + " has no kind: write it as troupe ctl listeners list "
                        "does, such as tcp:default";
       if (text.find('*') != std::string_view::npos)
-        return quoted(text) + " holds a *, which means itself here: write "
+        return quoted(text)
+               + " contains a *, which is matched literally here: write "
                + std::string{name} + "_pattern for a pattern";
       return {};
     });
@@ -334,7 +337,7 @@ private:
       rule.all_topics = flag->get();
     else
       wrong(node.source().begin,
-            "all_topics is true or false, not " + describe(node));
+            "all_topics must be true or false, not " + describe(node));
   }
 
   void read_addresses(const toml::node& node, acl_rule& rule) {
@@ -342,7 +345,8 @@ private:
       const auto* const text = one.as_string();
       if (!text) {
         wrong(one.source().begin,
-              "address is a text or a list of texts, not " + describe(one));
+              "address must be a string or a list of strings, not "
+                + describe(one));
         return;
       }
       auto read = network::parse(text->get());
@@ -361,7 +365,7 @@ private:
         text = table->get_as<std::string>("eq");
       if (!text) {
         wrong(one.source().begin,
-              "topics are texts, or { eq = \"…\" } for literal ones, not "
+              "topics must be strings, or { eq = \"…\" } for literal ones, not "
                 + (table ? "another table" : describe(one)));
         return;
       }

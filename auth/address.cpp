@@ -89,8 +89,8 @@ std::variant<network, std::string> network::parse(std::string_view text) {
   const auto base = parse_as_written(text.substr(0, slash));
   if (!base)
     return quoted
-           + " is no address: expected one such as \"10.1.2.3\", or a network "
-             "such as \"10.0.0.0/8\" or \"fd00::/8\"";
+           + " is not an address: expected one such as \"10.1.2.3\", or a "
+             "network such as \"10.0.0.0/8\" or \"fd00::/8\"";
   unsigned prefix = base->width();
   if (slash != std::string_view::npos) {
     const auto digits = text.substr(slash + 1);
@@ -98,7 +98,7 @@ std::variant<network, std::string> network::parse(std::string_view text) {
     const auto [at, error] = std::from_chars(digits.data(), end, prefix);
     if (error != std::errc{} || at != end || prefix > base->width())
       return quoted + " has no usable prefix length: expected 0 to "
-             + std::to_string(base->width()) + " behind the slash";
+             + std::to_string(base->width()) + " after the slash";
   }
   network made{unwrapped(*base), 0};
   if (made.base.v6 != base->v6) {
@@ -109,7 +109,7 @@ std::variant<network, std::string> network::parse(std::string_view text) {
   }
   made.prefix = static_cast<std::uint8_t>(prefix);
   if (const auto base_of = made.base.masked(prefix); base_of != made.base)
-    return quoted + " has bits set behind its prefix: write \""
+    return quoted + " has bits set after its prefix: write \""
            + network{base_of, made.prefix}.to_string()
            + "\" for the network, or the address alone";
   return made;

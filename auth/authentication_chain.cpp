@@ -80,7 +80,8 @@ public:
   reply& operator=(const reply&) = delete;
   ~reply() {
     try {
-      give(deny(reason_code::not_authorized, "an authenticator is silent"));
+      give(
+        deny(reason_code::not_authorized, "an authenticator did not answer"));
     } catch (...) { // NOLINT(bugprone-empty-catch): there is nobody to tell
     }
   }

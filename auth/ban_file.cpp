@@ -59,8 +59,8 @@ std::string read_moment(const std::string& name, const json::value& from,
       return {};
   }
   return '"' + name
-         + "\" is a time: 2026-07-01T12:00:00Z, or milliseconds or seconds "
-           "since 1970"
+         + "\" must be a time: 2026-07-01T12:00:00Z, or milliseconds or "
+           "seconds since 1970"
          + (is_end ? ", or \"infinity\"; for a ban without an end leave it out"
                    : "");
 }
@@ -71,7 +71,7 @@ std::string read_moment(const std::string& name, const json::value& from,
 std::string read(const json::value& value, ban& into, bool& deleted) {
   const auto* const fields = value.if_object();
   if (!fields)
-    return "is no object: expected {\"as\":\"clientid\",\"who\":\"x\"}";
+    return "is not an object: expected {\"as\":\"clientid\",\"who\":\"x\"}";
   bool kind = false;
   bool who = false;
   for (const auto& field : *fields) {
@@ -81,14 +81,14 @@ std::string read(const json::value& value, ban& into, bool& deleted) {
       const auto found =
         string ? ban_kind_from({string->data(), string->size()}) : std::nullopt;
       if (!found)
-        return "\"as\" is one of clientid, username, peerhost, peerhost_net, "
-               "clientid_re, username_re";
+        return "\"as\" must be one of clientid, username, peerhost, "
+               "peerhost_net, clientid_re, username_re";
       into.as = *found;
       kind = true;
     } else if (name == "who" || name == "by" || name == "reason"
                || name == "username" || name == "peerhost") {
       if (!string)
-        return "\"" + name + "\" is a text";
+        return "\"" + name + "\" must be a string";
       (name == "who"        ? into.who
        : name == "by"       ? into.by
        : name == "username" ? into.user_name
@@ -181,7 +181,7 @@ private:
       return;
     }
     if (error)
-      return wrong("is no JSON: " + error.message()
+      return wrong("is not JSON: " + error.message()
                    + "; a ban is one line, such as "
                      "{\"as\":\"clientid\",\"who\":\"x\"}");
     if (const auto* const list = list_in(value))

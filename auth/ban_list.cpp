@@ -87,7 +87,8 @@ std::string wrong_clients(const ban& what) {
   if (!what.peerhost.empty() && what.peerhost != "unix"
       && !address::parse(what.peerhost))
     return "peerhost \"" + what.peerhost
-           + "\" is no address: expected one such as \"10.1.2.3\", or \"unix\"";
+           + "\" is not an address: expected one such as \"10.1.2.3\", or "
+             "\"unix\"";
   return {};
 }
 
@@ -101,8 +102,8 @@ std::string wrong_name(ban_kind as, std::string_view who) {
              "client has such a name";
   if (as == ban_kind::peerhost && !address::parse(who))
     return kind + " \"" + std::string{who}
-           + "\" is no address: expected one such as \"10.1.2.3\"; a network "
-             "is a peerhost_net";
+           + "\" is not an address: expected one such as \"10.1.2.3\"; use "
+             "peerhost_net for a network";
   if (as == ban_kind::peerhost_net)
     if (const auto read = network::parse(who); read.index() == 1)
       return kind + " " + std::get<1>(read);
@@ -114,7 +115,7 @@ std::string wrong_name(ban_kind as, std::string_view who) {
            + " bytes: write a shorter expression, or several";
   if (const auto wrong = detail::ban_patterns::problem_with(who);
       !wrong.empty())
-    return kind + " is no regular expression that can be used: " + wrong;
+    return kind + " is not a usable regular expression: " + wrong;
   return {};
 }
 

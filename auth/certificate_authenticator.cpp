@@ -29,7 +29,8 @@ certificate_authenticator::certificate_authenticator(
   : options_(options),
     users_(std::move(users)) {
   if (options_.user_must_exist && !users_)
-    throw std::invalid_argument("no file of users to look certificates up in");
+    throw std::invalid_argument(
+      "there is no user file in which to look up certificates");
 }
 
 void certificate_authenticator::authenticate(

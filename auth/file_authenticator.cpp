@@ -83,7 +83,8 @@ struct file_authenticator::checker {
       if (users->version_of(name) == found->version)
         return allow(name, *found);
     }
-    return deny(reason_code::server_busy, "the users change all the time");
+    return deny(reason_code::server_busy,
+                "the user list changed repeatedly during the login");
   }
 
   file_authenticator_options options;
@@ -119,7 +120,8 @@ void file_authenticator::authenticate(std::shared_ptr<const credentials> what,
     if (fate == hash_pool::fate::stopping)
       return then(deny(reason_code::server_shutting_down, "shutting down"));
     if (fate == hash_pool::fate::too_late)
-      return then(deny(reason_code::server_busy, "too many logins wait"));
+      return then(
+        deny(reason_code::server_busy, "too many logins are waiting"));
     authentication_answer made;
     try {
       made = in->compare(*what->who.user_name, *what->password);
@@ -129,7 +131,7 @@ void file_authenticator::authenticate(std::shared_ptr<const credentials> what,
     then(std::move(made));
   };
   if (!pool_->submit(from, job, what->known_as))
-    then(deny(reason_code::server_busy, "too many logins wait"));
+    then(deny(reason_code::server_busy, "too many logins are waiting"));
 }
 
 std::optional<std::uint64_t>

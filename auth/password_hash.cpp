@@ -58,7 +58,7 @@ std::string crypt_text(std::string_view password, const std::string& setting) {
   base::wipe(copy);
   explicit_bzero(data.get(), sizeof(crypt_data));
   if (answer.empty())
-    throw std::runtime_error("crypt(3) does not compute "
+    throw std::runtime_error("crypt(3) does not support "
                              + setting.substr(0, 4));
   return answer;
 }
@@ -72,7 +72,7 @@ std::string crypt_setting(hash_algorithm with, const hash_cost& cost) {
                        random.data(), static_cast<int>(random.size()),
                        made.data(), static_cast<int>(made.size()))
       == nullptr)
-    throw std::runtime_error("crypt(3) makes no salt");
+    throw std::runtime_error("crypt(3) cannot generate a salt");
   made.resize(std::strlen(made.c_str()));
   return made;
 }
@@ -136,12 +136,11 @@ base::parsed<password_hash> password_hash::make(hash_algorithm with,
                          : password_max;
   if (password.size() > longest)
     return "a password for " + std::string{to_string(with)} + " has at most "
-           + std::to_string(longest)
-           + " bytes: take a shorter one, or argon2id";
+           + std::to_string(longest) + " bytes: use a shorter one, or argon2id";
   if (is_crypt(with)) {
     if (password.find('\0') != std::string_view::npos)
       return "a password for " + std::string{to_string(with)}
-             + " has no NUL byte in it: take another one, or argon2id";
+             + " cannot contain a NUL byte: use another one, or argon2id";
     return parse(crypt_text(password, crypt_setting(with, cost)));
   }
   password_hash made;
@@ -164,7 +163,7 @@ base::parsed<password_hash> password_hash::make(hash_algorithm with,
     break;
   default:
     return "hashes of the kind " + std::string{to_string(with)}
-           + " are read, not made: take argon2id";
+           + " can be verified but not created: use argon2id";
   }
   made.hash_ = made.compute(password);
   return made;

@@ -114,8 +114,8 @@ private:
     if (id == "sha512")
       return salted(hash_algorithm::salted_sha512, 64);
     if (id == "argon2i" || id == "argon2d")
-      return "argon2i and argon2d are weaker and not taken: make an argon2id "
-             "hash";
+      return "argon2i and argon2d are weaker and not supported: make an "
+             "argon2id hash";
     return std::string{unknown};
   }
 
@@ -189,8 +189,8 @@ private:
   std::string sized(std::size_t size) const {
     return made_.hash_.size() == size
              ? std::string{}
-             : "the hash has not the size that its name says: it was cut or "
-               "changed; make it again";
+             : "the hash does not have the size of its algorithm: it was cut "
+               "or changed; make it again";
   }
 
   std::string bcrypt() {
@@ -242,8 +242,8 @@ private:
     auto hash_bytes = base::from_base64(hash, form);
     if (!salt_bytes || !hash_bytes)
       return std::string{salt_bytes ? "the hash" : "the salt"}
-             + " is no base64 of this format: it was cut or changed; make the "
-               "hash again";
+             + " is not valid Base64 for this format: it was cut or changed; "
+               "make the hash again";
     if (salt_bytes->size() < salt_min || salt_bytes->size() > salt_max)
       return range_problem("the salt's bytes", salt_min, salt_max);
     if (hash_bytes->size() < hash_min || hash_bytes->size() > hash_max)
@@ -254,7 +254,7 @@ private:
   }
 
   static constexpr std::string_view unknown =
-    "this is no hash that is known ($argon2id$, $pbkdf2-sha512$, "
+    "this is not a known hash format ($argon2id$, $pbkdf2-sha512$, "
     "$pbkdf2-sha256$, $2b$, $6$, $7$, $sha256$, $sha512$): make one with "
     "troupe passwd add";
 

@@ -62,7 +62,8 @@ std::string wrong_prefix(std::string_view text) {
   for (const std::string_view prefix : {"$share/", "$queue/", "$exclusive/"})
     if (text.starts_with(prefix))
       return "begins with " + std::string{prefix}
-             + ": rules are asked for the filter that is inside, so write that";
+             + ": ACL rules are checked against the filter after this prefix, "
+               "so write that filter";
   return {};
 }
 
@@ -86,16 +87,17 @@ std::variant<rule_filter, std::string> rule_filter::parse(std::string_view text,
     if (part.find("${") != std::string_view::npos) {
       one.what = level::kind::pattern;
       if (const auto wrong = read_parts(part, one.pattern); !wrong.empty())
-        return quoted + "is no filter: " + wrong;
+        return quoted + "is not a topic filter: " + wrong;
     }
     if (!literal && part == "+")
       one.what = level::kind::plus;
     else if (!literal && part == "#" && end == text.size())
       one.what = level::kind::hash;
     else if (!literal && protocol::has_wildcard(part))
-      return quoted + "is no filter: "
-             + (part == "#" ? "# stands only at the end"
-                            : "+ and # are levels of their own, as in a/+/b/#");
+      return quoted + "is not a topic filter: "
+             + (part == "#"
+                  ? "# is allowed only at the end"
+                  : "+ and # must each fill a whole level, as in a/+/b/#");
     at = end + 1;
   }
   return made;

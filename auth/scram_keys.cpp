@@ -35,7 +35,7 @@ base::parsed<scram_keys> scram_keys::parse(std::string_view text) {
     return part;
   };
   if (!text.starts_with(head))
-    return wrong("these are no SCRAM-SHA-256 keys");
+    return wrong("these are not SCRAM-SHA-256 keys");
   text.remove_prefix(head.size());
   scram_keys made;
   const auto iterations = base::to_number(next(':'));
@@ -75,8 +75,8 @@ scram_keys scram_keys::derive(std::string_view password, std::string salt,
 base::parsed<scram_keys> scram_keys::make(std::string_view password,
                                           std::uint32_t iterations) {
   if (!scram_prepared(password))
-    return std::string{"SCRAM here takes passwords of printable ASCII alone: "
-                       "take such a one, or go without SCRAM keys"};
+    return std::string{"SCRAM supports only passwords in printable ASCII here: "
+                       "use such a password, or omit the SCRAM keys"};
   if (iterations < iterations_min || iterations > iterations_max)
     return "SCRAM's iterations must be from " + std::to_string(iterations_min)
            + " to " + std::to_string(iterations_max);

@@ -15,8 +15,8 @@ namespace troupe::auth {
 /// broker takes the file for a copy that failed.
 inline constexpr std::string_view no_users_line = "# no users";
 inline constexpr std::string_view no_user_at_all =
-  " has no user in it, as after a copy that failed, and nobody could log in: "
-  "copy it again; if this is meant, write the line \"# no users\" into it";
+  " contains no user, so no client could log in. If a copy failed, copy the "
+  "file again. If you intend this, add the line \"# no users\" to the file";
 bool says_no_users(std::string_view text);
 /// `text` with that line if `users` is 0, and without it otherwise.
 std::string with_no_users_line(std::string text, std::size_t users);

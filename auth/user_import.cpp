@@ -80,10 +80,9 @@ private:
     if (made_.users.size() < options_.limits.users)
       return true;
     if (!std::exchange(full_, true))
-      made_.problems.add(line, "more than "
-                                 + std::to_string(options_.limits.users)
-                                 + " users are not taken: import a part of "
-                                   "them");
+      made_.problems.add(
+        line, "more than " + std::to_string(options_.limits.users)
+                + " users cannot be imported at once: split the file");
     return false;
   }
 
@@ -145,7 +144,7 @@ private:
             + " has an unknown heading (known are " + std::string{import_fields}
             + "): remove that column");
       else if (has(columns_[i]) > 1)
-        add("the column '" + columns_[i] + "' is there twice: remove one");
+        add("the column '" + columns_[i] + "' appears twice: remove one");
     if (has("password") + has("password_hash") != 1)
       add("there must be a column password or a column password_hash");
     return made_.problems.count == 0;
@@ -159,8 +158,8 @@ private:
       return add("a quoted field of an earlier line ends here: remove the line "
                  "break from it");
     if (!cells)
-      return add("a quote that does not end, or does not end a field: write "
-                 "\"\" for a quote in a field");
+      return add("a quoted field is not closed properly: write \"\" for a "
+                 "quote inside a field");
     while (cells->size() > columns_.size() && cells->back().text.empty())
       cells->pop_back();
     if (cells->size() != columns_.size())
@@ -272,7 +271,7 @@ private:
       value = value.substr(0, value.find_last_not_of(" \t") + 1);
       auto hash = password_hash::parse(value);
       if (!hash && !value.starts_with('$'))
-        return add("this is no hash: if it is the password itself, take "
+        return add("this is not a hash: if it is the password itself, use "
                    "troupe passwd import --plain");
       if (!hash)
         return add(std::move(hash).error());

@@ -62,7 +62,8 @@ std::string read(std::string_view key, const json::value& from,
     *to = json::serialize(from);
   else
     return std::string{key}
-           + (is_flag ? " is true or false" : " is a text: put it in quotes");
+           + (is_flag ? " must be true or false"
+                      : " must be a string: put it in quotes");
   return {};
 }
 
@@ -97,11 +98,11 @@ void read_json_users(std::string_view text, user_problems& problems,
     error = json::error::extra_data;
   if (error)
     return problems.add(lines_to(text, read_to),
-                        "the JSON cannot be read on: " + error.message());
+                        "the JSON is malformed: " + error.message());
   const auto all = parser.release();
   const auto* const users = users_in(all);
   if (!users)
-    return problems.add(1, "it is no list of users: write [{\"user_id\": "
+    return problems.add(1, "it is not a list of users: write [{\"user_id\": "
                            "\"alice\", \"password_hash\": ...}, ...]");
   const auto lines = lines_of_objects(text);
   auto line = lines.begin();
@@ -109,7 +110,7 @@ void read_json_users(std::string_view text, user_problems& problems,
   for (const auto& one : *users) {
     const auto* const fields = one.if_object();
     if (!fields) {
-      problems.add(last, "there is something in the list that is no {...}");
+      problems.add(last, "an element of the list is not an object");
       continue;
     }
     import_row row;

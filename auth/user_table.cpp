@@ -93,7 +93,7 @@ public:
     else if (const auto lines = count_users(); lines > limits_.users)
       problems_.add(0, "it has " + std::to_string(lines) + " users, at most "
                          + std::to_string(limits_.users)
-                         + " are taken: remove some, or raise the limit");
+                         + " are allowed: remove some, or raise the limit");
     else
       read_lines(lines);
     if (problems_.count != 0)
@@ -142,8 +142,8 @@ private:
                  "remove it elsewhere");
     const auto from = fields_of(line);
     if (!from.has_hash)
-      return add("a user is name:hash, and there is no colon: write "
-                 "`troupe passwd add` for one");
+      return add("a line must be name:hash, but this one has no colon: use "
+                 "`troupe passwd add` to add a user");
     const auto name = unescape_name(from.name);
     if (!name)
       return add("a % that is not followed by two hexadecimal digits: write "

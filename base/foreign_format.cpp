@@ -29,8 +29,8 @@ bool is_word(std::string_view text) {
 }
 
 constexpr std::string_view to_toml =
-  "; this file has to be TOML, in which a line is key = value, a text stands "
-  "in quotes and a section is [name]";
+  "; this file must be TOML, where a setting is key = value, a string is in "
+  "quotes and a section is [name]";
 
 std::string is(std::string_view what) {
   return std::string{what} + std::string{to_toml};
@@ -43,23 +43,23 @@ std::string foreign_format(std::string_view text, std::size_t line) {
   // DER begins with a sequence of a length that takes bytes of its own.
   if (start.starts_with("0\x82") || start.starts_with("0\x83")
       || start.find('\0') != start.npos)
-    return is("this is no text, but binary data such as a certificate or an "
-              "archive");
+    return is(
+      "this is binary data, such as a certificate or an archive, and not text");
   if (start.starts_with("-----BEGIN"))
     return is("this is a certificate or key in PEM form");
   if (start.starts_with("{allow") || start.starts_with("{deny"))
-    return is("this is written as EMQX's acl.conf");
+    return is("this has the syntax of EMQX's acl.conf");
   if (start.starts_with('{'))
     return is("this is JSON");
   const auto wrong = line_of(text, line);
   const auto equals = wrong.find('=');
   if (equals == wrong.npos) {
     if (wrong.ends_with('{') || wrong == "}")
-      return is("this is HOCON, as emqx.conf is written");
+      return is("this is HOCON, the syntax of emqx.conf");
     if (wrong.ends_with(':') || wrong.find(": ") != wrong.npos)
       return is("this looks like YAML");
     if (is_word(wrong.substr(0, wrong.find(' '))))
-      return is("this is written as files of mosquitto are (a word, a space, "
+      return is("this has the syntax of Mosquitto's files (a word, a space and "
                 "a value)");
     return {};
   }
@@ -68,8 +68,8 @@ std::string foreign_format(std::string_view text, std::size_t line) {
                        && value != "true" && value != "false"
                        && value.find_first_of("\"'[{") == value.npos;
   if (is_text) // The line is not repeated, because it may hold a password.
-    return "a value that is no number, true or false stands in quotes, as in "
-           "key = \"text\"";
+    return "a value other than a number, true or false must be in quotes, as "
+           "in key = \"text\"";
   return {};
 }
 

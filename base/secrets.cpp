@@ -40,8 +40,8 @@ std::string random_bytes(std::size_t count) {
   if (RAND_bytes(reinterpret_cast<unsigned char*>(made.data()),
                  static_cast<int>(count))
       != 1)
-    throw std::runtime_error("the source of random bytes fails: look at the "
-                             "configuration of OpenSSL");
+    throw std::runtime_error(
+      "the random number generator failed: check the configuration of OpenSSL");
   return made;
 }
 

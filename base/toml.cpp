@@ -58,8 +58,8 @@ std::variant<toml::table, toml_mistake> parse_toml(std::string_view text,
     return toml_mistake{line, 1, not_toml(text, line, not_utf8)};
   if (const auto line = too_deep(text))
     return toml_mistake{line, 1,
-                        "too many dots outside of texts in one line: no key "
-                        "has so many parts"};
+                        "a line has too many dots outside of strings: no key "
+                        "has that many parts"};
   try {
     return toml::parse(text, std::string_view{name});
   } catch (const toml::parse_error& error) {

@@ -72,7 +72,7 @@ public:
             + ".XXXXXX"),
       file_(::mkostemp(name_.data(), O_CLOEXEC)) {
     if (file_.get() < 0)
-      fail("no file can be made beside", beside, errno);
+      fail("no temporary file can be created beside", beside, errno);
   }
   new_file(const new_file&) = delete;
   new_file& operator=(const new_file&) = delete;
@@ -87,7 +87,7 @@ public:
     struct stat own {};
     if (::stat(old.c_str(), &from) != 0) {
       if (errno != ENOENT)
-        fail("cannot be looked at", old, errno);
+        fail("cannot be inspected", old, errno);
       if (const auto group = group_of(directory_of(old));
           group
           && (::fchown(file_.get(), 0, *group) != 0
@@ -96,13 +96,14 @@ public:
       return;
     }
     if (!S_ISREG(from.st_mode))
-      fail("is no regular file", old, EINVAL);
+      fail("is not a regular file", old, EINVAL);
     if (::fstat(file_.get(), &own) != 0
         || ((own.st_uid != from.st_uid || own.st_gid != from.st_gid)
             && ::fchown(file_.get(), from.st_uid, from.st_gid) != 0)
         || ::fchmod(file_.get(), from.st_mode & 07777) != 0)
-      fail("owner and rights cannot be kept (do this as the owner)", old,
-           errno);
+      fail(
+        "its owner and permissions cannot be preserved (run this as the owner)",
+        old, errno);
   }
 
   void write(std::string_view text, const fs::path& meant) {
@@ -131,10 +132,11 @@ std::string read_whole_file(const fs::path& path, std::uint64_t limit) {
   if (file.get() < 0 || ::fstat(file.get(), &about) != 0)
     fail("cannot be read", path, errno);
   if (!S_ISREG(about.st_mode))
-    fail("is no regular file", path, S_ISDIR(about.st_mode) ? EISDIR : EINVAL);
+    fail("is not a regular file", path,
+         S_ISDIR(about.st_mode) ? EISDIR : EINVAL);
   const auto size = static_cast<std::uint64_t>(about.st_size);
   if (size > limit)
-    fail("is larger than is taken", path, EFBIG);
+    fail("is larger than the limit", path, EFBIG);
   std::string text(size, '\0');
   std::size_t have = 0;
   while (have < text.size()) {
@@ -167,7 +169,7 @@ void make_directories(const fs::path& path) {
   if (path.empty() || fs::is_directory(path))
     return;
   if (fs::exists(path))
-    fail("is no directory", path, ENOTDIR);
+    fail("is not a directory", path, ENOTDIR);
   const auto parent =
     directory_of(path.has_filename() ? path : path.parent_path());
   make_directories(parent);

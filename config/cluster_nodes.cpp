@@ -63,18 +63,18 @@ problems discovery_problems(const settings& s) {
     const auto at = read_address(of.discovery_server);
     if (!at || at->port == 0 || at->host.find('.') == std::string::npos
         || at->host.find(':') != std::string::npos)
-      found.emplace_back("cluster.discovery_server",
-                         quoted(of.discovery_server)
-                           + " is no IPv4 address with a port, such as "
-                             "127.0.0.1:8600");
+      found.emplace_back(
+        "cluster.discovery_server",
+        quoted(of.discovery_server)
+          + " is not an IPv4 address with a port, such as 127.0.0.1:8600");
   }
   if (of.discovery.empty())
     return found;
   if (!is_dns_name(of.discovery))
-    found.emplace_back("cluster.discovery",
-                       quoted(of.discovery)
-                         + " is no DNS name, such as "
-                           "_cluster._tcp.troupe.example.org");
+    found.emplace_back(
+      "cluster.discovery",
+      quoted(of.discovery)
+        + " is not a DNS name, such as _cluster._tcp.troupe.example.org");
   if (!of.nodes.texts.empty())
     found.emplace_back("cluster.discovery",
                        "is set, and so is cluster.nodes: remove one of them");
@@ -146,8 +146,8 @@ cluster_problems(const settings& s) {
   };
   if (!s.storage.enable)
     found.emplace_back("storage.enable",
-                       "has to be true for a member of a cluster: what it "
-                       "acknowledges to the others is on its disk");
+                       "must be true for a member of a cluster, because a node "
+                       "stores what it acknowledges to the other nodes");
   if (!is_name(of.name))
     wrong("name", quoted(of.name)
                     + " has other characters than letters, digits and . _ @ -");
@@ -157,16 +157,17 @@ cluster_problems(const settings& s) {
   for (const auto& text : of.nodes.texts) {
     const auto x = read_cluster_node(text);
     if (!x) {
-      wrong("nodes", quoted(text)
-                       + " is no node: write its number (1 to 4095), its name "
-                         "and its address, such as \"1 a 192.0.2.1:7883\"");
+      wrong("nodes",
+            quoted(text)
+              + " does not describe a node: write its number (1 to 4095), its "
+                "name and its address, such as \"1 a 192.0.2.1:7883\"");
       continue;
     }
     for (const auto& y : all)
       if (x->number == y.number || x->name == y.name || x->address == y.address)
         wrong("nodes", who(*x) + " and " + who(y)
-                         + " have the same number, name or address: each "
-                           "node has its own");
+                         + " have the same number, name or address: each node "
+                           "needs its own");
     all.push_back(*x);
   }
   if (of.nodes.texts.empty() && of.discovery.empty())
@@ -180,12 +181,12 @@ cluster_problems(const settings& s) {
                        + ", which is the name of this node: add it, or set "
                          "node.name");
     else if (!own)
-      wrong("number", std::to_string(of.node)
-                        + " is none of cluster.nodes: add it there");
+      wrong("number",
+            std::to_string(of.node) + " is not in cluster.nodes: add it there");
     else if (own->name != s.node.name)
       wrong("number", std::to_string(of.node) + " is " + quoted(own->name)
                         + " in cluster.nodes, but node.name is "
-                        + quoted(s.node.name) + ": set one as the other");
+                        + quoted(s.node.name) + ": make the two agree");
   }
   // An election takes twice election_timeout, and clients are refused after
   // half of node_timeout.
@@ -202,7 +203,7 @@ cluster_problems(const settings& s) {
                     + "; troupe certs DIR --node NAME makes all three");
   };
   file("cacertfile", of.cacertfile,
-       "the authority that signs the nodes' certificates");
+       "the CA that signs the nodes' certificates");
   file("certfile", of.certfile, "this node's certificate");
   file("keyfile", of.keyfile, "the key of this node's certificate");
   return found;

@@ -205,10 +205,10 @@ void loader::read_file(const sources& from) {
                     "cannot be read: " + std::string{std::strerror(errno)});
     std::error_code error;
     if (text.empty() && std::filesystem::is_regular_file(from.file, error))
-      return report(from.file, "",
-                    "is empty, as after a copy that failed, and would put the "
-                    "defaults in force: copy it again; if this is meant, write "
-                    "a comment into it");
+      return report(
+        from.file, "",
+        "is empty, which would put the defaults in force. If a copy failed, "
+        "copy the file again. If you intend this, add a comment to the file");
   }
   if (text.size() > file_max)
     return report(from.file, "", "is larger than 1MB");

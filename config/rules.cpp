@@ -94,8 +94,8 @@ void checker::anonymous_access() {
         const auto key = section + ".bind";
         const auto open =
           print(of.bind)
-          + (of.proxy_protocol ? " has clients of other machines behind its "
-                                 "balancer (proxy_protocol), and "
+          + (of.proxy_protocol ? " has clients from other machines behind its "
+                                 "load balancer (proxy_protocol), and "
                                : " is open to other machines, and ");
         if (!of.enable_authn)
           warnings_.push_back(
@@ -104,10 +104,12 @@ void checker::anonymous_access() {
           warnings_.push_back(
             about(key, open + "anybody can connect (allow_anonymous = true)"));
         else if (!knows)
-          problems_.push_back(about(
-            key, open + "nobody could be known: name users (auth.users.file), "
-                   + (of.proxy_protocol ? "" : "bind to 127.0.0.1, ")
-                   + "or set allow_anonymous = true"));
+          problems_.push_back(
+            about(key, open
+                         + "no client could authenticate: configure users "
+                           "(auth.users.file), "
+                         + (of.proxy_protocol ? "" : "bind to 127.0.0.1, ")
+                         + "or set allow_anonymous = true"));
       }
   });
 }
@@ -162,7 +164,7 @@ void checker::node_name() {
 void checker::paths() {
   const auto check = [&](const char* key, const std::string& path) {
     if (path.find('\0') != std::string::npos)
-      problems_.push_back(about(key, "a path has no zero bytes"));
+      problems_.push_back(about(key, "a path cannot contain zero bytes"));
   };
   check("node.data_dir", s_.node.data_dir);
   check("storage.backup_dir", s_.storage.backup_dir);
@@ -193,7 +195,7 @@ void checker::websocket(const std::string& section,
   if (of.fail_if_no_subprotocol && of.subprotocols.texts.empty())
     problems_.push_back(
       about(section + ".supported_subprotocols",
-            "is empty, so nobody could connect: name one, such as mqtt, or "
+            "is empty, so no client could connect: name one, such as mqtt, or "
             "set fail_if_no_subprotocol = false"));
   origins(section + ".check_origins", of.allow_origins);
 }
@@ -209,9 +211,9 @@ void checker::origins(const std::string& key, const text_list& list) {
     if (!is_origin)
       problems_.push_back(about(
         key, quoted(one)
-               + " is no origin as browsers write it: scheme, host and, if "
-                 "it is not the usual one, port, in lower case, without a "
-                 "path: https://desk.example:8443"));
+               + " is not an origin as browsers send it: write the scheme, the "
+                 "host and any non-default port in lower case, without a path, "
+                 "such as https://desk.example:8443"));
   }
 }
 
@@ -225,11 +227,12 @@ void checker::tls(const std::string& section, const ssl_options& of) {
   if (!of.certfile.empty() && of.keyfile.empty())
     wrong(".keyfile", "is missing: name the file with the key of certfile");
   if (of.verify == verify_mode::verify_peer && of.cacertfile.empty())
-    wrong(".cacertfile", "is missing: with verify_peer, name the file with "
-                         "the authorities that sign clients' certificates");
+    wrong(".cacertfile", "is missing: with verify_peer, name the file with the "
+                         "CAs that sign clients' certificates");
   if (of.fail_if_no_peer_cert && of.verify != verify_mode::verify_peer)
     wrong(".fail_if_no_peer_cert",
-          "needs verify = \"verify_peer\": nobody is asked for a certificate");
+          "needs verify = \"verify_peer\", because otherwise no client is "
+          "asked for a certificate");
   if ((of.peer_cert_as_username != certificate_part::disabled
        || of.peer_cert_as_clientid != certificate_part::disabled)
       && of.verify != verify_mode::verify_peer)
@@ -237,10 +240,10 @@ void checker::tls(const std::string& section, const ssl_options& of) {
                      "peer_cert_as_clientid");
   if (of.peer_cert_as_clientid != certificate_part::disabled
       && !of.fail_if_no_peer_cert)
-    warnings_.push_back(
-      about(section + ".peer_cert_as_clientid",
-            "holds for clients with a certificate alone, and others can take "
-            "the same client identifiers: set fail_if_no_peer_cert = true"));
+    warnings_.push_back(about(
+      section + ".peer_cert_as_clientid",
+      "applies only to clients with a certificate, and other clients can use "
+      "the same client identifiers: set fail_if_no_peer_cert = true"));
   if (of.min_version > of.max_version)
     wrong(".min_version", "is above max_version");
   if (!of.ocsp_responder_url.empty()
@@ -256,9 +259,8 @@ void checker::listeners() {
         continue;
       for (const auto& one : x.common.versions.texts)
         if (one != "3.1" && one != "3.1.1" && one != "5.0")
-          problems_.push_back(
-            about(section + ".versions",
-                  quoted(one) + " is none of 3.1, 3.1.1 and 5.0"));
+          problems_.push_back(about(section + ".versions",
+                                    quoted(one) + " is not 3.1, 3.1.1 or 5.0"));
       if (x.common.mountpoint.find_first_of("+#") != std::string::npos)
         problems_.push_back(
           about(section + ".mountpoint", "has a wildcard in it"));
@@ -278,9 +280,9 @@ void checker::listeners() {
         websocket(section + ".websocket", x.ws);
       if constexpr (kind == listener_kind::local)
         if (x.local.mode.find_first_not_of("01234567") != std::string::npos)
-          problems_.push_back(
-            about(section + ".unix_options.mode",
-                  quoted(x.local.mode) + " is no octal number such as 0660"));
+          problems_.push_back(about(
+            section + ".unix_options.mode",
+            quoted(x.local.mode) + " is not an octal number such as 0660"));
     }
   });
 }

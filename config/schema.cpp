@@ -112,7 +112,7 @@ std::optional<std::string> assign(const any_field& f, void* member,
     f.allowed);
   if (!fits)
     return (f.secret ? "it" : to_string(value))
-           + " is out of range: allowed is " + to_string(f.allowed);
+           + " is out of range: the allowed range is " + to_string(f.allowed);
   into = static_cast<typename traits::type>(std::move(*read));
   return std::nullopt;
 }

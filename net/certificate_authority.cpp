@@ -53,7 +53,7 @@ std::string pem_of(EVP_PKEY* x) {
 
 key_ptr make_key() {
   key_ptr made{EVP_EC_gen("P-256")};
-  demand(made != nullptr, "no key can be made");
+  demand(made != nullptr, "a key cannot be generated");
   return made;
 }
 
@@ -95,7 +95,7 @@ x509_ptr blank(const std::string& name, EVP_PKEY* key,
            && X509_set1_notBefore(x, asn1(when.from).get()) == 1
            && X509_set1_notAfter(x, asn1(when.to).get()) == 1
            && X509_set_pubkey(x, key) == 1,
-         "no certificate can be made");
+         "a certificate cannot be created");
   set_serial(x);
   demand(X509_NAME_add_entry_by_NID(
            X509_get_subject_name(x), NID_commonName, MBSTRING_UTF8,
@@ -161,16 +161,16 @@ certificate_authority certificate_authority::read(const certificate_pair& own,
   auto made = std::make_unique<state>();
   made->certificate.reset(PEM_read_bio_X509(bio_of(own.certificate).get(),
                                             nullptr, nullptr, nullptr));
-  demand(made->certificate != nullptr, "its certificate is no PEM");
+  demand(made->certificate != nullptr, "its certificate is not in PEM form");
   made->key.reset(
     PEM_read_bio_PrivateKey(bio_of(own.key).get(), nullptr, nullptr, nullptr));
-  demand(made->key != nullptr, "its key is no PEM");
+  demand(made->key != nullptr, "its key is not in PEM form");
   demand(X509_check_private_key(made->certificate.get(), made->key.get()) == 1,
-         "its key is another certificate's");
+         "its key belongs to another certificate");
   made->list.reset(
     PEM_read_bio_X509_CRL(bio_of(revoked).get(), nullptr, nullptr, nullptr));
   demand(made->list && X509_CRL_verify(made->list.get(), made->key.get()) == 1,
-         "its list of revoked certificates is no PEM, or another authority's");
+         "its revocation list is not in PEM form, or belongs to another CA");
   return certificate_authority{std::move(made)};
 }
 
@@ -180,8 +180,8 @@ certificate_authority::issue_server(const std::vector<std::string>& names,
   std::string all;
   for (const auto& one : names) {
     if (!is_server_name(one))
-      throw certificate_error(
-        '"' + one + "\" is neither a name of a host nor an address");
+      throw certificate_error('"' + one
+                              + "\" is neither a host name nor an address");
     boost::system::error_code error;
     const auto address = boost::asio::ip::make_address(one, error);
     all += all.empty() ? "" : ",";
@@ -211,9 +211,9 @@ bool certificate_authority::revoke(const std::string& certificate,
                                    time_point now) {
   const x509_ptr x{
     PEM_read_bio_X509(bio_of(certificate).get(), nullptr, nullptr, nullptr)};
-  demand(x != nullptr, "is no certificate in PEM form");
+  demand(x != nullptr, "is not a certificate in PEM form");
   demand(X509_verify(x.get(), state_->key.get()) == 1,
-         "was not signed by this authority");
+         "was not signed by this CA");
   X509_REVOKED* known = nullptr;
   if (X509_CRL_get0_by_cert(state_->list.get(), &known, x.get()) == 1)
     return false;
@@ -268,7 +268,7 @@ time_point certificate_authority::good_until() const {
   std::tm at{};
   demand(ASN1_TIME_to_tm(X509_get0_notAfter(state_->certificate.get()), &at)
            == 1,
-         "the end of the authority cannot be read");
+         "the expiry date of the CA cannot be read");
   return std::chrono::system_clock::from_time_t(::timegm(&at));
 }
 

@@ -73,12 +73,12 @@ std::vector<std::uint8_t> ocsp_request(const X509* certificate,
   const request_ptr made{OCSP_REQUEST_new()};
   auto id = id_of(certificate, issuer);
   if (!made || !id || OCSP_request_add0_id(made.get(), id.get()) == nullptr)
-    refuse("no OCSP request can be made: " + openssl_error());
+    refuse("an OCSP request cannot be created: " + openssl_error());
   static_cast<void>(id.release()); // the request's now
   unsigned char* at = nullptr;
   const auto size = i2d_OCSP_REQUEST(made.get(), &at);
   if (size <= 0)
-    refuse("no OCSP request can be made: " + openssl_error());
+    refuse("an OCSP request cannot be created: " + openssl_error());
   std::vector<std::uint8_t> bytes{at, at + size};
   OPENSSL_free(at);
   return bytes;
@@ -91,7 +91,7 @@ ocsp_validity check_ocsp_response(std::span<const std::uint8_t> response,
     d2i_OCSP_RESPONSE(nullptr, &at, static_cast<long>(response.size()))};
   if (!parsed) {
     ERR_clear_error();
-    refuse("is no OCSP response in DER form");
+    refuse("is not an OCSP response in DER form");
   }
   if (const auto status = OCSP_response_status(parsed.get());
       status != OCSP_RESPONSE_STATUS_SUCCESSFUL)
@@ -106,8 +106,8 @@ ocsp_validity check_ocsp_response(std::span<const std::uint8_t> response,
     refuse("the OCSP response cannot be read: " + openssl_error());
   const one_certificate known{issuer};
   if (OCSP_basic_verify(basic.get(), known.stack, trusted.get(), 0) != 1)
-    refuse("the OCSP response is not signed by the issuer of the certificate, "
-           "nor by whom it allowed to: "
+    refuse("the OCSP response is signed neither by the issuer of the "
+           "certificate nor by its delegated responder: "
            + openssl_error());
   auto* answer = answer_about(basic.get(), certificate, issuer);
   if (answer == nullptr)
@@ -120,7 +120,7 @@ ocsp_validity check_ocsp_response(std::span<const std::uint8_t> response,
     refuse(std::string{"the OCSP response says that the certificate is "}
            + OCSP_cert_status_str(status));
   if (OCSP_check_validity(from, to, skew_seconds, -1) != 1)
-    refuse("the OCSP response is out of date, or of the future: "
+    refuse("the OCSP response has expired or is not valid yet: "
            + openssl_error());
   using clock = std::chrono::system_clock;
   std::tm end{};

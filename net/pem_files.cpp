@@ -100,8 +100,8 @@ void trust_authorities(SSL_CTX* to, const std::string& file) {
   sk_X509_INFO_pop_free(all, X509_INFO_free);
   ERR_clear_error();
   if (names.empty())
-    refuse(file, "holds no certificates of authorities in PEM form; one begins "
-                 "with -----BEGIN CERTIFICATE-----");
+    refuse(file, "holds no CA certificates in PEM form; one begins with "
+                 "-----BEGIN CERTIFICATE-----");
 }
 
 void trust_revocation_lists(SSL_CTX* to, const std::string& file) {

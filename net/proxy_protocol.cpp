@@ -85,8 +85,7 @@ proxy_result parse_v1_line(std::string_view line, std::size_t size) {
   }
   const bool is_v4 = transport == "TCP4";
   if (!is_v4 && transport != "TCP6")
-    return proxy_error{"PROXY v1: the transport is none of TCP4, TCP6, "
-                       "UNKNOWN"};
+    return proxy_error{"PROXY v1: the transport is not TCP4, TCP6 or UNKNOWN"};
   if (!has_five_words)
     return proxy_error{"PROXY v1: not two addresses and two ports with one "
                        "space between each"};
@@ -96,11 +95,11 @@ proxy_result parse_v1_line(std::string_view line, std::size_t size) {
   const auto from_port = parse_port(next_word(line));
   const auto to_port = parse_port(line);
   if (!from_port || !to_port)
-    return proxy_error{"PROXY v1: a port is no number from 0 to 65535"};
+    return proxy_error{"PROXY v1: a port is not a number from 0 to 65535"};
   made.source = parse_address(family, from, *from_port);
   made.destination = parse_address(family, to, *to_port);
   if (!made.source || !made.destination)
-    return proxy_error{"PROXY v1: an address is none of the transport named"};
+    return proxy_error{"PROXY v1: an address does not match the transport"};
   return made;
 }
 
@@ -207,7 +206,7 @@ const char* read_tls(bytes_view in, proxy_header& into) {
         return "PROXY v2: the common name is there twice";
       // It becomes a user name, which has to be text of MQTT.
       if (!protocol::is_valid_utf8(text))
-        return "PROXY v2: the common name is no UTF-8 text";
+        return "PROXY v2: the common name is not UTF-8";
       made.common_name = text;
     }
   }
@@ -232,7 +231,7 @@ const char* read_tlvs(bytes_view in, bytes_view whole, proxy_header& into) {
       if (std::exchange(is_checked, true))
         return "PROXY v2: the checksum is there twice";
       if (one->value.size() != 4)
-        return "PROXY v2: the checksum has not 4 bytes";
+        return "PROXY v2: the checksum does not have 4 bytes";
       if (read_u32(one->value)
           != crc32c_without(
             whole, static_cast<std::size_t>(one->value.data() - whole.data())))
@@ -321,7 +320,7 @@ proxy_result proxy_parse(bytes_view in) {
     return parse_v1(text);
   if (agrees(text, v2_signature))
     return parse_v2(in);
-  return proxy_error{"no PROXY header: the first bytes are none"};
+  return proxy_error{"no PROXY header: the connection starts with other data"};
 }
 
 } // namespace troupe::net

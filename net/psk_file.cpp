@@ -53,7 +53,7 @@ psk_table psk_table::parse(std::string_view text, const std::string& file) {
     };
     const auto colon = line.rfind(':');
     if (colon == std::string_view::npos || colon == 0) {
-      wrong("is no \"identity:key\"");
+      wrong("is not \"identity:key\"");
       continue;
     }
     if (!base::is_utf8(line.substr(0, colon))) { // RFC 4279, 5.1
@@ -62,10 +62,10 @@ psk_table psk_table::parse(std::string_view text, const std::string& file) {
     }
     auto key = from_hex(line.substr(colon + 1));
     if (!key || key->size() < shortest_key || key->size() > longest_key)
-      wrong("the key behind the colon is not 16 to 64 bytes in hex, e.g. of "
-            "openssl rand -hex 32");
+      wrong("the key after the colon is not 16 to 64 bytes in hex, such as the "
+            "output of openssl rand -hex 32");
     else if (!made.keys_.emplace(line.substr(0, colon), std::move(*key)).second)
-      wrong("the identity is there already");
+      wrong("the identity appears twice");
   }
   if (!problems.empty())
     throw tls_error(problems);

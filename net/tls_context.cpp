@@ -232,11 +232,10 @@ int tls_context::state::on_psk_session(SSL* tls, const unsigned char* identity,
 
 void tls_context::state::demand_issuer() const {
   if (!issuer)
-    throw tls_error("OCSP needs the certificate of the issuer behind the "
-                    "server's own in "
-                    + (options.certificate_file.empty()
-                         ? "certfile"
-                         : options.certificate_file));
+    throw tls_error(
+      "OCSP needs the issuer's certificate after the server's certificate in "
+      + (options.certificate_file.empty() ? "certfile"
+                                          : options.certificate_file));
 }
 
 void tls_context::state::trust_clients(SSL_CTX* x) {
@@ -343,8 +342,8 @@ tls_context::tls_context(const tls_options& options, std::string_view name,
   auto& x = *state_;
   x.options = options;
   if ((options.ask_client || options.require_client) && options.ca_file.empty())
-    throw tls_error("clients are asked for certificates, so cacertfile has to "
-                    "name a file with the authorities that sign them");
+    throw tls_error("client certificates are requested, so cacertfile must "
+                    "name a file with the CAs that sign them");
   std::string trusted = std::to_string(options.ask_client)
                         + std::to_string(options.require_client)
                         + std::to_string(options.depth) + ' ';

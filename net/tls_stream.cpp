@@ -121,7 +121,7 @@ struct tls_verification {
       X509_verify_cert_error_string(X509_STORE_CTX_get_error(chain));
     text += X509_STORE_CTX_get_error_depth(chain) == 0
               ? ": the certificate of "
-              : ": an authority of the certificate of ";
+              : ": a CA of the certificate of ";
     text += subject_of(*X509_STORE_CTX_get0_cert(chain));
     its.unverified_ = std::make_unique<std::string>(std::move(text));
     return good;
@@ -203,7 +203,7 @@ ssize_t tls_stream::fail(int result) {
   if (flooded_) {
     broken_ = true;
     trouble_ = established_ ? "the client sends TLS records without data"
-                            : "the client's handshake has no end";
+                            : "the client's handshake is too long";
     ERR_clear_error();
     errno = EPROTO;
     return -1;

@@ -62,7 +62,8 @@ websocket_inflater::inflate(std::span<const std::uint8_t> in,
     return made;
   size_ += made.produced;
   if (size_ > message_max_)
-    return refuse(websocket_close::too_big, "a message is too large inflated");
+    return refuse(websocket_close::too_big,
+                  "a message is too large after decompression");
   if (!made.is_done || !is_message_end)
     return made;
   if (!stream_->is_ended && !stream_->is_between_blocks)
@@ -119,7 +120,7 @@ websocket_inflater::inflate_some(std::span<const std::uint8_t> in,
   const auto rest = in.subspan(made.consumed);
   if (std::any_of(rest.begin(), rest.end(), [](auto c) { return c != 0; }))
     return refuse(websocket_close::bad_payload,
-                  "compressed data goes on behind its end");
+                  "there is data after the end of a compressed message");
   made.consumed = in.size();
   made.is_done = true;
   return made;

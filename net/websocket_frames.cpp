@@ -114,7 +114,7 @@ bool websocket_reader::check_start(std::uint8_t first, std::uint8_t second,
   switch (opcode_) {
   case opcode_continuation:
     if (!in_message_)
-      return refuse_frame(step, "a continuation of no message");
+      return refuse_frame(step, "a continuation frame without a message");
     break;
   case opcode_text:
     return refuse_frame(step, websocket_close::unsupported_data,
@@ -252,13 +252,13 @@ void websocket_reader::finish_close(std::string_view body,
   const auto code = static_cast<std::uint16_t>(
     read_big_endian(reinterpret_cast<const std::uint8_t*>(body.data()), 2));
   if (!may_be_sent(code)) {
-    refuse_frame(step, "a close frame with a code that is none");
+    refuse_frame(step, "a close frame with an invalid code");
     return;
   }
   body.remove_prefix(2);
   if (!is_utf8(body)) { // 8.1
     refuse_frame(step, websocket_close::bad_payload,
-                 "a close frame whose reason is no UTF-8");
+                 "a close frame whose reason is not UTF-8");
     return;
   }
   step.closed = code;

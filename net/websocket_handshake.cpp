@@ -203,8 +203,8 @@ std::optional<websocket_answer> check_upgrade(const request& in) {
   if (in.count(http::field::host) != 1)
     return bad_request("the Host header is missing or there twice");
   if (!lists(in, http::field::upgrade, "websocket"))
-    return upgrade_required(
-      "this is a WebSocket: the Upgrade header does not say so");
+    return upgrade_required("this is a WebSocket listener, but the Upgrade "
+                            "header does not ask for websocket");
   if (!lists(in, http::field::connection, "upgrade"))
     return bad_request("the Connection header does not name Upgrade");
   if (in[http::field::sec_websocket_version] != "13"
@@ -253,7 +253,7 @@ websocket_answer answer(const request& in, const websocket_settings& settings) {
     return bad_request(
       in.count(http::field::sec_websocket_protocol) == 0
         ? "the Sec-WebSocket-Protocol header is missing: ask for mqtt"
-        : "none of the subprotocols offered is spoken here: ask for mqtt");
+        : "none of the offered subprotocols is supported: ask for mqtt");
   made.status = 101;
   made.response = "HTTP/1.1 101 Switching Protocols\r\n"
                   "Upgrade: websocket\r\n"
@@ -280,10 +280,10 @@ websocket_answer websocket_accept(std::span<const std::uint8_t> in,
   if (text.empty())
     return {};
   if (text[0] < 'A' || text[0] > 'Z') // MQTT or TLS, most of the time
-    return bad_request("this is no HTTP request");
+    return bad_request("this is not an HTTP request");
   const auto end = find_header_end(text.substr(0, websocket_request_max));
   if (end.is_damaged)
-    return bad_request("this is no HTTP request: a line ends without CR");
+    return bad_request("this is not an HTTP request: a line ends without CR");
   if (end.size == 0)
     return text.size() < websocket_request_max
              ? websocket_answer{}
@@ -294,9 +294,9 @@ websocket_answer websocket_accept(std::span<const std::uint8_t> in,
   beast::error_code error;
   parser.put(boost::asio::buffer(text.data(), end.size), error);
   if (error && error != http::error::need_more)
-    return bad_request("this is no HTTP request: " + error.message());
+    return bad_request("this is not an HTTP request: " + error.message());
   if (!parser.is_header_done())
-    return bad_request("this is no HTTP request: its header is damaged");
+    return bad_request("this is not an HTTP request: its header is malformed");
   if (parser.chunked() || parser.content_length().value_or(0) != 0)
     return bad_request("a WebSocket handshake has no body");
   auto made = answer(parser.get(), settings);

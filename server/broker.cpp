@@ -65,10 +65,10 @@ taken_addresses(const std::vector<actors::listener_options>& listeners,
     const auto at = net::endpoint::parse(x.bind);
     // The configuration took it as an address, so its zone is wrong.
     if (!at && x.bind.find('%') != std::string::npos)
-      throw std::runtime_error("listener " + x.id() + " cannot listen on "
-                               + x.bind
-                               + ": this machine has no network interface of "
-                                 "the name behind the %; ip link lists them");
+      throw std::runtime_error(
+        "listener " + x.id() + " cannot listen on " + x.bind
+        + ": this machine has no network interface with the name after the %; "
+          "ip link lists the interfaces");
     if (!at || at->port() == 0)
       continue; // the listener says what is wrong
     const bool mine = std::any_of(ours.begin(), ours.end(), [&](const auto& y) {
@@ -107,9 +107,9 @@ std::optional<config::settings> read_settings(const config::sources& from,
     return std::nullopt;
   for (const auto& x : config::diff(loaded.values, wanted))
     if (x.before)
-      report.warnings.push_back(
-        {"HTTP API", x.key,
-         "is not as configured: see GET /api/v5/configs_changed"});
+      report.warnings.push_back({"HTTP API", x.key,
+                                 "differs from the configuration file: see GET "
+                                 "/api/v5/configs_changed"});
   for (auto& x : config::diff(in_force, wanted))
     (x.when == config::reload::hot ? report.changes : report.waiting)
       .push_back(std::move(x));
@@ -160,12 +160,12 @@ void broker::start(operator_interfaces& operators) {
   if (options.storage)
     options.storage->on_failure = [this](std::string_view what) {
       // Whoever goes on would acknowledge what is not there.
-      log_.error("storage", std::string{what}
-                              + "; the broker ends at once, with exit code "
-                              + std::to_string(exit_storage)
-                              + ". Mend the disk, or make room, and start it "
-                                "again: nothing that was acknowledged is "
-                                "lost, unless its data is damaged");
+      log_.error(
+        "storage",
+        std::string{what} + "; the broker exits immediately with code "
+          + std::to_string(exit_storage)
+          + ". Repair the disk or free some space, and start the broker again. "
+            "No acknowledged message is lost unless the data is damaged");
       log_.flush();
       std::_Exit(exit_storage);
     };
@@ -178,8 +178,8 @@ void broker::start(operator_interfaces& operators) {
       };
   options.on_failure = [this](std::string_view what) {
     give_up(std::string{what}
-            + "; without that part it would serve only some clients. Start it "
-              "again: nothing that was acknowledged is lost");
+            + "; without that component it would serve only some clients. "
+              "Start the broker again. No acknowledged message is lost");
   };
   options.on_given_up = [this] {
     // Not on `control_`, which may wait for this node's start.
@@ -219,8 +219,8 @@ void broker::start(operator_interfaces& operators) {
     shared_access_->begin();
     rules_ = std::make_shared<rules::sinks::rule_service>(*node_);
     rules_->dead_letters().set_max_bytes(dead_letter_limit_of(settings_));
-    start_wait_.set("waits until the rules of its configuration file are in "
-                    "force");
+    start_wait_.set(
+      "waiting until the rules of the configuration file are in force");
     if (const auto started =
           rules_->start_with_file(std::move(checked.definitions));
         !started)
@@ -263,7 +263,7 @@ checked_settings broker::check(const config::settings& settings) {
 }
 
 void broker::give_up(std::string_view what) {
-  log_.error("failure", "the broker ends at once, with exit code "
+  log_.error("failure", "the broker exits immediately with code "
                           + std::to_string(exit_failure) + ": "
                           + std::string{what});
   log_.flush();
@@ -318,11 +318,11 @@ void broker::start_anew() {
   if (node.stopping.load())
     return;
   log_.warning("cluster",
-               "the other nodes have given this one up, as they heard nothing "
-               "of it for cluster.node_timeout: it begins again");
+               "the cluster declared this node dead because it was silent for "
+               "cluster.node_timeout, so the node restarts itself");
   manager_.begins_again();
   node.end_clients({.reason = protocol::reason_code::use_another_server,
-                    .cause = "the other nodes have given this one up"});
+                    .cause = "the cluster declared this node dead"});
   const auto deadline = std::chrono::steady_clock::now() + to_tell_clients;
   while (std::chrono::steady_clock::now() < deadline
          && std::any_of(node.reactors.begin(), node.reactors.end(),
@@ -333,8 +333,7 @@ void broker::start_anew() {
   log_.flush();
   // What was acknowledged is on the disk: nothing else has to be closed.
   const auto why = begin_again(lives_);
-  give_up("the other nodes have given this one up, and it cannot begin again "
-          "by itself: "
+  give_up("the cluster declared this node dead, and it cannot restart itself: "
           + why + ". Start it again");
 }
 
@@ -348,8 +347,8 @@ void broker::say_who_may_come() const {
               "machine may connect to listeners on loopback addresses and "
               "Unix sockets; other listeners refuse every client");
   if (settings_.auth_acl.file.empty())
-    log_.info("access", "there are no access rules (auth.acl.file): clients "
-                        "may publish and subscribe to everything");
+    log_.info("access", "there are no ACL rules (auth.acl.file): clients may "
+                        "publish and subscribe to every topic");
 }
 
 void broker::run() {
@@ -375,7 +374,7 @@ void broker::stop() {
     health_->stop();
   bans_.stop();
   ocsp_.stop();
-  manager_.stopping("Telling clients and writing what is under way",
+  manager_.stopping("Disconnecting clients and finishing pending writes",
                     settings_.node.shutdown_timeout);
   node_->shared().no_more_questions = true;
   stopper_ = std::thread([this] {
@@ -481,17 +480,18 @@ reload_report broker::reload() {
   for (const auto& x : report.problems)
     log_.error("reload", x);
   if (!report.problems.empty()) {
-    log_.error("reload", "nothing was changed: mend the mistakes above and "
-                         "reload again");
+    log_.error("reload",
+               "nothing was changed: fix the errors above and reload again");
     return report;
   }
   for (const auto& x : report.warnings)
     log_.warning("config", config::to_string(x));
   for (const auto& x : report.waiting)
-    log_.warning("reload", x.key + " waits for a restart of the broker");
+    log_.warning("reload",
+                 x.key + " takes effect at the next restart of the broker");
   for (const auto& x : report.losses)
     log_.warning("reload", x);
-  log_.info("reload", "users, rules and certificates were read again; "
+  log_.info("reload", "users, ACL rules and certificates were read again; "
                         + changes_of(report));
   return report;
 }
@@ -538,7 +538,7 @@ reload_report broker::try_to_reload() {
   if (!rules_->follow_file(std::move(checked.definitions), rules_at_reload))
     report.warnings.push_back(
       {sources_.file, "rule_engine",
-       "not all of it is in force yet; the log says why"});
+       "some rules or connectors are not in force yet; the log says why"});
   https_ = std::move(checked.https);
   operators_->apply_reload(options.mqtt, https_);
   health_->change(now, listeners, https_.get());

@@ -164,7 +164,7 @@ command read_command(wire::Command::Reader from, const source& in,
     const auto at = from.getNodeEnded();
     const node_life before{at.getBefore()};
     if (node_of(before) == 0)
-      throw record_error{"no node has ended"};
+      throw record_error{"a command about a dead node names no node"};
     return node_ended_command{before, std::string{view(at.getAfter())},
                               at.getGivesBack(), at.getStartsOwnerIndex()};
   }
@@ -227,7 +227,7 @@ command read_command(wire::Command::Reader from, const source& in,
   }
   throw record_error{
     "a command is of kind " + std::to_string(static_cast<int>(from.which()))
-    + ", which this version does not know: a newer one has written it"};
+    + ", which this version does not know: a newer version wrote it"};
 }
 
 } // namespace
@@ -252,7 +252,7 @@ claim_command read(wire::Claim::Reader from, const source& in) {
 
 forward_command read(wire::Forward::Reader from, const source& in) {
   if (!from.hasWhat())
-    throw record_error{"there is no command where one is forwarded"};
+    throw record_error{"a forwarded command is empty"};
   auto what = std::make_shared<boxed_command>(
     boxed_command{read_command(from.getWhat(), in, true)});
   if (from.hasWho())

@@ -364,7 +364,7 @@ protocol::subscription_options read_options(std::uint8_t from) {
 
 time_point read_past(std::int64_t from, const time_base& times) {
   if (from == time_base::stored_never)
-    refuse("something has happened at a time that never comes");
+    refuse("the time of a past event is infinite");
   return times.from_stored(from);
 }
 
@@ -468,7 +468,7 @@ share_choice read(wire::ShareChoice from) {
 node_life read_life(std::uint32_t from) {
   const node_life x{from};
   if (node_of(x) == 0)
-    refuse("members of a group are on no node");
+    refuse("the members of a group have no node");
   return x;
 }
 
@@ -476,7 +476,7 @@ client_ref read(wire::ClientRef::Reader from) {
   const client_ref x{from.getSlot(), from.getGeneration(), from.getReactor(),
                      node_life{from.getLife()}};
   if (!x || node_of(x.life) == 0)
-    refuse("a client is of no node");
+    refuse("a client has no node");
   return x;
 }
 

@@ -275,7 +275,7 @@ forward_command read(wire::Forward::Reader from, const source& in);
 template <class Reader>
 message_ptr read_message_of(Reader from, const source& in) {
   if (!from.hasMessage())
-    throw record_error{"there is no message where one belongs"};
+    throw record_error{"a required message is missing"};
   return read(from.getMessage(), in);
 }
 

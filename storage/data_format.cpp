@@ -55,8 +55,8 @@ std::optional<member_identity> read_member(std::istream& in,
     return std::nullopt;
   if (found != 3)
     throw storage_error(path.string()
-                        + " does not say whole which node of which cluster has "
-                          "this data: restore the file");
+                        + " does not fully identify the node and cluster that "
+                          "own this data: restore the file");
   return x;
 }
 
@@ -74,18 +74,18 @@ data_format data_format::read(const std::filesystem::path& directory) {
     throw unavailable_error(
       directory.string()
       + " cannot be read: " + (error ? error.message() : "Not a directory")
-      + "; name a data directory, and run as the user whose data it is");
+      + "; choose a data directory, and run as the user who owns it");
   std::ifstream in(path);
   const auto why = errno;
   if (!in && why != ENOENT)
     throw unavailable_error(path.string()
                             + " cannot be read: " + std::strerror(why)
-                            + "; run as the user whose data it is");
+                            + "; run as the user who owns the data");
   if (!in)
-    throw storage_error(directory.string()
-                        + " is no data directory, or lost a part: it has no "
-                          "file format; name another one, or restore it from "
-                          "a backup");
+    throw storage_error(
+      directory.string()
+      + " is not a data directory, or is incomplete: the file named format is "
+        "missing; choose another directory, or restore this one from a backup");
   std::string troupe, word;
   std::int64_t version = 0; // with a sign: a stream takes -1 for 2^32 - 1
   std::int64_t shards = 0;
@@ -97,10 +97,10 @@ data_format data_format::read(const std::filesystem::path& directory) {
     throw storage_error(path.string()
                         + " is damaged: restore the directory from a backup");
   if (version > newest)
-    throw storage_error(directory.string() + " has data of format "
-                        + std::to_string(version)
-                        + ", this version reads up to " + std::to_string(newest)
-                        + ": use the version that wrote it, or a newer");
+    throw storage_error(
+      directory.string() + " has data of format " + std::to_string(version)
+      + ", but this version reads formats up to " + std::to_string(newest)
+      + ": use the version that wrote it, or a newer one");
   if (!(in >> word >> shards) || word != "shards" || shards < 1
       || shards > std::numeric_limits<std::uint16_t>::max())
     throw storage_error(path.string()
@@ -144,9 +144,8 @@ void require_format(const std::filesystem::path& directory,
           std::filesystem::exists(directory / name, error))
         throw storage_error(
           directory.string() + " has a " + name
-          + ", but no file format: it is damaged, or a restore into it did not "
-            "come to its end; restore it from a backup, into an empty "
-            "directory");
+          + ", but no file named format: it is damaged, or a restore did not "
+            "finish; restore it from a backup into an empty directory");
     data_format{data_format::newest, shards}.write(directory);
     return;
   }

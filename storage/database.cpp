@@ -30,8 +30,7 @@ constexpr std::string_view mark_key = "format";
 constexpr std::string_view format = "1";
 
 constexpr const char* restore = "; restore the data directory from a backup, "
-                                "or move it away to begin without "
-                                "data";
+                                "or move it away to start without data";
 
 std::string_view view(const rocksdb::Slice& slice) {
   return {slice.data(), slice.size()};
@@ -119,7 +118,7 @@ database::database(fs::path directory, std::string_view kind,
   std::error_code failed;
   fs::create_directories(directory_, failed);
   if (!fs::is_directory(directory_))
-    throw storage_error{text("is not a directory and cannot be made one ("
+    throw storage_error{text("is not a directory and cannot be created ("
                              + failed.message() + "): choose another path")};
   try {
     refuse_others(options);
@@ -178,9 +177,10 @@ void database::refuse_others(const rocksdb::DBOptions& options) const {
   }
   if (!fs::exists(directory_ / "CURRENT", ignored)) {
     if (has_rows || has_log)
-      throw storage_error{text("its file CURRENT is missing, others are there: "
-                               "it is damaged")
-                          + restore};
+      throw storage_error{
+        text(
+          "it is damaged: its file CURRENT is missing, but other files exist")
+        + restore};
     return;
   }
   if (const auto status = seal_->check(); !status.ok())
@@ -200,8 +200,8 @@ void database::refuse_others(const rocksdb::DBOptions& options) const {
   const std::unique_ptr<rocksdb::Iterator> rows{db->NewIterator({})};
   rows->SeekToFirst();
   if (has_rows || rows->Valid())
-    throw storage_error{text("has files with rows, but not our mark: it is "
-                             "damaged, or another program's")
+    throw storage_error{text("has data files but no Troupe marker: it is "
+                             "damaged, or belongs to another program")
                         + restore};
 }
 
@@ -232,8 +232,8 @@ bool database::has_mark(rocksdb::DB& db) const {
   if (mark != this->mark())
     throw storage_error{text("is marked \"" + mark + "\" instead of \""
                              + this->mark()
-                             + "\": it is of another kind, or a later version "
-                               "wrote it, which can go on with it")};
+                             + "\": it is another kind of database, or a later "
+                               "version wrote it and is needed to open it")};
   return true;
 }
 

@@ -81,8 +81,8 @@ shard_ranges ranges_in(const database& db) {
   db.scan(log_family::entry, {}, {}, [&](std::string_view key, auto) {
     if (key.size() != 10)
       throw storage_error{db.text("has a key of " + std::to_string(key.size())
-                                  + " bytes among its entries, which is not "
-                                    "one of ours: it is damaged")};
+                                  + " bytes among its entries, which Troupe "
+                                    "did not write: it is damaged")};
     const auto shard = get<std::uint16_t>(key);
     const auto index = get<std::uint64_t>(key, 2);
     const auto [at, first_one] =

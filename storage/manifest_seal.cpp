@@ -61,7 +61,7 @@ rocksdb::Status manifest_seal::check() const {
   std::uint32_t sum = 0;
   in >> least.name >> size >> std::hex >> sum;
   if (!in || in.get() != '\n' || number_of(least.name) == 0)
-    return damage(path(seal_name) + " is not what was written");
+    return damage(path(seal_name) + " differs from what was written");
   const auto now = current();
   if (number_of(now) == 0 || number_of(now) > number_of(least.name))
     return rocksdb::Status::OK(); // RocksDB says what is wrong, or began anew
@@ -69,10 +69,10 @@ rocksdb::Status manifest_seal::check() const {
     return damage(path("CURRENT") + " names " + now + ", but " + least.name
                   + " came after it");
   if (!read(least, size))
-    return damage(path(now) + " lost its end: it had " + std::to_string(size)
+    return damage(path(now) + " is truncated: it had " + std::to_string(size)
                   + " bytes or more");
   if (least.sum.checksum() != sum)
-    return damage(path(now) + " is not what was written");
+    return damage(path(now) + " differs from what was written");
   return rocksdb::Status::OK();
 }
 

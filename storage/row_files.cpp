@@ -16,7 +16,7 @@ namespace {
 
 void check(const rocksdb::Status& status) {
   if (!status.ok())
-    throw storage_error{"new rows cannot be written to files: "
+    throw storage_error{"the rows of a snapshot cannot be written to files: "
                         + status.ToString()};
 }
 
@@ -34,7 +34,7 @@ row_files::row_files(std::filesystem::path directory, std::string prefix,
   std::filesystem::create_directories(directory_, error);
   if (error)
     throw storage_error{directory_.string()
-                        + " cannot be made: " + error.message()};
+                        + " cannot be created: " + error.message()};
 }
 
 row_files::~row_files() {

@@ -90,7 +90,7 @@ bool state_writer::replace(const state_task& task) {
   std::error_code ignored;
   std::filesystem::remove_all(task.rows.front().key, ignored);
   if (!status.ok()) {
-    fail(db_.text("cannot take new rows", status));
+    fail(db_.text("cannot ingest the rows of a snapshot", status));
     return false;
   }
   writes_.add(1);

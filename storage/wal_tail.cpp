@@ -108,8 +108,8 @@ void check_wal_tails(const std::filesystem::path& directory,
     if (const auto at = wrong_length_in({block.data(), block.size()}))
       throw storage_error{
         file + " is damaged: the record at byte " + std::to_string(begin + *at)
-        + " says to end behind the file, but others follow it; restore the "
-          "data directory from a backup"};
+        + " extends beyond the end of the file, but other records follow it; "
+          "restore the data directory from a backup"};
   });
 }
 

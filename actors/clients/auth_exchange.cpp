@@ -72,7 +72,7 @@ auth_exchange::answer auth_exchange::next(protocol::bytes_view data,
   } else {
     if (other)
       no.reason = reason_code::not_authorized;
-    no.cause = other ? "it proved to be another user" : step.cause;
+    no.cause = other ? "the client authenticated as another user" : step.cause;
     no.told = "authentication failed";
     count(at.numbers.authentication_failure);
     if (no.reason == reason_code::bad_user_name_or_password

@@ -103,10 +103,11 @@ void client_news::connected(reactor& on, const connection& who,
   if (!x)
     return;
   if (lines == client_lines::all)
-    write_line(on, *x, "client.connected",
-               "MQTT " + std::string{number_of(x->version)} + ", Keep Alive "
-                 + std::to_string(x->keep_alive) + " s, "
-                 + (session_present ? "its session goes on" : "a new session"));
+    write_line(
+      on, *x, "client.connected",
+      "MQTT " + std::string{number_of(x->version)} + ", Keep Alive "
+        + std::to_string(x->keep_alive) + " s, "
+        + (session_present ? "its session is resumed" : "a new session"));
   if (!tells)
     return;
   if (auto topic =

@@ -345,7 +345,7 @@ void connection::leave_reactor() {
 void connection::on_end() {
   // Ended from outside (an exit message, a crash): as if the socket broke.
   if (fd_ >= 0)
-    end(false, false, {"the connection's actor was ended"});
+    end(false, false, {"the connection's actor was terminated"});
 }
 
 } // namespace troupe::actors

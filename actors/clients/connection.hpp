@@ -176,7 +176,7 @@ private:
   };
   enum class verdict : std::uint8_t { yes, no };
   static constexpr std::string_view subscription_lost =
-    "a subscription of it is not allowed any more";
+    "the ACL no longer allows one of its subscriptions";
 
   void on_end() override;
   void on_ready(std::uint32_t events) override;

@@ -126,7 +126,7 @@ std::chrono::steady_clock::time_point connection::answer_deadline() const {
 
 void connection::answer_overdue() {
   log(log_level::warning, "access.timeout",
-      "nobody said in time whether the client may use the topic: it may not",
+      "the authorization check timed out, so access to the topic is denied",
       permissions_->give_up());
   go_on_after_answer();
 }
@@ -240,7 +240,7 @@ void connection::check_again(bool rules) {
       && (!login::takes_anonymous(access, scope_)
           || (account_->user_name && !access.authenticators.empty()))) {
     count(numbers.ended_account);
-    close(reason_code::not_authorized, "clients have to log in now");
+    close(reason_code::not_authorized, "authentication is now required");
     return;
   }
   if (drop_what_is_not_allowed() != 0) {

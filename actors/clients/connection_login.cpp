@@ -255,7 +255,7 @@ void connection::handle(const claim_granted_ptr& grant) {
     } catch (const std::exception& e) {
       // Half of it is in the index, and the shard waits for its release.
       here().shared().fail("the session of " + said.client_id
-                           + " cannot be taken up: " + e.what());
+                           + " cannot be resumed: " + e.what());
       return;
     }
   count(grant->session_present ? numbers.session_resumed
@@ -395,10 +395,10 @@ void connection::log_lock(auth::locked whom, const auth::identity& who) const {
   shared_refusals{here().shared()}.share(whom, who);
   log(who, log_level::warning, "login.locked",
       whom == auth::locked::user
-        ? "too many wrong passwords: this user is refused at this address for "
-          "a while, but for clients that logged in there lately"
-        : "too many wrong passwords: at this address, users that did not log "
-          "in there lately have one try each for a while");
+        ? "too many wrong passwords: this user is temporarily refused at this "
+          "address, except for clients that logged in from there recently"
+        : "too many wrong passwords: at this address, each user without a "
+          "recent login is temporarily limited to one attempt");
 }
 
 // ---- a client that is connected --------------------------------------------
@@ -557,7 +557,7 @@ void connection::count_flapping(const std::string& client_id) {
     shared_refusals{here().shared()}.share(*ban);
     count(here().numbers().flapping);
     log(who, log_level::warning, "client.flapping",
-        "banned for a while: it connects and goes too often");
+        "the client is temporarily banned because it reconnects too often");
   }
 }
 

@@ -52,7 +52,7 @@ bool connection::read_proxy_header() {
     if (got < 0 && errno == EAGAIN)
       return false;
     if (have != 0)
-      refuse_stranger("the PROXY header is not whole");
+      refuse_stranger("the PROXY header is incomplete");
     else // somebody only looked whether the port is open
       end(false, false, {"closed by the client", "tcp_closed", true});
     return false;
@@ -235,7 +235,7 @@ bool connection::opening_overdue(std::chrono::steady_clock::time_point now) {
     log(log_level::warning, "proxy.refused", "no PROXY header in time");
   else
     log(log_level::info, "handshake.failed",
-        "the client does not go on with its handshake");
+        "the client stopped in the middle of its handshake");
   end(false, false, {"no handshake in time"});
   return true;
 }

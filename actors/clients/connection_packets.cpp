@@ -156,7 +156,7 @@ bool connection::on_publish(const protocol::frame& in) {
   if (!may_publish(packet, allowed))
     return true; // it is held
   if (allowed == verdict::no && here().access().disconnects_denied) {
-    close(reason_code::not_authorized, "a publication is not allowed");
+    close(reason_code::not_authorized, "a PUBLISH is not authorized");
     return false;
   }
   if (scope_.options().messages_rate.count != 0)

@@ -69,7 +69,7 @@ std::string beyond(std::string_view what, std::uint64_t value,
 std::string wrong_frame(reason_code why, protocol::bytes_view in,
                         const listener_state& of) {
   if (why != reason_code::packet_too_large)
-    return "malformed packet: its type or its length is none of MQTT's";
+    return "malformed packet: its type or length is not valid in MQTT";
   const auto most = of.mqtt().max_packet_size;
   std::uint64_t size = 0;
   std::size_t at = 1;
@@ -91,7 +91,7 @@ std::string wrong_publish(reason_code why, const listener_state& of) {
   const auto& own = of.options().limits;
   switch (why) {
   case reason_code::receive_maximum_exceeded:
-    return "more QoS 1 and 2 publications at a time than "
+    return "more QoS 1 and 2 messages in flight than "
            + limit_name(of, own.receive_maximum.has_value(), "receive_maximum")
            + " (" + std::to_string(limits.receive_maximum)
            + ") or mqtt.max_awaiting_rel ("

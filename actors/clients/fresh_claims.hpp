@@ -21,8 +21,7 @@ repeated_claim_is_fresh(shard::time_point claims_until) noexcept {
 }
 
 /// Why a node without a lease makes no claim.
-inline constexpr std::string_view no_majority =
-  "no majority of the cluster's nodes answers";
+inline constexpr std::string_view no_majority = "the cluster has no quorum";
 inline constexpr std::string_view faulty_disk =
   "the disk of this node is full or too slow";
 

@@ -47,8 +47,7 @@ bool listener::admitted(const net::endpoint& peer) {
     count(numbers.accept_refused_limit);
     here().log({.level = log_level::warning,
                 .cause = "accept.refused",
-                .text = "the listener has as many connections as its "
-                        "max_connections allows",
+                .text = "the listener has reached max_connections",
                 .peer = peer.to_string(),
                 .listener = scope_.id()});
     return false;
@@ -67,8 +66,8 @@ bool listener::in_time(listener_intake& of) {
   count(here().numbers().accept_refused_rate);
   here().log({.level = log_level::info,
               .cause = "accept.paced",
-              .text = "more connections come than max_conn_rate allows: they "
-                      "wait",
+              .text = "connections arrive faster than max_conn_rate allows, so "
+                      "they have to wait",
               .listener = scope_.id()});
   return false;
 }
@@ -98,9 +97,10 @@ void listener::on_ready(std::uint32_t) {
         count(numbers.accept_failed);
         here().log({.level = log_level::error,
                     .cause = "accept.resources",
-                    .text = "a connection cannot be taken: no file descriptors "
-                            "or memory left; raise the limit of open files "
-                            "(ulimit -n) or set node.own_file_tables = true",
+                    .text =
+                      "a connection cannot be accepted because no file "
+                      "descriptors or memory are left: raise the limit of open "
+                      "files (ulimit -n) or set node.own_file_tables = true",
                     .listener = scope_.id()});
         pause(std::chrono::milliseconds{500});
       }

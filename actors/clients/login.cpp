@@ -110,16 +110,15 @@ login::take_names_of_certificate(const login_surroundings& at) {
   if (const auto* name = part_of(*at.certificate, options.username_from)) {
     if (!fits(*name, 0xFFFF))
       return no(reason_code::bad_user_name_or_password,
-                "what the certificate names cannot be a User Name");
+                "the name in the certificate is not a valid User Name");
     account_->user_name = *name;
   }
   if (const auto* id = part_of(*at.certificate, options.clientid_from);
       id != nullptr && !id->empty()) {
     if (!fits(*id, at.listener.mqtt().max_clientid_len))
-      return no(
-        reason_code::client_identifier_not_valid,
-        "what the certificate names cannot be a Client Identifier, or is "
-        "longer than mqtt.max_clientid_len");
+      return no(reason_code::client_identifier_not_valid,
+                "the name in the certificate is not a valid Client Identifier, "
+                "or is longer than mqtt.max_clientid_len");
     said_.client_id = *id;
     said_.assigned_id = true;
   }
@@ -242,7 +241,7 @@ login::objection login::mount(const login_surroundings& at) {
   auto made = auth::filled(pattern, identity(at));
   if (!made)
     return no(reason_code::client_identifier_not_valid,
-              "what the client calls itself cannot stand in the "
+              "the Client Identifier or User Name cannot be used in the "
               "listener's mountpoint");
   account_->mountpoint = std::move(*made);
   return std::nullopt;
@@ -317,8 +316,8 @@ shard::claim_command login::command(shard::client_ref who) const {
 login::refusal login::not_the_owner() {
   state_ = refused{};
   auto made = no(reason_code::client_identifier_not_valid,
-                 "the session of this Client Identifier is another user's, or "
-                 "behind another mountpoint: `troupe ctl clients disconnect "
+                 "the session of this Client Identifier belongs to another "
+                 "user or mountpoint: `troupe ctl clients disconnect "
                  "--discard` ends it; see mqtt.session_owner_check");
   made.told = "another user has this Client Identifier";
   return made;
@@ -344,7 +343,7 @@ login::refusal login::no_room() {
   return no(said_.version == protocol_version::mqtt_5_0
               ? reason_code::quota_exceeded
               : reason_code::server_unavailable,
-            "the disk is full: no new durable session can be taken");
+            "the disk is full: no new durable session can be created");
 }
 
 // ---- time ------------------------------------------------------------------
@@ -360,8 +359,7 @@ login::deadline(time_point since, const login_surroundings& at) const {
 
 login::step login::overdue(const login_surroundings& at) {
   if (waits())
-    return no(reason_code::server_unavailable,
-              "nobody said in time who the client is");
+    return no(reason_code::server_unavailable, "authentication timed out");
   count(at.numbers.close_idle);
   return dismissal{after_time(
     std::holds_alternative<authenticating>(state_) ? "no AUTH in time"

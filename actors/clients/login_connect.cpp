@@ -31,7 +31,7 @@ std::string make_client_id() {
 std::string_view wrong_with_connect(reason_code why) {
   switch (why) {
   case reason_code::unsupported_protocol_version:
-    return "no version of MQTT that is known here";
+    return "unknown MQTT protocol version";
   case reason_code::client_identifier_not_valid:
     return "MQTT 3.1 and a Client Identifier that is empty or, with "
            "mqtt.strict_clientid_length_3_1, longer than 23 characters; or "
@@ -134,7 +134,7 @@ login::objection login::check(const protocol::connect_packet& in,
   if (!at.listener.options().versions.at(static_cast<std::size_t>(in.version)
                                          - oldest))
     return no(reason_code::unsupported_protocol_version,
-              "the listener's versions leave this one out");
+              "this MQTT version is not among the listener's versions");
   if (at.stopping)
     return no(reason_code::server_unavailable, "the server is shutting down");
   if (at.cut_off)
@@ -147,7 +147,8 @@ login::objection login::check(const protocol::connect_packet& in,
       return no(reason_code::server_unavailable, "the node is overloaded");
     return at.overload.memory_high
              ? no(reason_code::quota_exceeded, "the node is short of memory")
-             : no(reason_code::server_busy, "too much waits in the node");
+             : no(reason_code::server_busy,
+                  "too many messages are queued in the node");
   }
   if (in.client_id.empty() && !rules.empty_clientid_allowed)
     return no(reason_code::client_identifier_not_valid,
@@ -187,12 +188,12 @@ login::objection login::check_will(const protocol::will_message& will,
     return no(answer.reason, "Will Retain, but mqtt.retain_available is false");
   case reason_code::not_authorized:
     return no(answer.reason,
-              "the Will Topic is the broker's own: below $SYS/, a client may "
-              "publish only to $SYS/broker/connection/CLIENTID/state");
+              "the Will Topic is reserved: below $SYS/, a client may publish "
+              "only to $SYS/broker/connection/CLIENTID/state");
   default:
     return no(answer.reason,
               "the Will Topic has more levels than mqtt.max_topic_levels, or "
-              "is no delayed one that is taken");
+              "is not an acceptable $delayed topic");
   }
 }
 

@@ -65,7 +65,8 @@ void session::deliver(const message_ptr& message, message_ptr* last,
           count(numbers.catch_up_skipped);
           if (here().tracing())
             trace_outbound("left to its shard", *message,
-                           "the queue is full, or what came before is read",
+                           "the queue is full, or earlier messages are still "
+                           "being read from storage",
                            position);
           if (message->retain() && !extras_->requests.empty())
             read_retained_of(message->topic(), options, identifier);
@@ -180,13 +181,13 @@ void session::send_or_queue(outbound&& x, bool had_room) {
     return;
   }
   if (here().tracing())
-    trace_outbound("queued", *x.message,
-                   rules_.queued() != 0 ? "others wait before it"
-                   : !connection_->writable()
-                     ? "the socket takes no more"
-                     : "no quota is left, or a state is "
-                       "being written",
-                   x.position);
+    trace_outbound(
+      "queued", *x.message,
+      rules_.queued() != 0 ? "earlier messages are queued"
+      : !connection_->writable()
+        ? "the socket's buffer is full"
+        : "the send quota is used up, or a QoS 2 state is being written",
+      x.position);
   put_in_queue(std::move(x), had_room);
 }
 

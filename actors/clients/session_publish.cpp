@@ -277,7 +277,8 @@ void session::handle(const publish_acked& in) {
   // lie.
   const auto answer = [&](packet_type type) {
     if (is_failure(in.reason) && version_ != protocol_version::mqtt_5_0)
-      connection_->close(in.reason, "there is no room for a publication of it");
+      connection_->close(in.reason,
+                         "there is no disk space for one of its messages");
     else
       connection_->send_ack(type, packet_identifier, in.reason);
   };

@@ -502,11 +502,13 @@ std::size_t session::drop_subscriptions(
       what.what = kind::exclusive;
       remove(what, request);
     }
-    here().log({.level = log_level::warning,
-                .cause = "subscription.removed",
-                .text = "it is not allowed any more and was taken away",
-                .client = client_id_,
-                .topic = x.filter});
+    here().log(
+      {.level = log_level::warning,
+       .cause = "subscription.removed",
+       .text =
+         "the subscription was removed because the ACL no longer allows it",
+       .client = client_id_,
+       .topic = x.filter});
   }
   if (request.waiting != 0)
     more().requests.push_back(std::move(request));

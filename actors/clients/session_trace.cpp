@@ -35,7 +35,7 @@ void session::trace_accepted(const protocol::message& what,
     .flag("durable", to.durable);
   if (shard == shard_position::none)
     way.text("way", to.reactors == 0 && to.groups.empty()
-                      ? "nobody is to have it"
+                      ? "no subscriber matches"
                       : "straight to its receivers");
   else
     way

@@ -14,8 +14,8 @@ std::string wrong_with_trace_name(std::string_view name) {
   };
   if (name.empty() || name.size() > 64 || name.front() == '.'
       || !std::all_of(name.begin(), name.end(), fits))
-    return "the name of a trace is the name of a file: up to 64 letters, "
-           "digits, - _ and ., and no . at its beginning";
+    return "the name of a trace is used as a file name: use up to 64 letters, "
+           "digits, -, _ and ., and do not start with .";
   return {};
 }
 
@@ -24,21 +24,21 @@ trace_set::entry::make(const trace_options& how) {
   if (auto wrong = wrong_with_trace_name(how.name); !wrong.empty())
     return wrong;
   if (how.lasts.count() <= 0)
-    return std::string{"a trace has to last for some time, e.g. 10m"};
+    return std::string{"a trace needs a duration above zero, such as 10m"};
   if (how.size_max == 0)
-    return std::string{"a trace has to have some room, e.g. 128MB"};
+    return std::string{"a trace needs a size limit above zero, such as 128MB"};
   entry x;
   x.options_ = how;
   switch (how.kind) {
   case trace_kind::client:
     if (how.wanted.empty())
-      return std::string{"which client? Name a client identifier"};
+      return std::string{"name the Client Identifier to trace"};
     x.publisher_ = protocol::hash64(how.wanted);
     break;
   case trace_kind::topic:
     if (!protocol::is_valid_topic_filter(how.wanted))
       return '"' + how.wanted
-             + "\" is no topic filter, such as sensors/+/temperature or #";
+             + "\" is not a topic filter, such as sensors/+/temperature or #";
     break;
   case trace_kind::address: {
     auto read = auth::network::parse(how.wanted);
@@ -49,7 +49,7 @@ trace_set::entry::make(const trace_options& how) {
   }
   case trace_kind::user:
     if (how.wanted.empty())
-      return std::string{"which user? Name one"};
+      return std::string{"name the user to trace"};
     break;
   }
   return x;

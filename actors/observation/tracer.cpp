@@ -27,7 +27,7 @@ constexpr std::size_t most_watched = 100'000;
 std::string lines_lost(std::uint64_t count) {
   return trace_event{wall_ms(), "lines lost"}
     .number("lines", static_cast<std::int64_t>(count))
-    .text("cause", "more was to be written than the disk takes")
+    .text("cause", "the disk could not keep up with the trace")
     .take();
 }
 
@@ -81,13 +81,13 @@ std::string tracer::start(const trace_options& how) {
   std::filesystem::create_directories(how_.directory, error);
   if (find(how.name) != nullptr || std::filesystem::exists(path, error))
     return "there is a trace \"" + how.name
-           + "\" already: choose another name, or take it away with troupe "
-             "ctl trace delete "
+           + "\" already: choose another name, or delete it with troupe ctl "
+             "trace delete "
            + how.name;
   const auto slot = std::find(slots_.begin(), slots_.end(), nullptr);
   if (known >= trace_set::most || slot == slots_.end())
     return "there are " + std::to_string(trace_set::most)
-           + " traces already: take one away with troupe ctl trace delete";
+           + " traces already: delete one with troupe ctl trace delete";
   auto x = std::make_unique<running>(
     running{std::get<trace_set::entry>(std::move(made)),
             clock::now() + how.lasts,
@@ -100,7 +100,7 @@ std::string tracer::start(const trace_options& how) {
   x->file = std::fopen(path.c_str(), "wxe");
   if (x->file == nullptr)
     return "the file " + path.string()
-           + " cannot be made: " + std::strerror(errno);
+           + " cannot be created: " + std::strerror(errno);
   // Fewer than `most` are known, so there is a free one.
   while (slots_[next_slot_] != nullptr)
     next_slot_ = (next_slot_ + 1) % slots_.size();
@@ -295,7 +295,7 @@ void tracer::write_all(std::unique_lock<std::mutex>& lock) {
         x->why = std::string{"the file cannot be written: "}
                  + std::strerror(parts[i].error);
       else if (parts[i].full)
-        x->why = "the file has reached its size";
+        x->why = "the file has reached its size limit";
     }
 }
 
@@ -306,7 +306,7 @@ void tracer::end_some() {
     if (!x)
       continue;
     if (x->why.empty() && clock::now() >= x->ends)
-      x->why = "its time is over";
+      x->why = "its duration has ended";
     if (x->why.empty())
       continue;
     end(i);

@@ -58,8 +58,8 @@ void shared_state::given_up() {
   if (options.on_given_up)
     options.on_given_up();
   else
-    fail("the other nodes have given this one up, as it was silent for too "
-         "long: it has to start again");
+    fail("the cluster declared this node dead because it was silent for too "
+         "long, so it has to restart");
 }
 
 void shared_state::end_clients(const kick& by) {
@@ -326,7 +326,7 @@ void reactor::client_failed(client_ref who, std::string_view what) {
   log({.level = log_level::error,
        .cause = "actor.crash",
        .text =
-         "the client's connection ends by an exception: " + std::string{what},
+         "an exception closed the client's connection: " + std::string{what},
        .client = its == nullptr ? std::string_view{} : its->client_id()});
   post([this, who] {
     if (auto* x = connection_of(who))

@@ -148,19 +148,19 @@ void node_storage::check_clock() {
     shared_->log({log_level::warning, "storage.clock", text, {}, {}});
   };
   const auto times = "the clock shows " + text_of(clock_.wall)
-                     + ", the last time that is stored is "
+                     + ", and the last stored time is "
                      + text_of(clock_.greatest) + ": ";
   if (clock_.excess() > 0)
-    say(times
-        + "of what is between, only durability.max_clock_jump counts for what "
-          "expires. If the clock is wrong, set it. If the broker was down for "
-          "so long, or had nothing to store, all is well; for all of it to "
-          "count, start it once with --set "
-          "durability.max_clock_jump=infinity");
+    say(
+      times
+      + "only durability.max_clock_jump of the difference counts towards "
+        "expiry. If the clock is wrong, set it. If the broker was down or idle "
+        "for that long, nothing is wrong; to count the whole difference, start "
+        "it once with --set durability.max_clock_jump=infinity");
   else if (clock_.greatest - clock_.wall > usual_step.count())
     say(times
-        + "expiry goes on from the latter, and the time that the broker was "
-          "down does not count. If the clock is wrong, set it");
+        + "expiry continues from the stored time, and the broker's downtime "
+          "does not count. If the clock is wrong, set it");
 }
 
 void node_storage::space_changed(storage::space_level level,
@@ -188,14 +188,14 @@ void node_storage::space_changed(storage::space_level level,
   else if (level == space_level::full)
     say(log_level::error,
         "the disk is full: " + left
-          + ". QoS 1 and 2 that would need it, and new durable sessions and "
-            "subscriptions, are refused with 0x97 until there is room "
-            "(storage.full_space)");
+          + ". QoS 1 and 2 messages that must be stored, and new durable "
+            "sessions and subscriptions, are refused with 0x97 until there is "
+            "free space (storage.full_space)");
   else if (level == space_level::low)
     say(log_level::warning,
         "the disk is getting full: " + left + " (storage.low_space)");
   else
-    say(log_level::info, "there is room on the disk again: " + left);
+    say(log_level::info, "the disk has free space again: " + left);
 }
 
 void node_storage::read(std::uint16_t shard, shard::disk_wants&& what) {
@@ -310,7 +310,7 @@ void node_storage::backup(
     made = std::filesystem::create_directory(directory, error);
     if (error)
       throw storage::storage_error(directory.string()
-                                   + " cannot be made: " + error.message()
+                                   + " cannot be created: " + error.message()
                                    + "; name another directory");
     if (!made)
       throw storage::storage_error(directory.string()

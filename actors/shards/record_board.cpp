@@ -41,11 +41,12 @@ void record_board::put(std::string key, std::optional<std::string> value,
                        std::vector<shard::hold_command> holds) {
   if (key.empty() || key.size() > shared_records::key_max
       || (value && value->size() > shared_records::value_max))
-    throw std::length_error{
-      "a record that all nodes share has a key of " + std::to_string(key.size())
-      + " bytes and " + std::to_string(value ? value->size() : 0)
-      + " bytes: at most " + std::to_string(shared_records::key_max) + " and "
-      + std::to_string(shared_records::value_max)};
+    throw std::length_error{"a record of the cluster metadata has a key of "
+                            + std::to_string(key.size()) + " bytes and "
+                            + std::to_string(value ? value->size() : 0)
+                            + " bytes: at most "
+                            + std::to_string(shared_records::key_max) + " and "
+                            + std::to_string(shared_records::value_max)};
   auto& on = *of_.reactors.front();
   on.post(
     [this, &on, done = std::move(done),

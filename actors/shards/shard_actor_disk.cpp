@@ -53,8 +53,8 @@ void shard_actor::replay_log(node_storage& from,
   if (rows.get(shard::row_family::applied, shard::start_key(shard_)))
     throw storage::storage_error(
       from.options().directory.string()
-      + " has the data of a member of a cluster, which a node that is alone "
-        "cannot go on with: enable the cluster");
+      + " holds the data of a cluster member, which a single node cannot use: "
+        "set cluster.enable = true");
   const auto first = from.log().first_index(shard_);
   const auto last = from.log().last_index(shard_);
   if (last == 0 ? applied_ != 0 : first > applied_ + 1 || last < applied_)
@@ -63,8 +63,8 @@ void shard_actor::replay_log(node_storage& from,
       + std::to_string(applied_) + ", but its log has entries "
       + std::to_string(first) + " to " + std::to_string(last) + " in "
       + from.options().directory.string()
-      + "; log.db and state.db are not of the same node and time: restore both "
-        "from one backup");
+      + "; log.db and state.db come from different nodes or times: restore "
+        "both from one backup");
   from.log().read(shard_, applied_ + 1,
                   [&](std::uint64_t index, std::span<const std::uint8_t> in) {
                     auto entry = shard::decode_entry(in, from.times());
@@ -143,17 +143,17 @@ void shard_actor::update_shares(shard_backlog&& kept) {
   const auto fresh = storage_->shares().update(shard_, std::move(kept),
                                                free > full ? free - full : 0);
   for (const auto& x : fresh) {
-    const auto text = "the disk is getting full, and "
-                      + std::to_string(x.bytes >> 20U) + " MB on it are "
-                      + (x.client_id.empty() ? "for those who hold one filter"
-                                             : "for this client")
-                      + ": more than durable."
-                      + (x.user.empty() ? "client_share"
-                                        : "user_share with the others of its "
-                                          "user")
-                      + ". Messages for filter " + std::to_string(x.filter)
-                      + " of shard " + std::to_string(x.shard)
-                      + " (troupe ctl backlog) are refused until they are read";
+    const auto text =
+      "the disk is getting full, and " + std::to_string(x.bytes >> 20U)
+      + " MB on it are "
+      + (x.client_id.empty() ? "for the durable subscribers of one filter"
+                             : "for this client")
+      + ": more than durable."
+      + (x.user.empty() ? "client_share"
+                        : "user_share, together with the user's other clients")
+      + ". Messages for filter " + std::to_string(x.filter) + " of shard "
+      + std::to_string(x.shard)
+      + " (troupe ctl backlog) are refused until they are read";
     here().log({.level = log_level::warning,
                 .cause = "storage.share",
                 .text = text,

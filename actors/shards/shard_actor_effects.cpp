@@ -162,14 +162,15 @@ void shard_actor::not_kept(const message_ptr& message, shard::no_room why) {
   here().log(
     {.level = log_level::warning,
      .cause = delayed ? "delayed.refused" : "retained.refused",
-     .text = delayed ? "there are delayed.max_delayed_messages already: the "
-                       "message is refused"
-             : why == no_room::retained_full
-               ? "there are retainer.max_retained_messages already: the "
-                 "message is delivered and not retained"
-               : "the payload is larger than retainer.max_payload_size: the "
-                 "message is delivered, and its topic has no retained message "
-                 "now",
+     .text =
+       delayed
+         ? "delayed.max_delayed_messages is reached, so the message is refused"
+       : why == no_room::retained_full
+         ? "retainer.max_retained_messages is reached, so the message is "
+           "delivered but not retained"
+         : "the payload is larger than retainer.max_payload_size: the "
+           "message is delivered, and its topic has no retained message "
+           "now",
      .topic = message->topic()});
 }
 

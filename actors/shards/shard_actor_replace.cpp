@@ -134,7 +134,7 @@ void shard_actor::load_new_state() {
         number = last_number(rows, shard_, storage_->times(), life);
       } catch (const std::exception& e) {
         storage_->fail("shard " + std::to_string(shard_)
-                       + " cannot read the state that another node sent: "
+                       + " cannot read the snapshot that another node sent: "
                        + e.what());
         return;
       }

@@ -101,11 +101,10 @@ std::shared_ptr<dialer> dialer::start(asio::io_context& io,
   const auto colon = address.rfind(':');
   if (colon == std::string::npos || colon == 0 || colon + 1 == address.size())
     asio::post(io, [made] {
-      made->finish(
-        {std::nullopt,
-         {cause::unreachable, "\"" + protocol::printable(made->address_)
-                                + "\" is no address: it has to be "
-                                  "HOST:PORT"}});
+      made->finish({std::nullopt,
+                    {cause::unreachable,
+                     "\"" + protocol::printable(made->address_)
+                       + "\" is not an address: it must be HOST:PORT"}});
     });
   else
     made->resolve(address.substr(0, colon), address.substr(colon + 1));

@@ -47,7 +47,7 @@ public:
   kj::ArrayPtr<capnp::word> allocateSegment(unsigned minimum) override {
     assert(!given_ && minimum <= words_);
     if (given_ || minimum > words_)
-      throw std::logic_error{"a frame was estimated too small"};
+      throw std::logic_error{"a frame is larger than its estimated size"};
     given_ = true;
     return {reinterpret_cast<capnp::word*>(to_.data() + at_ + frame_header),
             words_};
@@ -107,7 +107,7 @@ std::string read_name(capnp::Text::Reader from, const char* what) {
 
 hello read(wire::Hello::Reader from) {
   if (from.getMagic() != magic)
-    throw frame_error{"it does not begin as a node does"};
+    throw frame_error{"it does not start with the handshake of a node"};
   hello x;
   x.versions = {from.getLowestVersion(), from.getHighestVersion()};
   if (x.versions.lowest > x.versions.highest)
@@ -115,7 +115,7 @@ hello read(wire::Hello::Reader from) {
                       + std::to_string(x.versions.lowest) + " to "
                       + std::to_string(x.versions.highest)};
   if (from.getLane() >= lanes)
-    throw frame_error{"there is no lane " + std::to_string(from.getLane())};
+    throw frame_error{"there is no channel " + std::to_string(from.getLane())};
   x.lane = static_cast<lane>(from.getLane());
   const auto id = from.getClusterId();
   if (id.size() != x.cluster.size())
@@ -227,7 +227,7 @@ std::optional<std::size_t> frame_size(bytes_view in) {
   // Whoever speaks another protocol is known by the first bytes.
   for (std::size_t i = 0; i < std::min<std::size_t>(in.size(), 4); ++i)
     if (in[i] != 0)
-      throw frame_error{"a frame cannot begin with these bytes"};
+      throw frame_error{"a frame has an invalid header"};
   if (in.size() < frame_header)
     return std::nullopt;
   const auto words = read_u32(in.data() + 4);

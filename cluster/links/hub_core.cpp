@@ -40,8 +40,8 @@ void hub_core::listen(const std::string& address) {
   const auto at = net::endpoint::parse(address);
   if (!at)
     throw listen_error("\"" + address
-                       + "\" is no address to listen on: it has to be "
-                         "ADDRESS:PORT, like 192.0.2.1:7000");
+                       + "\" is not an address to listen on: it must be "
+                         "ADDRESS:PORT, such as 192.0.2.1:7000");
   tcp::endpoint where;
   std::memcpy(where.data(), at->data(), at->size());
   where.resize(at->size());
@@ -58,7 +58,7 @@ void hub_core::listen(const std::string& address) {
   step([&] { acceptor_.bind(where, error); });
   step([&] { acceptor_.listen(tcp::acceptor::max_listen_connections, error); });
   if (error)
-    throw listen_error("the nodes of the cluster cannot be awaited on "
+    throw listen_error("cannot listen for the other nodes of the cluster on "
                        + address + ": " + error.message());
 }
 
@@ -118,30 +118,30 @@ std::optional<ending> hub_core::distrust(const connection& x,
 // ---- connections ------------------------------------------------------------
 
 void hub_core::accept() {
-  acceptor_.async_accept(turns_.wait([this](boost::system::error_code error,
-                                            tcp::socket socket) {
-    if (stopping_)
-      return;
-    if (error) {
-      // Mostly a lack of descriptors, which does not pass at once.
-      log(node_id::none, {cause::unreachable, {}},
-          "no connection can be accepted from other nodes: " + error.message());
-      accept_again_.expires_after(100ms);
-      accept_again_.async_wait(
-        turns_.wait([this](boost::system::error_code cancelled) {
-          if (!cancelled)
-            accept();
-        }));
-      return;
-    }
-    limit_strangers();
-    connection_options how;
-    how.own = options_.own;
-    how.limits = options_.limits;
-    const auto its = begin(std::move(socket), how).its;
-    its->start();
-    accept();
-  }));
+  acceptor_.async_accept(
+    turns_.wait([this](boost::system::error_code error, tcp::socket socket) {
+      if (stopping_)
+        return;
+      if (error) {
+        // Mostly a lack of descriptors, which does not pass at once.
+        log(node_id::none, {cause::unreachable, {}},
+            "cannot accept connections from other nodes: " + error.message());
+        accept_again_.expires_after(100ms);
+        accept_again_.async_wait(
+          turns_.wait([this](boost::system::error_code cancelled) {
+            if (!cancelled)
+              accept();
+          }));
+        return;
+      }
+      limit_strangers();
+      connection_options how;
+      how.own = options_.own;
+      how.limits = options_.limits;
+      const auto its = begin(std::move(socket), how).its;
+      its->start();
+      accept();
+    }));
 }
 
 /// Room for one more that has not said who it is.
@@ -230,7 +230,7 @@ void hub_core::log(node_id member, const ending& why, const std::string& line) {
   events_.log(severity::warning,
               *kept_back == 0 ? line
                               : line + " (and " + std::to_string(*kept_back)
-                                  + " times more since this was logged last)");
+                                  + " more times since this was last logged)");
 }
 
 void hub_core::deliver_mail() {
@@ -309,7 +309,7 @@ void hub_core::on_up(connection& x, const hello& theirs) {
   gate_.forget(theirs.node);
   mail_.open(theirs.node, theirs.lane, theirs.message_max);
   events_.log(severity::info, who(theirs) + " at " + x.address()
-                                + " is connected in the lane "
+                                + " is connected on the channel "
                                 + std::string{name_of(theirs.lane)});
   events_.on_up(theirs.lane, theirs);
 }
@@ -348,8 +348,8 @@ void hub_core::on_end(connection& x, const ending& why) {
     mail_.close(its.node, lane);
     events_.log(why.why == cause::stopped ? severity::info : severity::warning,
                 "the connection with node " + to_string(its.node) + " \""
-                  + from.name + "\" in the lane " + std::string{name_of(lane)}
-                  + " has ended: " + why.text);
+                  + from.name + "\" on the channel "
+                  + std::string{name_of(lane)} + " has ended: " + why.text);
     events_.on_down(its.node, lane, why);
     return plan(from, lane, 0ms);
   }

@@ -70,7 +70,7 @@ void hub_core::close(node_id node, const std::vector<pairing::place>& places) {
       if (its.node == node && its.place == place)
         found = its.its;
     if (found)
-      found->end(cause::closed, "a newer connection takes its place");
+      found->end(cause::closed, "a newer connection replaces it");
   }
 }
 

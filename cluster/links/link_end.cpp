@@ -82,11 +82,12 @@ void link_end::receive(bytes_view in, time_point now) {
   } catch (const frame_error& e) {
     if (theirs_)
       end(cause::malformed, who(*theirs_) + " and " + who(own_)
-                              + " do not understand each other: " + e.what());
+                              + " have a protocol error: " + e.what());
     else
-      end(cause::no_link, "this is the port for the nodes of a cluster, and "
-                          "what came is not from a node: "
-                            + std::string{e.what()});
+      end(
+        cause::no_link,
+        "this port is for the nodes of a cluster, and the peer is not a node: "
+          + std::string{e.what()});
   }
 }
 
@@ -97,12 +98,12 @@ void link_end::take(bytes_view bytes, time_point now) {
   if (phase_ == phase::hello) {
     const auto* its = std::get_if<hello>(&x);
     if (its == nullptr)
-      throw frame_error{"it does not introduce itself"};
+      throw frame_error{"it sent no hello message"};
     return take_hello(*its);
   }
   if (phase_ == phase::welcome) {
     if (!std::holds_alternative<welcome>(x))
-      throw frame_error{"it says something else than whether it accepts"};
+      throw frame_error{"it neither accepted nor refused the hello message"};
     return come_up();
   }
   if (const auto* a = std::get_if<part>(&x)) {
@@ -118,7 +119,7 @@ void link_end::take(bytes_view bytes, time_point now) {
                  std::chrono::duration_cast<std::chrono::microseconds>(
                    now - *std::exchange(ping_sent_, std::nullopt)));
   } else if (!std::holds_alternative<std::monostate>(x)) {
-    throw frame_error{"it introduces itself twice"};
+    throw frame_error{"it sent a second hello message"};
   }
 }
 
@@ -160,7 +161,7 @@ void link_end::take_part(const part& x, std::size_t size) {
   received_ += size;
   // A frame may begin with the last byte of credit.
   if (own_.lane == lane::bulk && received_ >= granted_ + frame_max)
-    throw frame_error{"it sends more than it was given credit for"};
+    throw frame_error{"it sent more than its flow control credit allows"};
   if (!message_) {
     if (x.left > limits_.message_max
         || x.bytes.size() > limits_.message_max - x.left)
@@ -177,7 +178,7 @@ void link_end::take_part(const part& x, std::size_t size) {
   auto& whole = *message_;
   if (x.channel != whole.channel || x.bytes.empty()
       || x.bytes.size() > whole.left || x.left != whole.left - x.bytes.size())
-    throw frame_error{"the parts of a message do not fit together"};
+    throw frame_error{"the fragments of a message do not match"};
   whole.left = x.left;
   whole.bytes.insert(whole.bytes.end(), x.bytes.begin(), x.bytes.end());
   if (whole.left == 0) {
@@ -223,14 +224,14 @@ void link_end::tick(time_point now) {
     return;
   if (!is_up()) {
     if (now - began_ >= limits_.handshake_timeout)
-      end(cause::silent, "the handshake was not over within "
+      end(cause::silent, "the handshake did not finish within "
                            + seconds(limits_.handshake_timeout));
     return;
   }
   if (now - heard_ >= limits_.silence_max)
-    return end(cause::silent, "nothing came from " + who(*theirs_) + " for "
+    return end(cause::silent, "received nothing from " + who(*theirs_) + " for "
                                 + seconds(limits_.silence_max)
-                                + ": it hangs, or the network is cut");
+                                + ": the node hangs, or the network is down");
   const auto period = intervals_per_measurement * limits_.ping_interval;
   if (now >= next_ping_ || ping_ == 0
       || (now - began_) / period != (before - began_) / period) {

@@ -21,8 +21,8 @@ bool is_for_nodes(X509* x) {
 }
 
 constexpr const char* wanted_purposes =
-  "it has to be for servers and for clients (extendedKeyUsage serverAuth and "
-  "clientAuth)";
+  "it must be valid for both servers and clients (extendedKeyUsage serverAuth "
+  "and clientAuth)";
 
 int verify(int good, X509_STORE_CTX* of) {
   // An outdated list still revokes what it names. Refusing all peers because
@@ -107,7 +107,8 @@ std::string told(int reason, const std::string& text) {
   case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
   case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
     return "the peer does not accept this node's certificate (" + text
-           + "): both need one of the same authority that is valid today";
+           + "): both nodes need a certificate from the same CA that is valid "
+             "today";
   default:
     return {};
   }
@@ -152,13 +153,13 @@ void node_tls::demand_own(const net::x509_ptr& certificate,
   auto* x = certificate.get();
   if (!is_for_nodes(x))
     net::refuse(files.certificate,
-                "is not for a node: " + std::string{wanted_purposes});
+                "cannot be used for a node: " + std::string{wanted_purposes});
   const auto names = net::dns_names_of(x);
   if (std::find(names.begin(), names.end(), name) == names.end())
-    net::refuse(files.certificate,
-                "is for another node: the DNS names of its subjectAltName do "
-                "not have \""
-                  + protocol::printable(name) + "\", the name of this one");
+    net::refuse(files.certificate, "belongs to another node: the DNS names in "
+                                   "its subjectAltName do not include \""
+                                     + protocol::printable(name)
+                                     + "\", the name of this node");
   const std::unique_ptr<STACK_OF(X509), void (*)(STACK_OF(X509)*)> chain{
     sk_X509_new_null(), [](STACK_OF(X509) * all) { sk_X509_free(all); }};
   for (const auto& one : issuers)
@@ -168,10 +169,11 @@ void node_tls::demand_own(const net::x509_ptr& certificate,
     net::refuse(files.certificate, "is revoked by " + files.crl
                                      + ": give this node a new certificate");
   if (verdict != X509_V_OK)
-    net::refuse(files.certificate,
-                std::string{"would be refused by the other nodes, which trust "
-                            "the authorities in "}
-                  + files.ca + ": " + X509_verify_cert_error_string(verdict));
+    net::refuse(
+      files.certificate,
+      std::string{
+        "would be refused by the other nodes, which trust the CAs in "}
+        + files.ca + ": " + X509_verify_cert_error_string(verdict));
 }
 
 // ---- bytes between OpenSSL and the session ----------------------------------
@@ -284,8 +286,8 @@ void tls_session::fail(int result) {
                + " is refused: " + X509_verify_cert_error_string(verified)
                + "; " + remedy_for(verified);
   } else if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
-    trouble_ = "the peer has shown no certificate; nodes need one of the "
-               "cluster's authority";
+    trouble_ = "the peer presented no certificate; each node needs one from "
+               "the cluster's CA";
   } else {
     refusal_ = false;
     trouble_ = "TLS failed: " + text;

@@ -41,10 +41,11 @@ pairing::verdict pairing::judge(const place& x, const hello& own,
     return made; // the peer chooses
   if (const auto& chosen = at(x.lane).chosen;
       chosen && chosen->theirs >= theirs.oldest_attempt)
-    return {ending{cause::duplicate, who(own) + " and " + who(theirs)
-                                       + " have another connection in the lane "
-                                       + std::string{name_of(x.lane)}},
-            {}};
+    return {
+      ending{cause::duplicate, who(own) + " and " + who(theirs)
+                                 + " already have a connection on the channel "
+                                 + std::string{name_of(x.lane)}},
+      {}};
   choose(x, theirs, made.give_way);
   return made;
 }

@@ -23,10 +23,10 @@ std::string versions_of(const hello& x) {
 ending own_number(const hello& own, const hello& theirs) {
   if (own.instance == theirs.instance)
     return {cause::own_number,
-            who(own) + " has dialed itself: correct the address of its peer"};
+            who(own) + " connected to itself: correct the address of its peer"};
   return {cause::own_number,
-          "two processes say that they are node " + to_string(own.node)
-            + ", by the names \"" + protocol::printable(own.node_name)
+          "two processes claim to be node " + to_string(own.node)
+            + ", with the names \"" + protocol::printable(own.node_name)
             + "\" and \"" + protocol::printable(theirs.node_name)
             + "\"; was a data directory copied? Stop one of them, and let it "
               "join with an empty data directory"};
@@ -46,37 +46,36 @@ std::optional<ending> compare(const hello& own, const hello& theirs,
     set_beginning(a, 0);
     set_beginning(b, 0);
     if (a == b)
-      return ending{cause::other_cluster,
-                    who(theirs) + " and " + who(own)
-                      + " have data of two clusters that began apart from each "
-                        "other: decide whose data is to stay, and start the "
-                        "other node with an empty data directory"};
+      return ending{
+        cause::other_cluster,
+        who(theirs) + " and " + who(own)
+          + " hold the data of two different clusters: decide which data to "
+            "keep, and start the other node with an empty data directory"};
     return ending{cause::other_cluster,
                   who(theirs) + " belongs to " + cluster_of(theirs) + ", "
                     + who(own) + " to " + cluster_of(own)
-                    + ": correct the address by which one has dialed the "
+                    + ": correct the address with which one connects to the "
                       "other, or let one join with an empty data directory"};
   }
   if (!common_version(own, theirs))
     return ending{
       cause::no_common_version,
       who(theirs) + " speaks " + versions_of(theirs)
-        + " of the protocol between nodes, " + who(own) + ' ' + versions_of(own)
+        + " of the cluster protocol, " + who(own) + ' ' + versions_of(own)
         + ": upgrade the older one. These builds cannot run in one "
           "cluster, so stop all nodes, upgrade them, and start them again"};
   if (own.node == theirs.node)
     return own_number(own, theirs);
   if (expected != node_id::none && theirs.node != expected)
     return ending{cause::other_node,
-                  who(own) + " has dialed node " + to_string(expected)
-                    + " and reached " + who(theirs)
+                  who(own) + " connected to the address of node "
+                    + to_string(expected) + " and reached " + who(theirs)
                     + ": correct the address of node " + to_string(expected)};
   if (theirs.lane != own.lane)
-    return ending{cause::malformed, who(theirs) + " answers in the lane "
-                                      + std::string{name_of(theirs.lane)}
-                                      + " what " + who(own)
-                                      + " has said in the lane "
-                                      + std::string{name_of(own.lane)}};
+    return ending{cause::malformed,
+                  who(theirs) + " answers on the channel "
+                    + std::string{name_of(theirs.lane)} + " what " + who(own)
+                    + " sent on the channel " + std::string{name_of(own.lane)}};
   if (const auto differences = describe_differences(
         {who(own), own.settings}, {who(theirs), theirs.settings});
       !differences.empty())
@@ -130,16 +129,16 @@ ending wrong_certificate(const hello& own, const hello& theirs,
   for (const auto& name : names)
     all += (all.empty() ? "\"" : "\", \"") + protocol::printable(name);
   return {cause::wrong_certificate,
-          who(theirs) + " has shown " + who(own) + " a certificate for "
+          who(theirs) + " presented " + who(own) + " a certificate for "
             + (all.empty() ? "no name" : all + '"')
-            + ": give it one with its own name among the DNS names of its "
-              "subjectAltName"};
+            + ": give the node a certificate with its own name among the DNS "
+              "names of the subjectAltName"};
 }
 
 ending older_incarnation(const hello& own, const hello& theirs,
                          std::uint64_t seen) {
   return {cause::older_incarnation,
-          who(theirs) + " says that this is its start number "
+          who(theirs) + " reports the start number "
             + std::to_string(theirs.incarnation) + ", and " + who(own)
             + " has seen number " + std::to_string(seen)
             + "; does it run twice, or with an old copy of its data directory? "
@@ -148,7 +147,7 @@ ending older_incarnation(const hello& own, const hello& theirs,
 
 ending clone(const hello& own, const hello& theirs) {
   return {cause::clone,
-          who(own) + " knows two processes that say they are " + who(theirs)
+          who(own) + " knows two processes that claim to be " + who(theirs)
             + ", both at start number " + std::to_string(theirs.incarnation)
             + "; was a data directory copied? Stop one of them, and let it "
               "join with an empty data directory"};

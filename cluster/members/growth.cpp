@@ -50,8 +50,9 @@ void begin_with_own_data(actors::node_options as, shard::node_id self) {
     const auto key = shard::applied_key(i);
     const auto value = disk.state().get(applied, key);
     if (!value) // each start logs something
-      throw storage::storage_error{"shard " + std::to_string(i)
-                                   + " has no state to begin a cluster with"};
+      throw storage::storage_error{
+        "shard " + std::to_string(i)
+        + " has no state from which to bootstrap a cluster"};
     place found;
     load_row(row_family::applied, key, *value, i, disk.times(), found);
     starts.push_back({applied, shard::start_key(i),

@@ -88,9 +88,9 @@ private:
           && !links::supersedes(x.cluster, found->cluster))
         throw std::runtime_error(
           links::who(*found) + " and " + links::who(x)
-          + " have data of two clusters that began apart from each other, and "
-            "this node cannot tell which one to join: decide whose data is to "
-            "stay, and start the other one with an empty data directory");
+          + " hold the data of two different clusters, so this node cannot "
+            "tell which one to join: decide which data to keep, and start the "
+            "other node with an empty data directory");
       if (links::beginning_of(x.cluster) != 0)
         found = &x;
     }
@@ -110,11 +110,11 @@ private:
         to += " (" + why->second + ')';
     }
     if (missing.empty())
-      return "has no data, and neither have the others: it waits for "
-             + options_.nodes.front().name + " to begin the cluster";
-    return "has no data and looks for its cluster, or for all nodes if that is "
-           "new: has "
-           + has + "; does not reach " + missing;
+      return "no node has data yet: waiting for " + options_.nodes.front().name
+             + " to bootstrap the cluster";
+    return "this node has no data and is looking for its cluster, or for all "
+           "nodes of a new one: connected to "
+           + has + "; cannot reach " + missing;
   }
 
   std::optional<links::ending> admit(const links::hello& own,

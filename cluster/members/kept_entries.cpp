@@ -87,8 +87,9 @@ void kept_entries::prefer_state(log_index from, log_index to,
     try {
       fits = rows_fit(disk->state(), shard, most_bytes);
     } catch (const std::exception& e) {
-      return disk->fail(std::string{"rows for another node cannot be read: "}
-                        + e.what());
+      return disk->fail(
+        std::string{"the rows of a snapshot for another node cannot be read: "}
+        + e.what());
     }
     on->post([this, from, to, fits, alive] {
       if (alive.expired())

@@ -73,10 +73,11 @@ leadership_plan yield_to(const cluster_view& view, links::node_id target) {
   if (result.transfers.empty())
     return result;
   result.severity = links::severity::warning;
-  result.message = "node " + links::to_string(target) + " is to lead "
+  result.message = "node " + links::to_string(target)
+                   + " takes over the leadership of "
                    + std::to_string(result.transfers.size())
-                   + " shards that this one leads: it hears nodes that this "
-                     "one does not";
+                   + " shards from this node, because it reaches nodes that "
+                     "this node cannot reach";
   return result;
 }
 
@@ -98,9 +99,10 @@ leadership_plan leader_balancer::plan(const cluster_view& view,
     return result;
   if (const auto next = spread_.look(view, at)) {
     result.transfers.push_back(*next);
-    result.message = "node " + links::to_string(next->to) + " is to lead shard "
+    result.message = "node " + links::to_string(next->to)
+                     + " takes over the leadership of shard "
                      + std::to_string(next->shard)
-                     + ", since it leads fewer than this one";
+                     + ", because it leads fewer shards than this node";
   }
   return result;
 }

@@ -77,20 +77,20 @@ void life_watch::take(standing now) {
     refuse_at_.reset();
     on_.log({.level = actors::log_level::info,
              .cause = "cluster.lease",
-             .text = "a majority of the nodes answers: clients are served"});
+             .text = "the cluster has a quorum, and clients are served"});
     return;
   }
-  on_.log({.level = actors::log_level::warning,
-           .cause = "cluster.lease",
-           .text = node.disk_faulty.load()
-                     ? "the disk of this node is full or too slow: its "
-                       "clients have to use another node"
-                   : now == standing::doubtful
-                     ? "no majority of the nodes answers: new clients are "
-                       "refused (server unavailable)"
-                     : "no majority has answered for cluster.node_timeout: "
-                       "clients are disconnected, as other nodes may serve "
-                       "them now"});
+  on_.log(
+    {.level = actors::log_level::warning,
+     .cause = "cluster.lease",
+     .text = node.disk_faulty.load()
+               ? "the disk of this node is full or too slow: its "
+                 "clients have to use another node"
+             : now == standing::doubtful
+               ? "the cluster has no quorum, so new clients are refused "
+                 "(server unavailable)"
+               : "the cluster has had no quorum for cluster.node_timeout, so "
+                 "clients are disconnected: other nodes may serve them now"});
   // A client that is refused goes to another node at once, and a fresh claim
   // from here would take its session there. New CONNECTs make none now.
   refuse_at_ = on_.now() + actors::claim_is_fresh;
@@ -135,9 +135,10 @@ void life_watch::end_lives() {
     if ((old && old->value == value) || writes_)
       continue; // the shards are about to be told, or it is the next one's turn
     writes_ = true;
-    const auto text = "node " + std::to_string(shard::node_of(life))
-                      + " is given up: its process has ended, or was silent "
-                        "for cluster.node_timeout; its clients are gone";
+    const auto text =
+      "node " + std::to_string(shard::node_of(life))
+      + " is declared dead because its process ended or was silent for "
+        "cluster.node_timeout; its clients count as disconnected";
     on_.log({.level = actors::log_level::warning,
              .cause = "cluster.ended",
              .text = text});

@@ -89,7 +89,7 @@ member::make_log(actors::log_parts&& parts) {
       static_cast<std::uint32_t>(options_.election_timeout / tick);
     how.node_timeout = options_.node_timeout;
     how.on_failure = [this](std::string_view what) {
-      options_.on_failure("the replicated log cannot go on: "
+      options_.on_failure("the replicated log has failed: "
                           + std::string{what});
     };
     post& out = *this;
@@ -132,7 +132,8 @@ std::int64_t member::agree_on_time(const shard::clock_at_start& own) {
     log(links::severity::warning,
         "the clock of this machine is " + std::to_string(std::abs(ahead))
           + (ahead > 0 ? " s ahead of" : " s behind")
-          + " the time of the cluster, which counts for what expires: set it");
+          + " the cluster's time, which decides when sessions and messages "
+            "expire: set the clock");
   return found;
 }
 

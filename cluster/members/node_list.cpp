@@ -89,15 +89,15 @@ void node_list::join(const known_node& x) {
     if (is == standing::removed || is == standing::lost)
       continue;
     if (who == x)
-      throw list_refusal{"node " + who.name
-                         + " is a member already; if it does not come, see its "
-                           "log"};
+      throw list_refusal{
+        "node " + who.name
+        + " is already a member; if it does not connect, check its log"};
     if (who.number == x.number || who.name == x.name
         || who.address == x.address)
-      throw list_refusal{"node " + who.name + " has the number "
-                         + links::to_string(who.number) + " and the address "
-                         + who.address
-                         + ": each node has its own number, name and address"};
+      throw list_refusal{
+        "node " + who.name + " has the number " + links::to_string(who.number)
+        + " and the address " + who.address
+        + ": each node needs its own number, name and address"};
   }
   std::erase_if(all_, [&](const entry& y) { return y.who.number == x.number; });
   for (auto& old : all_) // the new node would be dialed in its place
@@ -128,9 +128,10 @@ void node_list::leave(std::string_view name,
     if (!up.contains(x.number))
       missing.push_back(x);
   if (rest.empty())
-    throw list_refusal{std::string{name}
-                       + " is the last node of the cluster: to end it, stop "
-                         "it; its data is in its directory"};
+    throw list_refusal{
+      std::string{name}
+      + " is the last node of the cluster and cannot be removed: stop it "
+        "instead; its data stays in its data directory"};
   if (2 * (rest.size() - missing.size()) <= rest.size())
     throw list_refusal{"without " + std::string{name}
                        + " there would be no majority: of " + name_all(rest)

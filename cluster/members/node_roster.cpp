@@ -20,8 +20,8 @@ std::string resting_key(links::node_id node) {
 
 std::runtime_error no_majority() {
   return std::runtime_error{
-    "no majority of the nodes has agreed in time: see troupe ctl cluster "
-    "status. It may be done all the same"};
+    "a majority of the nodes did not confirm the change in time. It may still "
+    "take effect: check with troupe ctl cluster status"};
 }
 
 } // namespace
@@ -98,9 +98,9 @@ base::result<void> node_roster::update(std::string_view record) {
     list_ = std::move(read);
     return {};
   } catch (const std::invalid_argument& e) {
-    return base::error{
-      base::error_kind::invalid,
-      std::string{"the cluster's list of nodes cannot be read: "} + e.what()};
+    return base::error{base::error_kind::invalid,
+                       std::string{"the cluster's member list cannot be read: "}
+                         + e.what()};
   }
 }
 
@@ -145,7 +145,7 @@ void node_roster::change(const std::function<void(node_list&)>& edit) {
   while (true) {
     const auto record = records.find(node_list::key);
     if (!record)
-      throw std::runtime_error{"the cluster has only begun: try again"};
+      throw std::runtime_error{"the cluster is still starting: try again"};
     node_list edited{record->value};
     edit(edited);
     const auto answer = records.put_and_wait(std::string{node_list::key},
@@ -175,9 +175,8 @@ void node_roster::set_resting(links::node_id node, std::uint64_t incarnation,
 void node_roster::require_majority() const {
   if (node_.load()->cut_off.load())
     throw std::runtime_error{
-      "no majority of the nodes answers, and without it nothing can be "
-      "changed: "
-      "start those that are down, or see troupe ctl cluster recover --help"};
+      "the cluster has no quorum, so nothing can be changed: start the nodes "
+      "that are down, or see troupe ctl cluster recover --help"};
 }
 
 } // namespace troupe::cluster::members

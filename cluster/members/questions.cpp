@@ -37,12 +37,12 @@ std::string text_of_reply(wire::Reply::Reader in) {
   case wire::Reply::ANSWER:
     return std::string{wire::view_of(in.getAnswer())};
   case wire::Reply::TOO_LONG:
-    return "its answer is too long to be sent: ask for less, or ask that node "
-           "itself";
+    return "its reply is too large: request less, or send the request to that "
+           "node";
   case wire::Reply::BUSY:
-    return "it has too many questions to answer";
+    return "it has too many pending requests";
   }
-  return "it refuses, for a reason that only a later version knows";
+  return "it refused the request for a reason that this version does not know";
 }
 
 } // namespace
@@ -66,7 +66,7 @@ void questions::ask(const std::vector<links::node_id>& whom,
       auto& its = made.all.emplace_back();
       its.from = x;
       if (!fits)
-        its.text = "the question is too long to be sent";
+        its.text = "the request is too large";
       else if (!up_.contains(x))
         its.text = "it is not connected";
       else if (made.missing.insert(x).second)
@@ -176,7 +176,7 @@ void questions::expire(time_point now) {
   for (auto& x : over) {
     for (auto& one : x.all)
       if (x.missing.contains(one.from))
-        one.text = "it has not answered in time";
+        one.text = "it did not answer in time";
     x.told(std::move(x.all));
   }
 }

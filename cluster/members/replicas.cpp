@@ -458,7 +458,7 @@ void replicas::hand_on(const received& x) {
   } catch (const shard::record_error& e) {
     const auto text =
       "node " + std::to_string(static_cast<std::uint64_t>(x.from))
-      + " sent what cannot be read, and it is dropped: " + e.what();
+      + " sent a malformed message, which was dropped: " + e.what();
     on_.log({.level = actors::log_level::warning,
              .cause = "cluster.letter",
              .text = text});

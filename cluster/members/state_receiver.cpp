@@ -84,7 +84,7 @@ std::vector<storage::row> state_receiver::read(const state_part& x) {
   nobody target;
   for (const auto& [family, key, value] : x.rows) {
     if (family >= shard::row_family_names.size() || !key.starts_with(prefix))
-      throw shard::record_error{"a state has rows of another shard"};
+      throw shard::record_error{"a snapshot contains rows of another shard"};
     if (family != applied || key > shard::start_key(at_.shard))
       add_start();
     load_row(static_cast<shard::row_family>(family), key, value, at_.shard,

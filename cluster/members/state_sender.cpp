@@ -112,8 +112,9 @@ void state_sender::run(node_id to, const transfer& x,
     try {
       then = does(*rows);
     } catch (const std::exception& e) {
-      disk->fail(std::string{"rows for another node cannot be read: "}
-                 + e.what());
+      disk->fail(
+        std::string{"the rows of a snapshot for another node cannot be read: "}
+        + e.what());
       return;
     }
     on->post([this, to, number, alive, go_on = std::move(then)] {

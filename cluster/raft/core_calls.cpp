@@ -24,8 +24,7 @@ std::filesystem::path find_core() {
 
 [[noreturn]] void refuse() {
   const char* const why = ::dlerror();
-  throw std::runtime_error(std::string{"the part of Troupe for clusters cannot "
-                                       "be loaded: "}
+  throw std::runtime_error(std::string{"the Raft library cannot be loaded: "}
                            + (why == nullptr ? file_name : why)
                            + "; install the whole package, or put " + file_name
                            + " beside the program");

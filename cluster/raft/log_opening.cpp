@@ -92,10 +92,10 @@ private:
       last_ = start_.index;
     else if (first > start_.index + 1)
       refuse("its log begins with entry " + std::to_string(first)
-             + ", and nothing tells of those before");
+             + ", and there is no record of the earlier entries");
     if (applied_ < start_.index)
       refuse("its state is at entry " + std::to_string(applied_)
-             + ", but its log begins behind " + std::to_string(start_.index));
+             + ", but its log begins after " + std::to_string(start_.index));
   }
 
   /// Whether the log leads to a place: then it is the same up to there.
@@ -115,7 +115,8 @@ private:
     if (x.term < term_)
       refuse("entry " + std::to_string(index) + " is of term "
              + std::to_string(x.term) + ", the one before of "
-             + std::to_string(term_) + ": these were never one log");
+             + std::to_string(term_)
+             + ": these entries come from different logs");
     if (x.term > term_)
       terms_.push_back({index, x.term, {}});
     term_ = x.term;

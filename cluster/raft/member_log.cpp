@@ -101,7 +101,8 @@ void member_log::take(std::span<const std::uint8_t> entry) {
     std::make_shared<shard::log_entry>(shard::decode_entry(entry, times_));
   if (shard::node_of(x->from) == 0
       || shard::node_of(x->from) == shard::node_of(self_))
-    throw shard::record_error{"an entry is handed over by no other node"};
+    throw shard::record_error{
+      "a forwarded entry does not come from another node"};
   if (std::exchange(term_, raft_.term()) != raft_.term())
     taken_.clear();
   const taken_entry now{x->from, x->number, x->fences};

@@ -233,9 +233,8 @@ void raft_log::carry_out(raft_engine::output kind,
   case raft_engine::output::failed: // the engine's
     break;
   }
-  throw raft_failure{
-    "libtroupe_raft.so is of another version than the program: "
-    "install the whole package again"};
+  throw raft_failure{"libtroupe_raft.so and the program have different "
+                     "versions: install the whole package again"};
 }
 
 void raft_log::set_status(raft_role role, shard::node_id leader,

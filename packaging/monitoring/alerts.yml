@@ -23,7 +23,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has started {{ $value }} times within an hour"
-          description: Something ends the process again and again.
+          description: The process exits or is killed repeatedly.
           runbook: "journalctl -u troupe has the reason and the exit code; docs/operating/operations.md#exit-codes"
 
       - alert: TroupeAlarm
@@ -41,8 +41,8 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.name }} ends soon"
-          description: After its end no client that checks it can connect.
+          summary: "{{ $labels.instance }}: {{ $labels.name }} expires soon"
+          description: After it expires, clients that verify it cannot connect.
           runbook: "Renew the file, then troupe ctl reload; docs/operating/security.md#tls"
 
       - alert: TroupeOverload
@@ -51,7 +51,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} slows publishers down"
-          description: More data waits in the node than it can carry. At level 3 connections are refused.
+          description: More data is queued in the node than its limit allows. At level 3 connections are refused.
           runbook: "troupe ctl top shows who sends and who does not read; docs/operating/operations.md#overload"
 
       - alert: TroupeMessagesDropped
@@ -72,7 +72,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} refuses {{ $value | humanize }} logins a second"
-          description: Somebody tries passwords, or devices have old ones.
+          description: Someone is guessing passwords, or devices have outdated ones.
           runbook: "journalctl -u troupe | grep connect.refused names them; docs/operating/troubleshooting.md#my-client-cannot-connect"
 
       - alert: TroupeFilesRunOut
@@ -81,7 +81,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its files open"
-          description: Without files no further client can connect.
+          description: At the limit of open files, no further client can connect.
           runbook: "Raise LimitNOFILE with systemctl edit troupe; docs/operating/operations.md#sizing"
 
       - alert: TroupeDiskLow
@@ -90,7 +90,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has little space on its disk"
-          description: It is below storage.low_space. Clients with much of it get no more.
+          description: Free space is below storage.low_space. Messages for clients with a large backlog are refused.
           runbook: "troupe ctl backlog shows whose messages wait; docs/operating/troubleshooting.md#the-disk-fills-up"
 
       - alert: TroupeDiskFull
@@ -109,7 +109,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} waits {{ $value | humanizeDuration }} for its disk"
-          description: Each acknowledgement of a message that is kept waits as long.
+          description: The acknowledgement of each durable message waits equally long.
           runbook: "Look for others that use the disk; docs/operating/troubleshooting.md#messages-are-late"
 
       - alert: TroupeClockJumped

@@ -163,7 +163,8 @@ void refuse_unknown(const json::object& given, settings declared,
     else if (std::any_of(declared.begin(), declared.end(), is_it))
       continue;
     else if (!nests)
-      throw bad_setting{cited(where + name) + " is no setting; there are "
+      throw bad_setting{cited(where + name)
+                        + " is not a setting; the settings are "
                         + names_below(declared, prefix)};
     else if (!member.value().is_null())
       throw bad_setting{where + name + ": must be an object, for "

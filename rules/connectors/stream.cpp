@@ -40,7 +40,7 @@ void stream::shake_hands(const std::string& name, const tls_options& tls,
   tls_ = SSL_new(tls.context.get());
   if (tls_ == nullptr || SSL_set_fd(tls_, socket_) != 1
       || SSL_set1_host(tls_, name.c_str()) != 1)
-    throw unavailable("cannot begin TLS: " + net::openssl_error());
+    throw unavailable("cannot start TLS: " + net::openssl_error());
   SSL_set_options(tls_, SSL_OP_IGNORE_UNEXPECTED_EOF);
   if (!is_address(name)) // RFC 6066, 3
     SSL_ctrl(tls_, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,

@@ -16,7 +16,7 @@ inline constexpr auto tls_settings = joined(
      "Whether the server's certificate and its name are verified.",
      R"("verify_peer")", false, "verify_peer|verify_none"},
     {"ssl.cacertfile", setting::kind::text,
-     "PEM file of the authorities to trust instead of the system's."},
+     "PEM file of the CAs to trust instead of the system's."},
     {"ssl.certfile", setting::kind::text,
      "PEM file of the certificate to show to the server."},
     {"ssl.keyfile", setting::kind::text, "PEM file of its key, not encrypted."},

@@ -50,15 +50,15 @@ bool comes_true(milliseconds patience, const std::stop_token& stop, F&& done) {
 
 refusal no_majority() {
   return {refusal::kind::no_majority,
-          "no majority of the nodes has answered in time; the change may yet "
-          "be made: look before you try again"};
+          "a majority of the nodes did not confirm the change in time; it may "
+          "still take effect, so check before you try again"};
 }
 
 refusal messages_wait(const definition& of) {
   return {refusal::kind::messages_wait,
           "messages wait for an action of " + of.title()
-            + " and would be given up: let them through first, or make the "
-              "change over HTTP with ?discard=true"};
+            + " and would be discarded: wait until they are delivered, or make "
+              "the change over HTTP with ?discard=true"};
 }
 
 /// No node knows what the clients of the others have subscribed to.
@@ -93,7 +93,7 @@ definition catalog::connector_of(const definition& x) const {
   if (auto found = find(subject::connector, x.connector()))
     return std::move(*found);
   throw std::invalid_argument{"connector: there is no " + x.connector()
-                              + "; make it first"};
+                              + "; create it first"};
 }
 
 definition catalog::put(definition x, const std::optional<definition>& before,
@@ -294,7 +294,7 @@ void catalog::write(std::span<const record_write> writes) {
       writes[i].to->revision = answers[i].revision;
     else
       *writes[i].failure = std::make_exception_ptr(refusal{
-        refusal::kind::conflict, "somebody else has just changed "
+        refusal::kind::conflict, "another request has just changed "
                                    + writes[i].from->title() + ": try again"});
   }
   await_in_force();

@@ -62,10 +62,10 @@ private:
 std::pair<std::string, std::string> alarm_of(const figures::row& x) {
   switch (x.of) {
   case subject::rule:
-    return {"rule_stopped:" + x.id,
-            "messages wait on the disk until the rule is mended and saved "
-            "again: "
-              + x.reason};
+    return {
+      "rule_stopped:" + x.id,
+      "messages wait on the disk until the rule is corrected and saved again: "
+        + x.reason};
   case subject::source:
     return {"source_stopped:" + x.id,
             "the source receives nothing, and the other broker keeps messages "
@@ -140,7 +140,8 @@ void engine::state::run(const std::stop_token& stop) {
               : port.clustered()       ? leader_interval
                                        : figure_interval;
     } catch (const std::exception& e) { // no memory, or no thread
-      port.log(true, "rules", std::string{"rules begin again: "} + e.what());
+      port.log(true, "rules",
+               std::string{"the rule engine restarts: "} + e.what());
       at_work.emplace(port, schemas);
       std::this_thread::sleep_for(figure_interval);
       news->add();

@@ -171,7 +171,7 @@ figures::row targets::state_of(const std::string& id,
   return {subject::action,
           id,
           "not_found",
-          "a rule names it, and there is no such action: make it",
+          "a rule refers to this action, but it does not exist: create it",
           {},
           true};
 }

@@ -126,12 +126,12 @@ void lexer::skip_number() {
   }
   if (word_size(source_.substr(at_)) > 0)
     refuse(at_, "a letter follows a number; write numbers in decimal, with a "
-                "space behind them");
+                "space after them");
 }
 
 void lexer::skip_symbol() {
   if (peek() == '=' && peek(1) == '=')
-    refuse(at_, "== is no operator; write =");
+    refuse(at_, "== is not an operator; write =");
   for (const auto symbol : symbols) {
     if (source_.substr(at_).starts_with(symbol)) {
       at_ += symbol.size();

@@ -82,8 +82,8 @@ void parser::read_from() {
                      "this topic needs quotes, as in FROM \"t/#\"");
     if (!protocol::is_valid_topic_filter(topic.text))
       tokens_.refuse(topic.offset,
-                     "this is no topic filter; it must not be empty, + fills a "
-                     "whole level and # the last, as in \"a/+/b/#\"");
+                     "this is not a topic filter; it must not be empty, + "
+                     "fills a whole level and # the last, as in \"a/+/b/#\"");
     auto& from = tree_.from;
     if (std::find(from.begin(), from.end(), topic.text) == from.end())
       from.emplace_back(topic.text);

@@ -176,8 +176,9 @@ expression parser::read_path() {
 
 expression parser::read_key() {
   if (tokens_.next().kind != token_kind::word && !tokens_.next().is_quoted())
-    tokens_.refuse_next("a key",
-                        "an odd one needs quotes, as in payload.'cash-box'");
+    tokens_.refuse_next(
+      "a key",
+      "a key with special characters needs quotes, as in payload.'cash-box'");
   const auto key = tokens_.take();
   return constant_at(key.offset, value::text(key.text));
 }

@@ -48,9 +48,9 @@ std::shared_ptr<const auth::acl> rules_of(const std::string& file) {
     if (rules->rules().empty() && rules->no_match() == auth::decision::ignore)
       throw std::runtime_error(
         file
-        + ": has no rule in it, as after a copy that failed, and nobody could "
-          "publish or subscribe: copy it again; if this is meant, write "
-          "no_match = \"deny\" into it");
+        + ": contains no ACL rule, so no client could publish or subscribe. If "
+          "a copy failed, copy the file again. If you intend this, add "
+          "no_match = \"deny\" to the file");
     return std::make_shared<const auth::acl>(std::move(*rules));
   }
   std::string all;
@@ -92,7 +92,7 @@ std::vector<std::string> compare(const auth::user_table& before,
   std::vector<std::string> made;
   for (auto text :
        {list_of(gone.names, gone.count,
-                "of before may not log in any more, and their clients are "
+                "can no longer log in, and their clients are "
                 "disconnected"),
         list_of(changed.names, changed.count,
                 "changed (password, keys or superuser), and their clients have "
@@ -172,8 +172,8 @@ std::vector<std::string> access::losses(const prepared& what) const {
     made.emplace_back("auth.certificate has changed: clients that logged in by "
                       "certificate are disconnected");
   if (asks_everybody(what) && !asks_everybody_)
-    made.emplace_back("clients that did not log in have to do so now, and are "
-                      "disconnected");
+    made.emplace_back(
+      "authentication is now required, so anonymous clients are disconnected");
   return made;
 }
 

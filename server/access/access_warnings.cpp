@@ -39,11 +39,11 @@ bool verifies_user_names(const Listener& x, const config::settings& from) {
 template <class Listener>
 std::string remedy(const Listener& x) {
   if (x.ssl.peer_cert_as_username != config::certificate_part::disabled)
-    return "peer_cert_as_username holds for clients with a certificate alone: "
+    return "peer_cert_as_username applies only to clients with a certificate: "
            "set fail_if_no_peer_cert = true";
   return x.common.enable_authn
-           ? "name users (auth.users.file), or take clients by certificate "
-             "(auth.certificate)"
+           ? "configure users (auth.users.file), or authenticate clients by "
+             "certificate (auth.certificate)"
            : "set enable_authn = true";
 }
 
@@ -71,8 +71,8 @@ std::vector<config::problem> access_warnings(const auth::acl* rules,
       if (!what.empty())
         made.push_back({"config", config::listener_section(kind, name),
                         what
-                          + " trusts user names, and here a client can call "
-                            "itself as it likes: "
+                          + " relies on user names, but a client of this "
+                            "listener can choose any name: "
                           + remedy(x)});
     }
   });
@@ -82,7 +82,7 @@ std::vector<config::problem> access_warnings(const auth::acl* rules,
         if (!known.contains(x))
           made.push_back({rule.where, "listener",
                           "there is no listener " + config::quoted(x)
-                            + ": the rule does not fit anybody there"});
+                            + ": the ACL rule matches no client there"});
   return made;
 }
 

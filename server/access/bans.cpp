@@ -50,8 +50,8 @@ void bans::load(actors::admission& into) {
     throw std::runtime_error(all);
   if (read.cut_off)
     log_.warning("bans", file_.string()
-                           + ": the last line was cut off by a crash and is "
-                             "left out; nobody was told that it is kept");
+                           + ": ignored the last line, which a crash cut off "
+                             "before the ban was confirmed");
   written_ = into.bans();
   lines_ = read.lines;
   write_whole_ = !read.can_grow;
@@ -106,9 +106,8 @@ void bans::save() {
   if (!due_)
     return;
   if (const auto why = write(); !why.empty())
-    log_.error("bans", "the bans are in force, but would not outlive a "
-                       "restart: "
-                         + why);
+    log_.error("bans",
+               "the bans are in force, but will be lost at a restart: " + why);
 }
 
 std::string bans::write() {

@@ -60,11 +60,11 @@ void password_hasher::run_all(std::vector<auth::imported_user>& all,
 
 void password_hasher::tell() const {
   if (without_scram_ != 0)
-    std::fprintf(stderr,
-                 "troupe: %zu user%s without SCRAM keys, which take names "
-                 "and passwords of printable ASCII; --no-scram says that "
-                 "this is meant\n",
-                 without_scram_.load(), without_scram_ == 1 ? "" : "s");
+    std::fprintf(
+      stderr,
+      "troupe: %zu user%s without SCRAM keys, because SCRAM needs a name and "
+      "password in printable ASCII; pass --no-scram if you intend this\n",
+      without_scram_.load(), without_scram_ == 1 ? "" : "s");
 }
 
 } // namespace troupe::server

@@ -244,8 +244,8 @@ base::result<void> shared_access::stop_requiring_login() {
   if (records_.put_and_wait(std::string{login_key}, std::nullopt, any).what
       == actors::record_board::outcome::no_majority)
     return base::error{base::error_kind::unavailable,
-                       "no majority of the cluster's nodes answers; the change "
-                       "may take effect when there is one"};
+                       "the cluster has no quorum; the change may still take "
+                       "effect when a majority of the nodes answers again"};
   return {};
 }
 

@@ -192,8 +192,8 @@ std::string shared_bans::commit() {
   const auto last = *std::exchange(last_, std::nullopt);
   const auto said = records_.put_and_wait(last.key, last.value, any);
   if (said.what == actors::record_board::outcome::no_majority)
-    return "no majority of the cluster's nodes answers; it takes effect when "
-           "there is one";
+    return "the cluster has no quorum; the change takes effect when a majority "
+           "of the nodes answers again";
   apply();
   return {};
 }

@@ -23,7 +23,7 @@ std::string text_or(const json::object& from, std::string_view key,
     return std::string{otherwise};
   if (x->is_string())
     return std::string{std::string_view{x->as_string()}};
-  throw wrong_rule{std::string{key} + " has to be a text, not "
+  throw wrong_rule{std::string{key} + " must be a string, not "
                    + printable(shortened(json::serialize(*x), 64))};
 }
 
@@ -39,7 +39,7 @@ std::string one_of(const json::object& from, std::string_view key,
   throw wrong_rule{
     std::string{key}
     + (text.empty() ? " is missing" : " is " + printable(shortened(text, 64)))
-    + ": it has to be one of " + names};
+    + ": it must be one of " + names};
 }
 
 /// A number or several; EMQX takes "0,1" as well.
@@ -49,7 +49,7 @@ std::uint8_t read_qos(const json::value* from) {
   std::uint8_t made = 0;
   const auto take = [&](std::int64_t level) {
     if (level < 0 || level > 2)
-      throw wrong_rule{"qos is 0, 1 or 2, or a list of these"};
+      throw wrong_rule{"qos must be 0, 1 or 2, or a list of these"};
     made = static_cast<std::uint8_t>(made | 1U << level);
   };
   if (const auto* const one = from->if_int64()) {
@@ -63,7 +63,7 @@ std::uint8_t read_qos(const json::value* from) {
       take(x.is_int64() ? x.as_int64() : -1);
   }
   if (made == 0)
-    throw wrong_rule{"qos is 0, 1 or 2, or a list of these"};
+    throw wrong_rule{"qos must be 0, 1 or 2, or a list of these"};
   return made;
 }
 
@@ -76,7 +76,7 @@ std::optional<bool> read_retain(const json::value* from) {
   if (text != nullptr && (*text == "true" || *text == "false"))
     return *text == "true";
   if (text == nullptr || *text != "all")
-    throw wrong_rule{"retain is true, false or all"};
+    throw wrong_rule{"retain must be true, false or all"};
   return std::nullopt;
 }
 
@@ -114,7 +114,7 @@ read_rules rules_of_json(const json::array& from, rule_subject of,
       ++number;
       const auto* const fields = x.if_object();
       if (fields == nullptr)
-        throw wrong_rule{"a rule is an object"};
+        throw wrong_rule{"an ACL rule must be a JSON object"};
       const auto topic = text_or(*fields, "topic", "");
       auth::acl_rule rule;
       rule.topics = {read_topic(topic)};

@@ -33,7 +33,7 @@ cluster::links::cluster_id derive_id(const config::cluster& from) {
   unsigned size = 0;
   if (!first
       || X509_digest(first.get(), EVP_sha256(), digest.data(), &size) != 1)
-    net::refuse(from.cacertfile, "has no certificate that can be read");
+    net::refuse(from.cacertfile, "contains no readable certificate");
   const auto all =
     from.name + '\n'
     + std::string{reinterpret_cast<const char*>(digest.data()), size};
@@ -91,10 +91,10 @@ bool enter_cluster(const config::settings& from,
   if (owner == storage::data_owner::alone && !may_begin)
     throw storage::storage_error(
       directory
-      + " has the data of a node that was alone. Only the first one "
-        "of cluster.nodes can bring its data into a cluster, and that is "
+      + " holds the data of a single node. Only the first node in "
+        "cluster.nodes can bring its data into a cluster, and that is "
       + first.name + ": put " + from.node.name
-      + " first on all nodes if its data is to stay; else choose an empty "
+      + " first on all nodes to keep its data. Otherwise choose an empty "
         "directory with --data-dir, or set cluster.enable = false");
   bool begins = owner == storage::data_owner::alone;
   if (owner == storage::data_owner::nobody) {
@@ -112,9 +112,9 @@ bool enter_cluster(const config::settings& from,
     cluster::links::set_beginning(as.own.cluster, random_number());
     identity.voters = 1;
     as.log(cluster::links::severity::info,
-           "the cluster begins here, with "
+           "this node bootstraps the cluster with "
              + std::string{owner == storage::data_owner::alone
-                             ? "the data that this node had"
+                             ? "its existing data"
                              : "nothing"}
              + "; the other nodes join it");
   }
@@ -122,9 +122,8 @@ bool enter_cluster(const config::settings& from,
   const auto data = storage::begin_life(directory, shards, identity);
   const auto id = read_cluster_id(data.cluster);
   if (!id)
-    throw std::runtime_error(directory
-                             + "/format has no identifier of a cluster: "
-                               "restore that file");
+    throw std::runtime_error(
+      directory + "/format contains no cluster identifier: restore that file");
   as.own.cluster = *id;
   as.own.incarnation = data.starts;
   as.voters = data.voters != 0 ? data.voters : as.nodes.size();

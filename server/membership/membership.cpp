@@ -181,9 +181,9 @@ membership::membership(const config::settings& given,
   log.info("cluster", "this is " + cluster::links::who(made.own)
                         + " of the cluster " + from.cluster.name + ", start "
                         + std::to_string(made.own.incarnation)
-                        + "; it serves clients when a majority of "
+                        + "; it serves clients once a majority of "
                         + std::to_string(made.nodes.size())
-                        + " nodes is there");
+                        + " nodes is connected");
   state_ = std::make_unique<state>(std::move(made), control, log);
   reloaded(from);
   state_->begins = begins;
@@ -278,7 +278,8 @@ void membership::ask(const std::vector<std::string>& nodes,
 
 cluster::members::member& membership::its() const {
   if (!state_)
-    throw std::runtime_error{"this node is alone: cluster.enable is false"};
+    throw std::runtime_error{
+      "this node is not in a cluster: cluster.enable is false"};
   return state_->its;
 }
 

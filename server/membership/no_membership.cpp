@@ -53,7 +53,8 @@ void membership::ask(const std::vector<std::string>& /*nodes*/,
 namespace {
 
 [[noreturn]] void refuse() {
-  throw std::runtime_error{"this node is alone: cluster.enable is false"};
+  throw std::runtime_error{
+    "this node is not in a cluster: cluster.enable is false"};
 }
 
 } // namespace

@@ -76,9 +76,10 @@ found_nodes read_known(const std::filesystem::path& file) {
   for (std::string line; std::getline(lines, line);) {
     const auto x = config::read_cluster_node(line);
     if (!x)
-      throw std::runtime_error(file.string() + " has a line that is no node, "
-                               + protocol::printable(line)
-                               + ": remove the file, and the DNS is asked");
+      throw std::runtime_error(
+        file.string() + " has a line that does not describe a node, "
+        + protocol::printable(line)
+        + ": remove the file, and the nodes are looked up in the DNS again");
     known[x->number] = line;
   }
   return known;
@@ -96,8 +97,8 @@ config::settings with(const found_nodes& nodes, config::settings from) {
 std::string wrong_with(const config::settings& from) {
   const auto all = config::cluster_problems(from);
   return all.empty() ? std::string{}
-                     : "the nodes that cluster.discovery has found cannot be "
-                       "a cluster: "
+                     : "the nodes that cluster.discovery found do not form a "
+                       "valid cluster: "
                          + all.front().first + ' ' + all.front().second;
 }
 
@@ -113,25 +114,26 @@ nodes_of(const std::vector<srv_record>& records,
     const auto number = config::number_in_name(name);
     if (!number)
       throw std::runtime_error(
-        "the DNS has " + protocol::printable(x.target)
-        + " as a node, and its first label does not end with a number, such as "
-          "troupe-0: give the nodes such names, or write cluster.nodes");
+        "the DNS lists " + protocol::printable(x.target)
+        + " as a node, but its first label does not end with a number, as "
+          "troupe-0 does: rename the nodes, or set cluster.nodes");
     const auto [at, is_new] = from.emplace(*number, &x);
     const auto& other = *at->second;
     if (!is_new && other.target == x.target && other.port == x.port)
       continue;
     if (!is_new)
       throw std::runtime_error(
-        "the DNS has " + protocol::printable(other.target) + ':'
+        "the DNS lists " + protocol::printable(other.target) + ':'
         + std::to_string(other.port) + " and " + protocol::printable(x.target)
         + ':' + std::to_string(x.port) + ", which both are node "
         + std::to_string(*number) + ": remove one of these records");
     auto text = std::to_string(*number) + ' ' + name + ' ' + address(x.target)
                 + ':' + std::to_string(x.port);
     if (!config::read_cluster_node(text))
-      throw std::runtime_error("the DNS has " + protocol::printable(x.target)
-                               + ':' + std::to_string(x.port)
-                               + " as a node, which is no name and port");
+      throw std::runtime_error(
+        "the DNS lists " + protocol::printable(x.target) + ':'
+        + std::to_string(x.port)
+        + " as a node, which is not a host name with a port");
     found.emplace(*number, std::move(text));
   }
   return found;
@@ -155,8 +157,8 @@ std::string missing_in(const found_nodes& found, const config::settings& of) {
            + " nodes (cluster.discovery_nodes)";
   if (!found.contains(1))
     return has
-           + ", and not node 1, which begins the cluster: its name ends "
-             "with 0";
+           + ", but not node 1, which bootstraps the cluster and whose name "
+             "ends with 0";
   return {};
 }
 
@@ -184,12 +186,12 @@ with_found_nodes(const config::settings& from,
     if (wrong.empty())
       break;
     if (!known.empty()) {
-      warn(wrong + "; going on with the nodes in " + file.string());
+      warn(wrong + "; continuing with the nodes in " + file.string());
       found.clear();
       break;
     }
     if (wrong != told)
-      waits("waits for the others to be in the DNS: " + wrong);
+      waits("waiting for the other nodes to appear in the DNS: " + wrong);
     told = wrong;
     std::this_thread::sleep_for(pause);
   }

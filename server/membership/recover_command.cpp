@@ -29,9 +29,8 @@ void part_from_others(const std::string& directory) {
   auto format = storage::data_format::read(directory);
   const auto old = read_cluster_id(format.member->cluster);
   if (!old)
-    throw storage::storage_error{directory
-                                 + "/format has no identifier of a cluster: "
-                                   "restore that file"};
+    throw storage::storage_error{
+      directory + "/format contains no cluster identifier: restore that file"};
   format.member->cluster = cluster::links::to_string(
     cluster::links::recovered_from(*old, std::random_device{}()));
   format.member->voters = 1;
@@ -76,8 +75,8 @@ int recover_cluster(const config::settings& from, bool accepts_loss) try {
   const auto own = config::own_cluster_node(from);
   if (!from.cluster.enable || !own)
     throw std::runtime_error{
-      "this node is alone: cluster.enable is false; name "
-      "its configuration with --config"};
+      "this node is not in a cluster: cluster.enable is false; pass its "
+      "configuration file with --config"};
   const auto& directory = from.node.data_dir;
   const user_eyes as_broker{directory};  // whose files they stay
   storage::data_format::read(directory); // the lock would make a wrong name one
@@ -85,9 +84,8 @@ int recover_cluster(const config::settings& from, bool accepts_loss) try {
   if (storage::owner_of(directory, from.shards.count,
                         {{}, from.cluster.name, own->number, 0, 0})
       != storage::data_owner::a_member)
-    throw storage::storage_error{directory
-                                 + " has no data of a cluster: choose a node "
-                                   "that has"};
+    throw storage::storage_error{
+      directory + " holds no cluster data: choose a node that has some"};
   if (const auto by = read_superseded(directory); !by.empty())
     throw std::runtime_error{
       "the cluster was recovered already, as node " + by
@@ -101,7 +99,7 @@ int recover_cluster(const config::settings& from, bool accepts_loss) try {
   describe(found);
   if (found.empty != 0)
     throw storage::storage_error{
-      "this node had not got all shards yet: choose another one"};
+      "this node had not received all shards yet: choose another node"};
   if (!accepts_loss) {
     std::printf(
       "Nothing was changed. If the others are lost for good, run this "

@@ -19,8 +19,8 @@ constexpr std::size_t answer_max = 65'535; // RFC 1035, 4.2.2
 struct resolver {
   explicit resolver(const std::string& server) {
     if (::res_ninit(&state) != 0)
-      throw dns_error("the DNS resolver of this machine does not start: see "
-                      "/etc/resolv.conf");
+      throw dns_error(
+        "the DNS resolver cannot be initialized: check /etc/resolv.conf");
     state.retrans = 2; // seconds
     state.retry = 2;
     const auto at = config::read_address(server);
@@ -45,7 +45,7 @@ struct resolver {
 }
 
 [[noreturn]] void unreadable(const std::string& name) {
-  fail(name, "has an answer that cannot be read");
+  fail(name, "has a malformed answer");
 }
 
 } // namespace
@@ -65,7 +65,7 @@ bool dns_client::ask(const std::string& name, int type, Take&& take) const {
       return false;
     default:
       fail(name,
-           "has no answer from "
+           "got no answer from "
              + (server_.empty() ? "the servers in /etc/resolv.conf" : server_));
     }
   }

@@ -146,7 +146,7 @@ void log_writer::write(const actors::log_line& line) {
         text += ' ' + std::string{name} + '='
                 + one_word(shortened(value, longest_field));
     if (silenced != 0)
-      text += " (and " + std::to_string(silenced) + " more like it before)";
+      text += " (and " + std::to_string(silenced) + " similar lines before)";
   }
   out.log(level, "{}", text);
 }
@@ -193,9 +193,9 @@ bool log_writer::reopen() {
     return true;
   const auto error = state_->file->reopen();
   if (error)
-    log_writer::error("log",
-                      "log.file cannot be opened again: " + error.message()
-                        + "; lines go on to the file as it was");
+    log_writer::error(
+      "log", "log.file cannot be opened again: " + error.message()
+               + "; the log continues in the file that is already open");
   return !error;
 }
 

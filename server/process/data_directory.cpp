@@ -35,7 +35,7 @@ data_directory::data_directory(const std::filesystem::path& at) {
   std::filesystem::create_directories(at, error);
   if (error)
     throw std::runtime_error("the data directory " + at.string()
-                             + " cannot be made: " + error.message()
+                             + " cannot be created: " + error.message()
                              + "; choose another with --data-dir");
   const auto name = (at / "troupe.lock").string();
   lock_ = ::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -46,10 +46,9 @@ data_directory::data_directory(const std::filesystem::path& at) {
   if (::flock(lock_, LOCK_EX | LOCK_NB) != 0) {
     const auto owner = owner_in(lock_);
     ::close(lock_);
-    throw std::runtime_error("the data directory " + at.string()
-                             + " is used by " + owner
-                             + ": end that broker, or choose another directory "
-                               "with --data-dir");
+    throw std::runtime_error(
+      "the data directory " + at.string() + " is used by " + owner
+      + ": stop that broker, or choose another directory with --data-dir");
   }
   const auto pid = std::to_string(::getpid()) + '\n';
   if (::ftruncate(lock_, 0) != 0

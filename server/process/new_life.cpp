@@ -82,7 +82,7 @@ std::optional<std::string> new_lives::next(std::int64_t now) const {
 std::string begin_again(const new_lives& before) {
   const auto text = before.next(seconds_since_boot());
   if (!text)
-    return "it has begun again " + std::to_string(new_lives::most)
+    return "it has restarted itself " + std::to_string(new_lives::most)
            + " times within " + std::to_string(new_lives::span.count() / 60)
            + " minutes";
   // As they were at the start: what was removed since is there again.

@@ -61,16 +61,17 @@ service_environment service_environment::read(
   if (socket == nullptr || *socket == '\0')
     return from;
   if (*socket != '/' && *socket != '@') {
-    from.problems.push_back(
-      std::string{socket_variable} + "=" + one_line(socket)
-      + " is neither a path nor an abstract name (@…): the service manager is "
-        "told nothing");
+    from.problems.push_back(std::string{socket_variable} + "="
+                            + one_line(socket)
+                            + " is neither a path nor an abstract name (@…), "
+                              "so the service manager gets no notifications");
     return from;
   }
   if (std::strlen(socket) >= sizeof sockaddr_un{}.sun_path) {
-    from.problems.push_back(std::string{socket_variable}
-                            + " is longer than the 107 bytes of a Unix "
-                              "socket: the service manager is told nothing");
+    from.problems.push_back(
+      std::string{socket_variable}
+      + " is longer than the 107 bytes of a Unix socket path, so the service "
+        "manager gets no notifications");
     return from;
   }
   from.socket = socket;
@@ -80,18 +81,19 @@ service_environment service_environment::read(
   if (const char* whose = variable(process_variable); whose != nullptr) {
     const auto number = positive(whose);
     if (!number)
-      from.problems.push_back(std::string{process_variable} + "="
-                              + one_line(whose)
-                              + " is no process: there are no signs of life");
+      from.problems.push_back(
+        std::string{process_variable} + "=" + one_line(whose)
+        + " is not a process ID, so no watchdog notifications are sent");
     if (number != process)
       return from;
   }
   if (const auto microseconds = positive(timeout))
     from.watchdog = std::chrono::microseconds{*microseconds};
   else
-    from.problems.push_back(
-      std::string{watchdog_variable} + "=" + one_line(timeout)
-      + " is no time in microseconds: there are no signs of life");
+    from.problems.push_back(std::string{watchdog_variable} + "="
+                            + one_line(timeout)
+                            + " is not a time in microseconds, so no watchdog "
+                              "notifications are sent");
   return from;
 }
 
@@ -120,7 +122,7 @@ service_manager::service_manager(service_environment from,
     address_.front() = '\0';
   socket_ = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (socket_ < 0) {
-    warn_(std::string{"the service manager cannot be told: "}
+    warn_(std::string{"the service manager cannot be notified: "}
           + std::strerror(errno));
     return;
   }
@@ -143,7 +145,7 @@ void service_manager::reloading() {
 
 void service_manager::begins_again() {
   send("RELOADING=1\nMONOTONIC_USEC=" + monotonic_microseconds()
-       + "\nSTATUS=Beginning again: the other nodes had given this one up");
+       + "\nSTATUS=Restarting because the cluster declared this node dead");
 }
 
 void service_manager::stopping(std::string_view status,
@@ -169,7 +171,7 @@ void service_manager::send(std::string_view message) {
     ::sendto(socket_, message.data(), message.size(), MSG_NOSIGNAL,
              reinterpret_cast<const sockaddr*>(&to), size);
   if (sent < 0)
-    warn_("the service manager was not told "
+    warn_("the service manager did not receive "
           + std::string{message.substr(0, message.find('\n'))} + ": "
           + std::strerror(errno));
 }

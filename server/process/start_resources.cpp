@@ -22,7 +22,7 @@ std::string limit_text(decltype(RLIMIT_AS) which, rlim_t unit,
 }
 
 std::string want() {
-  return "the system gives the broker no more memory or threads"
+  return "the broker cannot get more memory or threads from the system"
          + limit_text(RLIMIT_AS, 1U << 20U, " MB of address space (ulimit -v)")
          + limit_text(RLIMIT_NPROC, 1,
                       " processes and threads of this user (ulimit -u)")

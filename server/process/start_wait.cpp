@@ -16,9 +16,10 @@ std::string waits_for(const std::vector<node_in_reach>& nodes,
   }
   const auto reached = static_cast<std::size_t>(std::count_if(
     nodes.begin(), nodes.end(), [](const auto& x) { return x.reached; }));
-  return (2 * reached > voters ? "gets ready with the others: has "
-                               : "waits for a majority: has ")
-         + has + (missing.empty() ? "" : "; does not reach " + missing);
+  return (2 * reached > voters
+            ? "getting ready with the other nodes: connected to "
+            : "waiting for a quorum: connected to ")
+         + has + (missing.empty() ? "" : "; cannot reach " + missing);
 }
 
 } // namespace troupe::server

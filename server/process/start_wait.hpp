@@ -17,7 +17,7 @@ struct node_in_reach {
   std::string why;      ///< it is not reached; may be empty
 };
 
-/// `waits for a majority: has a; does not reach b (REASON), c (REASON)`
+/// `waiting for a quorum: connected to a; cannot reach b (REASON)`
 /// @param voters  of which it needs a majority.
 std::string waits_for(const std::vector<node_in_reach>& nodes,
                       std::size_t voters);

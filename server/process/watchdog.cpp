@@ -29,13 +29,14 @@ void watchdog::look() {
     std::string who;
     for (const auto part : what.silent)
       who += (who.empty() ? "" : ", ") + std::to_string(part);
-    call_.warn("no turn was taken for half of the watchdog's time by reactor "
+    call_.warn("the event loop has been stalled for half of the watchdog "
+               "timeout on reactor "
                + who
-               + ": the service manager gets no sign of life until all take "
-                 "turns again");
+               + ": the service manager gets no watchdog notification until "
+                 "all reactors run again");
   }
   if (what.mended)
-    call_.warn("all reactors take turns again");
+    call_.warn("the event loops of all reactors run again");
   timer_.expires_at(what.next);
   timer_.async_wait([this](const boost::system::error_code& error) {
     if (!error && !stopped_)

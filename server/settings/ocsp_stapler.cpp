@@ -131,7 +131,7 @@ private:
     limit_.expires_after(job_.patience);
     limit_.async_wait([self = shared_from_this()](const error_code& error) {
       if (!error && !self->done_)
-        self->failed("the responder does not answer in time");
+        self->failed("the OCSP responder did not answer in time");
     });
     resolver_.async_resolve(
       job_.from.host, job_.from.port,
@@ -172,7 +172,7 @@ private:
 
   void take(const http::response<http::string_body>& answer) {
     if (answer.result() != http::status::ok)
-      return failed("the responder answers with HTTP "
+      return failed("the OCSP responder answered with HTTP "
                     + std::to_string(answer.result_int()));
     const auto& text = answer.body();
     std::vector<std::uint8_t> bytes{text.begin(), text.end()};
@@ -203,10 +203,10 @@ private:
   void failed(const std::string& why) {
     good_ = false;
     of_.told(false);
-    of_.log.warning("ocsp", "no OCSP response for " + job_.listener + " from "
-                              + job_.from.host_field() + ": " + why
-                              + "; clients get the last response until it is "
-                                "out of date");
+    of_.log.warning("ocsp",
+                    "no OCSP response for " + job_.listener + " from "
+                      + job_.from.host_field() + ": " + why
+                      + "; clients get the last response until it expires");
     wait(std::min(job_.refresh, again_after));
   }
 

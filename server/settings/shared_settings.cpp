@@ -47,9 +47,11 @@ shared_settings::attempt(const changed_settings& changes) {
   halted_.clear();
   in_force_ = changes;
   for (const auto& section : touched)
-    log_.info("config", changes.sections().contains(section)
-                          ? '[' + section + "] is as the HTTP API has set it"
-                          : '[' + section + "] is as configured again");
+    log_.info(
+      "config",
+      changes.sections().contains(section)
+        ? '[' + section + "] now has the values that were set over the HTTP API"
+        : '[' + section + "] has the values of the configuration file again");
   return {};
 }
 
@@ -69,7 +71,7 @@ void shared_settings::follow() {
     node_.stop_listener(x.of.id());
     halted_.push_back(x.of.id());
     log_.error("config", "listener " + x.of.id()
-                           + " is stopped: mend that and reload, or POST "
+                           + " is stopped: fix the error and reload, or POST "
                              "/api/v5/configs_reset/listeners");
   }
 }

@@ -46,7 +46,7 @@ std::uint64_t take_varint(std::span<const std::uint8_t>& from) {
     if (byte < 0x80)
       return x;
   }
-  throw record_error{"a change of members is damaged"};
+  throw record_error{"a membership change is damaged"};
 }
 
 } // namespace
@@ -129,7 +129,7 @@ member_change decode_member_change(std::span<const std::uint8_t> in) {
   std::uint8_t tag = 0x08;
   for (auto& x : fields) {
     if (in.empty() || in.front() != tag)
-      throw record_error{"a change of members is damaged"};
+      throw record_error{"a membership change is damaged"};
     in = in.subspan(1);
     x = take_varint(in);
     tag += 0x08;
@@ -138,7 +138,7 @@ member_change decode_member_change(std::span<const std::uint8_t> in) {
                            static_cast<node_id>(fields[2])};
   if (!in.empty() || fields[1] == 2 || fields[1] > 3
       || made.node == node_id::none)
-    throw record_error{"a change of members is none of ours"};
+    throw record_error{"a membership change has an unknown form"};
   return made;
 }
 

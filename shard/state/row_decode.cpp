@@ -222,7 +222,7 @@ public:
   }
   void end() const {
     if (!rest_.empty())
-      throw record_error{"a page has bytes of no message"};
+      throw record_error{"a page has bytes that belong to no message"};
   }
 
 private:
@@ -248,7 +248,8 @@ page_row read_page(std::string_view value, const time_base& times) {
       page_reader messages{from, in};
       const auto origins = from.getOrigins();
       if (origins.size() != 0 && origins.size() != entries.size())
-        throw record_error{"a page has not as many origins as entries"};
+        throw record_error{
+          "a page has different numbers of origins and entries"};
       for (const auto entry : entries) {
         if (!x.entries.empty()
             && entry.getSequence() <= x.entries.back().sequence)
@@ -323,7 +324,7 @@ timer_row read_timer_row(key_reader& in, std::string_view value,
   const auto due = in.number<std::uint64_t>();
   const auto kind = in.number<std::uint8_t>();
   if (due >= static_cast<std::uint64_t>(time_base::stored_never))
-    throw record_error{"it is due at a time that never comes"};
+    throw record_error{"its due time is infinite"};
   if (kind > static_cast<std::uint8_t>(timer_kind::claim))
     throw record_error{"it is of kind " + std::to_string(kind)
                        + ", which this version does not know"};
@@ -331,7 +332,8 @@ timer_row read_timer_row(key_reader& in, std::string_view value,
                static_cast<timer_kind>(kind), std::string{in.rest()}},
               read_timer(value, times)};
   if ((x.first.kind == timer_kind::delayed) != static_cast<bool>(x.second))
-    throw record_error{"only a delayed message, and each, has a message"};
+    throw record_error{
+      "a timer must contain a message if and only if it is a delayed message"};
   return x;
 }
 

@@ -226,7 +226,8 @@ BOOST_AUTO_TEST_CASE(a_trace_ends_with_its_time_and_with_its_size) {
   BOOST_TEST(x.start(brief).empty());
   BOOST_TEST(x.start(small).empty());
   wait_for([&] { return !runs(x, "brief"); });
-  BOOST_TEST(text_in(x, "brief").find("its time is over") != std::string::npos);
+  BOOST_TEST(text_in(x, "brief").find("its duration has ended")
+             != std::string::npos);
   for (int i = 0; i < 20; ++i)
     x.write(0b10, "0123456789\n");
   wait_for([&] { return !runs(x, "small"); });

@@ -75,14 +75,16 @@ BOOST_AUTO_TEST_CASE(a_node_that_starts_says_what_it_waits_for) {
 BOOST_AUTO_TEST_CASE(a_start_names_who_is_there_and_who_is_not) {
   const std::vector<node_in_reach> few{
     {"a", true, {}}, {"b", false, "Connection refused"}, {"c", false, {}}};
-  BOOST_TEST(waits_for(few, 3)
-             == "waits for a majority: has a; does not reach b (Connection "
-                "refused), c");
+  BOOST_TEST(
+    waits_for(few, 3)
+    == "waiting for a quorum: connected to a; cannot reach b (Connection "
+       "refused), c");
   // Half of them is no majority.
   BOOST_TEST(waits_for({{"a", true, {}}, {"b", false, {}}}, 2)
-             == "waits for a majority: has a; does not reach b");
-  BOOST_TEST(waits_for({{"a", true, {}}, {"b", true, {}}, {"c", false, {}}}, 3)
-             == "gets ready with the others: has a, b; does not reach c");
+             == "waiting for a quorum: connected to a; cannot reach b");
+  BOOST_TEST(
+    waits_for({{"a", true, {}}, {"b", true, {}}, {"c", false, {}}}, 3)
+    == "getting ready with the other nodes: connected to a, b; cannot reach c");
 }
 
 BOOST_AUTO_TEST_CASE(targets_are_matched_as_a_whole) {

@@ -63,9 +63,10 @@ BOOST_AUTO_TEST_CASE(a_mistake_in_the_toml_itself_is_placed) {
   BOOST_TEST(problems_of("[rule]\npermission = \"allow\"\n")
              == "acl.toml:1:2: rules are a list: write [[rule]] with two "
                 "brackets on each side\n");
-  BOOST_TEST(problems_of("rule = [1]\n")
-             == "acl.toml:1:9: a rule is a table, not 1: write it below a line "
-                "[[rule]]\n");
+  BOOST_TEST(
+    problems_of("rule = [1]\n")
+    == "acl.toml:1:9: a rule must be a table, not 1: write it below a line "
+       "[[rule]]\n");
 }
 
 BOOST_AUTO_TEST_CASE(a_key_of_thousands_of_parts_is_refused) {

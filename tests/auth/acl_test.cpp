@@ -353,7 +353,7 @@ BOOST_AUTO_TEST_CASE(networks_say_what_is_wrong_with_them) {
                                  "::1/128", "::ffff:10.0.0.0/104", "fd00::/8"})
     BOOST_TEST(wrong(good) == "", good);
   BOOST_TEST(wrong("10.0.0.1/8")
-             == "\"10.0.0.1/8\" has bits set behind its prefix: write "
+             == "\"10.0.0.1/8\" has bits set after its prefix: write "
                 "\"10.0.0.0/8\" for the network, or the address alone");
   for (const auto* const bad :
        {"", "10.0.0", "10.0.0.0/", "10.0.0.0/33", "10.0.0.0/-1", "::/129",

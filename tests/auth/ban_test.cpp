@@ -195,11 +195,12 @@ BOOST_AUTO_TEST_CASE(what_cannot_be_a_ban_is_refused_with_a_reason) {
   };
   refused(ban_kind::clientid, "", "clientid is empty");
   refused(ban_kind::username, "\xFF", "not UTF-8");
-  refused(ban_kind::peerhost, "10.0.0.0/8", "a network is a peerhost_net");
+  refused(ban_kind::peerhost, "10.0.0.0/8", "use peerhost_net for a network");
   refused(ban_kind::peerhost_net, "10.0.0.1/8", "write \"10.0.0.0/8\"");
   refused(ban_kind::clientid_re, "a(", "missing )");
-  refused(ban_kind::clientid_re, "(?=a)", "no regular expression");
-  refused(ban_kind::clientid_re, "((a{100}){100}){100}", "no regular expr");
+  refused(ban_kind::clientid_re, "(?=a)", "not a usable regular expression");
+  refused(ban_kind::clientid_re, "((a{100}){100}){100}",
+          "not a usable regular expr");
   refused(ban_kind::clientid_re, std::string(1'025, 'a'), "1024 bytes");
   BOOST_TEST(table.size() == 0U);
   BOOST_TEST(add(table, ban_kind::clientid_re, "a") == "");

@@ -76,7 +76,8 @@ BOOST_AUTO_TEST_CASE(plain_passwords_are_taken_when_that_is_said) {
   BOOST_REQUIRE(found.size() == 2U);
   BOOST_TEST(found[0].password.value() == "se:cret");
   BOOST_TEST(found[1].password.value() == " x ");
-  expect_starts(problems("alice:secret\n"), {"1: this is no hash: if it is"});
+  expect_starts(problems("alice:secret\n"),
+                {"1: this is not a hash: if it is"});
   expect_starts(problems("alice\nbob:\nalice:x\nalice:y\n", options),
                 {"1: a user is name:password", "2: the password is empty",
                  "4: the user is in line 3 already"});
@@ -165,9 +166,10 @@ BOOST_AUTO_TEST_CASE(what_of_a_csv_cannot_be_taken_is_told_by_line) {
              hashed("sha256-prefix")),
     {"2: the hash is too short to be safe", "3: the hash is neither",
      "4: the hash has no salt", "5: is_superuser must be",
-     "6: it has 3 fields, the first line has 4", "7: a quote that does not end",
-     "8: a quote that does not end", "9: a user without a name",
-     "10: the hash has not the size", "12: the user is in line 11 already"});
+     "6: it has 3 fields, the first line has 4",
+     "7: a quoted field is not closed", "8: a quoted field is not closed",
+     "9: a user without a name", "10: the hash does not have the size",
+     "12: the user is in line 11 already"});
   expect_starts(problems("user_id,password_hash,color\na,b,c\n"),
                 {"1: column 3 has an unknown heading"});
   expect_starts(problems("user_id,salt\na,b\n"),
@@ -198,10 +200,10 @@ BOOST_AUTO_TEST_CASE(json_of_emqx_is_taken) {
     problems("[{\"user_id\": 7, \"password\": \"x\"},\n"
              "{\"user_id\": \"a\", \"password\": \"x\", \"color\": \"x\"},\n"
              "{\"user_id\": \"a\"},\n 7]"),
-    {"1: user_id is a text", "2: the field \"color\" is unknown",
-     "3: the user has no password", "3: there is something in the list"});
+    {"1: user_id must be a string", "2: the field \"color\" is unknown",
+     "3: the user has no password", "3: an element of the list"});
   expect_starts(problems("[{\"user_id\": \"a\",\n}]"),
-                {"2: the JSON cannot be read on"});
+                {"2: the JSON is malformed"});
   expect_starts(problems("{\"user_id\": \"a\"}"),
                 {"1: it is no list of users"});
 }
@@ -252,7 +254,7 @@ BOOST_AUTO_TEST_CASE(more_users_than_are_taken_is_a_problem) {
   options.plain = true;
   options.limits.users = 2;
   expect_starts(problems("a:x\nb:x\nc:x\nd:x\n", options),
-                {"3: more than 2 users are not taken"});
+                {"3: more than 2 users cannot be imported"});
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -173,9 +173,9 @@ BOOST_AUTO_TEST_CASE(all_problems_of_a_file_are_told_with_their_lines) {
     + "alice:*\nerin%4:*\n" + "fred:*:admin\ngina:*::SCRAM-SHA-256$1:x$y:z\n"
     + "h\xFF:*\nian:*:superuser\njo\thn:*\n kim:*\nalice:*:x\n%00:*\n");
   const std::vector<std::string> expected{
-    "3: a user is name:hash, and there is no colon",
+    "3: a line must be name:hash",
     "4: a user without a name",
-    "5: this is no hash that is known",
+    "5: this is not a known hash format",
     "6: there is no hash",
     "7: the user is in line 2 already",
     "8: a % that is not followed by two hexadecimal digits",

@@ -24,10 +24,10 @@ void says(std::string_view text, std::string_view what) {
 } // namespace
 
 BOOST_AUTO_TEST_CASE(files_of_other_programs_are_recognised) {
-  says("# x\nlistener 1883\n", "2: this is written as files of mosquitto are");
+  says("# x\nlistener 1883\n", "2: this has the syntax of Mosquitto's files");
   says("user alice\ntopic read a/#\n", "mosquitto");
-  says("node {\n  name = \"a\"\n}\n", "HOCON, as emqx.conf");
-  says("listeners.tcp.default {\n}\n", "HOCON, as emqx.conf");
+  says("node {\n  name = \"a\"\n}\n", "HOCON, the syntax of emqx.conf");
+  says("listeners.tcp.default {\n}\n", "HOCON, the syntax of emqx.conf");
   says("{allow, all}.\n", "EMQX's acl.conf");
   says("{\"mqtt\": {}}", "JSON");
   says("mqtt:\n  max_inflight: 4\n", "YAML");
@@ -36,7 +36,7 @@ BOOST_AUTO_TEST_CASE(files_of_other_programs_are_recognised) {
 }
 
 BOOST_AUTO_TEST_CASE(a_text_without_quotes_is_explained_and_not_repeated) {
-  says("bind = 0.0.0.0:1883 # all\n", "stands in quotes");
+  says("bind = 0.0.0.0:1883 # all\n", "must be in quotes");
   BOOST_TEST(mistake_in("password = hunter2\n").find("hunter2")
              == std::string::npos);
 }

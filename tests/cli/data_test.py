@@ -554,7 +554,7 @@ class DamageTest(InFolder):
                 shutil.copytree(state / "state.db", self.data / "state.db")
                 shutil.copytree(log / "log.db", self.data / "log.db")
                 shutil.copy(log / "format", self.data / "format")
-                self.refused_by_all("not of the same node and time", "restore")
+                self.refused_by_all("from different nodes or times", "restore")
 
     def test_a_newer_format_is_left_alone(self):
         (self.data / "format").write_text("troupe-data 2\nshards 2\n")
@@ -625,7 +625,7 @@ class DamageTest(InFolder):
                     self.renew()
                     file = self.manifest(database)
                     os.truncate(file, int(file.stat().st_size * part))
-                    self.refused_by_all(file.name, "lost its end", "restore")
+                    self.refused_by_all(file.name, "is truncated", "restore")
 
     def test_files_that_are_gone(self):
         gone = [x for db in ("log.db", "state.db")
@@ -652,8 +652,8 @@ class DamageTest(InFolder):
                 shutil.rmtree(self.data / name)
                 shutil.copytree(self.origin / other, self.data / name)
                 self.serve_refuses(self.data, self.data / name,
-                                   "is of another kind")
-                self.check(EXIT_STORAGE, name, "is of another kind")
+                                   "is another kind of database")
+                self.check(EXIT_STORAGE, name, "is another kind of database")
 
     def test_two_brokers_do_not_share_it(self):
         first = self.start(data_dir=self.data)

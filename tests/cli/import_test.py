@@ -126,7 +126,7 @@ class Mosquitto(InFolder):
                 (r"mosquitto\.conf:1", "pid_file"),
                 (r"default\.conf:8", "set_tcp_nodelay is left out"),
                 (r"default\.conf:17", "bridge cloud"),
-                (r"passwd:3", "this is no hash"),
+                (r"passwd:3", "this is not a"),
                 (r"acl:2", "without a user name"),
                 (r"acl", "accepts every subscription")):
             self.assertRegex(said, rf"(?m){place}: .*{text}")

@@ -141,7 +141,7 @@ BOOST_AUTO_TEST_CASE(files_are_read_and_bounded) {
     .file = path.string(), .text = {}, .environment = {}, .overrides = {}};
   BOOST_TEST(must_load(from).values.mqtt.max_inflight == 9);
   std::ofstream{path}.close();
-  BOOST_TEST(problem_of(from).starts_with(path.string() + ": is empty, as"));
+  BOOST_TEST(problem_of(from).starts_with(path.string() + ": is empty, which"));
   std::ofstream{path} << '\n';
   must_load(from);
   std::ofstream{path} << std::string(1'100'000, '\n');

@@ -23,7 +23,7 @@ bnd = ":1"
 t.toml:3: mqtt.idle_timeout
   expected a duration such as "15s", found 15
 t.toml:4: mqtt.max_packet_size
-  "1GB" is out of range: allowed is 32B to 256MB
+  "1GB" is out of range: the allowed range is 32B to 256MB
 t.toml:6: mqqt.upgrade_qos
   no such setting; did you mean mqtt.upgrade_qos?
 t.toml:8: listeners.tcp.default.bnd
@@ -33,7 +33,7 @@ TROUPE_MQTT__MAX_INFLIGT: mqtt.max_infligt
 TROUPE_NODE__REACTORS: node.reactors
   expected an integer such as 10, found "many"
 --set: mqtt.max_qos_allowed
-  "3" is out of range: allowed is 0 to 2
+  "3" is out of range: the allowed range is 0 to 2
 --set
   expected key=value, found "nonsense"
 --set: log.levl
@@ -63,7 +63,7 @@ t.toml:3: mqtt.max_inflight
 t.toml:4: mqtt.max_mqueue_len
   expected an integer such as 10 or "infinity", found 1.5
 t.toml:5: mqtt.keepalive_multiplier
-  nan is out of range: allowed is 1 to 10 keep alive intervals
+  nan is out of range: the allowed range is 1 to 10 keep alive intervals
 t.toml:6: mqtt.max_packet_size
   expected a size such as "1MB", found -1
 t.toml:7: mqtt.server_keepalive
@@ -93,21 +93,22 @@ BOOST_AUTO_TEST_CASE(values_out_of_range_say_range_and_unit) {
                             "mqtt.max_inflight=99999999999999999999",
                             "mqtt.idle_timeout=25h", "node.name="}))
              == R"(--set: mqtt.max_inflight
-  "0" is out of range: allowed is 1 to 65535 messages
+  "0" is out of range: the allowed range is 1 to 65535 messages
 --set: mqtt.max_inflight
-  "65536" is out of range: allowed is 1 to 65535 messages
+  "65536" is out of range: the allowed range is 1 to 65535 messages
 --set: mqtt.max_inflight
-  "99999999999999999999" is out of range: allowed is 1 to 65535 messages
+  "99999999999999999999" is out of range: the allowed range is 1 to 65535 messages
 --set: mqtt.idle_timeout
-  "25h" is out of range: allowed is 10ms to 1d
+  "25h" is out of range: the allowed range is 10ms to 1d
 --set: node.name
-  "" is out of range: allowed is 1 to 64 characters
+  "" is out of range: the allowed range is 1 to 64 characters
 )");
-  BOOST_TEST(problem_of(set({"ctl.socket=" + std::string(108, 'x')}))
-               .ends_with("is out of range: allowed is 1 to 107 bytes"));
+  BOOST_TEST(
+    problem_of(set({"ctl.socket=" + std::string(108, 'x')}))
+      .ends_with("is out of range: the allowed range is 1 to 107 bytes"));
   BOOST_TEST(problem_of(set({"ctl.socket=" + std::string(300, 'x')}))
-             == "--set: ctl.socket: something long is out of range: allowed "
-                "is 1 to 107 bytes");
+             == "--set: ctl.socket: something long is out of range: the "
+                "allowed range is 1 to 107 bytes");
 }
 
 BOOST_AUTO_TEST_CASE(syntax_errors_have_line_and_column) {
@@ -132,8 +133,8 @@ BOOST_AUTO_TEST_CASE(keys_deeper_than_the_stack_are_refused) {
   for (int i = 0; i < 300'000; ++i)
     deep += ".a";
   BOOST_TEST(problem_of(file(deep + " = 1\n"))
-             == "t.toml:2:1: too many dots outside of texts in one line: no "
-                "key has so many parts");
+             == "t.toml:2:1: a line has too many dots outside of strings: no "
+                "key has that many parts");
   must_load(
     file("# ................................................\n"
          "  # a. b. c. d. e. f. g. h. i. j. k. l. m. n. o. p. q. r. "
@@ -229,7 +230,7 @@ BOOST_AUTO_TEST_CASE(what_has_no_effect_or_another_one_is_warned_of) {
 BOOST_AUTO_TEST_CASE(open_listeners_need_allow_anonymous) {
   BOOST_TEST(problem_of(file("[listeners.tcp.default]\nbind = ':1883'\n"))
              == "t.toml:2: listeners.tcp.default.bind: :1883 is open to other "
-                "machines, and nobody could be known: name users "
+                "machines, and no client could authenticate: configure users "
                 "(auth.users.file), bind to 127.0.0.1, or set allow_anonymous "
                 "= true");
   const auto l = must_load(
@@ -255,14 +256,14 @@ BOOST_AUTO_TEST_CASE(a_websocket_listener_says_who_could_never_connect) {
   BOOST_TEST(
     problem_of(set({"listeners.ws.x.websocket.supported_subprotocols="}))
     == "--set: listeners.ws.x.websocket.supported_subprotocols: is empty, so "
-       "nobody could connect: name one, such as mqtt, or set "
+       "no client could connect: name one, such as mqtt, or set "
        "fail_if_no_subprotocol = false");
   for (const auto* wrong :
        {"desk.example", "https://", "https://Desk.example", "://desk.example",
         "https://desk.example/", "https://desk.example/page"})
     BOOST_TEST(problem_of(set({"listeners.ws.x.websocket.check_origins="
                                + std::string{wrong}}))
-                 .find("is no origin as browsers write it")
+                 .find("is not an origin as browsers send it")
                != std::string::npos);
   must_load(set({"listeners.ws.x.websocket.check_origins="
                  "https://desk.example,http://127.0.0.1:8080"}));
@@ -301,7 +302,7 @@ BOOST_AUTO_TEST_CASE(names_and_paths_are_checked) {
              == "--set: node.name: \"a/b\" has other characters than letters, "
                 "digits and . _ @ -");
   BOOST_TEST(problem_of(file("log.file = \"a\\u0000\"\n"))
-             == "t.toml:1: log.file: a path has no zero bytes");
+             == "t.toml:1: log.file: a path cannot contain zero bytes");
   BOOST_TEST(problem_of(set({"node.data_dir=" + std::string(100, 'd')}))
                .starts_with("default: ctl.socket: below node.data_dir"));
   must_load(set({"node.data_dir=" + std::string(100, 'd'), "ctl.socket=/s"}));

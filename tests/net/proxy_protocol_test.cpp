@@ -76,7 +76,7 @@ BOOST_AUTO_TEST_CASE(version_1_tells_addresses_and_ports) {
   const std::string_view longest_v6 =
     "PROXY TCP6 ffff:f...f:ffff ffff:f...f:ffff 65535 65535\r\n";
   BOOST_TEST(error_of(longest_v6)
-             == "PROXY v1: an address is none of the transport named");
+             == "PROXY v1: an address does not match the transport");
   const bytes ones = "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff";
   got = header_of(proxy_v1("TCP6", ones, ones, 65'535, 65'535));
   BOOST_TEST(got.size == 104U);
@@ -116,10 +116,10 @@ BOOST_AUTO_TEST_CASE(what_is_wrong_with_a_line_of_version_1_is_said) {
   };
   const auto* words = "PROXY v1: not two addresses and two ports with one "
                       "space between each";
-  const auto* port = "PROXY v1: a port is no number from 0 to 65535";
-  const auto* address = "PROXY v1: an address is none of the transport named";
-  const auto* transport = "PROXY v1: the transport is none of TCP4, TCP6, "
-                          "UNKNOWN";
+  const auto* port = "PROXY v1: a port is not a number from 0 to 65535";
+  const auto* address = "PROXY v1: an address does not match the transport";
+  const auto* transport =
+    "PROXY v1: the transport is not TCP4, TCP6 or UNKNOWN";
   const auto* line_end = "PROXY v1: the line does not end with CR LF";
   const row rows[] = {
     {"PROXY TCP5 1.1.1.1 1.1.1.1 1 1\r\n", transport},
@@ -145,8 +145,8 @@ BOOST_AUTO_TEST_CASE(what_is_wrong_with_a_line_of_version_1_is_said) {
     {"PROXY UNKNOWN" + bytes(93, ' ') + "\r\n", line_end},
     {"PROXY UNKNOWN" + bytes(93, ' '), "PROXY v1: no CR LF within 107 bytes"},
     {"PROXY UNKNOWN" + bytes(900, ' '), "PROXY v1: no CR LF within 107 bytes"},
-    {"PROXY\t", "no PROXY header: the first bytes are none"},
-    {"proxy ", "no PROXY header: the first bytes are none"},
+    {"PROXY\t", "no PROXY header: the connection starts with other data"},
+    {"proxy ", "no PROXY header: the connection starts with other data"},
   };
   for (const auto& x : rows)
     BOOST_TEST(error_of(x.line) == x.what, x.line << ": " << error_of(x.line));
@@ -269,15 +269,18 @@ BOOST_AUTO_TEST_CASE(what_is_wrong_with_a_header_of_version_2_is_said) {
     {with(proxy_ssl(7, 0, proxy_tlv(0x22, "a") + proxy_tlv(0x22, "b"))),
      "PROXY v2: the common name is there twice"},
     {with(proxy_ssl(7, 0, proxy_tlv(0x22, "a\xFF"))),
-     "PROXY v2: the common name is no UTF-8 text"},
+     "PROXY v2: the common name is not UTF-8"},
     {with(proxy_ssl(7, 0, proxy_tlv(0x22, bytes{"admin\0x", 7}))),
-     "PROXY v2: the common name is no UTF-8 text"},
-    {with(proxy_tlv(0x03, "abc")), "PROXY v2: the checksum has not 4 bytes"},
+     "PROXY v2: the common name is not UTF-8"},
+    {with(proxy_tlv(0x03, "abc")),
+     "PROXY v2: the checksum does not have 4 bytes"},
     {wrong_sum, "PROXY v2: the checksum is wrong"},
     {proxy_v2_checked(0x21, 0x11, v4_addresses + proxy_tlv(0x03, u32(0))),
      "PROXY v2: the checksum is wrong"},
-    {fixed.substr(0, 11) + "x", "no PROXY header: the first bytes are none"},
-    {raw({0x10, 0x0C}), "no PROXY header: the first bytes are none"},
+    {fixed.substr(0, 11) + "x",
+     "no PROXY header: the connection starts with other data"},
+    {raw({0x10, 0x0C}),
+     "no PROXY header: the connection starts with other data"},
   };
   for (const auto& x : rows)
     BOOST_TEST(error_of(x.header) == x.what, hex(x.header)

@@ -72,8 +72,7 @@ BOOST_AUTO_TEST_CASE(each_file_that_is_wrong_is_named) {
   fails(with(&options::key_file, all.files.path("atm-7.key")), "atm-7.key",
         "is not the key of the certificate");
   fails(with(&options::ca_file, missing), missing, "cannot be read");
-  fails(with(&options::ca_file, nothing), nothing,
-        "holds no certificates of authorities");
+  fails(with(&options::ca_file, nothing), nothing, "holds no CA certificates");
   fails(with(&options::crl_file, missing), missing, "cannot be read");
   fails(with(&options::crl_file, nothing), nothing, "holds no revocation list");
   fails(with(&options::crl_file, all.files.path("ca.pem")), "ca.pem",
@@ -82,7 +81,7 @@ BOOST_AUTO_TEST_CASE(each_file_that_is_wrong_is_named) {
   fails(with(&options::psk_file, nothing), nothing, "identity:key");
   fails(with(&options::sni_directory, missing), missing, "cannot be listed");
   fails(with(&options::ocsp_file, nothing), nothing,
-        "OCSP needs the certificate of the issuer");
+        "OCSP needs the issuer's certificate");
 }
 
 BOOST_AUTO_TEST_CASE(a_damaged_certificate_in_a_chain_is_not_passed_over) {
@@ -253,7 +252,7 @@ BOOST_AUTO_TEST_CASE(every_line_that_is_wrong_is_named) {
     const std::string_view said{e.what()};
     for (const auto* where :
          {"keys:2: is no", "keys:3: is no", "keys:4: the key", "keys:5: the",
-          "keys:6: the key", "keys:7: the identity is there already",
+          "keys:6: the key", "keys:7: the identity appears twice",
           "keys:8: the key"})
       BOOST_TEST(said.find(where) != said.npos, said << " has " << where);
     BOOST_TEST(said.find("keys:1") == said.npos);

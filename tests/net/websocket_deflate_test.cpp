@@ -112,7 +112,7 @@ BOOST_AUTO_TEST_CASE(a_message_does_not_refer_to_the_one_before) {
 BOOST_AUTO_TEST_CASE(damaged_data_is_refused) {
   const auto* damaged = "compressed data is damaged";
   const auto* within = "a compressed message ends within a block";
-  const auto* behind = "compressed data goes on behind its end";
+  const auto* behind = "there is data after the end of a compressed message";
   struct row {
     bytes in;
     const char* reason;
@@ -139,7 +139,7 @@ BOOST_AUTO_TEST_CASE(a_message_that_inflates_to_too_much_is_refused) {
   BOOST_TEST(inflate(bomb, 1'000'000).payload.size() == 1'000'000U);
   const auto got = inflate(bomb, 999'999);
   BOOST_TEST(got.fail == 1'009U);
-  BOOST_TEST(got.reason == "a message is too large inflated");
+  BOOST_TEST(got.reason == "a message is too large after decompression");
   // By pieces, no more than is allowed has been handed out before.
   websocket_inflater inflater{1'000};
   octets room(600);

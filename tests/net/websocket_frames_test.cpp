@@ -200,8 +200,8 @@ BOOST_AUTO_TEST_CASE(what_breaks_the_rules_is_closed_with_code_and_reason) {
   const auto* reserved = "a reserved bit is set";
   const auto* opcode = "a reserved opcode";
   const auto* wide = "a length in more bytes than it needs";
-  const auto* no_code = "a close frame with a code that is none";
-  const auto* no_utf8 = "a close frame whose reason is no UTF-8";
+  const auto* no_code = "a close frame with an invalid code";
+  const auto* no_utf8 = "a close frame whose reason is not UTF-8";
   const row rows[] = {
     {websocket_frame(0x81, "text"), 1'003, "a text frame: MQTT is binary"},
     {websocket_frame(0x01, ""), 1'003, "a text frame: MQTT is binary"},
@@ -215,7 +215,8 @@ BOOST_AUTO_TEST_CASE(what_breaks_the_rules_is_closed_with_code_and_reason) {
     {websocket_frame(0x87, "x"), 1'002, opcode},
     {websocket_frame(0x8B, "x"), 1'002, opcode},
     {websocket_frame(0x8F, "x"), 1'002, opcode},
-    {websocket_frame(0x80, "x"), 1'002, "a continuation of no message"},
+    {websocket_frame(0x80, "x"), 1'002,
+     "a continuation frame without a message"},
     {websocket_frame(0x02, "x") + websocket_frame(0x82, "y"), 1'002,
      "a new message within a message"},
     {websocket_frame(0x09, "x"), 1'002, "a control frame in fragments"},

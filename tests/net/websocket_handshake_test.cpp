@@ -140,7 +140,7 @@ BOOST_AUTO_TEST_CASE(mqtt5_6_0_0_4_mqtt_is_chosen_or_else_what_comes_first) {
 
 BOOST_AUTO_TEST_CASE(each_refusal_says_what_is_wrong) {
   const std::string not_key = "Sec-WebSocket-Key is not 16 bytes in base64";
-  const std::string no_http = "this is no HTTP request";
+  const std::string no_http = "this is not an HTTP request";
   struct row {
     lines in;
     int status;
@@ -168,9 +168,11 @@ BOOST_AUTO_TEST_CASE(each_refusal_says_what_is_wrong) {
      "the Host header is missing or there twice"},
     {plus("Host: other"), 400, "the Host header is missing or there twice"},
     {with(good(), "Upgrade", ""), 426,
-     "this is a WebSocket: the Upgrade header does not say so"},
+     "this is a WebSocket listener, but the Upgrade header does not ask for "
+     "websocket"},
     {with(good(), "Upgrade", "Upgrade: h2c"), 426,
-     "this is a WebSocket: the Upgrade header does not say so"},
+     "this is a WebSocket listener, but the Upgrade header does not ask for "
+     "websocket"},
     {with(good(), "Connection", ""), 400,
      "the Connection header does not name Upgrade"},
     {with(good(), "Connection", "Connection: close"), 400,
@@ -195,7 +197,7 @@ BOOST_AUTO_TEST_CASE(each_refusal_says_what_is_wrong) {
     {with(good(), "Sec-WebSocket-Protocol",
           "Sec-WebSocket-Protocol: MQTT, "
           "amqp"),
-     400, "none of the subprotocols offered is spoken here: ask for mqtt"},
+     400, "none of the offered subprotocols is supported: ask for mqtt"},
     {plus("Content-Length: 1"), 400, "a WebSocket handshake has no body"},
     {plus("Transfer-Encoding: chunked"), 400,
      "a WebSocket handshake has no body"},
@@ -222,12 +224,12 @@ BOOST_AUTO_TEST_CASE(each_refusal_says_what_is_wrong) {
 }
 
 BOOST_AUTO_TEST_CASE(what_is_no_http_is_refused_with_its_first_bytes) {
-  check_refused(ask("\x10"), 400, "this is no HTTP request");     // MQTT
-  check_refused(ask("\x16\x03"), 400, "this is no HTTP request"); // TLS
+  check_refused(ask("\x10"), 400, "this is not an HTTP request");     // MQTT
+  check_refused(ask("\x16\x03"), 400, "this is not an HTTP request"); // TLS
   check_refused(ask("GET /mqtt HTTP/1.1\n"), 400,
-                "this is no HTTP request: a line ends without CR");
+                "this is not an HTTP request: a line ends without CR");
   check_refused(ask("GET /mqtt HTTP/1.1\r\nHost: x\n"), 400,
-                "this is no HTTP request: a line ends without CR");
+                "this is not an HTTP request: a line ends without CR");
 }
 
 BOOST_AUTO_TEST_CASE(a_request_of_more_than_8192_bytes_is_refused) {

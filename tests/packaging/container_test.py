@@ -70,7 +70,7 @@ class Image(InFolder):
         file = IMAGE / "troupe.toml"
         answer = troupe("config", "check", "--config", file)
         self.assertNotEqual(0, answer.returncode)
-        self.assertIn("nobody could be known", answer.stderr)
+        self.assertIn("no client could authenticate", answer.stderr)
         self.check(file.read_text(), {"TROUPE_ALLOW_ANONYMOUS": "true"}, {})
 
     def test_ports_and_directories_are_those_of_the_configuration(self) -> None:

@@ -140,14 +140,14 @@ class UsersTest(Access):
         for _ in range(2):  # who was right may mistype as ever
             self.client("lately", "bob", "x", code=BAD_LOGIN)
         self.client("lately", "bob", "builder").ping()
-        # Other names have one try each, and five in all.
+        # Other names limited to one attempt, and five in all.
         self.client(user="guess-0", password="x", code=BAD_LOGIN)
         self.client(user="guess-0", password="x", code=BANNED)
         for i in range(1, 5):
             self.client(user=f"guess-{i}", password="x", code=BAD_LOGIN)
         self.client(user="another", password="x", code=BANNED)
         self.client().ping()
-        self.assertIn("have one try each", self.broker.log())
+        self.assertIn("limited to one attempt", self.broker.log())
 
         def alarms():
             return [x["message"] for x in self.broker.ask("alarms")

@@ -178,7 +178,7 @@ class WatermarkTest(OnSmallDisk):
         self.fill()
         self.disk.resize(192)
         wait_until(lambda: self.level() == 0, "the level stays")
-        self.assertIn("there is room on the disk again", self.broker.log())
+        self.assertIn("the disk has free space again", self.broker.log())
         self.assertEqual(4 * MEGABYTE, (self.data / "reserve").stat().st_size)
         with Client(self.broker.port).connect("more") as more:
             self.assertEqual(0, self.publish(more, 100))
@@ -298,8 +298,8 @@ class NoSpaceTest(OnSmallDisk):
         log = broker.log()
         self.assertIn("No space left", log)
         self.assertIn(f"exit code {EXIT_STORAGE}", log)
-        self.assertIn("nothing that was acknowledged is lost", log)
-        self.assertIn("make room", log)
+        self.assertIn("No acknowledged message is lost", log)
+        self.assertIn("free some space", log)
         self.assertIn(str(self.data), log)
 
     def start_on_full_disk(self):

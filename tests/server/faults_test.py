@@ -32,8 +32,8 @@ class ClockTest(WithFaults):
 
     def years_in_log(self):
         """Of the two times that the warning names, as far as there is one."""
-        found = re.search(r"the clock shows (\d+)-\S+ \S+ UTC, the last time "
-                          r"that is stored is (\d+)-", self.broker.log())
+        found = re.search(r"the clock shows (\d+)-\S+ \S+ UTC, and the last "
+                          r"stored time is (\d+)-", self.broker.log())
         return found and (int(found[1]), int(found[2]))
 
     def publish(self, topic, payload, expiry=0, retain=False):

@@ -96,7 +96,7 @@ class TextTest(Files):
     def test_a_file_of_another_broker_is_named(self) -> None:
         done = self.check("listener 1883\nallow_anonymous true\n")
         self.assertEqual(EXIT_CONFIGURATION, done.returncode)
-        self.assertIn("files of mosquitto", done.stderr)
+        self.assertIn("Mosquitto's files", done.stderr)
 
 
 class LossesTest(Files):
@@ -131,7 +131,7 @@ class LossesTest(Files):
                       "--set", "listeners.tcp.default.bind=127.0.0.1:0",
                       "--set", "http.enable=false")
         self.assertEqual(EXIT_CONFIGURATION, done.returncode, done.stderr)
-        self.assertIn("has no user in it", done.stderr)
+        self.assertIn("contains no user", done.stderr)
 
     def test_an_import_without_users_is_refused(self) -> None:
         empty = self.folder / "empty.csv"
@@ -139,7 +139,7 @@ class LossesTest(Files):
             empty.write_text(text)
             done = troupe("passwd", "import", self.users, empty)
             self.assertEqual(EXIT_CONFIGURATION, done.returncode)
-            self.assertIn("has no user in it", done.stderr)
+            self.assertIn("contains no user", done.stderr)
             self.assertFalse(self.users.exists())
 
     def test_who_deletes_the_last_user_means_it(self) -> None:
@@ -198,7 +198,7 @@ class BansTest(Files):
         with file.open("a", encoding="utf-8") as tail:
             tail.write('{"as":"clientid","who":"half')
         again = self.start(data_dir=broker.data_dir)
-        self.assertIn("cut off by a crash", again.log())
+        self.assertIn("which a crash cut off", again.log())
         whole = again.ask_whole("ban", "list", "--limit", "1")
         self.assertEqual(5001, whole["meta"]["count"])
         for name, code in (("y0", BANNED), ("y1", 0), ("x1", 0), ("x2", BANNED)):
@@ -227,7 +227,7 @@ class WarningsTest(Files):
         self.add("alice")
         self.rules.write_text('[[rule]]\npermission = "allow"\n'
                               'topics = ["${username}/#"]\n')
-        trusts = "trusts user names"
+        trusts = "relies on user names"
         done = self.check()
         self.assertEqual(0, done.returncode, done.stderr)
         self.assertNotIn(trusts, done.stdout)
@@ -323,7 +323,7 @@ class MachineTest(Files):
     def test_an_empty_configuration_is_a_copy_that_failed(self) -> None:
         done = self.check("")
         self.assertEqual(EXIT_CONFIGURATION, done.returncode)
-        self.assertIn("is empty, as after a copy that failed", done.stderr)
+        self.assertIn("is empty, which would put the defaults", done.stderr)
         self.assertEqual(0, self.check("# the defaults").returncode)
 
     def test_an_import_of_bans_also_lifts_them(self) -> None:

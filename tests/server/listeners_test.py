@@ -346,7 +346,7 @@ level = "warning"
         log = self.broker.reload("[node]\nname = 'x'\n[shards]\ncount = 8\n"
                                  "[mqtt]\nmax_qos_allowed = 1\n")
         for key in "node.name", "shards.count":
-            self.assertIn(key + " waits for a restart", log)
+            self.assertIn(key + " takes effect at the next restart", log)
         self.assertNotIn("mqtt.max_qos_allowed waits", log)
         old.subscribe("x", 2, code=1)
 

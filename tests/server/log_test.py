@@ -131,7 +131,7 @@ class LogTest(unittest.TestCase):
             self.assertEqual(
                 ["the first packet is not a CONNECT",
                  "no CONNECT in time: mqtt.idle_timeout is 0.1 s",
-                 "malformed CONNECT", "no version of MQTT that is known here"],
+                 "malformed CONNECT", "unknown MQTT protocol version"],
                 [x["text"] for x in self.lines(broker, "connect.refused")])
 
     def test_what_an_operator_changes_is_told_and_what_is_asked_is_not(self):

@@ -223,7 +223,7 @@ BOOST_AUTO_TEST_CASE(what_the_dns_does_not_say_is_named) {
   BOOST_TEST(has(asked("bad.test"), "cannot be read"));
   dns.fall_silent();
   const auto begin = std::chrono::steady_clock::now();
-  BOOST_TEST(has(asked(service), "has no answer from " + dns.address()));
+  BOOST_TEST(has(asked(service), "got no answer from " + dns.address()));
   BOOST_TEST(
     (std::chrono::steady_clock::now() - begin < std::chrono::seconds{30}));
 }
@@ -235,7 +235,7 @@ BOOST_AUTO_TEST_CASE(records_that_are_no_nodes_are_named) {
   BOOST_TEST(has(made({{"mqtt.test", 1}}), "mqtt.test as a node"));
   BOOST_TEST(has(made({{"a-0.test", 1}, {"b-0.test", 1}}),
                  "a-0.test:1 and b-0.test:1, which both are node 1"));
-  BOOST_TEST(has(made({{"a-0.test", 0}}), "no name and port"));
+  BOOST_TEST(has(made({{"a-0.test", 0}}), "not a host name with a port"));
   BOOST_TEST(made({{"a-0.test", 1}, {"a-0.test", 1}}) == "nothing");
 }
 
@@ -289,7 +289,7 @@ BOOST_AUTO_TEST_CASE(later_starts_need_no_dns) {
   x.dns.clear();
   BOOST_TEST(x.find() == first, boost::test_tools::per_element());
   BOOST_REQUIRE(x.warned.size() == 1U);
-  BOOST_TEST(has(x.warned[0], "going on with the nodes in"));
+  BOOST_TEST(has(x.warned[0], "continuing with the nodes in"));
   BOOST_TEST(x.waited.empty());
   // One that has moved is found there, and one without a record is kept.
   x.dns.add_node("troupe-0", 9'000);
@@ -304,7 +304,7 @@ BOOST_AUTO_TEST_CASE(who_begins_the_cluster_has_to_be_there) {
   of.cluster.discovery = service;
   const found_nodes found{
     {2, "2 troupe-1 b:1"}, {3, "3 troupe-2 c:1"}, {4, "4 troupe-3 d:1"}};
-  BOOST_TEST(has(missing_in(found, of), "not node 1, which begins"));
+  BOOST_TEST(has(missing_in(found, of), "not node 1, which bootstraps"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -111,11 +111,11 @@ class WatchdogTest(unittest.TestCase):
         for reactor in range(3):
             with StoppedThread(threads[f"reactor-{reactor}"]):
                 self.hears_nothing_but_once(1.2)
-                wait_until(lambda r=reactor: f"by reactor {r}:"
+                wait_until(lambda r=reactor: f"on reactor {r}:"
                            in broker.log(), "the log does not say who hangs")
             self.manager.drain()
             self.assertEqual(ALIVE, self.manager.hear())
-        wait_until(lambda: "all reactors take turns again" in broker.log(),
+        wait_until(lambda: "all reactors run again" in broker.log(),
                    "the log does not say that it is over")
 
     def test_a_control_thread_that_hangs_silences_the_process(self):

@@ -76,7 +76,7 @@ BOOST_AUTO_TEST_CASE(the_first_mistake_is_told_with_its_rule) {
   says(R"([{"topic":"a","permission":"deny","action":"all","qos":{}}])", "qos");
   says(R"([{"topic":"a","permission":"deny","action":"all","retain":1}])",
        "retain");
-  says(R"([{"topic":["a"],"permission":"deny","action":"all"}])", "a text");
+  says(R"([{"topic":["a"],"permission":"deny","action":"all"}])", "a string");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

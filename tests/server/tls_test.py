@@ -323,7 +323,7 @@ class HandshakesTest(Secure):
                 pass  # its end of the handshake
         self.assertEqual(20, self.broker.metric(
             "troupe_connections_handshake_timeout"))
-        self.assertIn("does not go on with its handshake", self.broker.log())
+        self.assertIn("stopped in the middle of its handshake", self.broker.log())
 
     def test_who_looks_whether_the_port_is_open_is_no_failure(self):
         self.start()
@@ -399,7 +399,7 @@ class ReloadTest(Secure):
                 ("server.key", "nothing", "holds no private key"),
                 ("server.key", (self.certs / "atm-1.key").read_text(),
                  "is not the key of the certificate"),
-                ("ca.pem", "", "holds no certificates of authorities"),
+                ("ca.pem", "", "holds no CA certificates"),
                 ("crl.pem", "-----BEGIN X509 CRL-----\nAA==\n"
                  "-----END X509 CRL-----\n", "is damaged"),
                 ("server.pem", None, "cannot be read: No such file")):
@@ -499,7 +499,7 @@ class OcspTest(Secure):
             url = f"http://127.0.0.1:{silent.getsockname()[1]}"
             self.start(more=f'ocsp.responder_url = "{url}"\n'
                        'ocsp.refresh_http_timeout = "100ms"\n')
-            wait_until(lambda: "does not answer in time"
+            wait_until(lambda: "did not answer in time"
                        in self.broker.log(), self.broker.log())
             self.assertEqual(0, self.broker.end())
 
@@ -520,7 +520,7 @@ class OcspTest(Secure):
         self.start(more=f'ocsp.file = "{file}"\n')
         self.assertTrue(self.stapled())
         file.write_text("nothing")
-        self.assertIn(f"{file}: is no OCSP response",
+        self.assertIn(f"{file}: is not an OCSP response",
                       self.broker.reload(good=False))
         self.assertTrue(self.stapled())
 
@@ -579,7 +579,7 @@ class CommandTest(unittest.TestCase):
         authority.make(self.at, "--client", "alice")
         self.refused("alice.pem exists already", "--client", "alice")
         (self.at / "ca.key").write_text("nothing")
-        self.refused("its key is no PEM", "--client", "bob")
+        self.refused("its key is not in PEM form", "--client", "bob")
         (self.at / "ca.key").unlink()
         self.refused("ca.key is missing", "--client", "bob")
         self.at = self.directory / "file" / "below"

@@ -231,13 +231,13 @@ class Trace(unittest.TestCase):
         self.trace("brief", "--topic", "#", "--for", "100ms")
         self.trace("small", "--topic", "#", "--size", "4KB")
         publisher = self.connect("publisher")
-        wait_until(lambda: "its time is over" in
+        wait_until(lambda: "its duration has ended" in
                    [x["ended"] for x in self.broker.ask("trace", "list")],
                    "the time of a trace is not over")
 
         def full():
             publisher.publish("t", b"x" * 500)
-            return "the file has reached its size" in [
+            return "the file has reached its size limit" in [
                 x["ended"] for x in self.broker.ask("trace", "list")]
         wait_until(full, "the file of a trace grows")
         self.assertLess(
@@ -249,7 +249,7 @@ class Trace(unittest.TestCase):
         for words, code, text in (
                 ((), 2, "one of --client"),
                 (("--client", "a", "--user", "b"), 2, "one of --client"),
-                (("--topic", "a/#/b"), 2, "no topic filter"),
+                (("--topic", "a/#/b"), 2, "not a topic filter"),
                 (("--address", "nowhere"), 2, "nowhere"),
                 (("--topic", "#", "--for", "soon"), 2, "--for"),
                 (("--topic", "#", "--for", "8d"), 2, "--for"),

@@ -329,7 +329,7 @@ BOOST_AUTO_TEST_CASE(what_mqtt_does_not_allow_is_refused) {
   refused(group_cursor_command{"g", "f", 9, {2, 2}}, "do not ascend");
   auto at_no_time = entry_of(time_command{});
   at_no_time.at = troupe::shard::never;
-  BOOST_TEST(contains(problem_of(encode(at_no_time)), "never comes"));
+  BOOST_TEST(contains(problem_of(encode(at_no_time)), "is infinite"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

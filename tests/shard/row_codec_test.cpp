@@ -270,7 +270,7 @@ BOOST_AUTO_TEST_CASE(sizes_in_a_page_add_up) {
   BOOST_TEST(found(payload_size, 0).empty());
   BOOST_TEST(contains(found(payload_size, 1), "ends within a message"));
   BOOST_TEST(contains(found(payload_size + 3, 1), "ends within a message"));
-  BOOST_TEST(contains(found(payload_size, -1), "bytes of no message"));
+  BOOST_TEST(contains(found(payload_size, -1), "belong to no message"));
   BOOST_TEST(
     contains(found(topic_size, -value.at(entry + topic_size)), "has no topic"));
 }
@@ -290,13 +290,13 @@ BOOST_AUTO_TEST_CASE(only_a_delayed_timer_has_a_message) {
     const bool delayed = kind == timer_kind::delayed;
     BOOST_TEST(found(kind, delayed ? message : message_ptr{}).empty());
     BOOST_TEST(contains(found(kind, delayed ? message_ptr{} : message),
-                        "only a delayed message"));
+                        "if it is a delayed message"));
   }
   BOOST_TEST(contains(found(static_cast<timer_kind>(5), {}),
                       "of kind 5, which this version does not know"));
   BOOST_TEST(
     contains(changed(row_family::timer, [](row& x) { x.key[2] = '\xff'; }),
-             "never comes"));
+             "is infinite"));
 }
 
 BOOST_AUTO_TEST_CASE(a_shard_of_a_newer_format_is_refused) {

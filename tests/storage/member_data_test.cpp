@@ -92,7 +92,7 @@ BOOST_AUTO_TEST_CASE(a_member_s_data_is_not_for_a_node_that_is_alone) {
 
 BOOST_AUTO_TEST_CASE(half_an_identity_is_refused) {
   std::ofstream{home / "format"} << "troupe-data 1\nshards 16\nnode 2\n";
-  BOOST_TEST(has(refusal(), "does not say whole"));
+  BOOST_TEST(has(refusal(), "does not fully identify"));
   std::ofstream{home / "format"} << "troupe-data 1\nshards 16\nlater 2 3\n";
   BOOST_TEST(!data_format::read(home.path()).member.has_value());
 }

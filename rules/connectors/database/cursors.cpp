@@ -29,7 +29,7 @@ void cursors::load(std::span<const std::string> row) {
       || !read_number(row[2], at.sequence) || !read_number(row[3], at.item)
       || !read_number(row[4], at.received_ms))
     throw misconfigured("the cursor table has a row of the sink " + sink_
-                        + " that is no cursor");
+                        + " that is not a cursor");
   by_shard_[at.shard] = at;
 }
 

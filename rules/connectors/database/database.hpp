@@ -12,10 +12,11 @@ inline constexpr auto database_settings = joined(
   std::to_array<setting>({
     {"server", setting::kind::text, "HOST or HOST:PORT.", "", true},
     {"database", setting::kind::text, "The name of the database.", "", true},
-    {"username", setting::kind::text, "Who logs in.", "", true},
+    {"username", setting::kind::text, "The user name.", "", true},
     {"password", setting::kind::secret, "The password of that user."},
     {"cursor_table", setting::kind::text,
-     "The table that says what was written; made if it is missing.",
+     "The table that records which messages were written; it is created if it "
+     "is missing.",
      R"("troupe_cursors")"},
     {"connect_timeout", setting::kind::duration,
      "How long logging in, or a health check, may take.", R"("15s")", false, "",

@@ -15,7 +15,12 @@ constexpr auto declared =
   joined(std::to_array<setting>({
            {"url", kind::text, "Such as http://registry:8081", {}, true},
            {"auth", kind::any, "none, or username and password", R"("none")"},
-           {"auth.mechanism", kind::text, "How it logs in", {}, false, "basic"},
+           {"auth.mechanism",
+            kind::text,
+            "The authentication mechanism",
+            {},
+            false,
+            "basic"},
            {"auth.username", kind::text, "For Basic authentication"},
            {"auth.password", kind::secret, "For Basic authentication"},
          }),

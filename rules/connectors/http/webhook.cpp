@@ -12,26 +12,29 @@ namespace {
 namespace json = boost::json;
 using kind = setting::kind;
 
-constexpr auto connector_settings =
-  joined(std::to_array<setting>({
-           {.name = "url",
-            .help = "Of the service: https://example.org/events",
-            .required = true,
-            .is_url = true},
-           {"headers", kind::map, "Of all requests."},
-         }),
-         http_settings);
+constexpr auto connector_settings = joined(
+  std::to_array<setting>({
+    {.name = "url",
+     .help = "The URL of the service, such as https://example.org/events",
+     .required = true,
+     .is_url = true},
+    {"headers", kind::map, "The headers of all requests."},
+  }),
+  http_settings);
 
 constexpr auto action_parameters = joined(
   std::to_array<setting>({
-    {"method", kind::text, "With get there is no body.", R"("post")", false,
-     "post|put|patch|get|delete"},
+    {"method", kind::text, "The HTTP method. A get request has no body.",
+     R"("post")", false, "post|put|patch|get|delete"},
     {.name = "path",
      .type = kind::text_template,
-     .help = "Continues the connector's URL: /devices/${clientid}",
+     .help = "The path that is appended to the connector's URL, such as "
+             "/devices/${clientid}",
      .is_url = true},
-    {"headers", kind::map, "Besides the connector's; values are templates."},
-    {"body", kind::text_template, "Without it, the rule's output as JSON."},
+    {"headers", kind::map,
+     "Headers in addition to the connector's. The values are templates."},
+    {"body", kind::text_template,
+     "The body template. The default is the rule's output as JSON."},
   }),
   ignored("max_retries", "request_timeout"));
 

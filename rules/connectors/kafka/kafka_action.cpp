@@ -12,19 +12,21 @@ using kind = setting::kind;
 constexpr auto declared = joined(
   std::to_array<setting>({
     {"topic", kind::text_template, "The topic in Kafka.", {}, true},
-    {"message.key", kind::text_template, "None if it is missing.",
+    {"message.key", kind::text_template,
+     "The key template. Without it, messages have no key.",
      R"("${.clientid}")"},
-    {"message.value", kind::text_template, "${.} is the rule's output as JSON.",
-     R"("${.}")"},
+    {"message.value", kind::text_template,
+     "A template; ${.} is the rule's output as JSON.", R"("${.}")"},
     {"message.timestamp", kind::text_template,
-     "Milliseconds; if it is missing, when the message came.",
+     "The timestamp in milliseconds. The default is the time at which the "
+     "message was received.",
      R"("${.timestamp}")"},
     {"partition_strategy", kind::text,
      "What chooses the partition: the MQTT topic (also with random), or the "
      "key.",
      R"("topic")", false, "topic|key_dispatch|random"},
-    {"compression", kind::text, "Of batches.", R"("no_compression")", false,
-     "no_compression|gzip|snappy|lz4|zstd"},
+    {"compression", kind::text, "The compression of batches.",
+     R"("no_compression")", false, "no_compression|gzip|snappy|lz4|zstd"},
     {"kafka_headers", kind::text_template,
      "A map of headers: ${pub_props.'User-Property'}"},
     {"kafka_ext_headers", kind::any,
@@ -38,8 +40,16 @@ constexpr auto declared = joined(
           "partitions_limit", "buffer", "query_mode", "sync_query_timeout"));
 
 constexpr auto header_settings = std::to_array<setting>({
-  {"kafka_ext_header_key", kind::text_template, "Its name.", {}, true},
-  {"kafka_ext_header_value", kind::text_template, "Its value.", {}, true},
+  {"kafka_ext_header_key",
+   kind::text_template,
+   "The name of the header.",
+   {},
+   true},
+  {"kafka_ext_header_value",
+   kind::text_template,
+   "The value of the header.",
+   {},
+   true},
 });
 
 constexpr auto topic_rule =

@@ -14,11 +14,11 @@ constexpr auto connector_settings = joined(
     {"server", kind::text, "Host and port (1883, with TLS 8883).", {}, true},
     {"proto_ver", kind::text, "MQTT 5.0, 3.1.1 or 3.1.", R"("v5")", false,
      "v5|v4|v3"},
-    {"username", kind::text, "At the other broker."},
-    {"password", kind::secret, "Of that user."},
+    {"username", kind::text, "The user name at the other broker."},
+    {"password", kind::secret, "The password of that user."},
     {"clientid_prefix", kind::text,
-     "Begins each client identifier. Brokers with equal sources need different "
-     "ones.",
+     "The prefix of each client identifier. Brokers with equal sources need "
+     "different prefixes.",
      R"("troupe")"},
     {"origin", kind::text,
      "Marks what actions send, for no_local of sources. Without it a source "
@@ -33,8 +33,8 @@ constexpr auto connector_settings = joined(
      .most = 10'000},
     {.name = "max_packet_size",
      .type = kind::integer,
-     .help = "Larger ones are dead letters. With MQTT 5 the other broker may "
-             "ask for less.",
+     .help = "Larger packets become dead letters. With MQTT 5 the other broker "
+             "may set a lower limit.",
      .otherwise = "268435455",
      .least = 16,
      .most = 268'435'455},

@@ -59,7 +59,7 @@ void demand_success(reason_code code, std::string_view what) {
 
 failure out_of_turn(const protocol::frame& packet) {
   return unavailable("the other broker sends "
-                     + std::string{to_string(packet.type())} + " out of turn");
+                     + std::string{to_string(packet.type())} + " unexpectedly");
 }
 
 mqtt_client::mqtt_client(const mqtt_options& options,

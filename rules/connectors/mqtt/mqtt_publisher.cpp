@@ -16,11 +16,11 @@ using protocol::packet_type;
 constexpr auto declared = std::to_array<setting>({
   {"topic",
    kind::text_template,
-   "At the other broker: branch/${topic}",
+   "The topic at the other broker, such as branch/${topic}",
    {},
    true},
-  {"payload", kind::text_template, "${.} is the rule's output as JSON.",
-   R"("${.}")"},
+  {"payload", kind::text_template,
+   "A template; ${.} is the rule's output as JSON.", R"("${.}")"},
   {"qos", kind::text_template, "0, 1, 2 or ${qos}", "1"},
   {"retain", kind::text_template, "true, false or ${flags.retain}", "false"},
 });

@@ -22,20 +22,20 @@ constexpr auto declared = std::to_array<setting>({
    true},
   {.name = "qos",
    .type = kind::integer,
-   .help = "Of the subscription.",
+   .help = "The QoS of the subscription.",
    .otherwise = "1",
    .most = 2},
   {"local.topic", kind::text_template,
-   "Where messages are published here; empty: only rules get them.",
+   "The local topic for the messages. If it is empty, only rules receive them.",
    R"("${topic}")"},
   {"no_local", kind::boolean,
-   "Leave out what actions of this cluster, or of the same origin, have sent "
-   "there.",
+   "Whether to skip messages that actions of this cluster, or with the same "
+   "origin, have sent to the other broker.",
    "true"},
   {.name = "session_expiry_interval",
    .type = kind::duration,
    .help =
-     "How long the other broker is to keep messages while this one is away.",
+     "How long the other broker keeps messages while this one is disconnected.",
    .otherwise = R"("7d")",
    .least = 1'000,
    .most = std::int64_t{UINT32_MAX} * 1'000},
@@ -54,8 +54,8 @@ struct subscription {
     for (const auto& piece : local_topic.pieces())
       if (piece.is_placeholder && piece.text != "topic"
           && piece.text != ".topic")
-        throw bad_setting{
-          "parameters.local.topic: knows only ${topic}; a rule can do more"};
+        throw bad_setting{"parameters.local.topic: supports only the "
+                          "placeholder ${topic}; use a rule for more"};
     if (!local_topic.pieces().empty() && local_topic_of("any").empty())
       throw bad_setting{
         "parameters.local.topic: must have no wildcard and not begin with $"};

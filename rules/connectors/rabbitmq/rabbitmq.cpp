@@ -11,10 +11,11 @@ namespace {
 constexpr auto connector_settings = joined(
   std::to_array<setting>({
     {"server", setting::kind::text, "HOST or HOST:PORT.", "", true},
-    {"port", setting::kind::integer, "Unless `server` has one.", "5672", false,
-     "", 1, 65'535},
-    {"virtual_host", setting::kind::text, "Of the exchanges.", R"("/")"},
-    {"username", setting::kind::text, "Who logs in.", "", true},
+    {"port", setting::kind::integer, "The port, unless `server` includes one.",
+     "5672", false, "", 1, 65'535},
+    {"virtual_host", setting::kind::text, "The virtual host of the exchanges.",
+     R"("/")"},
+    {"username", setting::kind::text, "The user name.", "", true},
     {"password", setting::kind::secret, "The password of that user.", "", true},
     {"timeout", setting::kind::duration,
      "How long logging in, or a health check, may take.", R"("15s")", false, "",
@@ -22,23 +23,24 @@ constexpr auto connector_settings = joined(
   }),
   tls_settings, ignored("heartbeat"));
 
-constexpr auto action_parameters =
-  joined(std::to_array<setting>({
-           {"exchange", setting::kind::text_template,
-            "Empty: the default exchange, which routes by the names of queues.",
-            R"("")"},
-           {"routing_key", setting::kind::text_template,
-            "A queue has to be bound to it.", R"("")"},
-           {"payload_template", setting::kind::text_template,
-            "The body. Empty: the whole output, as JSON.", R"("")"},
-           {"delivery_mode", setting::kind::text,
-            "Only persistent messages outlast a restart of RabbitMQ.",
-            R"("persistent")", false, "persistent|non_persistent"},
-           {"publish_confirmation_timeout", setting::kind::duration,
-            "How long a batch may take before it is tried again.", R"("30s")",
-            false, "", 100, 3'600'000},
-         }),
-         ignored("wait_for_publish_confirmations"));
+constexpr auto action_parameters = joined(
+  std::to_array<setting>({
+    {"exchange", setting::kind::text_template,
+     "The exchange. If it is empty, the default exchange routes by queue name.",
+     R"("")"},
+    {"routing_key", setting::kind::text_template,
+     "The routing key. A queue must be bound to it.", R"("")"},
+    {"payload_template", setting::kind::text_template,
+     "The body template. If it is empty, the rule's output is sent as JSON.",
+     R"("")"},
+    {"delivery_mode", setting::kind::text,
+     "Only persistent messages survive a restart of RabbitMQ.",
+     R"("persistent")", false, "persistent|non_persistent"},
+    {"publish_confirmation_timeout", setting::kind::duration,
+     "How long a batch may take before it is tried again.", R"("30s")", false,
+     "", 100, 3'600'000},
+  }),
+  ignored("wait_for_publish_confirmations"));
 
 sql::text_template name_template_of(const boost::json::object& parameters,
                                     const std::string& name) {
@@ -193,8 +195,9 @@ private:
         answers.acknowledge(ack->delivery_tag, ack->multiple != 0);
       } else if (id == AMQP_BASIC_NACK_METHOD) {
         const auto* nack = static_cast<amqp_basic_nack_t*>(fields);
-        answers.refuse(nack->delivery_tag, nack->multiple != 0,
-                       unavailable("a queue of RabbitMQ is full or away"));
+        answers.refuse(
+          nack->delivery_tag, nack->multiple != 0,
+          unavailable("a queue of RabbitMQ is full or unavailable"));
       } else if (id == AMQP_BASIC_RETURN_METHOD) {
         note_return(*static_cast<amqp_basic_return_t*>(fields), batch,
                     first_tag, answers);

@@ -12,13 +12,13 @@ namespace {
 constexpr auto connector_settings = joined(
   std::to_array<setting>({
     {"parameters.redis_type", setting::kind::text,
-     "One server: there is neither Sentinel nor Cluster.", R"("single")", false,
-     "single"},
+     "Only a single server is supported, not Sentinel or Cluster.",
+     R"("single")", false, "single"},
     {"parameters.server", setting::kind::text, "HOST or HOST:PORT.", "", true},
     {"parameters.database", setting::kind::integer,
      "The number of the database.", "0"},
     {"parameters.username", setting::kind::text,
-     "Who logs in, if it is not the default user."},
+     "The user name, if it is not the default user."},
     {"parameters.password", setting::kind::secret,
      "The password of that user."},
     {"request_timeout", setting::kind::duration,
@@ -154,7 +154,7 @@ private:
         throw failure{command.kind_of(*error), *error};
     auto replies = client_->next_success(limit);
     if (replies->type != REDIS_REPLY_ARRAY || replies->elements != what.size())
-      throw unavailable("Redis has not carried out the batch");
+      throw unavailable("Redis did not execute the batch");
     return replies;
   }
 

@@ -15,11 +15,11 @@ constexpr auto connector_settings =
            {"parameters.influxdb_type", kind::text, "The version of its API.",
             R"("influxdb_api_v2")", false, "influxdb_api_v1|influxdb_api_v2"},
            {"parameters.org", kind::text, "The organization, with API 2."},
-           {"parameters.bucket", kind::text, "Where points go, with API 2."},
-           {"parameters.token", kind::secret, "With API 2."},
-           {"parameters.database", kind::text, "Where points go, with API 1."},
-           {"parameters.username", kind::text, "With API 1."},
-           {"parameters.password", kind::secret, "With API 1."},
+           {"parameters.bucket", kind::text, "The bucket, with API 2."},
+           {"parameters.token", kind::secret, "The token, with API 2."},
+           {"parameters.database", kind::text, "The database, with API 1."},
+           {"parameters.username", kind::text, "A credential for API 1."},
+           {"parameters.password", kind::secret, "A credential for API 1."},
          }),
          http_settings);
 

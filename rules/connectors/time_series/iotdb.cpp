@@ -14,18 +14,23 @@ namespace {
 namespace json = boost::json;
 using kind = setting::kind;
 
-constexpr auto connector_settings =
-  joined(std::to_array<setting>({
-           {"base_url",
-            kind::text,
-            "Of its REST service: http://example.org:18080",
-            {},
-            true},
-           {"driver", kind::text, "How it is reached.", {}, false, "restapi"},
-           {"authentication.username", kind::text, "Who writes.", R"("root")"},
-           {"authentication.password", kind::secret, "Of that user."},
-         }),
-         http_settings, ignored("iotdb_version"));
+constexpr auto connector_settings = joined(
+  std::to_array<setting>({
+    {"base_url",
+     kind::text,
+     "The URL of its REST service, such as http://example.org:18080",
+     {},
+     true},
+    {"driver",
+     kind::text,
+     "The protocol for connecting to IoTDB.",
+     {},
+     false,
+     "restapi"},
+    {"authentication.username", kind::text, "The user name.", R"("root")"},
+    {"authentication.password", kind::secret, "The password of that user."},
+  }),
+  http_settings, ignored("iotdb_version"));
 
 constexpr auto action_parameters = joined(
   std::to_array<setting>({
@@ -172,7 +177,7 @@ struct series {
       return at.timestamp_ms() * (text == "now_us" ? 1'000 : 1'000'000);
     if (const auto number = integer_in(x, memory))
       return *number;
-    throw unfit_output{cited(text) + " is no timestamp"};
+    throw unfit_output{cited(text) + " is not a timestamp"};
   }
 
   void add_to(std::map<std::int64_t, row>& rows, sql::value output,
@@ -183,7 +188,7 @@ struct series {
     const auto type_name = data_type.render(output, memory);
     const auto type = data_type_named(type_name);
     if (type.empty())
-      throw unfit_output{cited(type_name) + " is no data_type"};
+      throw unfit_output{cited(type_name) + " is not a data_type"};
     auto& to = rows[time(output, memory, at)];
     add_item(to.measurements,
              json_string(path_node(measurement.render(output, memory))));

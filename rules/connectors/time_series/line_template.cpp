@@ -230,7 +230,7 @@ struct line_template::line {
     std::int64_t ns = 0;
     if (!count || __builtin_mul_overflow(*count, unit_ns, &ns))
       throw unfit_output{cited(sql::to_text(x))
-                         + " is no time in the action's precision"};
+                         + " is not a time in the action's precision"};
     return ns;
   }
 

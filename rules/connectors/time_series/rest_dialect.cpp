@@ -23,7 +23,7 @@ void rest_dialect::post(http_client& client, const std::string& target,
                             ? code.is_integer()
                             : !answer.find(rows_name).is_undefined();
   if (!is_genuine && response.status <= 400)
-    throw misconfigured("this is no answer of " + std::string{title} + ": "
+    throw misconfigured("this is not a response of " + std::string{title} + ": "
                         + response.body);
   response.demand_success();
 }

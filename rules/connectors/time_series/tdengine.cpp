@@ -16,14 +16,18 @@ constexpr auto connector_settings =
             "Host and port (6041) of taosAdapter, or a URL.",
             {},
             true},
-           {"username", kind::text, "Who writes.", R"("root")"},
-           {"password", kind::secret, "Of that user."},
+           {"username", kind::text, "The user name.", R"("root")"},
+           {"password", kind::secret, "The password of that user."},
          }),
          http_settings, ignored("auto_reconnect"));
 
 constexpr auto action_parameters =
   joined(std::to_array<setting>({
-           {"database", kind::text, "Where the tables are.", {}, true},
+           {"database",
+            kind::text,
+            "The database that contains the tables.",
+            {},
+            true},
            {"sql",
             kind::text_template,
             "INSERT INTO air VALUES (${timestamp}, ${temp})",

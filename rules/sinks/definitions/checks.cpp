@@ -23,15 +23,21 @@ using connectors::text_of;
 using kind = setting::kind;
 
 constexpr auto of_all = joined(
-  std::array{setting{"enable", kind::boolean, "Whether it works", "true"},
-             setting{"description", kind::text, "For people", "\"\""}},
+  std::array{
+    setting{"enable", kind::boolean, "Whether it is enabled", "true"},
+    setting{"description", kind::text, "Free text for operators", "\"\""}},
   ignored("created_at", "last_modified_at", "from_file", "missing"));
 
 constexpr auto of_types = joined(
   of_all,
-  std::array{setting{"type", kind::text, "Such as http or pgsql", {}, true},
-             setting{"name", kind::text, "Among those of its type", {}, true},
-             setting{"tags", kind::texts, "For people"}},
+  std::array{
+    setting{"type", kind::text, "The type, such as http or pgsql", {}, true},
+    setting{"name",
+            kind::text,
+            "The name, which is unique within its type",
+            {},
+            true},
+    setting{"tags", kind::texts, "Free text for operators"}},
   ignored("status", "status_reason", "node_status", "actions", "sources",
           "rules", "resource_opts.health_check_timeout",
           "resource_opts.start_timeout", "resource_opts.start_after_created"));
@@ -42,7 +48,7 @@ constexpr auto of_connectors = joined(
     setting{"pool_size", kind::integer, "Connections", "8", false, {}, 1, 256},
     setting{"resource_opts.health_check_interval",
             kind::duration,
-            "Between checks",
+            "The time between health checks",
             "\"15s\"",
             false,
             {},
@@ -54,14 +60,16 @@ constexpr auto of_sources = joined(
   std::array{
     setting{
       "connector", kind::text, "The name of a connector of its type", {}, true},
-    setting{"parameters", kind::any, "As its type has them", "{}"}},
+    setting{"parameters", kind::any, "The parameters, which depend on the type",
+            "{}"}},
   ignored("resource_opts.health_check_interval",
           "resource_opts.health_check_interval_jitter"));
 
 constexpr auto of_actions = joined(
   of_sources,
   std::array{
-    setting{"dead_letter_topic", kind::text, "For what the target rejects"},
+    setting{"dead_letter_topic", kind::text,
+            "The topic for messages that the target rejects"},
     setting{"store_dead_letters", kind::boolean,
             "Whether dead letters are stored until they are replayed or purged",
             "true"},
@@ -75,7 +83,7 @@ constexpr auto of_actions = joined(
             86'400'000},
     setting{"resource_opts.batch_size",
             kind::integer,
-            "Records of one send",
+            "The largest number of records in a batch",
             {},
             false,
             {},
@@ -83,7 +91,7 @@ constexpr auto of_actions = joined(
             10'000},
     setting{"resource_opts.batch_time",
             kind::duration,
-            "Wait for more",
+            "How long to wait for a batch to fill",
             "\"10ms\"",
             false,
             {},
@@ -91,7 +99,7 @@ constexpr auto of_actions = joined(
             2'000},
     setting{"resource_opts.worker_pool_size",
             kind::integer,
-            "Sends at once",
+            "The number of batches that are sent concurrently",
             "4",
             false,
             {},
@@ -104,17 +112,18 @@ constexpr auto of_actions = joined(
           "resource_opts.dispatch_strategy", "resource_opts.resume_interval",
           "resource_opts.metrics_flush_interval", "fallback_actions"));
 
-constexpr auto of_rules =
-  joined(of_all,
-         std::array{
-           setting{"id", kind::text, "Made up if it is missing"},
-           setting{"name", kind::text, "For people", "\"\""},
-           setting{"sql", kind::text, "SELECT … FROM \"topic\"", {}, true},
-           setting{"actions", kind::any, "What is done with each output", "[]"},
-           setting{"store_qos0", kind::boolean, "QoS 0 waits on the disk, too",
-                   "false"},
-           setting{"metadata", kind::any, "For programs"}},
-         ignored("from", "warnings", "action_details", "stopped"));
+constexpr auto of_rules = joined(
+  of_all,
+  std::array{
+    setting{"id", kind::text,
+            "The identifier; it is generated if it is missing"},
+    setting{"name", kind::text, "Free text for operators", "\"\""},
+    setting{"sql", kind::text, "SELECT … FROM \"topic\"", {}, true},
+    setting{"actions", kind::any, "The actions that receive each output", "[]"},
+    setting{"store_qos0", kind::boolean,
+            "Whether QoS 0 messages are also buffered on disk", "false"},
+    setting{"metadata", kind::any, "Free-form data for other programs"}},
+  ignored("from", "warnings", "action_details", "stopped"));
 
 constexpr std::array of_functions{
   setting{"function",
@@ -123,7 +132,7 @@ constexpr std::array of_functions{
           {},
           true,
           "republish|console"},
-  setting{"args", kind::any, "Of republish", "{}"}};
+  setting{"args", kind::any, "The arguments of republish", "{}"}};
 
 constexpr std::size_t most_actions = 16;
 
@@ -190,8 +199,9 @@ json::object checked_use(subject of, const json::object& given,
   if (const auto* x = given.if_contains("fallback_actions");
       x != nullptr && *x != json::array{})
     throw bad_setting{
-      "fallback_actions: messages wait for a target that is away; for those "
-      "that it rejects, make a rule FROM the dead_letter_topic"};
+      "fallback_actions: this is not supported, because messages wait while a "
+      "target is unavailable; for rejected messages, create a rule FROM the "
+      "dead_letter_topic"};
   return made;
 }
 

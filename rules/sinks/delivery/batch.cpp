@@ -66,11 +66,11 @@ connectors::record make_record(const sink_plan& plan, const shard_port& port,
   const auto& rule = plan.rule->id;
   if (action.publishes && came_out_of(input.from(), rule))
     throw std::invalid_argument{
-      "it has come out of this rule already, and would go round for ever: "
+      "this rule has already processed the message, which would loop forever: "
       "publish to a topic that FROM does not match"};
   if (action.publishes && rules_passed(input.from()) >= longest_chain)
     throw std::invalid_argument{
-      "it has come through 4 rules already, which is the most"};
+      "the message has already passed through 4 rules, which is the limit"};
   connectors::record made{at, input.subject(), {}, latest_ms, &input.message()};
   action.templates->render(output, memory, made);
   if (action.publishes)
@@ -171,8 +171,8 @@ void batch::render(const item& what, const message_columns& input,
       if (bytes_ > message_bytes_max) {
         plan_.count(&delivery_counters::failed, outputs.size() - at.item - 1);
         write_letter(what.message, at, dead_letter::all_items,
-                     "its outputs are more than 64 MB: this one and those "
-                     "behind it are not sent");
+                     "its outputs exceed 64 MB: this output and the following "
+                     "ones are not sent");
         return;
       }
       auto made = make_record(plan_, port_, input, outputs[at.item], at,

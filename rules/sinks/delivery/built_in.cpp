@@ -28,15 +28,17 @@ constexpr setting declared[] = {
   {"topic", pattern, "Topic of the new message", {}, true},
   {"qos", pattern, "0, 1 or 2; 0 if the output lacks it", "\"${qos}\""},
   {"retain", pattern, "true or false", "\"${retain}\""},
-  {"payload", pattern, "Empty: the output as JSON", "\"${payload}\""},
-  {"user_properties", pattern, "A map of the output", "\"${user_properties}\""},
+  {"payload", pattern, "The payload; if it is empty, the rule's output as JSON",
+   "\"${payload}\""},
+  {"user_properties", pattern, "A map in the rule's output",
+   "\"${user_properties}\""},
   {"mqtt_properties.Payload-Format-Indicator", pattern, "0 or 1"},
   {"mqtt_properties.Message-Expiry-Interval", pattern, "Seconds"},
   {"mqtt_properties.Content-Type", pattern, "A text"},
   {"mqtt_properties.Response-Topic", pattern, "A topic name"},
   {"mqtt_properties.Correlation-Data", pattern, "Any bytes"},
-  {"dead_letter_topic", setting::kind::text, "For what cannot be published",
-   "\"$dead/republish\""},
+  {"dead_letter_topic", setting::kind::text,
+   "The topic for messages that cannot be published", "\"$dead/republish\""},
   {"direct_dispatch", setting::kind::ignored},
 };
 
@@ -230,9 +232,10 @@ outcome publish(shard_port& to, std::span<const record> what,
   auto left = to.publish(all, stop);
   if (left.empty())
     return {};
-  return {outcome::kind::unavailable,
-          "there is no room for the message, or the cluster has no majority", 0,
-          std::move(left)};
+  return {
+    outcome::kind::unavailable,
+    "there is no disk space for the message, or the cluster has no quorum", 0,
+    std::move(left)};
 }
 
 class console final : public connectors::action {
@@ -306,7 +309,7 @@ std::string_view wrong_with_topic(std::string_view topic) {
     return "must have at most 128 levels";
   const auto delayed = protocol::parse_delayed_topic(topic);
   if (!delayed)
-    return "must have seconds and a topic behind $delayed/";
+    return "must have seconds and a topic after $delayed/";
   return (delayed.value() ? delayed.value()->topic : topic).starts_with("$SYS/")
            ? "must not be below $SYS/"
            : "";

@@ -79,7 +79,7 @@ std::vector<input_kind> make_kinds() {
           {client, {"topic", "qos", "unsub_props"}}),
     event(rule_event::alarm_activated, "alarm.activated", "Alarm raised",
           "告警触发", {alarm}),
-    event(rule_event::alarm_deactivated, "alarm.deactivated", "Alarm over",
+    event(rule_event::alarm_deactivated, "alarm.deactivated", "Alarm cleared",
           "告警解除", {alarm, {"deactivated_at"}}),
   };
 }

@@ -123,7 +123,7 @@ bool intake::take(std::span<const connectors::arrival> all,
   for (port_.publish_from(made, stop); !made.empty();
        port_.publish_from(made, stop)) {
     note_failure(
-      "there is no room for its messages, or the cluster has no majority",
+      "there is no disk space for its messages, or the cluster has no quorum",
       outage_before_alarm);
     pause(stop, std::chrono::seconds{1});
     if (stop.stop_requested())
@@ -176,7 +176,7 @@ void intake::add(const connectors::arrival& what,
     to.push_back({message});
   } else if (!is_for_rules_only) {
     const auto reason = what.defect.empty()
-                          ? "its topic here " + std::string{wrong}
+                          ? "its local topic " + std::string{wrong}
                           : what.defect;
     ++plan_.counters->failed;
     port_.log(true, "source.failed",

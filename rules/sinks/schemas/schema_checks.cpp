@@ -19,8 +19,9 @@ using kind = setting::kind;
 using need = sql::schema_use::kind;
 
 constexpr auto of_both = joined(
-  std::array{setting{"name", kind::text, "As rules call it", {}, true},
-             setting{"description", kind::text, "For people", "\"\""}},
+  std::array{
+    setting{"name", kind::text, "The name that rules use", {}, true},
+    setting{"description", kind::text, "Free text for operators", "\"\""}},
   connectors::ignored("created_at", "last_modified_at", "from_file", "missing",
                       "status", "status_reason", "node_status", "rules"));
 
@@ -34,8 +35,9 @@ constexpr auto of_schemas = joined(
                      "avro|json|protobuf"},
              setting{"source", kind::text, "The schema, as text", {}, true}});
 
-constexpr setting registry_type{"type",          kind::text, "Whose API it has",
-                                "\"confluent\"", false,      "confluent"};
+constexpr setting registry_type{
+  "type",          kind::text, "The kind of registry",
+  "\"confluent\"", false,      "confluent"};
 
 /// The reader of rules does not tell where JSON is wrong.
 void check_json(std::string_view source) {

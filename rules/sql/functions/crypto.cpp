@@ -175,8 +175,8 @@ value sm2_verify(const call& in) {
   const auto signer = in.text_or(3, "1234567812345678"); // GB/T 35276
   const owned<EVP_PKEY> key{read_public_key(in.text(0)), EVP_PKEY_free};
   require_success(key && EVP_PKEY_is_a(key.get(), "SM2") == 1,
-                  "the key is no public key of SM2; give it as PEM, DER or the "
-                  "bytes of its point");
+                  "the key is not an SM2 public key; give it as PEM, DER or "
+                  "the bytes of its point");
   const owned<EVP_MD_CTX> verifier{EVP_MD_CTX_new(), EVP_MD_CTX_free};
   EVP_PKEY_CTX* settings = nullptr;
   require_success(

@@ -121,7 +121,7 @@ public:
 
 private:
   [[noreturn]] static void refuse() {
-    fail("the bytes are no uncompressed Erlang term of numbers, atoms, "
+    fail("the bytes are not an uncompressed Erlang term of numbers, atoms, "
          "binaries, lists, tuples and maps");
   }
 

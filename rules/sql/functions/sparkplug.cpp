@@ -203,7 +203,7 @@ value sparkplug_decode(const call& in) {
     return sparkplug_reader{in, WithBase64}.read_message(
       {in.text(0).data(), in.text(0).size()}, type::payload, 0);
   } catch (const protozero::exception&) {
-    fail("the bytes are no payload of Sparkplug B");
+    fail("the bytes are not a Sparkplug B payload");
   }
 }
 

@@ -47,7 +47,7 @@ std::span<const value> symbols_in(value x, const source_place& at) {
   for (const auto symbol : list_in(x, at)) {
     const auto here = at / seen.size();
     here.demand(seen.insert(name_in(symbol, here)).second,
-                "is there twice; remove one");
+                "appears twice; remove one");
   }
   return x.as_array();
 }

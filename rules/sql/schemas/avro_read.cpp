@@ -32,7 +32,7 @@ public:
     case kind::boolean:
       if (const auto byte = take(1, at)[0]; byte == 0 || byte == 1)
         return value::boolean(byte == 1);
-      at.refuse("is no boolean");
+      at.refuse("is not a boolean");
     case kind::int32:
       if (const auto x = integer(at); std::in_range<std::int32_t>(x))
         return value::integer(x);

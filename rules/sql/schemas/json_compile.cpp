@@ -173,7 +173,8 @@ private:
     }
     for (const auto name : of_other_drafts)
       if (!x.find(name).is_undefined())
-        (at / name).refuse("is not of draft 4, 6 or 7; say it in their words");
+        (at / name).refuse("is not a keyword of draft 4, 6 or 7; use the "
+                           "keywords of those drafts");
     for (const auto& [name, is, concerns] : keywords) {
       constraint made{is, name, concerns, x.find(name)};
       if ((is == above || is == below) && made.argument.is_boolean()) // draft 4
@@ -321,7 +322,7 @@ private:
     const auto known = chains_.find(&of);
     std::size_t length = known == chains_.end() ? 0 : known->second;
     at.demand(before + length <= chain_max,
-              "its $ref go round in a circle, or through over 128 schemas; "
+              "its $ref form a cycle, or pass through more than 128 schemas; "
               "refer back only from within \"properties\" or \"items\"");
     if (known != chains_.end())
       return length;
@@ -353,7 +354,7 @@ public:
                workspace with) const override {
     const auto data = parse_json(bytes, with.memory);
     if (!data)
-      data_place{}.refuse("is no JSON, or is nested too deeply");
+      data_place{}.refuse("is not JSON, or is nested too deeply");
     validate(nodes_.front(), *data, with.limits);
     return *data;
   }

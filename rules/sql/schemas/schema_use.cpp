@@ -7,9 +7,9 @@ namespace troupe::rules::sql {
 std::string schema_use::why_missing() const {
   return needs == kind::registry
            ? "there is no external registry " + cited(name)
-               + "; make it with POST /schema_registry_external"
+               + "; create it with POST /schema_registry_external"
            : "there is no schema " + cited(name)
-               + "; make it with POST /schema_registry";
+               + "; create it with POST /schema_registry";
 }
 
 std::string schema_use::wrong_with(const schema& found) const {

@@ -75,7 +75,7 @@ class Access(Pages):
 
         self.do("act.delete")
         self.browser.wait_for("document.querySelectorAll('.rules li').length === 1")
-        self.assertIn(b"not allowed any more", guard.receive()[2])
+        self.assertIn(b"no longer allows", guard.receive()[2])
         self.do("act.delete")
         self.browser.wait_for_text(self.texts["rules.none"])
         self.fleet.join("guarded").subscribe("vault/8")

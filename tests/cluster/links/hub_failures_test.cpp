@@ -140,7 +140,7 @@ BOOST_AUTO_TEST_CASE(names_are_looked_up_and_bad_ones_are_named) {
                     {node_id{4}, "no port"}});
   BOOST_TEST(a.wait_up(b));
   BOOST_TEST(a.wait_log("the name in no-such-host.invalid:7000"));
-  BOOST_TEST(a.wait_log("\"no port\" is no address: it has to be HOST:PORT"));
+  BOOST_TEST(a.wait_log("\"no port\" is not an address: it must be HOST:PORT"));
 }
 
 BOOST_AUTO_TEST_CASE(a_peer_that_comes_back_is_connected_again) {

@@ -106,7 +106,7 @@ BOOST_AUTO_TEST_CASE(a_certificate_of_another_authority) {
     from.hub->set_peers({{to.id(), to.address()}});
     BOOST_TEST(from.wait([&] { return !from.unreachable.empty(); }));
     BOOST_TEST((from.first_unreachable().why == cause::wrong_certificate));
-    BOOST_TEST(from.wait_log("has to be issued by the cluster's authority"));
+    BOOST_TEST(from.wait_log("must be issued by the cluster's CA"));
     BOOST_TEST(to.wait_log("does not accept this node's certificate"));
   }
 }
@@ -166,11 +166,11 @@ BOOST_AUTO_TEST_CASE(own_certificates_that_others_would_refuse_stop_the_start) {
                           });
   };
   const auto today = files.today();
-  check(files.authority.issue_node("node2", today), "do not have \"node1\"");
+  check(files.authority.issue_node("node2", today), "do not include \"node1\"");
   check(files.authority.issue_server({"node1"}, today),
-        "for servers and for clients");
+        "for both servers and clients");
   check(files.authority.issue_client("node1", today),
-        "for servers and for clients");
+        "for both servers and clients");
   check(others.authority.issue_node("node1", today),
         "would be refused by the other nodes");
   check(files.authority.issue_node("node1", {today.from, today.from + 1min}),

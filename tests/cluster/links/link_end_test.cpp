@@ -95,7 +95,7 @@ BOOST_AUTO_TEST_CASE(whoever_speaks_another_protocol_is_told_at_once) {
     {reinterpret_cast<const std::uint8_t*>(request.data()), 1}, {});
   BOOST_TEST_REQUIRE(x.dialed.endings.size() == 1);
   BOOST_TEST((x.dialed.endings[0].why == cause::no_link));
-  BOOST_TEST(x.dialed.endings[0].text.find("port for the nodes")
+  BOOST_TEST(x.dialed.endings[0].text.find("port is for the nodes")
              != std::string::npos);
 }
 

@@ -89,9 +89,9 @@ BOOST_AUTO_TEST_CASE(no_common_version) {
   later.versions = {3, 5};
   link_pair x{old, later};
   check(x, cause::no_common_version,
-        {"versions 1 to 2", "versions 3 to 5", "upgrade the older one"});
+        {"versions 1 to 2", "versions 3 to 5", "upgrade the older node"});
   link_pair reversed{later, old};
-  check(reversed, cause::no_common_version, {"upgrade the older one"});
+  check(reversed, cause::no_common_version, {"upgrade the older node"});
 }
 
 BOOST_AUTO_TEST_CASE(the_highest_common_version_is_used) {
@@ -114,7 +114,7 @@ BOOST_AUTO_TEST_CASE(two_processes_with_one_number) {
 
 BOOST_AUTO_TEST_CASE(a_node_that_dials_itself) {
   link_pair x{node(1, "a"), node(1, "a")};
-  check(x, cause::own_number, {"has dialed itself", "correct the address"});
+  check(x, cause::own_number, {"connected to itself", "correct the address"});
 }
 
 BOOST_AUTO_TEST_CASE(another_node_than_the_one_that_was_dialed) {
@@ -128,7 +128,8 @@ BOOST_AUTO_TEST_CASE(another_node_than_the_one_that_was_dialed) {
     BOOST_TEST_REQUIRE(one->endings.size() == 1);
     BOOST_TEST((one->endings[0].why == cause::other_node));
     BOOST_TEST(one->endings[0].text
-               == "node 1 \"a\" has dialed node 3 and reached node 2 \"b\": "
+               == "node 1 \"a\" connected to the address of node 3 and reached "
+                  "node 2 \"b\": "
                   "correct the address of node 3");
   }
 }

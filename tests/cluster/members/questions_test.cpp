@@ -130,7 +130,7 @@ BOOST_AUTO_TEST_CASE(who_takes_too_long_is_named_and_its_answer_dropped) {
   x.nodes[0].its->expire(start + 1'999ms);
   BOOST_TEST(x.told == 0);
   x.nodes[0].its->expire(start + 2s);
-  BOOST_TEST(x.said == "no: it has not answered in time\nyes\n");
+  BOOST_TEST(x.said == "no: it did not answer in time\nyes\n");
   x.at(node_id{2}).held.front()("late");
   x.deliver();
   BOOST_TEST(x.told == 1);
@@ -140,21 +140,21 @@ BOOST_AUTO_TEST_CASE(what_is_too_long_or_too_much_is_refused) {
   three x{{.question_max = 10, .answer_max = 20, .at_once = 2}};
   x.ask("a long question");
   BOOST_TEST(x.said
-             == "no: the question is too long to be sent\n"
-                "no: the question is too long to be sent\n");
+             == "no: the request is too large\n"
+                "no: the request is too large\n");
   x.holds = true;
   x.ask("a");
   x.ask("b");
   x.ask("c");
   x.deliver();
   BOOST_TEST(x.said
-             == "no: it has too many questions to answer\n"
-                "no: it has too many questions to answer\n");
+             == "no: it has too many pending requests\n"
+                "no: it has too many pending requests\n");
   for (const auto i : {2, 3})
     x.at(node_id{static_cast<std::uint64_t>(i)})
       .held.front()(std::string(21, 'x'));
   x.deliver();
-  BOOST_TEST(x.said.find("its answer is too long") != std::string::npos);
+  BOOST_TEST(x.said.find("its reply is too large") != std::string::npos);
   x.holds = false;
   x.ask("d"); // one of two places is free again
   x.deliver();

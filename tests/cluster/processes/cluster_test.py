@@ -85,7 +85,7 @@ class ThreeProcesses(ClusterCase):
             "http.enable=false", "--set", "cluster.bind=127.0.0.1:0",
             timeout=PATIENCE)
         self.assertEqual(answer.returncode, 1, answer.stderr)
-        self.assertIn("the broker ends at once", answer.stderr)
+        self.assertIn("the broker exits immediately", answer.stderr)
         with Client(node.port) as client:
             client.connect("after")  # the node itself goes on
 
@@ -124,12 +124,12 @@ class Refusals(unittest.TestCase):
 
     def test_settings_name_what_is_wrong(self):
         self.refused("cluster.nodes", "is missing", cluster__nodes="")
-        self.refused("cluster.nodes", "is no node", cluster__nodes="a b:1")
+        self.refused("cluster.nodes", "does not describe a node", cluster__nodes="a b:1")
         self.refused("same number, name or address",
                      cluster__nodes="1 a h:1,1 b h:2")
         self.refused("cluster.nodes", "name of this node",
                      cluster__nodes="1 b h:1")
-        self.refused("cluster.number", "is none of cluster.nodes",
+        self.refused("cluster.number", "is not in cluster.nodes",
                      cluster__number=7)
         self.refused("cluster.certfile", "is missing", cluster__certfile="")
         self.refused("storage.enable", storage__enable="false")
@@ -142,7 +142,7 @@ class Refusals(unittest.TestCase):
         data = self.home / "data"
         (data / "log.db").mkdir(parents=True)
         (data / "format").write_text("troupe-data 1\nshards 16\n")
-        self.refused("was alone", "cluster.enable = false", "put a first",
+        self.refused("data of a single node", "cluster.enable = false", "put a first",
                      command=("serve", "--data-dir", data),
                      cluster__nodes="2 b 127.0.0.1:2,1 a 127.0.0.1:1")
 

@@ -160,9 +160,8 @@ class Discovery(unittest.TestCase):
         for x in nodes:
             x.end(signal.SIGKILL)
         again = self.start(1)
-        self.wait_for(1, again, "waits for a majority: has troupe-1; "
-                                "does not reach troupe-0 (")
-        self.assertIn("going on with the nodes in", again.log())
+        self.wait_for(1, again, "waiting for a quorum: connected to troupe-1; cannot reach troupe-0 (")
+        self.assertIn("continuing with the nodes in", again.log())
         other = self.start(2)
         for x in again, other:
             x.wait_until_ready()
@@ -186,8 +185,8 @@ class Discovery(unittest.TestCase):
             self.assertEqual(answer.returncode, 3)
             self.assertIn(why, answer.stdout + answer.stderr)
         refused("remove one of them", "cluster.nodes=1 troupe-0 h:1")
-        refused("no IPv4 address with a port", "cluster.discovery_server=ns")
-        refused("is no DNS name", "cluster.discovery=a..b")
+        refused("not an IPv4 address with a port", "cluster.discovery_server=ns")
+        refused("is not a DNS name", "cluster.discovery=a..b")
         refused("does not end with a number", "node.name=troupe")
         refused("is not the number of", "cluster.number=2")
 

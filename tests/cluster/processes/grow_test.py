@@ -120,13 +120,13 @@ class Growth(Nodes):
         for x in (self.a, self.b):
             self.start_alone(x)
             self.end(x)
-        self.refused(self.b, "Only the first one of cluster.nodes", "that is a",
+        self.refused(self.b, "Only the first node in cluster.nodes", "that is a",
                      "empty directory")
         self.start_alone(self.b)  # it has lost nothing
         self.end(self.b)
         self.edit(self.b, [self.b, self.a, self.c])  # against all advice
         self.cluster.start(self.a, self.b)
-        wait_until(lambda: "two clusters that began apart" in
+        wait_until(lambda: "two different clusters" in
                    self.a.log() + self.b.log(),
                    "nobody notices")
 
@@ -254,7 +254,7 @@ class Members(Running):
         self.assertIn("is used by process", answer.stderr)
         answer = self.ctl(self.a, "cluster", "recover")
         self.assertEqual(answer.returncode, 1)
-        self.assertIn("name its configuration with --config", answer.stderr)
+        self.assertIn("pass its configuration file with --config", answer.stderr)
         self.publisher.end()
         # When node a delivers a later message of the topic, its replica has all earlier ones.
         with Client(self.a.port).connect("marker") as client:
@@ -287,7 +287,7 @@ class WrongDirectory(Nodes):
         missing, empty = self.a.directory / "missing", self.a.directory / "empty"
         empty.mkdir()
         for at, why in ((missing, "No such file or directory"),
-                        (empty, "is no data directory")):
+                        (empty, "is not a data directory")):
             answer = troupe("ctl", "--data-dir", at, *words)
             self.assertNotEqual(answer.returncode, 0)
             self.assertIn(f"{at} ", answer.stderr)

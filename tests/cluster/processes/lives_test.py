@@ -57,7 +57,7 @@ class Lives(ClusterCase):
                       f"{time.monotonic() - began:.3f} s", flush=True)
                 self.assertTrue(other.session_present)
                 wait_until(lambda: any(
-                    f"node {number} is given up" in x.log()
+                    f"node {number} is declared dead" in x.log()
                     for x in self.nodes if x is not stopped),
                     "the others do not give it up", NODE_TIMEOUT + 3)
                 print(f"given up after {time.monotonic() - began:.3f} s", flush=True)

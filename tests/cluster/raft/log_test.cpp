@@ -371,7 +371,7 @@ BOOST_AUTO_TEST_CASE(a_log_that_is_not_the_states_is_refused) {
   one.store->append(by_hand_shard, 2, encode_raft_entry({}));
   one.store->step();
   BOOST_CHECK_EXCEPTION(one.start(1), storage_error,
-                        refused("these were never one log"));
+                        refused("come from different logs"));
   one.store->append(by_hand_shard, 3, "short");
   one.store->step();
   one.store->trim(by_hand_shard, 1);

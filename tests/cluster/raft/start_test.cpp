@@ -86,7 +86,7 @@ BOOST_AUTO_TEST_CASE(a_state_behind_the_start_of_its_log_is_refused) {
   one.log->trim(4);
   one.turn();
   BOOST_CHECK_EXCEPTION(one.start(3), storage_error,
-                        says("its log begins behind 4"));
+                        says("its log begins after 4"));
 }
 
 BOOST_AUTO_TEST_CASE(the_log_of_a_single_node_becomes_that_of_a_cluster) {

@@ -77,7 +77,7 @@ BOOST_AUTO_TEST_CASE(what_does_not_fit_is_named) {
   BOOST_TEST(checked(R"({"v":[1],"s":"北京"})") == R"({"v":[1],"s":"北京"})");
   check_answer(checked(R"({"v":[1,6]})"),
                R"(failed: data.v[2] does not meet "maximum": 5)");
-  check_answer(checked("{"), "failed: data is no JSON");
+  check_answer(checked("{"), "failed: data is not JSON");
   check_answer(encoded("{}"), "failed: data.v is missing");
   BOOST_TEST(encoded(R"({"v":1})") == "7B2276223A317D");
 }
@@ -103,15 +103,16 @@ BOOST_AUTO_TEST_CASE(wrong_schemas_are_refused_with_their_place) {
   check_refused("json", R"({"items":{"type":"int"}})", "#/items/type: must be");
   check_refused("json", R"({"$ref":"other.json"})", "nothing is fetched");
   check_refused("json", R"({"$ref":"#/a"})", "the schema has no a");
-  check_refused("json", R"({"anyOf":[{"$ref":"#"}]})", "in a circle");
-  check_refused("json", doubling(1'000), "over 128 schemas");
+  check_refused("json", R"({"anyOf":[{"$ref":"#"}]})", "form a cycle");
+  check_refused("json", doubling(1'000), "more than 128 schemas");
   check_refused("json", R"({"pattern":"(a{999}){999}"})", "#/pattern: ");
   std::string large = R"({"allOf":[{})";
   for (int i = 0; i < 99; ++i)
     large += R"(,{"pattern":"\\pL{40})" + std::to_string(i) + "\"}";
   check_refused("json", large + "]}", "the patterns are too large");
   check_refused("json", R"({"multipleOf":0})", "above 0");
-  check_refused("json", R"({"prefixItems":[]})", "not of draft 4, 6 or 7");
+  check_refused("json", R"({"prefixItems":[]})",
+                "not a keyword of draft 4, 6 or 7");
 }
 
 BOOST_AUTO_TEST_SUITE_END()
