@@ -6,8 +6,8 @@ round each broker gets a process of its own, one after the other, and the order
 changes from round to round. What counts is the median of the rounds.
 
 A run writes docs/reference/benchmarks.md, and its raw rounds to build/bench/benchmarks.json.
-With --only the other rows stay as the document has them. With --quick
-nothing is written but the table on the terminal. `durable` runs the rows about
+With --only or --quick, the results are only printed, unless --output names a
+folder for them. `durable` runs the rows about
 what Troupe keeps on disk instead, `doors` those about TLS, WebSocket and access
 rules, `cluster` those about three nodes, `http` those about the HTTP API,
 `rules` those about rules and sinks, and each writes its section of the document.
@@ -328,24 +328,21 @@ def main() -> int:
     stored: dict[str, typing.Any] = {
               "machine": describe_machine(programs),
               "times": shlex.join(times), "rows": {}}
-    target = args.output or (None if args.quick else ROOT / "docs/reference")
+    target = args.output or (None if args.quick or args.only else ROOT / "docs/reference")
     raw_folder = args.output or RAW_ROUNDS
-    kept = {row.name: row for row in known if args.only or row not in chosen}
-    if target:
-        stored["rows"] = {name: found for name, found
-                          in kept_rows(raw_folder, args.what).items()
-                          if name in kept}
+    if args.output and args.only:
+        stored["rows"] = kept_rows(args.output, args.what)
     if os.getloadavg()[0] > IDLE_LOAD:
         print(f"bench: the machine is busy (load {os.getloadavg()[0]:.1f}); "
               "the numbers will say so", file=sys.stderr)
     usual = {"cluster": 1, "http": 3, "rules": 1}.get(args.what, 5)
     rounds = args.rounds or min(usual, 2 if args.quick else usual)
+    stored["machine"]["rounds"] = str(rounds)
     failed = False
     with certificates(chosen) as programs["certs"]:
         for row in chosen:
             if not any(programs.get(each) for each in row.brokers):
                 continue
-            kept.pop(row.name, None)
             try:
                 stored["rows"][row.name] = run_row(row, programs, times,
                                                    rounds)
@@ -355,7 +352,7 @@ def main() -> int:
                 print(f"bench: {row.name} failed: {error}", file=sys.stderr)
     print("\n".join(summary(chosen, stored["rows"])))
     if target:
-        write_document(target, stored, args.what, raw_folder, kept.values())
+        write_document(target, stored, args.what, raw_folder)
     clean = all(result["ok"] for found in stored["rows"].values()
                 for results in found["rounds"].values() for result in results)
     return 0 if clean and not failed else 1

@@ -2,13 +2,10 @@
 
 import pathlib
 import re
-from collections.abc import Iterable
 
 from bench_published import INTRODUCTION, SECTIONS, Line, Section
 from bench_report import medians, write_rounds
-from bench_rows import MOSQUITTO, TROUPE, Row
-
-MACHINE_LINE = "- Commit "
+from bench_rows import MOSQUITTO, TROUPE
 
 
 def rounded(value: float | None) -> str:
@@ -18,16 +15,15 @@ def rounded(value: float | None) -> str:
     return f"{value:,.0f}" if value >= 100 else f"{value:g}"
 
 
-def table_line(section: Section, line: Line, troupe: float | None, peer: float | None,
-               commit: str) -> str:
+def table_line(section: Section, line: Line, troupe: float | None, peer: float | None) -> str:
     cells = [line.load, line.measure, rounded(troupe)]
     if section.peer:
         ratio = troupe / peer if troupe is not None and peer else None
         cells += [rounded(peer), rounded(ratio)]
-    return "| " + " | ".join([*cells, "-" if troupe is None else commit]) + " |"
+    return "| " + " | ".join(cells) + " |"
 
 
-def measured_line(section: Section, line: Line, results: dict[str, dict], commit: str) -> str:
+def measured_line(section: Section, line: Line, results: dict[str, dict]) -> str:
     row = next(each for each in section.rows() if each.name == line.row)
     result = results.get(line.row, {"rounds": {}})
     found = medians(row.figures[line.figure], result)
@@ -35,17 +31,17 @@ def measured_line(section: Section, line: Line, results: dict[str, dict], commit
     if troupe is not None and line.ratio_figure is not None:
         ratio = medians(row.figures[line.ratio_figure], result).get(TROUPE)
         peer = troupe / ratio if ratio else None
-    return table_line(section, line, troupe, peer, commit)
+    return table_line(section, line, troupe, peer)
 
 
 def machine_line(machine: dict[str, str]) -> str:
     facts = "; ".join(f"{key}: {value}" for key, value in machine.items()
                       if key != "Troupe" and value != "not here")
-    return f"{MACHINE_LINE}{machine.get('Troupe', '-')}; {facts}"
+    return f"- Commit {machine.get('Troupe', '-')}; {facts}"
 
 
 def chart(section: Section, table: list[str]) -> list[str]:
-    """Draws the ratios of the headline rows. It reads the table, since that may have older rows."""
+    """Draws the ratios of the headline rows."""
     ratios = {line.chart_label: text.split(" | ")[4].replace(",", "")
               for line, text in zip(section.lines, table) if line.chart_label}
     ratios = {label: ratio for label, ratio in ratios.items() if ratio != "-"}
@@ -60,8 +56,7 @@ def chart(section: Section, table: list[str]) -> list[str]:
 
 
 def section_text(section: Section, table: list[str], notes: list[str]) -> str:
-    columns = ["Load", "Measure", "Troupe", *([section.peer, "Ratio"] if section.peer else []),
-               "Commit"]
+    columns = ["Load", "Measure", "Troupe", *([section.peer, "Ratio"] if section.peer else [])]
     return "\n".join([f"## {section.heading}", "", section.text, "", *chart(section, table),
                       "| " + " | ".join(columns) + " |", "|---" * len(columns) + "|",
                       *table, "", *notes])
@@ -79,27 +74,17 @@ def deviations(section: Section, results: dict[str, dict]) -> list[str]:
     return notes
 
 
-def render(section: Section, stored: dict, old: str, kept: set[str]) -> str:
-    """The rows named in `kept` keep their lines of `old`, with the machine that measured them."""
-    commit = stored["machine"].get("Troupe", "-")
-    old_lines = old.splitlines()
-    table = []
-    for line in section.lines:
-        before = [text for text in old_lines
-                  if line.row in kept and text.startswith(f"| {line.load} | {line.measure} |")]
-        table.append(before[0] if before else measured_line(section, line, stored["rows"], commit))
-    older = {text.split()[-2] for text in table} - {commit}
-    machines = [text for text in old_lines if text.startswith(MACHINE_LINE)
-                and text.removeprefix(MACHINE_LINE).split(";")[0] in older]
-    return section_text(section, table, [*machines, machine_line(stored["machine"]),
-                                         *deviations(section, stored["rows"])])
+def render(section: Section, stored: dict) -> str:
+    table = [measured_line(section, line, stored["rows"]) for line in section.lines]
+    return section_text(section, table,
+                        [machine_line(stored["machine"]), *deviations(section, stored["rows"])])
 
 
 def write_document(target: pathlib.Path, stored: dict, name: str | None,
-                   raw_folder: pathlib.Path | None = None, kept: Iterable[Row] = ()) -> None:
-    """Replaces the section `name` of benchmarks.md in `target`, except its `kept` rows.
+                   raw_folder: pathlib.Path | None = None) -> None:
+    """Replaces the whole section `name` of benchmarks.md in `target`, so it has one commit.
 
-    Everything else is copied from the document, not rendered from raw rounds:
+    The other sections are copied from the document, not rendered from raw rounds:
     a fresh clone has none, and those of an old build may be out of date.
     The raw rounds go to `raw_folder`, which defaults to `target`.
     """
@@ -108,8 +93,7 @@ def write_document(target: pathlib.Path, stored: dict, name: str | None,
     _, *parts = re.split(r"(?m)^(?=## )", file.read_text() if file.exists() else "")
     texts = {part.splitlines()[0].removeprefix("## "): part.strip() for part in parts}
     section = SECTIONS[name]
-    texts[section.heading] = render(section, stored, texts.get(section.heading, ""),
-                                    {row.name for row in kept})
+    texts[section.heading] = render(section, stored)
     ordered = [texts[each.heading] for each in SECTIONS.values() if each.heading in texts]
     target.mkdir(parents=True, exist_ok=True)
     file.write_text("\n\n".join([INTRODUCTION, *ordered]) + "\n")

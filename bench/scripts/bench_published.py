@@ -37,9 +37,8 @@ INTRODUCTION = """\
 # Benchmarks
 
 These figures help you to compare Troupe with other brokers and to size a machine. `./dev bench`
-writes this page, so do not edit it. Each section names the command that measures it, and each row
-names its commit. A commit marked `-dirty` had uncommitted changes. Rows from different commits or
-machines cannot be compared with each other.
+writes this page, so do not edit it. Each section names the command that measures it, the commit,
+the machine and the number of rounds.
 
 The broker, the load generator and any database share one machine. Troupe and its peer run the same
 load in turn, in fresh processes, and a result is the median of the rounds, rounded to three digits.
@@ -95,8 +94,6 @@ SECTIONS: dict[str | None, Section] = {
             Line("durable-retained", 1, "1,000,000 retained messages", "reads per second"),
             Line("durable-sessions", 0, "400,000 more offline sessions",
                  "memory per session beyond caches, bytes"),
-            Line("durable-broadcast", 1, "1 KiB to 100,000 offline sessions",
-                 "bytes written per message"),
             Line("durable-start", 1, "1,000,000 sessions, 10,000,000 stored messages",
                  "restart after `kill -9`, ms"))),
     "doors": Section(
@@ -117,8 +114,7 @@ SECTIONS: dict[str | None, Section] = {
         "Cluster",
         "`./dev bench cluster` runs three nodes that share one machine's cores and disk. The peer\n"
         "is a cluster of three with quorum queues, and its result is derived from the measured\n"
-        "ratio. Each fault hits every node in turn while 48 clients publish. The rows of the\n"
-        "one-hour load need `--only cluster-endurance`.",
+        "ratio. Each fault hits every node in turn while 48 clients publish.",
         "RabbitMQ", cluster_rows, (
             Line("cluster-acks", 0, BUSY, "PUBACKs per second", ratio_figure=3),
             Line("cluster-acks", 1, BUSY, "throughput relative to one node"),
@@ -127,11 +123,7 @@ SECTIONS: dict[str | None, Section] = {
             Line("cluster-stop", 1, "A node hangs", PAUSE),
             Line("cluster-cut", 1, "A node is partitioned", PAUSE),
             Line("cluster-steps", 0, "Takeover from another node", "median CONNACK latency, ms"),
-            Line("cluster-connect", 0, "Connect and disconnect", "connections per second"),
-            Line("cluster-return", 0, "A node returns after 60 s at 5,000 messages/s",
-                 "time until it serves, s"),
-            Line("cluster-endurance", 2, "One hour with bursts", "peak memory per node, MB"),
-            Line("cluster-endurance", 4, "One hour with bursts", "peak log size per node, MB"))),
+            Line("cluster-connect", 0, "Connect and disconnect", "connections per second"))),
     "http": Section(
         "HTTP",
         "`./dev bench http` uses persistent connections. The peer is the management API, and its\n"

@@ -166,7 +166,7 @@ class DoorsTest(unittest.TestCase):
         stored = {"machine": {}, "times": "", "rows": {"tls-storm": {
             **found(), "as": {"command": storm.command}}}}
         self.assertIn(f"`troupe-bench {storm.command}`",
-                      bench_page.render(bench_published.SECTIONS["doors"], stored, "", set()))
+                      bench_page.render(bench_published.SECTIONS["doors"], stored))
 
     def test_the_door_is_that_of_the_load(self):
         for load, door in (("pairs --qos 1", "tcp"), ("idle --tls", "ssl"),
@@ -187,7 +187,7 @@ class DoorsTest(unittest.TestCase):
 class DocumentTest(unittest.TestCase):
     def render(self, name, rows):
         stored = {"machine": {"Troupe": "abc1234"}, "rows": rows}
-        return bench_page.render(bench_published.SECTIONS[name], stored, "", set())
+        return bench_page.render(bench_published.SECTIONS[name], stored)
 
     def test_each_set_keeps_the_rows_of_the_other(self):
         section = {"machine": {"Troupe": "abc1234"}, "times": "--duration 8", "rows": {}}
@@ -203,9 +203,9 @@ class DocumentTest(unittest.TestCase):
                 bench_page.write_document(folder, stored, section)
                 whole = json.loads((folder / "benchmarks.json").read_text())
                 text = (folder / "benchmarks.md").read_text()
-                self.assertIn("beyond caches, bytes | 3 | abc1234 |", text)
-            self.assertIn("| deliveries per CPU-second | 1 | - | - | abc1234 |", text)
-            self.assertIn("| memory per connection, bytes | 2,000 | - | - | abc1234 |", text)
+                self.assertIn("beyond caches, bytes | 3 |\n", text)
+            self.assertIn("| deliveries per CPU-second | 1 | - | - |\n", text)
+            self.assertIn("| memory per connection, bytes | 2,000 | - | - |\n", text)
             for stored, section in ((durable, "durable"), (doors, "doors"),
                                     (main, None)):
                 self.assertEqual(bench_report.kept_rows(folder, section),
@@ -216,7 +216,7 @@ class DocumentTest(unittest.TestCase):
     def test_a_row_has_both_results_and_their_ratio_but_no_target(self):
         text = self.render(None, {"fan-in": found(troupe=[result(512_345)],
                                                   mosquitto=[result(300_000)])})
-        self.assertIn("| 512,000 | 300,000 | 1.71 | abc1234 |", text)
+        self.assertIn("| 512,000 | 300,000 | 1.71 |\n", text)
         self.assertNotRegex(text, r"\b(must|aim|reached|below)\b")
 
     def test_the_chart_shows_the_headline_rows_that_have_a_ratio(self):
@@ -231,7 +231,7 @@ class DocumentTest(unittest.TestCase):
     def test_the_result_of_rabbitmq_follows_from_the_ratio(self):
         text = self.render("http", {"http-publish": found(troupe=[{
             "messages_per_cpu_second": 6000, "rabbitmq": {"messages_per_cpu_second": 300}}])})
-        self.assertIn("| 6,000 | 300 | 20 | abc1234 |", text)
+        self.assertIn("| 6,000 | 300 | 20 |\n", text)
 
 
 class FreshCloneTest(unittest.TestCase):
@@ -246,9 +246,9 @@ class FreshCloneTest(unittest.TestCase):
         self.before = (bench.ROOT / "docs/reference/benchmarks.md").read_text()
         (self.docs / "benchmarks.md").write_text(self.before)
 
-    def write(self, section, rows, kept=()):
+    def write(self, section, rows):
         stored = {"machine": {"CPU": "another", "Troupe": "abc1234"}, "times": "", "rows": rows}
-        bench_page.write_document(self.docs, stored, section, self.raw, kept)
+        bench_page.write_document(self.docs, stored, section, self.raw)
         return (self.docs / "benchmarks.md").read_text()
 
     def test_a_section_leaves_the_other_sections_as_they_are(self):
@@ -267,20 +267,13 @@ class FreshCloneTest(unittest.TestCase):
         self.assertEqual(bench_report.kept_rows(self.raw, None), rows)
         self.assertTrue(bench.RAW_ROUNDS.is_relative_to(bench.ROOT / "build"))
 
-    def test_rows_that_did_not_run_keep_their_results_commits_and_machines(self):
-        # Rounds of a kept row may be older than the document.
-        rows = {"connect": found(troupe=[result(500_000)]),
-                "fan-in": found(troupe=[result(2)])}
-        text = self.write(None, rows,
-                          [each for each in bench.rows() if each.name != "connect"])
-        self.assertEqual(
-            [line for line in text.splitlines() if line not in self.before.splitlines()],
-            ["| Connect and disconnect | CPU per connection, µs | 2 | - | - | abc1234 |",
-             "- Commit abc1234; CPU: another"])
-        for section in text.split("\n## ")[1:]:
-            for line in section[section.index("---|\n"):].splitlines():
-                if line.startswith("| "):
-                    self.assertIn(f"- Commit {line.split()[-2]};", section)
+    def test_a_section_never_mixes_the_results_of_two_commits(self):
+        text = self.write(None, {"connect": found(troupe=[result(500_000)])})
+        section = text.split("\n## ")[1]
+        self.assertEqual([line for line in section.splitlines() if line.startswith("- Commit")],
+                         ["- Commit abc1234; CPU: another"])
+        self.assertIn("| Connect and disconnect | CPU per connection, µs | 2 | - | - |\n", section)
+        self.assertIn("| 50 pairs, QoS 0 | deliveries per CPU-second | - | - | - |\n", section)
 
     def test_load_and_measure_identify_a_line_of_a_table(self):
         for section in bench_published.SECTIONS.values():
