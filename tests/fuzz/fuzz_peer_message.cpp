@@ -3,6 +3,7 @@
 // returns a value that survives being encoded and decoded again.
 
 #include "cluster/members/cluster_clock.hpp"
+#include "cluster/members/notice.hpp"
 #include "cluster/members/questions.hpp"
 #include "cluster/members/reports.hpp"
 #include "cluster/members/state_letters.hpp"
@@ -76,6 +77,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data,
     break;
   case letter_kind::report:
     round_trip(input, decode_report);
+    break;
+  case letter_kind::notice:
+    round_trip(input, [](links::bytes_view in) {
+      // The name is escaped and cut, which a second round would repeat.
+      return notice{decode_notice(in).ended_before};
+    });
     break;
   case letter_kind::time:
     round_trip(input, [](links::bytes_view in) {

@@ -1,6 +1,7 @@
 // Writes the seeds of `fuzz_peer_message` below the given folder.
 
 #include "cluster/members/cluster_clock.hpp"
+#include "cluster/members/notice.hpp"
 #include "cluster/members/questions.hpp"
 #include "cluster/members/reports.hpp"
 #include "cluster/members/state_letters.hpp"
@@ -50,6 +51,8 @@ int main(int argc, char** argv) {
         encode(state_part{7, 1, true, "start", {{0, "a", "1"}, {3, "b", ""}}}));
   write("answer", letter_kind::answer,
         encode(state_answer{7, state_answer::what::has, 100}));
+  write("notice", letter_kind::notice,
+        encode(notice{troupe::shard::life_of(2, 5), "b"}));
   last_message sent;
   questions node{sent, [](links::node_id, const std::string&,
                           const questions::reply& done) { done("yes"); }};

@@ -41,7 +41,7 @@ class Certificates(ReplacementCase):
 
     def check_all_serve(self) -> None:
         for node in self.nodes:
-            eventually(lambda: node.ask("cluster", "status")["summary"].startswith("3 of 3"))
+            eventually(lambda: "3 of 3 nodes; every" in node.ctl("cluster", "status").stdout)
         for client in self.witnesses:
             self.assertEqual(client.publish_acked("count/witness", b"x"), 0)
 
