@@ -25,6 +25,9 @@ class DiskFaults:
     def set(self, field: int, value: int) -> None:
         struct.pack_into("q", self.fields, field, value)
 
+    def get(self, field: int) -> int:
+        return int(struct.unpack_from("q", self.fields, field)[0])
+
     def delay_syncs(self, milliseconds: int) -> None:
         self.set(SYNC_DELAY_MS, milliseconds)
 

@@ -31,6 +31,11 @@ class Way:
         self.flips = 0  # bytes that are still to be changed
         self.flows: set["Flow"] = set()
 
+    @property
+    def held(self) -> int:
+        """The number of bytes that are delayed or stalled."""
+        return sum(x.size for x in self.flows)
+
     def set_delay(self, seconds: float) -> None:
         """For what comes from now on; the order is kept."""
         self.delay = seconds
@@ -340,10 +345,12 @@ class FaultProxy:
             self.server.close()
             self.server = None
 
-    def reset(self) -> None:
-        """Ends all connections with RST."""
-        for x in list(self.links):
+    def reset(self) -> int:
+        """Ends all connections with RST. @returns their number."""
+        links = list(self.links)
+        for x in links:
             x.reset()
+        return len(links)
 
     async def heal(self) -> None:
         """Without faults from now on. Connections that lost something, or of

@@ -25,9 +25,12 @@ class Part:
         self.mesh = mesh
         self.path = path
 
-    def call(self, method: str, *values: float | str) -> None:
-        """Has it done when this returns."""
-        self.mesh.ask([self.path, method, values])
+    def call(self, method: str, *values: float | str) -> int:
+        """Has it done when this returns. @returns its result, if that is a number."""
+        return self.mesh.ask([self.path, method, values])
+
+    def get(self, counter: str) -> int:
+        return self.mesh.ask([self.path, "", [counter]])
 
     def put(self, attribute: str, value: bool) -> None:
         self.mesh.ask([self.path, "", [attribute, value]])
@@ -50,11 +53,11 @@ class MeshProcess:
             raise RuntimeError("the process with the proxies has ended")
         return line
 
-    def ask(self, what: object) -> None:
+    def ask(self, what: object) -> int:
         assert self.process.stdin is not None
         self.process.stdin.write(json.dumps(what) + "\n")
         self.process.stdin.flush()
-        self.read()
+        return int(self.read())
 
     def port(self, source: str, target: str) -> int:
         return self.ports[source + target]
@@ -83,17 +86,17 @@ class MeshProcess:
         self.process.communicate()
 
 
-async def carry_out(mesh: Mesh, line: str) -> None:
+async def carry_out(mesh: Mesh, line: str) -> object:
     path, method, values = json.loads(line)
     part: object = mesh.proxies[path[0], path[1]] if path else mesh
     if len(path) == 3:
         part = getattr(part, path[2])
     if not method:
-        setattr(part, *values)
-        return
+        if len(values) == 2:
+            setattr(part, *values)
+        return getattr(part, values[0])
     done = getattr(part, method)(*values)
-    if inspect.isawaitable(done):
-        await done
+    return await done if inspect.isawaitable(done) else done
 
 
 async def serve(names: list[str]) -> None:
@@ -105,8 +108,8 @@ async def serve(names: list[str]) -> None:
     await loop.connect_read_pipe(
         lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
     while line := await reader.readline():
-        await carry_out(mesh, line.decode())
-        print("done", flush=True)
+        result = await carry_out(mesh, line.decode())
+        print(int(result) if isinstance(result, int) else 0, flush=True)
     mesh.close()
 
 
