@@ -99,8 +99,8 @@ def longest_wait(history: History) -> tuple[float, Topic, Publication] | None:
     for topic in history.topics.values():
         member = history.members.get(topic.publisher)
         for p in topic.publications:
-            if p.accepted == FOREVER and not (member and member.durable):
-                continue  # it went with its session
+            if p.refused or p.accepted == FOREVER and not (member and member.durable):
+                continue  # it was answered, or went with its session
             took = min(p.accepted, now) - p.sent
             if found is None or took > found[0]:
                 found = took, topic, p
@@ -186,17 +186,21 @@ class Checker:
                          until: float) -> None:
         history = self.history
         got = {d.number for d in member.deliveries[topic.name]}
+        # No fault excuses a gap before a message that this subscription received.
+        newest = max((d.number for d in member.deliveries[topic.name]
+                      if x.granted < d.time <= until and not d.retain), default=0)
         for p in topic.publications:
-            if p.sent <= x.granted or p.accepted + LATE >= until:
+            if p.sent <= x.granted or p.accepted == FOREVER:
+                continue
+            if p.number > newest and p.accepted + LATE >= until:
                 continue
             if p.number in got:
                 self.judged["deliveries to live clients"] += 1
                 continue
             # A broker that is killed at once may not have passed it on.
-            if any(f.meets(p.accepted_by, p.accepted, p.accepted + LATE)
-                   for f in history.faults):
-                continue
-            if history.due(p.accepted) >= until:
+            if p.number > newest and (
+                    any(f.meets(p.accepted_by, p.accepted, p.accepted + LATE)
+                        for f in history.faults) or history.due(p.accepted) >= until):
                 continue
             history.wrong[LOST] += 1
             history.violated(

@@ -282,6 +282,36 @@ class HistoryTest(unittest.TestCase):
             h.closed("s", "disconnected")
             self.assertEqual(wanted, self.found())
 
+    def test_no_fault_excuses_a_gap_at_a_live_client(self) -> None:
+        h = self.history
+        h.subscriber("s", "t/1", 1, durable=False)
+        h.fault("cut")
+        h.publish("t/1", 4)
+        h.deliver("s", "t/1", 1, 3)
+        self.assertEqual({"I6": 1}, self.found())
+
+    def test_a_rollback_excuses_only_what_came_after_its_cut(self) -> None:
+        for delivered, wanted in (((1, 2), {}), ((1, 2, 3), {}), ((1,), {"I1": 1}),
+                                  ((1, 2, 3, 3), {"I2": 1}), ((2, 1), {"I3": 1})):
+            self.history = h = Recorded()
+            h.subscriber("s", "t/2", 2)
+            h.publish("t/2", 2)
+            cut = h.now()
+            h.publish("t/2", 2)
+            h.roll_back(lambda _, p: p.accepted < cut, cut)
+            h.deliver("s", "t/2", *delivered, qos=2)
+            self.assertEqual(wanted, self.found())
+
+    def test_a_rollback_keeps_the_subscriptions_before_its_cut(self) -> None:
+        h = self.history
+        h.subscriber("early", "t/1", 1)
+        cut = h.now()
+        h.subscriber("late", "t/1", 1)
+        h.roll_back(lambda _, p: True, cut)
+        h.publish("t/1")
+        self.assertEqual({"I1": 1}, self.found())
+        self.assertIn("early", h.violations["I1"][0])
+
     def test_what_went_wrong_is_counted(self) -> None:
         h = self.history
         h.subscriber("s", "t/+", 2)

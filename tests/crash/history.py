@@ -54,6 +54,7 @@ class Publication:
     accepted: float = FOREVER
     accepted_by: str = ""  # the address
     resent: int = 0
+    refused: bool = False
 
     def __str__(self) -> str:
         text = f"sent {self.sent:.3f}{at(self.sent_to)} in life {self.life}"
@@ -219,6 +220,22 @@ class History:
             if x.addresses == which and x.ended == FOREVER:
                 x.ended = self.now()
 
+    def roll_back(self, kept: Callable[[Topic, Publication], bool],
+                  subscribed_by: float) -> None:
+        """The broker returns to an earlier state, by a restore or a recovery. It still owes
+        the `kept` publications, and the subscriptions that it granted by that time."""
+        for topic in self.topics.values():
+            for p in topic.publications:
+                if p.accepted != FOREVER and not kept(topic, p):
+                    p.accepted = FOREVER
+                    self.counts["acknowledged and rolled back"] += 1
+            topic.accepted = [(time, number) for time, number in topic.accepted
+                              if topic.publications[number - 1].accepted != FOREVER]
+        for member in self.members.values():
+            for x in member.subscriptions:
+                if x.granted > subscribed_by:
+                    x.ended = min(x.ended, self.now())
+
     def due(self, since: float, late: float = LATE) -> float:
         """When something has to have happened that could begin at `since`. It
         may wait for the end of a fault, at whatever address that is."""
@@ -257,6 +274,10 @@ class History:
         x.accepted_by = self.address_of(topic.publisher)
         topic.accepted.append((x.accepted, number))
         self.counts["acknowledged"] += 1
+
+    def refused(self, name: str, number: int) -> None:
+        self.topics[name].publications[number - 1].refused = True
+        self.counts["refused by a full node"] += 1
 
     def member(self, name: str, durable: bool) -> Member:
         return self.members.setdefault(name, Member(name, durable))
