@@ -6,6 +6,14 @@ troupe_test(crash_chaos TIER chaos COMMAND ${one_node} --chaos --kills 50)
 # The checks of that test, against histories in which something is wrong.
 troupe_scripts(crash TIER quick LABELS crash TIMEOUT 60 SCRIPTS checker)
 
+# The fast client of the fault report, and the tests of its checker and of the page.
+add_executable(crash_volume)
+troupe_batch(crash_volume volume/main.cpp volume/publisher.cpp volume/roaming_client.cpp
+  volume/stream_checker.cpp volume/subscriber.cpp)
+target_link_libraries(crash_volume PRIVATE troupe::load)
+troupe_scripts(crash TIER quick LABELS crash TIMEOUT 120 SCRIPTS report_page)
+troupe_scripts(crash TIER long LABELS crash SCRIPTS volume)
+
 if(NOT TROUPE_RAFT)
   return()
 endif()
@@ -13,6 +21,7 @@ endif()
 set(nodes Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/cluster_crash_test.py)
 troupe_test(cluster_crash TIER standard LABELS crash members COMMAND ${nodes} --kills 10)
 troupe_test(cluster_crash_chaos TIER chaos COMMAND ${nodes} --chaos --kills 50)
+troupe_scripts(crash TIER long LABELS crash members TIMEOUT 600 SCRIPTS fault_report)
 # A node wakes up as its lease ends, and finds CONNECTs that have waited.
 string(REPEAT "--trouble;pause;" 6 pauses)
 troupe_test(cluster_crash_pauses TIER chaos COMMAND ${nodes} --kills 0 ${pauses})

@@ -7,7 +7,7 @@ usage: cluster_crash_test.py [--kills N] [--nodes N] [--seed S] [--keep]
                              [--chaos]
 
 The exit code is 1 if a promise was broken. Seeds are as in crash_test.py. With
---chaos there are all troubles and the kills among them, again and again.
+--chaos there are many troubles and the kills among them, again and again.
 """
 
 import argparse
@@ -20,16 +20,21 @@ import sys
 import tempfile
 import time
 
-from tests.crash.cluster_nodes import ProxiedCluster
+from tests.crash.catalog import FAULT_KINDS, settings_for
+from tests.crash.cluster_nodes import ProxiedCluster, in_memory
 from tests.crash.history import History
-from tests.crash.load import Faults, Ordeal, killing, run, tell
-from tests.crash.troubles import OF_FIVE, TROUBLES, Scene
+from tests.crash.load import Faults, Ordeal, Workload, killing, run, tell
+from tests.crash.scene import NotInjected, Scene
 from tests.support import processes
 
 # Clients go elsewhere when they have waited so long, and it is a failure if the
 # test has not troubled their node. Tests beside this one take their time, too.
 PATIENCE = 10.0
-SUBSCRIBERS = 60  # three brokers and the links between them need time as well
+WORKLOAD = Workload(subscribers=60)  # three brokers and their links need time as well
+# These run with the default timeouts. The fault report has the other kinds.
+CHAOS = ["kill", "pause", "minute_away", "cut", "short_cut", "deaf", "mute", "torn_pair",
+         "half_open", "slow", "stalls", "resets", "empty_disk", "old_disk", "damaged_disk",
+         "clocks"]
 
 
 def troubling(cluster: ProxiedCluster, kills: int,
@@ -37,15 +42,17 @@ def troubling(cluster: ProxiedCluster, kills: int,
     """These troubles, each at least once, with kills between them."""
     async def ordeal(faults: Faults) -> None:
         scene = Scene(cluster, faults)
-        every = {**TROUBLES, **OF_FIVE}
         plan = [*names, *["kill"] * kills]
         scene.random.shuffle(plan)
         await processes.carry_out((), cluster.members, faults)
         for name in plan:
             await scene.sleep(scene.random.uniform(0.3, 3))
             print(f"{scene.history.now():8.3f} {name}", flush=True)
-            scene.history.counts[f"trouble {name}"] += 1
-            await every[name](scene)
+            try:
+                await FAULT_KINDS[name].inject(scene)
+                scene.history.counts[f"trouble {name}"] += 1
+            except NotInjected as reason:
+                scene.history.violated("test", f"{name} was not injected: {reason}")
         await scene.sleep(2)
     return ordeal
 
@@ -57,18 +64,9 @@ async def play_in(cluster: ProxiedCluster, history: History,
             if args.trouble else \
             killing(cluster.members, args.kills, 2, down=1)
         await run(history, cluster.members, ordeal, PATIENCE,
-                  judges=args.kills >= 10, subscribers=SUBSCRIBERS)
+                  judges=args.kills >= 10, workload=WORKLOAD)
     finally:
         cluster.close()
-
-
-def in_memory() -> str | None:
-    """Where files need no disk, whose speed other tests change: a kill leaves
-    the system what it was given."""
-    folder = "/dev/shm"
-    enough = os.path.isdir(folder) and os.access(folder, os.W_OK) \
-        and shutil.disk_usage(folder).free > 4 << 30
-    return folder if enough else None
 
 
 def play(args: argparse.Namespace) -> bool:
@@ -78,8 +76,8 @@ def play(args: argparse.Namespace) -> bool:
                                               dir=in_memory()))
     print(f"TROUPE_TEST_SEED={args.seed}", flush=True)
     try:
-        asyncio.run(play_in(ProxiedCluster(args.nodes, directory, args.settings),
-                            history, args))
+        settings = [*settings_for(args.trouble), *args.settings]
+        asyncio.run(play_in(ProxiedCluster(args.nodes, directory, settings), history, args))
     finally:
         if args.keep:
             print(f"data and logs are in {directory}")
@@ -97,18 +95,18 @@ def main(words: list[str]) -> int:
         os.environ.get("TROUPE_TEST_SEED") or random.SystemRandom()
         .getrandbits(32)))
     parser.add_argument("--trouble", action="append", default=[],
-                        choices=[*TROUBLES, *OF_FIVE],
+                        choices=[x.name for x in FAULT_KINDS.values() if not x.rolls_back],
                         help="instead of kills and short stops alone")
     parser.add_argument("--set", dest="settings", action="append", default=[],
                         metavar="KEY=VALUE", help="settings of all nodes")
     parser.add_argument("--keep", action="store_true",
                         help="leave the data directories and the logs")
     parser.add_argument("--chaos", action="store_true",
-                        help="all troubles, again with other seeds until "
+                        help="many troubles, again with other seeds until "
                         "TROUPE_CHAOS_SECONDS have passed")
     args = parser.parse_args(words)
     if args.chaos:
-        args.trouble = list(TROUBLES)
+        args.trouble = CHAOS
     until = time.monotonic() + float(
         os.environ.get("TROUPE_CHAOS_SECONDS") or 0)
     while play(args):

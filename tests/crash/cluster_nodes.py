@@ -1,21 +1,32 @@
 """Several processes that are one broker, with a proxy between every two."""
 
 import asyncio
-import mmap
+import json
 import os
 import pathlib
+import re
+import shutil
 import signal
-import struct
 import subprocess
 from collections.abc import Sequence
 
 from tests.crash.node import Node
 from tests.support.cluster import lay_out
+from tests.support.disk_faults import CLOCK_AHEAD_S, DiskFaults
 from tests.support.fault_proxy import FaultProxy
 from tests.support.mesh_process import MeshProcess
 
-# Loaded into each node, it moves the wall clock: see tests/support/faults.c.
-CLOCKS = os.environ.get("TROUPE_TEST_FAULTS_LIBRARY", "")
+# Loaded into each node, it moves the wall clock and makes the disk slow or full.
+FAULTS_LIBRARY = os.environ.get("TROUPE_TEST_FAULTS_LIBRARY", "")
+
+
+def in_memory() -> str | None:
+    """Where files need no disk, whose speed other tests change: a kill leaves
+    the system what it was given."""
+    folder = "/dev/shm"
+    enough = os.path.isdir(folder) and os.access(folder, os.W_OK) \
+        and shutil.disk_usage(folder).free > 4 << 30
+    return folder if enough else None
 
 
 def listens(port: int) -> bool:
@@ -34,39 +45,47 @@ class Member(Node):
                  configuration: pathlib.Path) -> None:
         super().__init__(name, (name,), cluster.directory, [])
         self.cluster = cluster
+        self.configuration = configuration
         self.words = ("--config", str(configuration))
         # Keep the ports while nobody listens there.
         self.keepers = [FaultProxy.bound(0), FaultProxy.bound(0)]
         self.mqtt_port, self.cluster_port = (
             int(x.getsockname()[1]) for x in self.keepers)
         self.opening: asyncio.Task[None] | None = None
-        self.clock: mmap.mmap | None = None
-        if CLOCKS:
-            file = cluster.directory / f"{name}-clock"
-            file.write_bytes(bytes(24))
-            with open(file, "r+b") as opened:
-                self.clock = mmap.mmap(opened.fileno(), 24)
-            self.environment = {
-                "LD_PRELOAD": CLOCKS, "TROUPE_TEST_FAULTS": str(file),
-                "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "")
-                + ":verify_asan_link_order=0"}
+        self.disk: DiskFaults | None = None
+        if FAULTS_LIBRARY:
+            self.disk = DiskFaults(cluster.directory / f"{name}-faults")
+            self.environment = self.disk.env
 
     def binds(self, address: str) -> str:
         return f"127.0.0.1:{self.mqtt_port}"
 
     def set_clock(self, ahead_s: int) -> None:
         """How wrong its wall clock is, from now on."""
-        if self.clock is not None:
-            struct.pack_into("q", self.clock, 0, ahead_s)
+        if self.disk is not None:
+            self.disk.set(CLOCK_AHEAD_S, ahead_s)
+
+    def has_faults_library(self) -> bool:
+        """Whether the running process has loaded the library and mapped its control file."""
+        return self.child is not None and f"{self.name}-faults" in pathlib.Path(
+            f"/proc/{self.child.pid}/maps").read_text()
+
+    def own_restarts(self) -> int:
+        """How often the running process has restarted itself."""
+        output: str = self.broker.out.read_text()
+        return max(0, output.count("ready\n") - 1)
 
     def launch(self) -> subprocess.Popen[bytes]:
         mesh = self.cluster.mesh
         ports = [self.cluster_port if x == self.name
                  else mesh.port(self.name, x) for x in mesh.names]
-        nodes = ",".join(f"{i} {name} 127.0.0.1:{port}" for i, (name, port)
-                         in enumerate(zip(mesh.names, ports), start=1))
+        nodes = json.dumps([f"{i} {name} 127.0.0.1:{port}" for i, (name, port)
+                            in enumerate(zip(mesh.names, ports), start=1)])
+        # The list is in the file because `cluster recover` reads it too.
+        self.configuration.write_text(re.sub(
+            r"(?m)^nodes = .*", f"nodes = {nodes}", self.configuration.read_text()))
         self.settings = [f"cluster.bind=127.0.0.1:{self.cluster_port}",
-                         f"cluster.nodes={nodes}", *self.cluster.settings]
+                         *self.cluster.settings]
         child = super().launch()
         self.opening = asyncio.ensure_future(self.open_ways())
         return child
@@ -90,8 +109,8 @@ class Member(Node):
     def close(self) -> None:
         for x in self.keepers:
             x.close()
-        if self.clock is not None:
-            self.clock.close()
+        if self.disk is not None:
+            self.disk.close()
 
 
 class ProxiedCluster:
@@ -100,7 +119,8 @@ class ProxiedCluster:
     def __init__(self, count: int, directory: pathlib.Path,
                  settings: Sequence[str] = ()) -> None:
         self.directory = directory
-        self.settings = settings
+        self.certificates = directory / "cluster" / "certs"
+        self.settings = [x.format(certificates=self.certificates) for x in settings]
         layouts = lay_out(directory / "cluster", count)
         self.mesh = MeshProcess([x.name for x in layouts])
         self.members = [Member(self, x.name, x.folder / "troupe.toml")

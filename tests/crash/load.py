@@ -2,6 +2,7 @@
 
 import asyncio
 import collections
+import dataclasses
 import random
 import signal
 from collections.abc import Awaitable, Callable, Collection, Sequence
@@ -20,6 +21,19 @@ STUCK = 10.0  # seconds without a message while some are missing
 
 DROPS = ("queue_full", "qos0_msg", "expired", "too_large", "no_local",
          "session_ended", "refused", "share_member_gone")
+
+
+@dataclasses.dataclass(frozen=True)
+class Workload:
+    """The number of clients in each role."""
+    publishers: int = 20
+    publish_interval: float = 0.3  # seconds
+    subscribers: int = 200  # with durable sessions
+    browsers: int = 10
+    transient_subscribers: int = 15
+    group_members: int = 6  # in each of four groups
+    wills: int = 12
+    readers: int = 3
 
 
 class Faults(processes.Observer):
@@ -62,13 +76,13 @@ class Faults(processes.Observer):
 Ordeal = Callable[[Faults], Awaitable[None]]
 
 
-def make_clients(world: World, subscribers: int) -> list[Role]:
+def make_clients(world: World, workload: Workload) -> list[Role]:
     """Everybody; @returns the watcher first, then the others."""
     pick = world.random
     clients: list[Role] = []
     plain: list[tuple[str, int]] = []  # topic, QoS
     retained: list[str] = []
-    for p in range(20):
+    for p in range(workload.publishers):
         area, durable, name = p % 5, p % 4 != 3, f"publisher{p}"
         topics = [(f"crash/{area}/{p}/{k}", 1 + (p // 5 + k) % 2, False)
                   for k in range(2)]
@@ -81,8 +95,8 @@ def make_clients(world: World, subscribers: int) -> list[Role]:
         topics.append((f"live/{p}", 1 + p % 2, False))
         clients.append(Publisher(world, name, durable, topics,
                                  window=pick.choice((4, 10, 30)),
-                                 interval=0.3))
-    for s in range(subscribers):
+                                 interval=workload.publish_interval))
+    for s in range(workload.subscribers):
         kind, qos = s % 10, 1 + s % 2
         filters: list[Filter]
         if kind < 6:
@@ -99,25 +113,25 @@ def make_clients(world: World, subscribers: int) -> list[Role]:
             more["receive_maximum"] = pick.choice((3, 10))
         clients.append(Subscriber(world, f"subscriber{s}", filters,
                                   fickle=s % 4 == 0, **more))
-    for b in range(10):
+    for b in range(workload.browsers):
         clients.append(Browser(world, f"browser{b}", [
             (f"state/+/{b % 3}", 2, ""), (pick.choice(plain)[0], 2, "")],
             ack_delay=pick.choice((0, 0.05, 0.2))))
-    for t in range(15):
-        filters = [(f"live/{pick.randrange(20)}", 1 + t % 2, ""),
+    for t in range(workload.transient_subscribers):
+        filters = [(f"live/{pick.randrange(workload.publishers)}", 1 + t % 2, ""),
                    (f"crash/{t % 5}/+/{t % 2}", 1 + t % 2, "")]
         clients.append(Subscriber(world, f"transient{t}", filters,
                                   durable=False, away=(0, 0.3)))
     for g in range(4):  # QoS 1: 0 and 2, QoS 2: 1 and 3
-        for m in range(6):
-            durable = g % 2 == 1 or m < 3
+        for m in range(workload.group_members):
+            durable = g % 2 == 1 or 2 * m < workload.group_members
             clients.append(Subscriber(
                 world, f"member{g}-{m}", [(f"jobs/{g}/+", 1 + g % 2, "crew")],
                 durable=durable, away=(0, 2),
                 ack_delay=pick.choice((0, 0, 0.1))))
-    for w in range(12):
+    for w in range(workload.wills):
         clients.append(Wills(world, f"will{w}", w % 3 != 2, w % 2))
-    for r in range(3):
+    for r in range(workload.readers):
         clients.append(Reader(world, f"reader{r}", "state/#", retained))
     return [Watcher(world), *clients]
 
@@ -242,18 +256,17 @@ async def end_all(tasks: Collection[asyncio.Future[None]]) -> None:
 
 async def run(history: History, nodes: Sequence[Node], ordeal: Ordeal,
               patience: float = 30.0, judges: bool = True,
-              subscribers: int = 200) -> None:
+              workload: Workload = Workload()) -> None:
     """All that one set of clients sees of nodes that are one broker.
 
     @param ordeal    what befalls them meanwhile; it starts them
     @param patience  of the clients, see `World`
     @param judges    whether there has to be something of every kind
-    @param subscribers  with durable sessions; others are always as many
     """
     pick = random.Random(history.seed)
     names = tuple(x for node in nodes for x in node.addresses)
     world = World(history, random.Random(pick.random()), names, patience)
-    everybody = make_clients(world, subscribers)
+    everybody = make_clients(world, workload)
     tasks: list[asyncio.Future[None]] = []
 
     async def begin() -> None:

@@ -15,6 +15,7 @@ WANDERS = 0.3  # how often a client goes to another address for no reason
 
 # What a node says that the test keeps from the others.
 NOT_NOW = (SERVER_UNAVAILABLE, SERVER_BUSY, SERVER_SHUTTING_DOWN)
+QUOTA_EXCEEDED = 0x97
 
 Filter = tuple[str, int, str]  # filter, QoS, share name
 
@@ -70,6 +71,8 @@ class Role(Observer):
         self.heard = self.history.now()
         if reason < 0x80:
             self.history.accepted(*context)
+        elif self.is_out_of_space(reason):
+            self.history.refused(*context)
         else:
             self.history.violated("refused", f"{self.name}: {context[0]} "
                                   f"number {context[1]}: {reason:#04x}")
@@ -112,6 +115,10 @@ class Role(Observer):
 
     # ---- what roles are made of ---------------------------------------------
 
+    def is_out_of_space(self, reason: int) -> bool:
+        """Only the node whose disk is full may refuse with this reason."""
+        return reason == QUOTA_EXCEEDED and self.address.disk_full
+
     def choose_address(self) -> None:
         # A takeover is worth most when it comes from another address.
         wanders = min(1, self.wanders * (2 if self.client.left_open else 1))
@@ -144,7 +151,8 @@ class Role(Observer):
             self.failed = True
             self.last_refusal = (f"{e.reason:#04x} at {address.name} "
                                  f"{history.now():.3f}")
-            if e.reason in NOT_NOW and world.explains(address):
+            if (e.reason in (*NOT_NOW, USE_ANOTHER_SERVER) and world.explains(address)
+                    or self.is_out_of_space(e.reason)):
                 history.counts["refused by a node in trouble"] += 1
             elif e.reason == SERVER_BUSY and self.given_up:
                 # That CONNECT came later, from another node.
@@ -190,6 +198,8 @@ class Role(Observer):
         except (OSError, asyncio.TimeoutError):
             return False
         for (topic_filter, qos, share), code in zip(wanted, codes):
+            if self.is_out_of_space(code):
+                continue
             if code != qos:
                 self.history.violated("refused", f"{self.name}: SUBACK "
                                       f"{code:#04x} for {topic_filter}")

@@ -1,335 +1,253 @@
-"""What befalls a cluster, each trouble a function that can be run alone.
+"""Faults of processes, links and clocks.
 
-A trouble takes a `Scene`, brings something about while clients go on, and ends
-when all nodes serve again. Names of functions are those of `--trouble`.
+Each function injects one fault while clients go on, and returns when all nodes serve again.
+It raises `NotInjected` if it has no evidence that the fault took effect.
 """
 
 import asyncio
-import contextlib
-import pathlib
-import random
-import shutil
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 
-from tests.crash.cluster_nodes import CLOCKS, Member, ProxiedCluster
-from tests.crash.load import Faults
-from tests.support import processes
+from tests.crash.cluster_nodes import Member
+from tests.crash.scene import REACTION, Probe, Scene, require
 from tests.support.mesh_process import BACK, THERE, Part
-from tests.support.session_client import Client, Observer, Refused
 
 HOUR = 3_600
-# Seconds within which every node serves after a trouble. One that was given up
-# begins again and gets what it missed.
-RECOVERY = 60.0
-TORN = 12.0  # likewise, where a third node reaches both
-
-
-class Scene:
-    """A cluster, its clients, and whose turn it is."""
-
-    def __init__(self, cluster: ProxiedCluster, faults: Faults) -> None:
-        self.cluster = cluster
-        self.faults = faults
-        self.world = faults.world
-        self.history = faults.history
-        self.random: random.Random = faults.random
-        self.turns: list[Member] = []
-
-    def next(self) -> Member:
-        """Each node has its turn."""
-        members = self.cluster.members
-        if not self.turns:
-            self.turns = self.random.sample(members, len(members))
-        return self.turns.pop()
-
-    async def sleep(self, seconds: float) -> None:
-        """Raises Failed when a node ends by itself."""
-        await processes.sleep(self.cluster.members, seconds)
-
-    async def until_ready(self) -> None:
-        await processes.until_ready(self.cluster.members, self.faults)
-
-    @contextlib.asynccontextmanager
-    async def trouble(self, what: str,
-                      *members: Member) -> AsyncIterator[None]:
-        """Clients of these nodes may be left without an answer until all nodes
-        serve again; the others have to go on."""
-        names = tuple(x.name for x in members)
-        self.world.silent(names)
-        self.history.fault(what, names)
-        yield
-        await self.until_all_serve()
-        self.history.healed(names)
-        self.world.silent(names, False)
-
-    async def until_all_serve(self) -> None:
-        """Each node takes a client, which needs a majority."""
-        began = self.history.now()
-        for x in self.cluster.members:
-            while not await self.serves(x):
-                x.check()
-                if self.history.now() > began + RECOVERY:
-                    raise processes.Failed(
-                        f"{x.name} does not serve {RECOVERY:.0f} s after a "
-                        "fault\n" + x.last_words())
-                await asyncio.sleep(0.05)
-
-    async def serves(self, member: Member, who: str = "probe") -> bool:
-        client = Client(f"{who}-{member.name}", Observer())
-        try:
-            await client.connect("127.0.0.1", member.mqtt_port, True, None, 5)
-        except (OSError, asyncio.TimeoutError, Refused):
-            return False
-        client.hurry_away()
-        return True
-
-    async def kill(self, member: Member, away: float,
-                   meanwhile: Callable[[], None] = lambda: None) -> None:
-        """`kill -9`, and a new start on what is on its disk then."""
-        fault = processes.Fault(member.name, processes.KILL, 0, away)
-        await self.faults.before(fault)
-        self.faults.begins(member, fault)
-        member.kill()
-        meanwhile()
-        await self.sleep(away)
-        member.start()
-        self.faults.ended(member, fault)
-
-    async def until_it_serves_or_refuses(self, member: Member) -> None:
-        """A node that finds its disk in disorder may say so and end. Then it is
-        given an empty one, as its owner would do."""
-        try:
-            await self.until_ready()
-            await self.sleep(1)
-        except processes.Failed:
-            if member.child is None or member.child.poll() is None:
-                raise
-            self.history.counts["disks refused"] += 1
-            member.end()
-            shutil.rmtree(member.data)
-            member.start()
-            await self.until_ready()
-
-
-Trouble = Callable[[Scene], Awaitable[None]]
 
 
 # ---- processes --------------------------------------------------------------
 
 async def kill(scene: Scene) -> None:
-    """A moment without a node, again and again the most frequent trouble."""
-    await scene.kill(scene.next(), scene.random.uniform(0, 3))
+    await scene.kill(scene.next(), scene.briefly(0, 3))
     await scene.until_ready()
 
 
+async def kill_starting(scene: Scene) -> None:
+    """A node is killed, and killed again before it is ready."""
+    member = scene.next()
+    await scene.kill(member, 0)
+    await scene.sleep(scene.random.uniform(0.02, 0.2))
+    was_ready = member.is_ready()
+    scene.kill_now(member)
+    member.start()
+    await scene.until_ready()
+    require(not was_ready, "the node was ready before the second kill")
+
+
+async def restart(scene: Scene) -> None:
+    """A node shuts down gracefully and starts again."""
+    member = scene.next()
+    async with scene.trouble("restart", member):
+        await scene.restart(member)
+
+
+async def short_pause(scene: Scene) -> None:
+    await stop_for(scene, scene.within_timeout())
+
+
 async def pause(scene: Scene) -> None:
-    """A process that hangs for longer than the others wait for it."""
+    """A process hangs for longer than the others wait for it."""
+    await stop_for(scene, scene.beyond_timeout())
+
+
+async def stop_for(scene: Scene, seconds: float) -> None:
     member = scene.next()
     async with scene.trouble("stop", member):
         member.stop()
-        await scene.sleep(10)
+        await scene.sleep(seconds)
         member.go_on()
 
 
 async def minute_away(scene: Scene) -> None:
-    """A node that has missed a minute of load."""
+    """A node misses a minute of load."""
     await scene.kill(scene.next(), 60)
     await scene.until_ready()
 
 
 async def two_away(scene: Scene) -> None:
-    """Two nodes die at once, of five: three are a majority."""
-    first, second = scene.next(), scene.next()
-    await asyncio.gather(*(scene.kill(x, scene.random.uniform(1, 8))
-                           for x in (first, second)))
+    """Two of five nodes die at once. The other three are a majority."""
+    await asyncio.gather(*(scene.kill(x, scene.briefly(1, 8)) for x in scene.several(2)))
     await scene.until_ready()
+
+
+async def majority_away(scene: Scene) -> None:
+    await kill_together(scene, len(scene.cluster.members) // 2 + 1)
+
+
+async def all_away(scene: Scene) -> None:
+    await kill_together(scene, len(scene.cluster.members))
+
+
+async def kill_together(scene: Scene, count: int) -> None:
+    members = scene.several(count)
+    async with scene.trouble("no quorum", *scene.cluster.members):
+        scene.kill_now(*members)
+        await scene.sleep(scene.briefly(0, 3))
+        for member in members:
+            member.start()
+        await scene.until_ready()
 
 
 # ---- links ------------------------------------------------------------------
 
-async def cut(scene: Scene) -> None:
-    """A node that nobody reaches, and that reaches nobody."""
+def total(ways: list[Part], counter: str) -> int:
+    return sum(way.get(counter) for way in ways)
+
+
+async def swallow(scene: Scene, what: str, member: Member, ways: list[Part],
+                  seconds: float) -> None:
+    async with scene.trouble(what, member):
+        before = total(ways, "swallowed")
+        for way in ways:
+            way.call("swallow")
+        await scene.sleep(seconds)
+        require(total(ways, "swallowed") > before, "no byte was dropped")
+
+
+async def short_cut(scene: Scene) -> None:
     member = scene.next()
-    await break_ways(scene, "cut", member, ways_of(scene, member))
+    await swallow(scene, "cut", member, scene.ways_of(member), scene.within_timeout())
+
+
+async def cut(scene: Scene) -> None:
+    """A node is partitioned from all others until they declare it dead."""
+    member = scene.next()
+    await swallow(scene, "cut", member, scene.ways_of(member), scene.beyond_timeout())
+
+
+def any_length(scene: Scene) -> float:
+    return scene.beyond_timeout() if scene.random.random() < 0.25 else scene.within_timeout()
 
 
 async def deaf(scene: Scene) -> None:
-    """The others hear it, and it does not hear them."""
+    """A node sends, but receives nothing."""
     member, mesh = scene.next(), scene.cluster.mesh
-    await break_ways(scene, "deaf", member, [
-        way for x in scene.cluster.others(member)
-        for way in mesh.ways(x.name, member.name)])
+    ways = [way for x in scene.cluster.others(member) for way in mesh.ways(x.name, member.name)]
+    await swallow(scene, "deaf", member, ways, any_length(scene))
 
 
 async def mute(scene: Scene) -> None:
-    """It hears the others, and they do not hear it."""
+    """A node receives, but nothing that it sends arrives."""
     member, mesh = scene.next(), scene.cluster.mesh
-    await break_ways(scene, "mute", member, [
-        way for x in scene.cluster.others(member)
-        for way in mesh.ways(member.name, x.name)])
+    ways = [way for x in scene.cluster.others(member) for way in mesh.ways(member.name, x.name)]
+    await swallow(scene, "mute", member, ways, any_length(scene))
 
 
 async def torn_pair(scene: Scene) -> None:
-    """Two nodes that do not reach each other; a third one reaches both, and is
-    to lead: after a moment all serve all clients."""
-    one = other = scene.next()
-    while other is one:  # the last of a round may be the first of the next
-        other = scene.next()
+    """Two nodes cannot reach each other. A third one reaches both and has to lead, so that
+    all nodes serve all clients."""
+    one, other = scene.several(2)
     mesh = scene.cluster.mesh
+    ways = [*mesh.ways(one.name, other.name), *mesh.ways(other.name, one.name)]
+
+    async def both_serve() -> bool:
+        return all([await scene.serves(x, stores=True) for x in (one, other)])
+
     async with scene.trouble("torn", one, other):
-        for way in (*mesh.ways(one.name, other.name),
-                    *mesh.ways(other.name, one.name)):
-            way.call("swallow")
-        await scene.sleep(TORN)
-        for member in (one, other):
-            for i in range(20):  # of many shards
-                if not await scene.serves(member, f"torn{i}"):
-                    raise processes.Failed(
-                        f"{member.name} does not serve {TORN:.0f} s after it "
-                        "has lost one of two others\n" + member.last_words())
-        heal(scene)
-
-
-def ways_of(scene: Scene, member: Member) -> list[Part]:
-    """All to and from that node."""
-    mesh = scene.cluster.mesh
-    return [way for x in scene.cluster.others(member)
-            for way in (*mesh.ways(member.name, x.name),
-                        *mesh.ways(x.name, member.name))]
-
-
-async def break_ways(scene: Scene, what: str, member: Member,
-                     ways: Iterable[Part], *more: Member) -> None:
-    """For longer than a node is waited for, or for a moment."""
-    async with scene.trouble(what, member, *more):
+        before = total(ways, "swallowed")
         for way in ways:
             way.call("swallow")
-        await scene.sleep(scene.random.choice((2, 5, 15)))
-        heal(scene)
+        await scene.sleep(scene.briefly(8, 12))
+        await scene.expect(f"{one.name} and {other.name} serve without their link", both_serve)
+        require(total(ways, "swallowed") > before, "no byte was dropped")
 
 
 async def half_open(scene: Scene) -> None:
-    """A node dies, and nobody tells the others that its connections are gone:
-    they have to find out."""
+    """A node dies, and its connections stay open at the other nodes."""
     member = scene.next()
     for x in scene.cluster.mesh.proxies_of(member.name):
         x.put("half_open", True)
-    await scene.kill(member, scene.random.uniform(0, 5))
+    await scene.kill(member, scene.briefly(0, 5))
     await scene.until_ready()
-    heal(scene)
+    scene.heal()
 
 
 async def slow(scene: Scene) -> None:
-    """All links of a node take their time, and take little at once."""
+    """All links of a node have a high latency and a low bandwidth."""
     member = scene.next()
+    ways = scene.ways_of(member)
     async with scene.trouble("slow", member):
-        for way in ways_of(scene, member):
+        for way in ways:
             way.call("set_delay", scene.random.uniform(0.02, 0.1))
             way.call("set_rate", 2e6)
-        await scene.sleep(10)
-        heal(scene)
+        before = total(ways, "passed")
+        await scene.sleep(scene.briefly(5, 10))
+        require(total(ways, "passed") > before, "no byte was delayed")
 
 
 async def stalls(scene: Scene) -> None:
-    """What lost packets look like: now this way stands still, now that one."""
+    """Links stall in turn, which is how TCP shows packet loss."""
+    mesh = scene.cluster.mesh
+    ways = [Part(mesh, *x.path, side) for x in mesh.proxies() for side in (THERE, BACK)]
     async with scene.trouble("stalls", *scene.cluster.members):
-        mesh = scene.cluster.mesh
-        ways = [Part(mesh, *x.path, side) for x in mesh.proxies()
-                for side in (THERE, BACK)]
-        until = scene.history.now() + 10
+        held, until = 0, scene.history.now() + scene.briefly(5, 10)
         while scene.history.now() < until:
-            way = scene.random.choice(ways)
-            way.call("stall")
+            chosen = scene.random.sample(ways, len(ways) // 3)
+            for way in chosen:
+                way.call("stall")
             await scene.sleep(scene.random.uniform(0.2, 0.4))
-            way.call("go_on")
-        heal(scene)
+            held += total(chosen, "held")
+            for way in chosen:
+                way.call("go_on")
+        require(held, "no byte was held back")
 
 
 async def resets(scene: Scene) -> None:
-    """Connections between nodes break, and come back at once."""
+    """Single connections between nodes break, and can be opened again at once."""
     async with scene.trouble("resets", *scene.cluster.members):
-        links = scene.cluster.mesh.proxies()
+        links, count = scene.cluster.mesh.proxies(), 0
         for _ in range(20):
-            scene.random.choice(links).call("reset")
-            await scene.sleep(scene.random.uniform(0.05, 0.5))
+            count += scene.random.choice(links).call("reset")
+            await scene.sleep(scene.briefly(0.05, 0.5))
+        require(count, "no connection was reset")
 
 
-def heal(scene: Scene) -> None:
-    for x in scene.cluster.mesh.proxies():
-        x.call("heal")
+async def link_reset(scene: Scene) -> None:
+    """A firewall resets all links of a node for half a second. The node keeps its clients."""
+    member, probe = scene.next(), Probe("probe-kept")
+    proxies = scene.cluster.mesh.proxies_of(member.name)
+    served = await probe.connect(member, REACTION) and await probe.stores(REACTION)
+    async with scene.trouble("link reset", member):
+        for proxy in proxies:
+            proxy.call("refuse")
+        count = sum(proxy.call("reset") for proxy in proxies)
+        await scene.sleep(0.5)
+        scene.heal()
+        if served and not await probe.stores(REACTION):
+            scene.history.violated("reaction", f"{member.name} stopped serving a client after "
+                                               "its links were reset for 0.5 s")
+        probe.client.hurry_away()
+        require(count, "no connection was reset")
 
 
-# ---- disks ------------------------------------------------------------------
-
-async def empty_disk(scene: Scene) -> None:
-    """A node whose disk was replaced."""
+async def corrupt(scene: Scene) -> None:
+    """Bytes change on the links of a node."""
     member = scene.next()
-    await scene.kill(member, 2, lambda: shutil.rmtree(member.data))
-    await scene.until_ready()
-
-
-async def old_disk(scene: Scene) -> None:
-    """Somebody restores a copy of a node's data, which is not as new as what
-    the node has confirmed to the others."""
-    member = scene.next()
-    copy = member.directory / "copy"
-    await scene.kill(member, 1, lambda: ignored(
-        shutil.copytree(member.data, copy,
-                        ignore=shutil.ignore_patterns("*.sock"))))
-    await scene.until_ready()
-    await scene.sleep(8)
-
-    def restore() -> None:
-        shutil.rmtree(member.data)
-        copy.rename(member.data)
-    await scene.kill(member, 1, restore)
-    await scene.until_it_serves_or_refuses(member)
-
-
-async def damaged_disk(scene: Scene) -> None:
-    """A byte of one file is another one."""
-    member = scene.next()
-    await scene.kill(member, 1, lambda: change_a_byte(scene, member.data))
-    await scene.until_it_serves_or_refuses(member)
-    # A part that is read later ends the node then: its owner does not wait.
-    await scene.kill(member, 1, lambda: shutil.rmtree(member.data))
-    await scene.until_ready()
-
-
-def change_a_byte(scene: Scene, directory: pathlib.Path) -> None:
-    """In a file that has data, wherever that is."""
-    files = sorted(x for kind in ("*.sst", "*.log", "*.blob")
-                   for x in directory.rglob(kind) if x.stat().st_size)
-    file = scene.random.choice(files)
-    at = scene.random.randrange(file.stat().st_size)
-    with open(file, "r+b") as opened:
-        opened.seek(at)
-        old = opened.read(1)
-        opened.seek(at)
-        opened.write(bytes([old[0] ^ 0xFF]))
-    print(f"byte {at} of {file.relative_to(directory)} is changed", flush=True)
-
-
-def ignored(_: object) -> None:
-    """For what gives an answer that nobody wants."""
+    ways = scene.ways_of(member)
+    async with scene.trouble("corrupt", member):
+        for way in ways:
+            way.call("change_byte")
+        await scene.sleep(0.3)
+        require(total(ways, "flips") < len(ways), "no byte was changed")
 
 
 # ---- clocks -----------------------------------------------------------------
 
+async def restart_with_clock(scene: Scene, member: Member, ahead_s: int) -> None:
+    """A process reads the wall clock when it starts."""
+    member.set_clock(ahead_s)
+    await scene.kill(member, 0)
+    await scene.until_ready()
+    scene.disk_of(member)  # The same library moves the clock.
+    await scene.sleep(scene.briefly(1, 3))
+
+
+async def clock_jump(scene: Scene) -> None:
+    """A node starts with a clock that is an hour off, and then the clock jumps back."""
+    member = scene.next()
+    await restart_with_clock(scene, member, scene.random.choice((-HOUR, HOUR)))
+    member.set_clock(0)
+
+
 async def clocks(scene: Scene) -> None:
-    """Nodes whose clocks are an hour apart, and each of them leads for a
-    while."""
-    if not CLOCKS:
-        raise processes.Failed("TROUPE_TEST_FAULTS_LIBRARY names no library")
+    """The clocks of the nodes are an hour apart from now on."""
     for i, member in enumerate(scene.cluster.members):
-        member.set_clock((i - 1) * HOUR)
-        # A process reads the wall clock when it starts.
-        await scene.kill(member, 0)
-        await scene.until_ready()
-        await scene.sleep(scene.random.uniform(1, 3))
-
-
-TROUBLES: dict[str, Trouble] = {x.__name__: x for x in (
-    kill, pause, minute_away, cut, deaf, mute, torn_pair, half_open, slow,
-    stalls, resets, empty_disk, old_disk, damaged_disk, clocks)}
-OF_FIVE: dict[str, Trouble] = {"two_away": two_away}
+        await restart_with_clock(scene, member, (i - 1) * HOUR)

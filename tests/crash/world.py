@@ -16,6 +16,7 @@ class Address:
     host: str = "127.0.0.1"
     port: int | None = None  # None: nothing listens there
     silent_until: float = -FOREVER  # the test keeps it from answering
+    disk_full: bool = False  # it may refuse what needs to be stored
 
 
 class World:

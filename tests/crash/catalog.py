@@ -1,0 +1,70 @@
+"""All kinds of fault."""
+
+import dataclasses
+from collections.abc import Awaitable, Callable, Iterable
+
+from tests.crash import disk_troubles, operator_troubles, rollbacks, troubles
+from tests.crash.scene import Scene
+
+
+@dataclasses.dataclass(frozen=True)
+class FaultKind:
+    inject: Callable[[Scene], Awaitable[None]]
+    title: str  # in the fault report
+    per_round: int  # how often one round of the fault report injects it
+    nodes_min: int = 3
+    settings: tuple[str, ...] = ()
+    rolls_back: bool = False  # see rollbacks.py
+
+    @property
+    def name(self) -> str:
+        return self.inject.__name__
+
+
+NO_LOAD_BALANCER = ("cluster.drain_wait=0s",)
+
+FAULT_KINDS = {x.name: x for x in (
+    FaultKind(troubles.kill, "`kill -9`", 10),
+    FaultKind(troubles.kill_starting, "Killed while starting", 3),
+    FaultKind(troubles.two_away, "Two of five killed", 3, nodes_min=5),
+    FaultKind(troubles.majority_away, "Majority killed", 2),
+    FaultKind(troubles.all_away, "All killed", 1),
+    FaultKind(troubles.minute_away, "Down for a minute", 0),
+    FaultKind(troubles.restart, "Graceful restart", 3),
+    FaultKind(troubles.short_pause, "Short pause", 8),
+    FaultKind(troubles.pause, "Pause beyond timeout", 1),
+    FaultKind(troubles.short_cut, "Short partition", 6),
+    FaultKind(troubles.cut, "Partition beyond timeout", 1),
+    FaultKind(troubles.deaf, "Inbound partition", 2),
+    FaultKind(troubles.mute, "Outbound partition", 2),
+    FaultKind(troubles.torn_pair, "One link cut", 2),
+    FaultKind(troubles.half_open, "Half-open links", 2),
+    FaultKind(troubles.slow, "Slow links", 4),
+    FaultKind(troubles.stalls, "Stalled links", 5),
+    FaultKind(troubles.resets, "Random resets", 5),
+    FaultKind(troubles.link_reset, "Firewall reset", 4),
+    FaultKind(troubles.corrupt, "Corrupted links", 5),
+    FaultKind(disk_troubles.full_disk, "Full disk", 1),
+    FaultKind(disk_troubles.no_space, "ENOSPC", 1),
+    FaultKind(disk_troubles.slow_fsync, "Slow fsync", 1),
+    FaultKind(disk_troubles.hung_fsync, "Hanging fsync", 5),
+    FaultKind(disk_troubles.empty_disk, "Replaced disk", 2),
+    FaultKind(disk_troubles.old_disk, "Outdated disk", 1),
+    FaultKind(disk_troubles.damaged_disk, "Damaged file", 1),
+    FaultKind(troubles.clock_jump, "Clock jump", 2),
+    FaultKind(troubles.clocks, "Clocks apart", 0),
+    FaultKind(operator_troubles.transfer, "Leadership transfer", 2),
+    FaultKind(operator_troubles.drain, "Drain", 2, settings=NO_LOAD_BALANCER),
+    FaultKind(operator_troubles.rebalance, "Rebalance", 1, settings=NO_LOAD_BALANCER),
+    FaultKind(operator_troubles.remove, "Removed node", 1, settings=NO_LOAD_BALANCER),
+    FaultKind(operator_troubles.certificate, "Certificate replaced", 2,
+              settings=("cluster.crlfile={certificates}/crl.pem",)),
+    FaultKind(operator_troubles.backup, "Backup", 1),
+    FaultKind(rollbacks.restore, "Backup, restore, regrowth", 1, rolls_back=True),
+    FaultKind(rollbacks.recovery, "`cluster recover`", 1, rolls_back=True),
+    FaultKind(rollbacks.lost_nodes, "Lost nodes return", 1, rolls_back=True),
+)}
+
+
+def settings_for(names: Iterable[str]) -> list[str]:
+    return sorted({x for name in names for x in FAULT_KINDS[name].settings})

@@ -1,0 +1,134 @@
+"""Faults of one node's disk. See troubles.py for the conventions."""
+
+import pathlib
+import shutil
+from collections.abc import Callable
+
+from tests.crash.cluster_nodes import Member
+from tests.crash.scene import Scene, require
+from tests.support import processes
+from tests.support.disk_faults import SLOW_SYNCS, DiskFaults
+
+
+async def expect_the_others_to_go_on(scene: Scene, member: Member) -> None:
+    async def all_store() -> bool:
+        return all([await scene.serves(x, stores=True) for x in scene.cluster.others(member)])
+    await scene.expect(f"all nodes but {member.name} acknowledge messages", all_store)
+
+
+async def run_out_of_space(scene: Scene, fill: Callable[[DiskFaults], None]) -> None:
+    member = scene.next()
+    disk = scene.disk_of(member)
+    address = next(x for x in scene.world.addresses if x.name == member.name)
+    address.disk_full = True
+    try:
+        async with scene.trouble("full disk", member):
+            fill(disk)
+            await scene.expect_refusal(member)
+            await scene.expect_alarm(scene.cluster.members, f"node_disk_full:{member.name}")
+            await expect_the_others_to_go_on(scene, member)
+    finally:
+        address.disk_full = False
+
+
+async def full_disk(scene: Scene) -> None:
+    """The free space falls below storage.full_space."""
+    await run_out_of_space(scene, lambda disk: disk.report_free(1 << 20))
+
+
+async def no_space(scene: Scene) -> None:
+    """Writes fail with ENOSPC, without a warning."""
+    await run_out_of_space(scene, DiskFaults.fail_writes)
+
+
+async def slow_fsync(scene: Scene) -> None:
+    """Each fsync takes 300 ms longer, until the node has given its leadership away."""
+    member = scene.next()
+    disk = scene.disk_of(member)
+
+    async def leads_nothing() -> bool:
+        return await scene.shards_led_by(member) == 0
+
+    async with scene.trouble("slow fsync", member):
+        before = disk.get(SLOW_SYNCS)
+        disk.delay_syncs(300)
+        await scene.sleep(2)
+        await scene.expect_alarm([member], f"node_disk_slow:{member.name}")
+        await scene.expect(f"{member.name} leads no shard", leads_nothing)
+        require(disk.get(SLOW_SYNCS) > before, "no fsync was delayed")
+
+
+async def hung_fsync(scene: Scene) -> None:
+    """No fsync returns for a moment."""
+    member = scene.next()
+    disk = scene.disk_of(member)
+    before = disk.get(SLOW_SYNCS)
+    async with scene.trouble("hung fsync", member):
+        disk.hang()
+        await scene.sleep(scene.within_timeout())
+        disk.heal()
+        await scene.sleep(0.1)  # The library counts an fsync when it returns.
+    require(disk.get(SLOW_SYNCS) > before, "no fsync was delayed")
+
+
+async def empty_disk(scene: Scene) -> None:
+    """The disk of a node is replaced."""
+    member = scene.next()
+    await scene.kill(member, scene.briefly(0, 2), lambda: shutil.rmtree(member.data))
+    await scene.until_ready()
+
+
+async def until_it_serves_or_exits(scene: Scene, member: Member) -> None:
+    """A node may refuse its disk and exit. It then gets an empty one."""
+    try:
+        await scene.until_ready()
+        await scene.sleep(1)
+    except processes.Failed:
+        if member.child is None or member.child.poll() is None:
+            raise
+        scene.history.counts["disks refused"] += 1
+        scene.world.gone(member.addresses)
+        member.end()
+        scene.erase(member)
+        member.start()
+        await scene.until_ready()
+
+
+async def old_disk(scene: Scene) -> None:
+    """A node gets a copy of its directory that lacks writes which it has confirmed since."""
+    member = scene.next()
+    copy = member.directory / "copy"
+    shutil.rmtree(copy, ignore_errors=True)
+    await scene.kill(member, scene.briefly(0, 1), lambda: shutil.copytree(
+        member.data, copy, ignore=shutil.ignore_patterns("*.sock")))
+    await scene.until_ready()
+    await scene.sleep(scene.briefly(6, 8))
+
+    def put_back() -> None:
+        shutil.rmtree(member.data)
+        copy.rename(member.data)
+    await scene.kill(member, scene.briefly(0, 1), put_back)
+    await until_it_serves_or_exits(scene, member)
+
+
+async def damaged_disk(scene: Scene) -> None:
+    """One byte of a node's data changes."""
+    member = scene.next()
+    await scene.kill(member, scene.briefly(0, 1), lambda: change_a_byte(scene, member.data))
+    await until_it_serves_or_exits(scene, member)
+    # The node may read the byte only later and exit then, so its disk is replaced now.
+    await scene.kill(member, scene.briefly(0, 1), lambda: shutil.rmtree(member.data))
+    await scene.until_ready()
+
+
+def change_a_byte(scene: Scene, directory: pathlib.Path) -> None:
+    files = sorted(x for kind in ("*.sst", "*.log", "*.blob")
+                   for x in directory.rglob(kind) if x.stat().st_size)
+    file = scene.random.choice(files)
+    at = scene.random.randrange(file.stat().st_size)
+    with open(file, "r+b") as opened:
+        opened.seek(at)
+        old = opened.read(1)
+        opened.seek(at)
+        opened.write(bytes([old[0] ^ 0xFF]))
+    scene.note(f"byte {at} of {file.relative_to(directory)} is changed")

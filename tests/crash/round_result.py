@@ -1,0 +1,45 @@
+"""What one round of the fault report found, as it is stored in result.json."""
+
+import dataclasses
+import json
+import pathlib
+
+
+@dataclasses.dataclass
+class Plan:
+    """Everything that is needed to repeat a round."""
+    commit: str
+    machine: str
+    date: str
+    seed: int
+    nodes: int
+    rate: int  # messages per second of the fast client
+    settings: list[str]
+    kinds: list[str]
+    run: str  # identifies the run, so that a round is never counted twice
+
+
+@dataclasses.dataclass
+class RoundResult:
+    plan: Plan
+    seconds: float = 0.0
+    injected: dict[str, int] = dataclasses.field(default_factory=dict)  # by kind
+    not_injected: dict[str, int] = dataclasses.field(default_factory=dict)
+    longest_pauses: dict[str, float] = dataclasses.field(default_factory=dict)
+    acknowledged: int = 0  # messages that a durable subscriber was owed
+    judged: int = 0  # operations
+    lost: int = 0
+    doubled: int = 0
+    out_of_order: int = 0
+    # The number of violations of each invariant. The round's log has the details.
+    failures: dict[str, int] = dataclasses.field(default_factory=dict)
+
+    def save(self, file: pathlib.Path) -> None:
+        fresh = file.with_suffix(".new")
+        fresh.write_text(json.dumps(dataclasses.asdict(self), indent=1) + "\n")
+        fresh.replace(file)
+
+    @staticmethod
+    def load(file: pathlib.Path) -> "RoundResult":
+        fields = json.loads(file.read_text())
+        return RoundResult(**{**fields, "plan": Plan(**fields["plan"])})
