@@ -26,34 +26,34 @@ listener = ["ssl:default", "default"]
 [[rule]]
 permission = "deny"
 topics = [{ eq = "a/+/b" }, { neq = "x" }, "eq a/b", "$share/g/a"]
-)") == R"(acl.toml:1:12: no_match is "allow" or "deny", not "maybe"
-acl.toml:2:1: "user" is not known here: a file has no_match and [[rule]] tables; write this one below a line [[rule]]
-acl.toml:4:14: permission is "allow" or "deny", not "alow"
-acl.toml:5:10: action is "publish", "subscribe" or "all", not "pub"
-acl.toml:6:11: qos is 0, 1 or 2, or a list of these, not 3
-acl.toml:6:14: qos is 0, 1 or 2, or a list of these, not "1"
-acl.toml:7:10: retain is true or false, not "yes"
-acl.toml:8:11: filter "a/#/b" is no filter: # stands only at the end
-acl.toml:8:20: filter "a+" is no filter: + and # are levels of their own, as in a/+/b/#
+)") == R"(acl.toml:1:12: no_match must be "allow" or "deny", not "maybe"
+acl.toml:2:1: "user" is unknown: an ACL file contains no_match and [[rule]] tables; write this key below a line [[rule]]
+acl.toml:4:14: permission must be "allow" or "deny", not "alow"
+acl.toml:5:10: action must be "publish", "subscribe" or "all", not "pub"
+acl.toml:6:11: qos must be 0, 1 or 2, or a list of these, not 3
+acl.toml:6:14: qos must be 0, 1 or 2, or a list of these, not "1"
+acl.toml:7:10: retain must be true or false, not "yes"
+acl.toml:8:11: filter "a/#/b" is not a topic filter: # is allowed only at the end
+acl.toml:8:20: filter "a+" is not a topic filter: + and # must each fill a whole level, as in a/+/b/#
 acl.toml:8:26: filter "" is empty: write "#" for all topics
-acl.toml:8:30: filter "${user}/x" is no filter: there is no placeholder ${user}: the placeholders are ${clientid}, ${username}, ${cert_common_name}, ${cert_subject}, ${peerhost}, ${listener}
-acl.toml:8:43: filter "${clientid" is no filter: a placeholder lacks its closing brace: write ${clientid}, in one level
-acl.toml:8:57: topics are texts, or { eq = "…" } for literal ones, not 5
-acl.toml:9:1: this rule does not say what it does: add permission = "allow" or "deny"
+acl.toml:8:30: filter "${user}/x" is not a topic filter: there is no placeholder ${user}: the placeholders are ${clientid}, ${username}, ${cert_common_name}, ${cert_subject}, ${peerhost}, ${listener}
+acl.toml:8:43: filter "${clientid" is not a topic filter: a placeholder lacks its closing brace: write ${clientid}, in one level
+acl.toml:8:57: topics must be strings, or { eq = "…" } for literal ones, not 5
+acl.toml:9:1: this rule has no permission: add permission = "allow" or "deny"
 acl.toml:9:1: this rule names no topics: add topics = ["…"], or ["#"] for all
-acl.toml:10:10: retain is about publications alone: add action = "publish" to this rule
+acl.toml:10:10: retain applies only to publishing: add action = "publish" to this rule
 acl.toml:11:1: "usr" is not known in a rule: there are permission, action, qos, retain, user, client, user_pattern, client_pattern, user_regex, client_regex, address, listener, topics, all_topics
 acl.toml:12:1: "clientid" is not known in a rule; did you mean client?
 acl.toml:13:8: user is an empty list, which would match nothing: name something, or leave it out
-acl.toml:14:11: client is empty: nothing has this name
-acl.toml:14:15: client "a*" holds a *, which means itself here: write client_pattern for a pattern
-acl.toml:14:21: client "${username}" holds a placeholder: these stand in topics alone
-acl.toml:15:12: address "10.0.0.0/33" has no usable prefix length: expected 0 to 32 behind the slash
-acl.toml:15:27: address is a text or a list of texts, not 7
+acl.toml:14:11: client is empty, which matches nothing
+acl.toml:14:15: client "a*" contains a *, which is matched literally here: write client_pattern for a pattern
+acl.toml:14:21: client "${username}" contains a placeholder, but placeholders are allowed only in topics
+acl.toml:15:12: address "10.0.0.0/33" has no usable prefix length: expected 0 to 32 after the slash
+acl.toml:15:27: address must be a string or a list of strings, not 7
 acl.toml:16:28: listener "default" has no kind: write it as troupe ctl listeners list does, such as tcp:default
-acl.toml:19:29: topics are texts, or { eq = "…" } for literal ones, not another table
+acl.toml:19:29: topics must be strings, or { eq = "…" } for literal ones, not another table
 acl.toml:19:44: filter "eq a/b" begins with "eq ": write { eq = "a/b" } for a literal one
-acl.toml:19:54: filter "$share/g/a" begins with $share/: rules are asked for the filter that is inside, so write that
+acl.toml:19:54: filter "$share/g/a" begins with $share/: ACL rules are checked against the filter after this prefix, so write that filter
 )");
 }
 

@@ -269,16 +269,16 @@ BOOST_AUTO_TEST_CASE(mistakes_in_a_file_are_named_by_line) {
   std::string all;
   for (const auto& p : problems)
     all += p.where + ": " + p.text.substr(0, 40) + "\n";
-  BOOST_TEST(all == R"(bans.jsonl:3:1: "as" is one of clientid, username, peerh
+  BOOST_TEST(all == R"(bans.jsonl:3:1: "as" must be one of clientid, username, 
 bans.jsonl:4:1: does not say whom it bans: "as" and "who
-bans.jsonl:5:1: is no object: expected {"as":"clientid",
-bans.jsonl:6:1: "who" is a text
-bans.jsonl:7:1: "until" is a time: 2026-07-01T12:00:00Z,
-bans.jsonl:8:1: "until" is a time: 2026-07-01T12:00:00Z,
-bans.jsonl:9:1: "until" is a time: 2026-07-01T12:00:00Z,
+bans.jsonl:5:1: is not an object: expected {"as":"client
+bans.jsonl:6:1: "who" must be a string
+bans.jsonl:7:1: "until" must be a time: 2026-07-01T12:00
+bans.jsonl:8:1: "until" must be a time: 2026-07-01T12:00
+bans.jsonl:9:1: "until" must be a time: 2026-07-01T12:00
 bans.jsonl:10:1: has an unknown field "untill": there are
-bans.jsonl:11:1: peerhost "b" is no address: expected one
-bans.jsonl:12:1: is no JSON: incomplete JSON; a ban is on
+bans.jsonl:11:1: peerhost "b" is not an address: expected
+bans.jsonl:12:1: is not JSON: incomplete JSON; a ban is o
 )");
   BOOST_TEST(table.size() == 2U);
 }

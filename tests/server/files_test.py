@@ -211,7 +211,7 @@ class BansTest(Files):
         done = self.import_(broker, {"as": "clientid", "who": "a"},
                             {"as": "clientid", "who": "b", "until": 3600})
         self.assertEqual(EXIT_CONFIGURATION, done.returncode)
-        self.assertIn(":2:1: \"until\" is a time", done.stderr)
+        self.assertIn(":2:1: \"until\" must be a time", done.stderr)
         self.assertEqual([], broker.ask("ban", "list"))
         done = self.import_(broker,
                             {"as": "clientid", "who": "a", "until": 4102444800},

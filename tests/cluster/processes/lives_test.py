@@ -64,7 +64,7 @@ class Lives(ClusterCase):
                 watcher.take(WILLS)  # a shard publishes them when it knows
                 stopped.process.send_signal(signal.SIGCONT)
                 began = time.monotonic()
-                wait_until(lambda: "begins again" in stopped.log(),
+                wait_until(lambda: "restarts itself" in stopped.log(),
                            "it does not notice that it was given up")
                 wait_until(lambda: self.answer_of(stopped) == 0,
                            "it does not serve again")
