@@ -52,7 +52,7 @@ class SlowDisks(DiskCase):
         self.assertLess(afterwards, max(2 * usual, 0.15))
         self.assertNotIn("a", self.leaders(b))
         self.assertIn(str(a.data_dir), self.wait_for_alarm("node_disk_slow:a", a))
-        self.assertNotIn("no majority", a.log())
+        self.assertNotRegex(a.log(), "no (majority|quorum)")
         self.publish(publisher)
 
     def test_a_slow_node_leads_again_only_when_its_disk_is_fast(self) -> None:

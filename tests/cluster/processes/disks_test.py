@@ -30,7 +30,7 @@ class Disks(DiskCase):
         self.wait_until_others_lead(a, b)
         self.assertIn('! the disk of node 1 "a"', b.ctl("cluster", "status").stdout)
         self.assertEqual(b.metric('troupe_cluster_node_disk_full{node="a"}'), 1)
-        self.assertNotIn("no majority", a.log())
+        self.assertNotRegex(a.log(), "no (majority|quorum)")
         written = a.metric("troupe_storage_log_groups_total")
         self.publish(publisher)
         publisher.publish("live", b"QoS 0")
