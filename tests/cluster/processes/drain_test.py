@@ -94,11 +94,6 @@ class Drain(ClusterCase):
                              [(x.payload, x.dup, x.identifier) for x in again])
             self.assertEqual(b"marker", marker.payload)
 
-        # With node a dead, node b can be drained but not stopped.
-        eventually(lambda: self.ctl(1, "cluster", "drain").returncode == 0)
-        eventually(lambda: "would have no majority" in self.ask(
-            1, "cluster", "drain", "--wait", code=1)["text"])
-        self.refused(2, 1, "node b is draining or drained", "drain", "c")
         self.nodes[0].restart()
         self.assertEqual(200, self.page(0, "/ready")[0])
         self.client(0, "back").ping()

@@ -97,6 +97,15 @@ class Stops(ClusterCase):
         self.assertEqual("moving", status["state"])
         self.assertEqual(100, self.ask(0, "cluster", "drain", "--rate", "500", "--wait")["moved"])
 
+    def test_a_node_is_drained_but_not_safe_to_stop_while_another_one_is_down(self) -> None:
+        self.nodes[0].kill()
+        eventually(lambda: self.ctl(1, "cluster", "drain").returncode == 0)
+        status = self.ask(1, "cluster", "drain", "--wait", code=1)
+        self.assertEqual(("drained", False), (status["state"], status["safe_to_stop"]))
+        self.assertIn("would have no majority", status["text"])
+        self.nodes[0].restart()
+        eventually(lambda: self.ask(1, "cluster", "drain")["safe_to_stop"])
+
     def test_a_drain_ends_a_rebalance(self) -> None:
         for i in range(9):
             self.client(0, f"c{i}")
