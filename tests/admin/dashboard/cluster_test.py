@@ -9,6 +9,7 @@ from typing import Any
 
 from tests.admin.dashboard.pages import TEXTS, Pages, main
 from tests.support.api import Api, administrator
+from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.cluster import Cluster
 from tests.support.disk_faults import DiskFaults
@@ -189,6 +190,25 @@ class HealthyCluster(ClusterPages):
         self.assertFalse(pathlib.Path(backup["backup"]).exists())
         self.assertIn(elsewhere, self.browser.text())
         self.assertNotIn(self.texts["act.delete"], self.browser.text())
+
+    def test_a_running_backup_shows_its_progress_and_can_be_stopped(self) -> None:
+        """The backup is that of a separate broker, whose disk hangs to keep it running."""
+        disk = DiskFaults(self.cluster.directory / "single.faults")
+        self.addCleanup(disk.close)
+        single = self.enterContext(Broker(http=True, env=disk.env))
+        self.addCleanup(disk.heal)
+        self.addCleanup(self.browser.open, self.address)
+        self.log_in(*administrator(single).split(":"), f"http://127.0.0.1:{single.http_port}/")
+        self.see("nodes", "nodes.title", self.texts["backups.none"])
+        disk.hang()
+        self.browser.click(self.texts["backup.start"], "main button")
+        self.submit(name="stuck")
+        self.browser.wait_for("!!document.querySelector('td progress')")
+        self.browser.click(self.texts["backup.stop"], "main button")
+        self.submit()
+        disk.heal()
+        self.browser.wait_for_text(self.texts["backups.none"])
+        self.assertFalse((single.data_dir / "backups" / "stuck").exists())
 
     def test_a_viewer_sees_a_drain_but_gets_no_button(self) -> None:
         key = self.broker.ctl("api-key", "create", "wall", "--role", "viewer").stdout.strip()
