@@ -13,16 +13,12 @@ import { Audit } from "./pages/Audit";
 import { Bans } from "./pages/Bans";
 import { ClientPage } from "./pages/Client";
 import { Clients } from "./pages/Clients";
-import { DataRulePage } from "./pages/DataRule";
-import { DataRules } from "./pages/DataRules";
-import { DeadLetters } from "./pages/DeadLetters";
 import { Groups } from "./pages/Groups";
 import { Keys } from "./pages/Keys";
 import { Listeners } from "./pages/Listeners";
 import { Log } from "./pages/Log";
 import { Login } from "./pages/Login";
 import { Overview } from "./pages/Overview";
-import { Resources } from "./pages/Resources";
 import { Retained } from "./pages/Retained";
 import { Tool } from "./pages/Tool";
 import { Topics } from "./pages/Topics";
@@ -32,6 +28,9 @@ import { route } from "./route";
 import { begin, end, session } from "./session";
 import { apply, language } from "./settings";
 import { t, type TextKey } from "./texts";
+
+const dataPages = () => import("./data/pages");
+const clusterPages = () => import("./cluster/pages");
 
 const pages: Record<string, [() => JSX.Element | null, TextKey]> = {
   "": [Troubles, "troubles.title"],
@@ -44,18 +43,18 @@ const pages: Record<string, [() => JSX.Element | null, TextKey]> = {
   retained: [Retained, "retained.title"],
   groups: [Groups, "groups.title"],
   tool: [Tool, "tool.title"],
-  "data-rules": [DataRules, "data_rules.title"],
-  "data-rule": [DataRulePage, "data_rule.add"],
-  connectors: [() => <Resources kind="connectors" />, "connectors.title"],
-  actions: [() => <Resources kind="actions" />, "actions.title"],
-  sources: [() => <Resources kind="sources" />, "sources.title"],
-  "dead-letters": [DeadLetters, "dead.title"],
+  "data-rules": [lazy(dataPages, "DataRules"), "data_rules.title"],
+  "data-rule": [lazy(dataPages, "DataRulePage"), "data_rule.add"],
+  connectors: [lazy(dataPages, "Connectors"), "connectors.title"],
+  actions: [lazy(dataPages, "Actions"), "actions.title"],
+  sources: [lazy(dataPages, "Sources"), "sources.title"],
+  "dead-letters": [lazy(dataPages, "DeadLetters"), "dead.title"],
   users: [Users, "users.title"],
   rules: [AccessRules, "rules.title"],
   bans: [Bans, "bans.title"],
   keys: [Keys, "keys.title"],
-  nodes: [lazy(async () => (await import("./cluster/pages")).ClusterPage), "nodes.title"],
-  node: [lazy(async () => (await import("./cluster/pages")).NodePage), "node.name"],
+  nodes: [lazy(clusterPages, "ClusterPage"), "nodes.title"],
+  node: [lazy(clusterPages, "NodePage"), "node.name"],
   listeners: [Listeners, "listeners.title"],
   audit: [Audit, "audit.title"],
 };

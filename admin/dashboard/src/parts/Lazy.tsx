@@ -7,11 +7,12 @@ import { Empty, Failure } from "./Notice";
 
 type Page = () => JSX.Element | null;
 
-export function lazy(load: () => Promise<Page>): Page {
+/** The page that the loaded file exports under this name. */
+export function lazy<Name extends string>(load: () => Promise<Record<Name, Page>>, name: Name): Page {
   return () => {
     const [{ Loaded, failed }, set] = useState<{ Loaded?: Page; failed?: boolean }>({});
     useEffect(() => {
-      load().then((page) => set({ Loaded: page }), () => set({ failed: true }));
+      load().then((file) => set({ Loaded: file[name] }), () => set({ failed: true }));
     }, []);
     if (Loaded) return <Loaded />;
     // An upgraded broker no longer has the file, and browsers remember a failed import.
