@@ -25,11 +25,11 @@ std::optional<shard::log_index> shard_actor::flush_applied() {
   return flushed_;
 }
 
-void shard_actor::read_index(const shard::replicated_log::read_done& done) {
+void shard_actor::read_index(const shard::replicated_log::read_done& reply) {
   if (ended())
-    done(std::nullopt);
+    reply(std::nullopt);
   else
-    log_->read_index(done);
+    log_->read_index(reply);
 }
 
 } // namespace troupe::actors

@@ -148,8 +148,8 @@ void raft_log::leader_is_dead() {
   engine_.put(raft_engine::input::leader_dead, slot_, {});
 }
 
-void raft_log::read_index(read_callback done) {
-  engine_.put(raft_engine::input::read, slot_, {reads_.add(std::move(done))});
+void raft_log::read_index(const read_done& done) {
+  engine_.put(raft_engine::input::read, slot_, {reads_.add(done)});
 }
 
 void raft_log::time_passed(std::uint64_t ticks) {

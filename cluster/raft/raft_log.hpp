@@ -171,7 +171,7 @@ public:
   /// acknowledged anywhere before this call; with nullopt if that cannot be
   /// told within two election timeouts, as without a majority. On every
   /// replica.
-  void read_index(read_callback done);
+  void read_index(const read_done& done) override;
   /// Stands for election, if it can be won.
   void campaign();
   /// Has `to`, another voter, lead in place of this replica, as soon as it has

@@ -339,10 +339,10 @@ void raft_node::leader_is_dead(std::uint16_t shard) {
   run();
 }
 
-void raft_node::read(std::uint16_t shard, read_callback done) {
+void raft_node::read(std::uint16_t shard, const read_callback& done) {
   if (shape_.broken == broken_rule::reads_ask_a_majority)
     return done(applied(shard));
-  replicas_[shard]->log->read_index(std::move(done));
+  replicas_[shard]->log->read_index(done);
   run();
 }
 

@@ -130,7 +130,7 @@ public:
                   std::optional<shard::log_index> index);
   void change(std::uint16_t shard, const shard::member_change& x);
   void leader_is_dead(std::uint16_t shard);
-  void read(std::uint16_t shard, cluster::read_callback done);
+  void read(std::uint16_t shard, const cluster::read_callback& done);
   /// Its disk writes what it was given. @returns false: nothing.
   bool write();
   /// Time has passed.
