@@ -1,0 +1,89 @@
+#!/usr/bin/env python3
+"""The current program opens the data of three nodes of a release that were killed under load."""
+
+import collections
+import json
+import pathlib
+import shutil
+import tarfile
+import unittest
+
+from tests.formats.device import Device, Message
+from tests.support.broker import troupe
+from tests.support.cluster import Cluster
+from tests.support.waiting import wait_until
+
+DATA = pathlib.Path(__file__).parent / "cluster_data"
+
+
+class ClusterFixtureTest(unittest.TestCase):
+    def test_the_logs_of_released_clusters_still_apply(self) -> None:
+        archives = sorted(DATA.glob("*.tar.xz"))
+        self.assertTrue(archives)
+        for archive in archives:
+            with self.subTest(archive.name), tarfile.open(archive) as packed:
+                file = packed.extractfile("owed.json")
+                assert file is not None
+                owed = json.load(file)
+                with Cluster(*owed["settings"], "storage.flush_interval=100ms",
+                             start=False) as cluster:
+                    packed.extractall(cluster.directory)
+                    for node in cluster.nodes:
+                        shutil.copytree(cluster.directory / "data" / node.name, node.data_dir,
+                                        dirs_exist_ok=True)
+                    cluster.start()
+                    self.check_sessions(cluster, owed["wills"])
+                    self.check_messages(cluster, owed["acknowledged"], owed["wills"])
+                    self.check_data(cluster)
+
+    def connect(self, port: int, client_id: str) -> Device:
+        client = Device(port)
+        self.addCleanup(client.socket.close)
+        return client.enter(client_id)
+
+    def check_sessions(self, cluster: Cluster, client_ids: list[str]) -> None:
+        """Every replica has released the former owners, and kept their sessions."""
+        offline = len(client_ids) + 1  # with the reader
+        wait_until(lambda: all(node.ask("status")["sessions_offline"] == offline
+                               for node in cluster.nodes),
+                   "a replica still has owners from before the upgrade")
+        for i, client_id in enumerate(client_ids):
+            port = cluster.nodes[i % len(cluster.nodes)].mqtt_port
+            self.assertTrue(self.connect(port, client_id).session_present, client_id)
+
+    def check_messages(self, cluster: Cluster, acknowledged: dict[str, int],
+                       client_ids: list[str]) -> None:
+        """The reader gets every acknowledged message in order, and every Will once."""
+        node = cluster.nodes[-1]
+        wills = [f"will/{x}" for x in client_ids]
+        writer = self.connect(node.mqtt_port, "writer")
+        for topic in (*acknowledged, *wills):
+            writer.say(topic, "end")
+        reader = self.connect(node.mqtt_port, "reader")
+        payloads: dict[str, list[str]] = collections.defaultdict(list)
+        unfinished = {*acknowledged, *wills}
+        while unfinished:
+            message = reader.next_event()
+            assert isinstance(message, Message), message
+            if message.payload == "end":
+                unfinished.remove(message.topic)
+            else:
+                payloads[message.topic].append(message.payload)
+        for topic, client_id in zip(wills, client_ids):
+            self.assertEqual([client_id], payloads[topic])
+        for topic, count in acknowledged.items():
+            # One more message was in flight when the nodes were killed.
+            self.assertIn(len(payloads[topic]), (count, count + 1))
+            self.assertEqual([str(i) for i in range(len(payloads[topic]))], payloads[topic])
+
+    def check_data(self, cluster: Cluster) -> None:
+        """The nodes are killed while they own sessions, so that these rows are checked too."""
+        for node in cluster.nodes:
+            node.kill()
+        for node in cluster.nodes:
+            answer = troupe("data", "check", "--data-dir", node.data_dir)
+            self.assertEqual(0, answer.returncode, answer.stdout + answer.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
