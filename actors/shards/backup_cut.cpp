@@ -171,8 +171,10 @@ base::result<void> backup_cut::reserve() {
   reserved_ = put_record(record_value(false), found->revision, deadline);
   if (reserved_)
     return {};
-  if (!given_up_ && now() < deadline)
-    return busy("another node");
+  if (!given_up_ && now() < deadline) {
+    // A cancelled backup of this node may have erased its record only now.
+    return found->holder ? reserve() : busy("another node");
+  }
   // The change may still be committed, and then it has to be undone.
   reserved_ = true;
   return backup_without_majority();
@@ -258,6 +260,8 @@ base::result<cluster_snapshot> backup_cut::take() {
     cut = cut_during_pause(took);
     snapshot.pause = std::max(snapshot.pause, took);
   }
+  if (given_up_)
+    return base::error{base::error_kind::conflict, "the backup was cancelled"};
   if (cut == nullptr)
     return base::error{
       base::error_kind::unavailable,

@@ -35,7 +35,8 @@ public:
   /// The metadata record that names the node which makes a backup.
   static constexpr std::string_view record_key = "backup/running";
   /// A node resumes by itself after this time, whatever the backup's node does.
-  static constexpr std::chrono::milliseconds pause_max{900};
+  /// The timing wheel adds up to one tick, which is 100 ms by default.
+  static constexpr std::chrono::milliseconds pause_max{800};
   static constexpr unsigned attempts_max = 5;
 
   /// Makes this node pause whenever a backup on any node asks for that.

@@ -179,9 +179,9 @@ BOOST_FIXTURE_TEST_CASE(a_pause_that_nobody_ends_lasts_less_than_a_second,
     0, {});
   all.advance(10ms);
   publisher.publish("t", "late");
-  all.advance(800ms);
+  all.advance(700ms);
   BOOST_TEST(publisher.completed == 0U);
-  all.advance(180ms);
+  all.advance(200ms);
   BOOST_TEST(publisher.completed == 1U);
 }
 
