@@ -17,6 +17,8 @@ namespace {
 
 /// The argument that marks a poll of `--wait`. It is not on the command line.
 constexpr const char* poll_key = "poll";
+/// After this many polls, `--wait` accepts that a drained node cannot stop.
+constexpr unsigned doubts_max = 12;
 
 template <class Start>
 base::result<operation> translate_start(const json::object& with) {
@@ -109,6 +111,7 @@ int follow_drain(const ctl_exchange& ask, const json::object& with,
   auto request = with;
   std::set<std::string> donors;
   std::string shown;
+  unsigned doubts = 0;
   for (unsigned round = 0;; ++round) {
     const auto answer = ask(request);
     if (const auto* why = std::get_if<ctl_failure>(&answer))
@@ -120,7 +123,12 @@ int follow_drain(const ctl_exchange& ask, const json::object& with,
     const bool active = status.at("active").as_bool();
     const bool expired =
       *timeout != 0s && steady_clock::now() - started_at >= *timeout;
-    if (!waits || !active || expired) {
+    // The verdict rests on reports that are up to a second old, so it can be
+    // negative for a moment, for example after a change of leader.
+    const bool in_doubt = server::text_in(status, "state") == "drained"
+                          && !has_succeeded(status, donors)
+                          && ++doubts < doubts_max;
+    if (!waits || (!active && !in_doubt) || expired) {
       show_now(as_json ? server::printable_json(json::serialize(got)) + '\n'
                        : print_drain(got));
       if (waits && active)

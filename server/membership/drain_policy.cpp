@@ -124,10 +124,13 @@ stop_verdict judge_stop(const cluster_view& view) {
     std::size_t running = 0;
     std::size_t current = 0;
     for (const auto& replica : shard.replicas)
-      if (replica.on != view.here && replica.up && replica.votes
+      if (replica.on != view.here && replica.up
           && has_usable_disk(view.find(replica.on))) {
         ++running;
-        current += replica.follows && replica.late < replica_lag_max ? 1U : 0U;
+        current +=
+          replica.votes && replica.follows && replica.late < replica_lag_max
+            ? 1U
+            : 0U;
       }
     const auto voters = voters_of(view, shard.number);
     verdict.leaders += shard.leader == view.here ? 1U : 0U;

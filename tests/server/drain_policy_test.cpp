@@ -120,6 +120,13 @@ BOOST_AUTO_TEST_CASE(a_replica_with_an_unusable_disk_is_no_part_of_a_majority) {
   BOOST_TEST(judge_stop(view).obstacle.starts_with("1 of 1 shards"));
 }
 
+BOOST_AUTO_TEST_CASE(a_learner_is_waited_for) {
+  auto view = healthy_view(3);
+  view.shards[0].replicas[2].votes = false;
+  BOOST_TEST(judge_stop(view).obstacle.starts_with("other replicas"));
+  BOOST_TEST(judge_stop(view).temporary);
+}
+
 BOOST_AUTO_TEST_CASE(a_leader_cannot_stop_yet) {
   auto view = healthy_view(3);
   view.shards[0].leader = view.here;

@@ -279,16 +279,6 @@ api_result end_alarm(api_server& api, const api_request& request) {
                      + " that is active; GET /alarms lists the active alarms"));
 }
 
-/// For balancers, as /status is; without words.
-api_result check_availability(api_server& api, const api_request&) {
-  const auto& node = api.node().shared();
-  if (!node.stopping.load() && !node.cut_off.load())
-    return json::value(json::object{});
-  return api_result::failure(503, "SERVICE_UNAVAILABLE",
-                             "this node takes no clients now: /status says "
-                             "why");
-}
-
 constexpr api_field sample_fields[] = {
   integer("time_stamp", "Milliseconds since 1970").must(),
   integer("connections", "The number of sessions, including offline ones"),
@@ -375,9 +365,6 @@ constexpr api_field ended_body = object(ended_fields);
 constexpr api_outcome ended[] = {
   {204, "The alarm has ended; it is raised again if its cause returns"},
   {404, "There is no such alarm"}};
-constexpr api_outcome available[] = {
-  {200, "The node accepts clients", any({}, "An empty object")},
-  {503, "Clients should go to another node"}};
 constexpr api_outcome alarm_page[] = {{200, "Alarms", page_of(alarm_fields)}};
 
 constexpr api_call get(std::string_view path, std::string_view summary,
@@ -425,12 +412,6 @@ constexpr api_call calls[] = {
    .answer = &end_alarm,
    .outcomes = ended,
    .body = &ended_body},
-  {.method = api_method::get,
-   .path = "/load_rebalance/availability_check",
-   .summary = "Check whether this node accepts clients",
-   .access = api_access::anybody,
-   .answer = &check_availability,
-   .outcomes = available},
 };
 
 } // namespace nodes_routes
