@@ -12,16 +12,27 @@ CYCLE = 1 << 20  # the replicated state keeps start numbers modulo this
 
 class ManyNewDisks(ReplacementCase):
     def start_with_number(self, number: int) -> None:
+        """Skips ahead as doubling did. The full stop stores every earlier jump."""
+        def deaths() -> int:
+            return (self.a.log() + self.b.log()).count("node 3 is declared dead")
+
+        before = deaths()
         self.c.end()
+        wait_until(lambda: deaths() > before, "the stop is not recorded")
+        self.cluster.end()
+        self.cluster.start(self.a, self.b)
         file = self.c.data_dir / "format"
         file.write_text(re.sub(r"(starts\D+)\d+", rf"\g<1>{number - 1}", file.read_text()))
         self.c.start()
 
-    def test_thirty_two_replacements_pass_the_end_of_the_cycle(self) -> None:
-        for number in (CYCLE // 2, CYCLE - 30):
+    def grow_through(self, *numbers: int) -> None:
+        for number in numbers:
             self.start_with_number(number)
             self.c.wait_until_ready()
             self.connected_client(self.c)
+
+    def test_thirty_two_replacements_pass_the_end_of_the_cycle(self) -> None:
+        self.grow_through(CYCLE // 4, CYCLE // 2, 3 * CYCLE // 4, CYCLE - 30)
         for count in range(1, 33):
             self.replace_disk(self.c)
             self.assertEqual(self.start_number(self.c), CYCLE - 30 + 2 * count)
@@ -31,9 +42,7 @@ class ManyNewDisks(ReplacementCase):
         self.check_nothing_is_lost(self.c)
 
     def test_a_node_whose_number_was_doubled_too_often_is_told_what_to_do(self) -> None:
-        self.start_with_number(CYCLE // 2 + 1)
-        self.c.wait_until_ready()
-        self.connected_client(self.c)
+        self.grow_through(CYCLE // 4 + 1, CYCLE // 2 + 1)
         self.start_with_number(CYCLE + 1)
         wait_until(lambda: not self.c.runs(), "the node hangs")
         self.assertIn("join with an empty data directory", self.c.log())
