@@ -7,7 +7,7 @@ troupe_test(admin_dashboard_texts TIER quick LABELS dashboard TIMEOUT 60 COMMAND
 # In a browser, with real brokers.
 set(scripts served pages changes data)
 if(TROUPE_RAFT)
-  list(APPEND scripts nodes cluster)
+  list(APPEND scripts nodes)
 endif()
 if(TROUPE_POSTGRESQL AND TROUPE_KAFKA)
   list(APPEND scripts story)
@@ -17,5 +17,15 @@ foreach(script ${scripts})
     ENVIRONMENT TROUPE_DASHBOARD_FOLDER=${CMAKE_BINARY_DIR}/dashboard SCRIPTS ${script})
   set_tests_properties(admin_dashboard_${script} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
+function(cluster_pages_test name tier class)
+  troupe_test(admin_dashboard_${name} TIER ${tier} LABELS dashboard TIMEOUT 600
+    ENVIRONMENT TROUPE_DASHBOARD_FOLDER=${CMAKE_BINARY_DIR}/dashboard
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/cluster_test.py ${class})
+  set_tests_properties(admin_dashboard_${name} PROPERTIES SKIP_RETURN_CODE 77)
+endfunction()
+if(TROUPE_RAFT)
+  cluster_pages_test(cluster standard HealthyCluster)
+  cluster_pages_test(failing_node long FailingNode)
+endif()
 # It measures the time to the first paint.
 set_tests_properties(admin_dashboard_served PROPERTIES RUN_SERIAL TRUE)

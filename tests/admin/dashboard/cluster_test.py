@@ -102,7 +102,7 @@ class HealthyCluster(ClusterPages):
         self.see("node/b", "nodes.title", self.texts["link.round_trip"])
         self.assertEqual(["a", "a", "c", "c"], self.browser.run(
             "[...document.querySelectorAll('td a.node')].map(x => x.innerText)"))
-        self.browser.wait_for_text(self.texts["state.follower"])
+        self.browser.wait_for_text(self.texts["replica.in_sync"])
         self.browser.click("2", ".facts a")
         self.browser.wait_for_text("clients-b-1")
         self.assertNotIn("clients-a-0", self.browser.text())
@@ -150,8 +150,8 @@ class HealthyCluster(ClusterPages):
         self.see("node/c", "nodes.title", self.texts["drain.start"])
         self.browser.click(self.texts["drain.start"], "main button")
         self.submit(server_reference="elsewhere:1883")
-        first, body = client.receive()
-        self.assertEqual((DISCONNECT, USE_ANOTHER_SERVER), (first, body[0]))
+        kind, _, body = client.receive()
+        self.assertEqual((DISCONNECT, USE_ANOTHER_SERVER), (kind, body[0]))
         self.assertIn(b"elsewhere:1883", body)
         self.browser.wait_for_text(self.texts["drain.safe"].format(moved=1))
         self.do("drain.reopen")
@@ -204,6 +204,9 @@ class HealthyCluster(ClusterPages):
         self.browser.click(self.texts["backup.start"], "main button")
         self.submit(name="stuck")
         self.browser.wait_for("!!document.querySelector('td progress')")
+        # The dialog still waits for its response, because the audit log is on that disk too.
+        self.browser.press("Escape")
+        self.done()
         self.browser.click(self.texts["backup.stop"], "main button")
         self.submit()
         disk.heal()
@@ -229,7 +232,7 @@ class FailingNode(ClusterPages):
 
         def is_slow() -> bool:
             # A disk is only measured while the node writes.
-            self.api.post("/publish", {"topic": "load", "payload": "x"}, 202)
+            self.api.ask("POST", "/publish", {"topic": "load", "payload": "x", "qos": 1})
             return self.texts["state.disk_slow"] in self.browser.run(self.cell("c", "node.state"))
 
         wait_until(is_slow, "the slow disk is not shown")
@@ -238,7 +241,7 @@ class FailingNode(ClusterPages):
         self.disks["c"].heal()
         self.disks["c"].report_free(1 << 20)
         self.expect_state("c", "disk_full", "bad")
-        self.assertIn("1 MB free", self.browser.run(self.cell("c", "node.disk")))
+        self.browser.wait_for(f"{self.cell('c', 'node.disk')}.startsWith('1 MB free')")
 
         self.cluster.nodes[2].kill()
         self.expect_state("c", "down", "bad")
