@@ -42,7 +42,7 @@ def machine_line(machine: dict[str, str]) -> str:
 
 def chart(section: Section, table: list[str]) -> list[str]:
     """Draws the ratios of the headline rows."""
-    ratios = {line.chart_label: text.split(" | ")[4].replace(",", "")
+    ratios = {line.chart_label: text.strip("| ").split(" | ")[4].replace(",", "")
               for line, text in zip(section.lines, table) if line.chart_label}
     ratios = {label: ratio for label, ratio in ratios.items() if ratio != "-"}
     if not ratios:
