@@ -161,9 +161,10 @@ base::result<void> backup_cut::reserve() {
       || !found->current)
     return backup_without_majority();
   const auto busy = [](const std::string& who) {
-    return base::error{base::error_kind::conflict,
-                       "another backup is under way on " + who
-                         + "; wait until it has finished"};
+    return base::error{
+      base::error_kind::conflict,
+      "another backup is under way on " + who
+        + "; wait until it has finished, or until that node is declared dead"};
   };
   if (found->holder && *found->holder != node_.options().life)
     return busy("node number "

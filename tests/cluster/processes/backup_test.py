@@ -277,6 +277,9 @@ class BadInput(BackupCase):
         disk.heal()
         disk.delay_syncs(400)  # A backup syncs about twenty times.
         api.post("/backups", {"name": "slow", "node": "c"}, 202)
+        running = next(x for x in api.get("/backups")["data"] if x["name"] == "slow")
+        self.assertEqual(("running", None), (running["state"], running["finished_at"]))
+        self.assertLess(running["percent"], 100)
         for node in "ac":
             self.assertIn("another backup", api.post("/backups", {"node": node}, 409)["message"])
         api.delete("/backups/slow?node=c")
