@@ -1,6 +1,7 @@
 #include "actors/clients/client_news.hpp"
 
 #include "actors/clients/connection.hpp"
+#include "actors/shards/deferrable_publish.hpp"
 #include "protocol/safe_text.hpp"
 
 #include <algorithm>
@@ -73,16 +74,38 @@ std::string facts_of(reactor& on, const connection& who, const client_info& x) {
          + ",\"ts\":" + std::to_string(now);
 }
 
+message_ptr event_message(reactor& on, std::string_view topic,
+                          std::string_view payload) {
+  protocol::message_options made;
+  made.topic = topic;
+  made.payload = {reinterpret_cast<const std::uint8_t*>(payload.data()),
+                  payload.size()};
+  made.received_at = on.shared().as_stored(on.now());
+  return protocol::message::make(made);
+}
+
 /// In a turn of its own, for the same reason.
 void publish_later(reactor& on, std::string topic, std::string payload) {
   on.post([&on, topic = std::move(topic), payload = std::move(payload)] {
-    protocol::message_options made;
-    made.topic = topic;
-    made.payload = {reinterpret_cast<const std::uint8_t*>(payload.data()),
-                    payload.size()};
-    made.received_at = on.shared().as_stored(on.now());
-    on.publish(protocol::message::make(made));
+    on.publish(event_message(on, topic, payload));
   });
+}
+
+/// In a cluster, the event goes through the shard of the session instead of
+/// that of its topic. It shares entries with claims and releases there, and is
+/// ordered with them: `disconnected` precedes the release, and so the next
+/// `connected`. Any shard can route a QoS 0 message, except to a shared group,
+/// whose members only the topic's shard is sure to know.
+void publish_event(reactor& on, std::string_view client_id, std::string topic,
+                   std::string payload) {
+  if (on.shared().clustered()) {
+    match_result found;
+    on.shared().index.match(topic, found);
+    if (found.groups.empty() && found.durable_groups.empty())
+      return on.to_shard(on.shard_of(client_id),
+                         deferrable_publish(event_message(on, topic, payload)));
+  }
+  publish_later(on, std::move(topic), std::move(payload));
 }
 
 } // namespace
@@ -113,8 +136,8 @@ void client_news::connected(reactor& on, const connection& who,
   if (auto topic =
         wanted_topic(on, on.shared().options.name, x->client_id, "connected");
       !topic.empty())
-    publish_later(
-      on, std::move(topic),
+    publish_event(
+      on, x->client_id, std::move(topic),
       facts_of(on, who, *x) + ",\"keepalive\":" + std::to_string(x->keep_alive)
         + ",\"clean_start\":" + (x->clean_start ? "true" : "false")
         + ",\"expiry_interval\":" + std::to_string(x->expiry_interval) + '}');
@@ -142,7 +165,7 @@ void client_news::disconnected(reactor& on, const connection& who,
   if (auto topic = wanted_topic(on, on.shared().options.name, x->client_id,
                                 "disconnected");
       !topic.empty())
-    publish_later(on, std::move(topic),
+    publish_event(on, x->client_id, std::move(topic),
                   facts_of(on, who, *x) + ",\"reason\":"
                     + protocol::json_string(why.word) + ",\"disconnected_at\":"
                     + std::to_string(on.shared().options.world.wall_ms())

@@ -1,5 +1,7 @@
 #include "actors/shards/proposal_pacer.hpp"
 
+#include "actors/shards/deferrable_publish.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -7,7 +9,13 @@ namespace troupe::actors {
 
 namespace {
 
+/// Under load, commits are slow and a shard's next entry is sure to come, so
+/// deferred commands wait this much longer for it.
+constexpr std::chrono::milliseconds deferral_extension{80};
+
 bool is_deferrable(const shard::command& command, proposal_waiters waiters) {
+  if (const auto* publish = std::get_if<shard::publish_command>(&command))
+    return is_deferrable_publish(*publish);
   if (const auto* release = std::get_if<shard::release_command>(&command))
     return release->deferrable && !waiters.claim;
   if (const auto* forward = std::get_if<shard::forward_command>(&command))
@@ -56,6 +64,15 @@ bool proposal_pacer::may_propose(std::uint16_t shard, proposal_urgency urgency,
     }
     if (now < state.deferred_until)
       return false;
+    if (in_flight_ >= loaded_from_
+        && now < state.deferred_until + deferral_extension) {
+      const auto is_pending = [&](const deferral& x) {
+        return x.shard == shard && x.until > now;
+      };
+      if (std::none_of(deferrals_.begin(), deferrals_.end(), is_pending))
+        deferrals_.push_back({now + defer_max, shard});
+      return false;
+    }
   }
   if (urgency == proposal_urgency::immediate || round_may_begin(now))
     return true;
@@ -87,7 +104,7 @@ std::vector<std::uint16_t> proposal_pacer::take_due(time_point now) {
   }
   for (; !deferrals_.empty(); deferrals_.pop_front()) {
     const auto oldest = deferrals_.front();
-    if (shards_[oldest.shard].deferred_until != oldest.until)
+    if (shards_[oldest.shard].deferred_until > oldest.until)
       continue; // the commands have left with another entry
     if (now < oldest.until)
       break;

@@ -78,6 +78,18 @@ BOOST_AUTO_TEST_CASE(deferred_commands_leave_20_ms_after_the_first_one) {
   BOOST_TEST(pacer.may_propose(3, deferrable, start + 20ms));
 }
 
+BOOST_AUTO_TEST_CASE(under_load_deferred_commands_leave_after_100_ms) {
+  auto pacer = loaded_pacer();
+  auto now = start;
+  for (; now < start + 100ms; now += 20ms) {
+    BOOST_TEST(!pacer.may_propose(8, deferrable, now));
+    BOOST_TEST(!pacer.may_propose(8, deferrable, now + 1ms));
+    BOOST_TEST((pacer.next_deadline() == now + 20ms));
+    BOOST_TEST((pacer.take_due(now + 20ms) == shards{8}));
+  }
+  BOOST_TEST(pacer.may_propose(8, deferrable, now));
+}
+
 BOOST_AUTO_TEST_CASE(commands_that_left_with_another_entry_need_no_wake_up) {
   proposal_pacer pacer{16, 1};
   BOOST_TEST(!pacer.may_propose(3, deferrable, start));

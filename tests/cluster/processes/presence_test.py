@@ -54,6 +54,27 @@ class Presence(ClusterCase):
             self.client(2, name, user="shop")
         self.assertEqual(set(events(len(DEVICES))), topics("connected"))
 
+    def test_the_events_of_a_client_that_moves_between_nodes_are_in_order(self) -> None:
+        watcher = self.client(0, "watcher")
+        watcher.subscribe("$SYS/brokers/+/clients/mover/+")
+        moves = 60
+        for i in range(moves):
+            with Client(self.ports[i % 3]).connect("mover") as mover:
+                mover.send(0xE0)
+                self.assertIsNone(mover.receive())
+        self.assertEqual([topic for topic, _ in watcher.take(2 * moves)],
+                         [f"$SYS/brokers/{'abc'[i % 3]}/clients/mover/{event}"
+                          for i in range(moves) for event in ("connected", "disconnected")])
+
+    def test_a_shared_subscription_to_one_client_event_gets_it(self) -> None:
+        watcher = self.client(0, "watcher")
+        topics = [f"$SYS/brokers/a/clients/{name}/connected" for name in DEVICES[:8]]
+        for topic in topics:
+            watcher.subscribe(f"$share/monitors/{topic}")
+        for name in DEVICES[:8]:
+            self.client(0, name)
+        self.assertCountEqual([topic for topic, _ in watcher.take(len(topics))], topics)
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
