@@ -31,7 +31,7 @@ proposal_urgency urgency_of(std::span<const shard::command> commands,
 /// An entry costs a disk write and peer messages on every node, however few
 /// commands it has. Two policies therefore save entries:
 /// - Deferrable commands join the shard's next entry, or leave after
-///   `defer_max`.
+///   `defer_max`. Under load, that delay is renewed up to four times.
 /// - While several entries of the reactor are in flight, its shards propose
 ///   together, in one round per `round_interval`. A round shares its disk write
 ///   and its packets. With fewer entries in flight nothing waits for a round.
