@@ -57,7 +57,8 @@ class Recovery(unittest.TestCase):
             # Its shards catch up at different speeds.
             wait_until(lambda: "is connected" in late.log(), late.log)
             size = written_bytes(late)
-            wait_until(lambda: written_bytes(late) > size + CATCH_UP_BYTES, late.log, interval=0.001)
+            wait_until(lambda: written_bytes(late) > size + CATCH_UP_BYTES, late.log,
+                       interval=0.001)
         finally:
             for node in cluster.nodes:
                 node.kill()
