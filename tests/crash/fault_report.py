@@ -208,7 +208,7 @@ def main(words: list[str]) -> int:
             return write_report(args.folders, pages)
         if args.check:
             return 0
-        for needed in (shutil.which(PROGRAM) or PROGRAM, volume_client.PROGRAM,
+        for needed in (shutil.which(PROGRAM) or PROGRAM, str(volume_client.PROGRAM),
                        FAULTS_LIBRARY or "TROUPE_TEST_FAULTS_LIBRARY"):
             if not os.path.isfile(needed):
                 raise FileNotFoundError(f"{needed} is missing; ./dev chaos report builds it")

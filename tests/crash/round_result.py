@@ -42,4 +42,4 @@ class RoundResult:
     @staticmethod
     def load(file: pathlib.Path) -> "RoundResult":
         fields = json.loads(file.read_text())
-        return RoundResult(**{**fields, "plan": Plan(**fields["plan"])})
+        return RoundResult(Plan(**fields.pop("plan")), **fields)

@@ -132,7 +132,9 @@ class VolumeTest(unittest.IsolatedAsyncioTestCase):
 
     async def test_a_wrong_order_is_found(self) -> None:
         def swap(seen: list[bytes]) -> list[bytes]:
-            return {10: [], 11: seen[:-3:-1]}.get(len(seen), seen[-1:])
+            if len(seen) == 10:
+                return []
+            return [seen[10], seen[9]] if len(seen) == 11 else seen[-1:]
         self.check(await self.play(MockBroker(swap)), out_of_order=STREAMS,
                    text="message 10 arrived after message 11")
 
