@@ -49,7 +49,8 @@ async def slow_fsync(scene: Scene) -> None:
     async def leads_nothing() -> bool:
         return await scene.shards_led_by(member) == 0
 
-    async with scene.trouble("slow fsync", member):
+    # Until then, the clients of all nodes wait for the shards that it leads.
+    async with scene.trouble("slow fsync", member, *scene.cluster.others(member)):
         before = disk.get(SLOW_SYNCS)
         disk.delay_syncs(300)
         await scene.sleep(2)

@@ -69,6 +69,7 @@ def totals(rounds: Sequence[RoundResult]) -> str:
         ("Doubled at QoS 2", f"{sum(x.doubled for x in rounds):,}"),
         ("Out of order", f"{sum(x.out_of_order for x in rounds):,}"),
         ("Longest pause, s", longest_pause(rounds)),
+        ("Refusals by unaffected nodes", f"{sum(x.turned_away for x in rounds):,}"),
         ("Failed rounds", f"{sum(bool(x.failures) for x in rounds)} of {len(rounds)}")))
 
 

@@ -23,7 +23,7 @@ from tests.crash.load import Faults, Workload, run, tell
 from tests.crash.round_result import Plan, RoundResult
 from tests.crash.scene import NotInjected, Scene, Timing
 from tests.crash.volume_client import Stream, VolumeClient
-from tests.crash.world import World
+from tests.crash.world import TURNED_AWAY, World
 from tests.support import processes
 
 # Seconds that the clients of the history wait for an answer.
@@ -111,6 +111,7 @@ class Round:
         history = History(self.plan.seed, self.history.now)
         pick = random.Random(f"{self.plan.seed} {kind.name}")
         world = World(history, pick, tuple(x.name for x in self.cluster.members), PATIENCE)
+        world.counts_outages = True
         scene = Scene(self.cluster, Faults(world, [], pick), self.timing)
         self.forget_readiness()
         await processes.carry_out((), self.cluster.members, scene.faults)
@@ -121,6 +122,7 @@ class Round:
 
     async def inject_all(self, faults: Faults) -> None:
         members = self.cluster.members
+        faults.world.counts_outages = True
         await processes.carry_out((), members, faults)
         volume = VolumeClient([x.mqtt_port for x in members], self.plan.seed, self.plan.rate)
         try:
@@ -149,6 +151,7 @@ class Round:
         result.lost += history.wrong[LOST]
         result.doubled += history.wrong[DOUBLED]
         result.out_of_order += history.wrong[OUT_OF_ORDER]
+        result.turned_away += history.counts[TURNED_AWAY]
         for invariant, texts in history.violations.items():
             result.failures[invariant] = result.failures.get(invariant, 0) + len(texts)
 

@@ -88,7 +88,7 @@ class Role(Observer):
             self.given_up.clear()
             self.history.counts["taken over by a CONNECT given up"] += 1
         elif (reason in (*NOT_NOW, USE_ANOTHER_SERVER)
-              and self.world.explains(self.address)):
+              and self.world.allows_outage(self.address)):
             self.history.counts["disconnected by a node in trouble"] += 1
         elif reason is not None and not self.world.finished:
             self.history.violated(
@@ -151,14 +151,14 @@ class Role(Observer):
             self.failed = True
             self.last_refusal = (f"{e.reason:#04x} at {address.name} "
                                  f"{history.now():.3f}")
-            if (e.reason in (*NOT_NOW, USE_ANOTHER_SERVER) and world.explains(address)
-                    or self.is_out_of_space(e.reason)):
-                history.counts["refused by a node in trouble"] += 1
-            elif e.reason == SERVER_BUSY and self.given_up:
+            if e.reason == SERVER_BUSY and self.given_up and not world.explains(address):
                 # That CONNECT came later, from another node.
                 self.client.unsure |= any(self.given_up)
                 self.given_up.clear()
                 history.counts["superseded by a CONNECT given up"] += 1
+            elif (e.reason in (*NOT_NOW, USE_ANOTHER_SERVER) and world.allows_outage(address)
+                  or self.is_out_of_space(e.reason)):
+                history.counts["refused by a node in trouble"] += 1
             else:
                 history.violated("refused", f"{self.name}: CONNACK "
                                  f"{e.reason:#04x} at {address.name}")

@@ -31,6 +31,7 @@ class RoundResult:
     lost: int = 0
     doubled: int = 0
     out_of_order: int = 0
+    turned_away: int = 0  # refusals and disconnections by nodes without a recent fault
     # The number of violations of each invariant. The round's log has the details.
     failures: dict[str, int] = dataclasses.field(default_factory=dict)
 

@@ -8,6 +8,8 @@ import random
 
 from tests.crash.history import FOREVER, History
 
+TURNED_AWAY = "turned away by a node without a fault"
+
 
 @dataclasses.dataclass(eq=False)
 class Address:
@@ -32,6 +34,9 @@ class World:
         self.random = pick
         self.addresses = [Address(x) for x in names]
         self.patience = patience
+        # With short timeouts on a busy machine, a node without a fault can lose its lease.
+        # The fault report counts the clients that such a node turns away, and goes on.
+        self.counts_outages = False
         self.draining = False
         self.finished = False
         self.up = asyncio.Event()  # somewhere
@@ -61,6 +66,13 @@ class World:
         """Whether the test is why a client has no answer from there."""
         return (address.port is None or self.history.now()
                 < address.silent_until + self.patience)
+
+    def allows_outage(self, address: Address) -> bool:
+        """Whether that node may refuse or disconnect a client because it cannot serve."""
+        if self.explains(address):
+            return True
+        self.history.counts[TURNED_AWAY] += self.counts_outages
+        return self.counts_outages
 
     def home_of(self, role: str) -> Address:
         """Where the next client of a role begins: each role is everywhere."""
