@@ -175,8 +175,8 @@ def parse(words: list[str]) -> argparse.Namespace:
                      help=f"the first seed; each cluster starts {SEEDS_PER_CLUSTER} higher")
     run.add_argument("--rounds", type=positive, default=SEEDS_PER_CLUSTER,
                      help="the greatest number of rounds of each cluster")
-    run.add_argument("--rate", type=positive, default=4_500,
-                     help="messages per second of each cluster's fast client (4500)")
+    run.add_argument("--rate", type=positive, default=4_000,
+                     help="messages per second of each cluster's fast client (4000)")
     run.add_argument("--set", dest="settings", type=setting, action="append", default=[],
                      metavar="KEY=VALUE", help="a setting of all nodes")
     run.add_argument("--out", type=pathlib.Path, metavar="DIR",
