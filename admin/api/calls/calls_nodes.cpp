@@ -290,6 +290,7 @@ constexpr api_field sample_fields[] = {
   integer("dropped", "Messages since the previous sample"),
 };
 constexpr api_field current_fields[] = {
+  text("node", "The name of the node; only when one node is shown"),
   integer("connections", "The number of sessions, including offline ones")
     .must(),
   integer("live_connections", "Clients that are connected").must(),
