@@ -444,8 +444,8 @@ class Reading(unittest.TestCase):
         self.assertEqual([node["node"]], self.get("/cluster")["nodes"])
         self.assertEqual(node["node"],
                          self.get("/cluster/topology")[0]["core_node"])
-        self.assertIn("is alone", self.api.put("/cluster/b@127.0.0.1/invite",
-                                               None, 400)["message"])
+        self.assertIn("not in a cluster", self.api.put("/cluster/b@127.0.0.1/invite",
+                                                       None, 400)["message"])
         self.api.delete("/clients/a")
         self.assertGreaterEqual(self.get("/stats")[0]["live_connections.max"], 1)
         self.assertEqual([], self.get("/alarms?activated=true")["data"])
