@@ -97,7 +97,7 @@ class WatermarkTest(OnSmallDisk):
 
     def setUp(self):
         super().setUp()
-        self.insert(96)
+        self.insert(140)  # The write-ahead log allocates 70 MB at the start.
         self.broker = self.start(*WATERMARKS, *NO_SHARES)
         self.subscribe_away(self.broker)
 
@@ -169,14 +169,14 @@ class WatermarkTest(OnSmallDisk):
                          [x.split(b" ")[0] + b" " for x in got])
         # And what it acknowledged does not come again.
         self.broker.end(signal.SIGKILL)
-        self.disk.resize(192)
+        self.disk.resize(320)
         self.broker = self.start(*WATERMARKS, *NO_SHARES)
         self.acknowledged.clear()
         self.check_all_is_there(self.broker)
 
     def test_it_goes_on_by_itself_once_there_is_room(self):
         self.fill()
-        self.disk.resize(192)
+        self.disk.resize(320)
         wait_until(lambda: self.level() == 0, "the level stays")
         self.assertIn("the disk has free space again", self.broker.log())
         self.assertEqual(4 * MEGABYTE, (self.data / "reserve").stat().st_size)
@@ -196,14 +196,14 @@ class WatermarkTest(OnSmallDisk):
                 client.subscribe("passing")
                 client.publish("passing", b"x")
                 self.assertEqual([("passing", b"x")], client.take(1))
-        self.disk.resize(192)
+        self.disk.resize(320)
         wait_until(lambda: self.level() == 0, "the level stays")
         self.check_all_is_there(self.broker)
 
     def test_an_ordered_end_on_the_full_disk_loses_nothing(self):
         self.fill(4 << 10)
         self.assertEqual(0, self.broker.end())
-        self.disk.resize(192)
+        self.disk.resize(320)
         self.check_all_is_there(self.start(*WATERMARKS, *NO_SHARES))
 
     def test_a_backup_that_does_not_fit_leaves_nothing(self):
@@ -218,7 +218,7 @@ class WatermarkTest(OnSmallDisk):
             self.assertEqual([], os.listdir(other.at))
         finally:
             other.close()
-        self.disk.resize(192)
+        self.disk.resize(320)
         wait_until(lambda: self.level() == 0, "the level stays")
         self.check_all_is_there(self.broker)
 
@@ -297,7 +297,7 @@ class NoSpaceTest(OnSmallDisk):
                          broker.log())
         log = broker.log()
         self.assertIn("No space left", log)
-        self.assertIn(f"exit code {EXIT_STORAGE}", log)
+        self.assertIn(f"with code {EXIT_STORAGE}", log)
         self.assertIn("No acknowledged message is lost", log)
         self.assertIn("free some space", log)
         self.assertIn(str(self.data), log)
