@@ -128,7 +128,10 @@ void life_watch::end_lives() {
     if (x.number != 0
         && shard::node_of(x.life) != shard::node_of(node.options.life))
       begun.push_back(x.life);
-  for (const auto life : lives_.tick(on_.now(), log_.leads(), begun)) {
+  // A leader whose disk hangs or has failed does not learn that it is deposed,
+  // and may hear nobody. Only its lease proves that it still leads.
+  const bool leads = log_.leads() && told_ == standing::good;
+  for (const auto life : lives_.tick(on_.now(), leads, begun)) {
     const auto key = ended_key(shard::node_of(life));
     const auto value = ended_value(shard::next_life(life));
     const auto old = node.records.find(key);

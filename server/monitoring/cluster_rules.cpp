@@ -40,7 +40,7 @@ cluster_fault missing(const view::node& x) {
     return made;
   }
   made.message = name_of(x) + " is missing";
-  if (!end.text.empty())
+  if (!x.link.of.front().up && !end.text.empty())
     made.message += " (" + end.text + ')';
   made.message += ": start it again, or see whether " + x.address
                   + " can be reached from here";

@@ -110,6 +110,17 @@ class FullDisks(DiskCase):
         self.disks[self.a].heal()
         self.wait_for(lambda: clients[2].publish_acked("other") < 0x80)
 
+    def test_a_leader_whose_writes_fail_declares_no_other_node_dead(self) -> None:
+        self.start()
+        name = self.wait_for(lambda: self.leaders(self.a)[0])
+        leader, other, _ = sorted(self.cluster.nodes, key=lambda x: x.name != name)
+        self.disks[leader].fail_writes()
+        self.publish(self.client(other, "publisher"))
+        self.wait_for(lambda: self.disk_of(leader, other).get("suspended"))
+        past_node_timeout = leader.metric("troupe_uptime_seconds") + 13
+        self.wait_for(lambda: leader.metric("troupe_uptime_seconds") > past_node_timeout)
+        self.assertNotRegex(leader.log(), r"node \d is declared dead")
+
     def test_the_logs_of_the_others_are_trimmed_without_the_full_node(self) -> None:
         self.start()
         self.disks[self.a].report_free(MEGABYTE)
