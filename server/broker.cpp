@@ -271,8 +271,9 @@ void broker::give_up(std::string_view what) {
 }
 
 void broker::exit_removed(std::string_view why) {
-  // This is also enough for a waiting `troupe ctl cluster remove` to ask again.
-  constexpr std::chrono::seconds time_to_disconnect{1};
+  // A `troupe ctl cluster remove` that waits on this node gets its answer, too.
+  // Each of its polls waits a second for the audit log to be replicated.
+  constexpr std::chrono::seconds time_to_disconnect{3};
   if (!serves_.load()) {
     log_.error("cluster", "the broker cannot start, and exits with code "
                             + std::to_string(exit_configuration) + ": "
@@ -315,7 +316,7 @@ std::string broker::unready() {
 void broker::start_anew() {
   constexpr std::chrono::milliseconds to_tell_clients{200};
   auto& node = node_->shared();
-  if (node.stopping.load())
+  if (node.stopping.load() || node.drain.removed.load())
     return;
   log_.warning("cluster",
                "the cluster declared this node dead because it was silent for "
