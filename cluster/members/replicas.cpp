@@ -410,6 +410,9 @@ void replicas::tick_before_letters() {
 
 void replicas::lose_peer(node_id peer, bool elects) {
   stir();
+  // Voters stand for election in turns. Ticks that piled up while this node was
+  // idle must not count towards its turn, or all would stand at once.
+  engine_.advance(on_.now());
   for (auto* x : logs_)
     if (x != nullptr) {
       x->sender().lose(peer);
