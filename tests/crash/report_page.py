@@ -11,7 +11,7 @@ METHOD = """\
 A checker judges each acknowledged message, and the other
 [invariants](../internals/architecture.md#invariants) from clients' histories. A restore must keep
 everything acknowledged before its backup; a recovery, everything that the survivor had delivered.
-A pause is a publisher's wait for an acknowledgement; it leaves a silent node after 1.5 s."""
+A pause is a publisher's wait for an acknowledgement. Publishers leave a silent node after 1.5 s."""
 
 NOT_TESTED = """\
 Power loss and real disks (data is in memory where possible), separate machines, the default

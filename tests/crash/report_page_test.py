@@ -12,7 +12,7 @@ from tests.crash.report_page import Incompatible, render
 from tests.crash.report_round import make_schedule
 from tests.crash.round_result import Plan, RoundResult
 
-PLAN = Plan("0123abcd", "2 cores, AMD EPYC", "2026-01-01", 10, 3, 4_500,
+PLAN = Plan("0123abcd", "2 cores, AMD EPYC", "2026-01-01", 10, 3, 4_000,
             [*SETTINGS, *settings_for(default_kinds())], default_kinds(), "first")
 
 

@@ -157,6 +157,7 @@ class Round:
 
     def add_streams(self, streams: list[Stream]) -> None:
         result = self.result
+        result.longest_pauses = {x: 0.0 for x in result.injected if not FAULT_KINDS[x].rolls_back}
         for index, stream in enumerate(streams):
             print(f"stream {index}:", {key: value for key, value in stream.items()
                                        if isinstance(value, int)})
