@@ -25,6 +25,11 @@ class DiskCase(unittest.TestCase):
             self.addCleanup(disk.close)
         self.acknowledged: list[bytes] = []
 
+    def tearDown(self) -> None:
+        for node in self.cluster.nodes:  # A graceful shutdown of all nodes takes seconds.
+            if node.runs():
+                node.kill()
+
     def start(self, *settings: str) -> None:
         """Starts the nodes, and leaves a durable subscriber of `TOPICS` offline."""
         for node, disk in self.disks.items():

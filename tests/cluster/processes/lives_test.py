@@ -104,7 +104,7 @@ class Lives(ClusterCase):
         wrong.kill()
         wrong.restart(env={"TROUPE_TEST_FAULTS": str(faults),
                            "LD_PRELOAD": os.environ["TROUPE_TEST_FAULTS_LIBRARY"]})
-        self.assertIn("ahead of the time of the cluster", wrong.log())
+        self.assertIn("ahead of the cluster's time", wrong.log())
         right.kill()  # `wrong` leads, too
         right.restart()
         with Client(reader.port) as client, \
