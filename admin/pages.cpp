@@ -42,7 +42,7 @@ page status_page(std::string_view query, const page_sources& from) {
       all["unready"] = why;
     made.body = boost::json::serialize(all);
   } else if (starting) {
-    made.body = "Node " + from.node_name + " is starting: it " + why;
+    made.body = "Node " + from.node_name + " is starting: " + why;
   } else if (!why.empty()) {
     made.body = "Node " + from.node_name + " takes no clients now: " + why;
   } else {

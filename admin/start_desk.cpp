@@ -52,7 +52,7 @@ start_desk::~start_desk() {
 
 std::string start_desk::now() const {
   const auto text = wait_.text();
-  return text.empty() ? "reads its data" : text;
+  return text.empty() ? "reading its data" : text;
 }
 
 void start_desk::tell() {
@@ -61,7 +61,7 @@ void start_desk::tell() {
     const auto at = std::chrono::steady_clock::now();
     if (auto text = wait_.text();
         !text.empty() && (text != told_ || at - told_at_ >= tell_again)) {
-      log_.warning("cluster", "this node " + text);
+      log_.warning("cluster", text);
       told_ = std::move(text);
       told_at_ = at;
     }
@@ -73,7 +73,7 @@ std::string start_desk::answer(std::string_view request) const {
   auto read = read_ctl(request);
   if (auto* why = std::get_if<ctl_failure>(&read))
     return ctl_reply(std::move(*why));
-  const auto text = "node " + settings_.node.name + " is starting: it " + now();
+  const auto text = "node " + settings_.node.name + " is starting: " + now();
   boost::json::array alarms;
   boost::json::array problems;
   for (const auto& alarm : wait_.alarms()) {

@@ -67,7 +67,7 @@ struct membership::state {
   /// What the node's start waits for: the other nodes. On any thread.
   std::string waits() const {
     if (const auto by = its.superseded_by(); !by.empty())
-      return "will not serve: " + superseded_fault(by).message;
+      return "this node will not serve: " + superseded_fault(by).message;
     const auto links = its.link_status();
     std::vector<node_in_reach> all;
     for (const auto& x : its.nodes()) {

@@ -58,17 +58,17 @@ BOOST_AUTO_TEST_CASE(a_stopping_node_is_not_available) {
 BOOST_AUTO_TEST_CASE(a_node_that_starts_says_what_it_waits_for) {
   auto from = sources(false);
   from.observe = nullptr; // there is nothing to look at yet
-  from.starting = [] { return "waits for a majority"; };
+  from.starting = [] { return "waiting for a quorum"; };
   const auto status = answer_page("GET", "/status", from);
   BOOST_TEST(status.status == 503U);
-  BOOST_TEST(status.body == "Node here is starting: it waits for a majority\n");
+  BOOST_TEST(status.body == "Node here is starting: waiting for a quorum\n");
   const auto object = answer_page("GET", "/status?format=json", from);
   BOOST_TEST(object.status == 503U);
   BOOST_TEST(object.body
              == R"({"node_name":"here","broker_status":"starting",)"
                 R"("app_status":"not_running","rel_vsn":")"
                   + std::string{TROUPE_VERSION}
-                  + R"(","unready":"waits for a majority"})" + '\n');
+                  + R"(","unready":"waiting for a quorum"})" + '\n');
   BOOST_TEST(answer_page("GET", "/metrics", from).status == 503U);
 }
 
