@@ -80,17 +80,20 @@ base::result<void> drain_service::take_turn(
     if (steady_clock::now() >= deadline)
       return busy;
   BOOST_SCOPE_EXIT_ALL(this) { set_starting(false); };
-  for (;; std::this_thread::sleep_for(turn_retry)) {
+  // A node that has yielded only watches until its turn may have come. If it
+  // announced itself in each round, the first node might never see it absent.
+  for (bool announces = true;; std::this_thread::sleep_for(turn_retry)) {
     if (runner_.lacks_quorum())
       return ops::unavailable(
         "this node does not reach a majority of the cluster, so sessions "
         "cannot move; see troupe ctl cluster status");
-    set_starting(true);
+    set_starting(announces);
     const auto nodes = ask_nodes();
     const auto next = server::turn_of(runner_.node().options().name, nodes);
-    if (next == server::start_turn::go)
+    if (announces && next == server::start_turn::go)
       return decide(nodes);
-    if (next == server::start_turn::yield)
+    announces = next != server::start_turn::yield;
+    if (!announces)
       set_starting(false);
     if (steady_clock::now() >= deadline)
       return busy;
