@@ -19,6 +19,7 @@ class Disks(DiskCase):
         publisher = self.client(b, "publisher")
         listener = self.client(c, "listener")
         listener.subscribe("live")
+        logged = len(a.log())  # A slow start may have lacked a quorum for a moment.
         self.disks[a].report_free(MEGABYTE)
         self.wait_for(lambda: "disk_full" in self.alarms(a))
         self.publish(publisher)
@@ -30,7 +31,7 @@ class Disks(DiskCase):
         self.wait_until_others_lead(a, b)
         self.assertIn('! the disk of node 1 "a"', b.ctl("cluster", "status").stdout)
         self.assertEqual(b.metric('troupe_cluster_node_disk_full{node="a"}'), 1)
-        self.assertNotRegex(a.log(), "no (majority|quorum)")
+        self.assertNotRegex(a.log()[logged:], "no (majority|quorum)")
         written = a.metric("troupe_storage_log_groups_total")
         self.publish(publisher)
         publisher.publish("live", b"QoS 0")
