@@ -108,6 +108,11 @@ private:
         report_.outboxes += received < confirmed || sent < received ? 1 : 0;
         // The target would wait forever for the commands in the gap.
         received = std::max(received, confirmed);
+        // The target has applied the whole outbox, whose numbers would be
+        // followed by a gap. `troupe data check` takes that for damage.
+        if (sent < received && oldest != oldest_unconfirmed_.end())
+          repairs_[from].commands.emplace_back(
+            shard::forwarded_command{to, received});
         // The target would skip new commands as repetitions.
         sent = std::max(sent, received);
       }
