@@ -1,6 +1,7 @@
 #include "cli/data_commands.hpp"
 
 #include "cli/data_check.hpp"
+#include "server/backup/audit_copy.hpp"
 #include "server/backup/row_restore.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
@@ -115,7 +116,8 @@ void copy_databases(const std::filesystem::path& from,
 }
 
 /// Lets the broker's user open what root has restored into its directory.
-void give_to_owner(const std::filesystem::path& directory) {
+void give_to_owner(const std::filesystem::path& directory,
+                   const std::vector<std::filesystem::path>& audit_files) {
   struct stat owner {};
   if (::geteuid() != 0 || ::stat(directory.c_str(), &owner) != 0
       || owner.st_uid == 0)
@@ -127,6 +129,8 @@ void give_to_owner(const std::filesystem::path& directory) {
                                               {errno, std::generic_category()});
   };
   give(directory / "troupe.lock");
+  for (const auto& file : audit_files)
+    give(file);
   for (const auto* name : data_names) {
     if (std::filesystem::is_directory(directory / name))
       for (const auto& x :
@@ -282,10 +286,11 @@ int restore_data(const std::filesystem::path& backup,
   } else {
     copy_databases(backup, directory);
   }
+  const auto audit_files = server::copy_audit_files(backup, directory);
   sync_file_system(directory);
   format.write(directory);
   const auto found = check_databases(databases{directory});
-  give_to_owner(directory);
+  give_to_owner(directory, audit_files);
   // Data that can be read stays, since it may be the operator's only copy.
   target->keep();
   return report_findings(

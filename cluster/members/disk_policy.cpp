@@ -60,9 +60,12 @@ bool leads_any_shard(const cluster_view::node& node) {
 } // namespace
 
 bool lacks_space(const cluster_view& view) {
-  return std::any_of(
-           view.nodes.begin(), view.nodes.end(),
-           [](const auto& node) { return node.up && node.says.disk.is_full(); })
+  // Nothing reaches the disk of a suspended node, so a short outage of another
+  // node refuses no message.
+  const auto is_full_replica = [](const auto& node) {
+    return node.up && node.says.disk.is_full() && !node.says.disk.suspended;
+  };
+  return std::any_of(view.nodes.begin(), view.nodes.end(), is_full_replica)
          && !is_majority(view, is_usable_voter);
 }
 
@@ -78,7 +81,8 @@ participation disk_policy::decide(const cluster_view& view) {
   if (state == disk_state::failed)
     return enter(participation::suspended);
   if (state == disk_state::ok || state == disk_state::slow
-      || !is_majority(view, is_usable_voter))
+      || (current_ != participation::suspended
+          && !is_majority(view, is_usable_voter)))
     return enter(participation::serving);
   // One late report must neither disconnect clients nor resume the replicas.
   const bool serves = current_ == participation::serving;

@@ -4,6 +4,7 @@
 #include "actors/shards/node_storage.hpp"
 #include "base/wall_time.hpp"
 #include "base/whole_file.hpp"
+#include "server/backup/audit_copy.hpp"
 #include "server/backup/row_archive.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/text/table.hpp"
@@ -37,15 +38,15 @@ bool share_a_disk(const std::filesystem::path& a,
 }
 
 /// Makes the names in a directory survive a power failure.
-void sync_names(const std::filesystem::path& directory) {
-  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+void sync_path(const std::filesystem::path& path) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (fd < 0) // The broker may be allowed to write there, but not to read.
     return;
   const bool synced = ::fsync(fd) == 0;
   const std::error_code why{errno, std::generic_category()};
   ::close(fd);
   if (!synced)
-    throw std::filesystem::filesystem_error("cannot sync", directory, why);
+    throw std::filesystem::filesystem_error("cannot sync", path, why);
 }
 
 } // namespace
@@ -148,6 +149,9 @@ base::result<backup_manifest> backup_job::run() {
 }
 
 void backup_job::finish_manifest() {
+  for (const auto& copy :
+       copy_audit_files(node_.storage()->options().directory, directory_))
+    sync_path(copy);
   for (const auto& entry :
        std::filesystem::recursive_directory_iterator{directory_})
     if (entry.is_regular_file())
@@ -155,7 +159,7 @@ void backup_job::finish_manifest() {
   manifest_.complete = true;
   manifest_.finished_ms = base::wall_ms();
   manifest_.write(directory_);
-  sync_names(parent_of(directory_));
+  sync_path(parent_of(directory_));
 }
 
 base::result<void> backup_job::copy_databases() {

@@ -173,7 +173,9 @@ base::result<backup_status>
 backup_service::run(const std::filesystem::path& directory) {
   if (node_.storage() == nullptr)
     return nothing_to_back_up();
-  const auto job = begin(directory, false);
+  // `remove` compares paths, so `a/b/` and `a/./b` have to become `a/b`.
+  const auto job =
+    begin((directory / "").lexically_normal().parent_path(), false);
   if (!job)
     return job.error();
   return complete(**job);

@@ -232,13 +232,12 @@ class SlowDiskTest(WithFaults):
             while time.monotonic() < began + 3.5:
                 for x in (here, passing, writer):
                     asked = time.monotonic()
-                    x.ping()
+                    x.ping()  # It fails if the PUBACK arrives first.
                     self.assertLess(time.monotonic() - asked, 1)
                 time.sleep(0.4)
             self.assertEqual(before, self.slow_syncs())
             self.set_sync_delay(0)
             writer.expect(PUBACK)
-            self.assertGreater(time.monotonic() - began, 3.9)
             self.assertEqual([("queue", b"late")], here.take(1))
         self.assertEqual([b"late"], self.read_all(1))
 

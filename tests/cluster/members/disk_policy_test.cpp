@@ -64,8 +64,20 @@ BOOST_AUTO_TEST_CASE(a_full_node_returns_when_the_majority_needs_it) {
   auto view = view_with_disks({full, ok, ok});
   BOOST_TEST(decisions(policy, view, 8).back() == 'x');
   view.nodes[2].up = false;
-  BOOST_TEST(decisions(policy, view, 5) == "sssss");
+  BOOST_TEST(decisions(policy, view, 5) == "xxsss");
   BOOST_TEST(lacks_space(view));
+}
+
+BOOST_AUTO_TEST_CASE(a_short_outage_of_another_node_changes_nothing) {
+  disk_policy policy;
+  auto view = view_with_disks({full, ok, ok});
+  decisions(policy, view, 8);
+  view.nodes[0].says.disk.suspended = true;
+  view.nodes[2].up = false;
+  BOOST_TEST(decisions(policy, view, 2) == "xx");
+  BOOST_TEST(!lacks_space(view));
+  view.nodes[2].up = true;
+  BOOST_TEST(decisions(policy, view, 4) == "xxxx");
 }
 
 BOOST_AUTO_TEST_CASE(a_full_node_returns_if_the_others_do_not_hear_each_other) {

@@ -100,7 +100,7 @@ class Restore(BackupCase):
     def test_a_backup_under_load_is_restored_and_grows_to_three_nodes(self) -> None:
         self.cluster.start()
         key = administrator(self.a)
-        with Api(self.a, key) as api:
+        with Api(self.b, key) as api:
             api.post("/rules", {"id": "copy", "sql": 'SELECT * FROM "in"', "actions": [
                 {"function": "republish", "args": {"topic": "out"}}]}, 201)
         self.a.ask("ban", "add", "clientid", "thief")
@@ -126,6 +126,7 @@ class Restore(BackupCase):
         for node in (self.a, self.b):
             shutil.rmtree(node.data_dir)
         self.ended(troupe("restore", backup, "--data-dir", self.a.data_dir), 0, "sound")
+        self.assertIn("/rules", (self.a.data_dir / "audit.jsonl").read_text())
         self.a.start("cluster.enable=false")
         self.a.wait_until_ready()
         self.assertEqual([], self.a.ask("clients", "list", "--like", "visitor"))

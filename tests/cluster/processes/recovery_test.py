@@ -74,6 +74,8 @@ class Recovery(unittest.TestCase):
                                   "--accept-loss")
                 self.assertEqual(answer.returncode, 0, answer.stderr)
                 print(answer.stdout, flush=True)
+                checked = troupe("data", "check", "--data-dir", node.data_dir)
+                self.assertEqual(checked.returncode, 0, checked.stdout)
                 cluster.start(node)
                 for number in range(SESSIONS):
                     with Client(node.mqtt_port).connect(f"new{number}", expiry=600) as client:

@@ -84,7 +84,7 @@ BOOST_AUTO_TEST_CASE(a_node_that_does_not_wait_for_its_own_disk_is_noticed) {
 BOOST_AUTO_TEST_CASE(a_reply_before_the_fsync_is_noticed) {
   finds({.disk_faults = true,
          .nodes = {.before_sync = unsynced::replied, .faulty_nodes = 2}},
-        {"I", "node", "replicas"}, 4);
+        {"I", "node", "replicas", "session"}, 4);
 }
 
 BOOST_AUTO_TEST_CASE(applying_before_the_fsync_is_noticed) {
