@@ -91,7 +91,7 @@ std::string remedy_for(long verdict) {
     return wanted_purposes;
   if (verdict == X509_V_ERR_CERT_REVOKED)
     return "that node needs a new certificate";
-  return "it has to be issued by the cluster's authority";
+  return "it must be issued by the cluster's CA";
 }
 
 /// What an alert of the peer means for whoever reads the log.

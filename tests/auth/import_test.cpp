@@ -175,8 +175,8 @@ BOOST_AUTO_TEST_CASE(what_of_a_csv_cannot_be_taken_is_told_by_line) {
   expect_starts(problems("user_id,salt\na,b\n"),
                 {"1: there must be a column password"});
   expect_starts(problems("user_id,password,password\na,b,c\n"),
-                {"1: the column 'password' is there twice",
-                 "1: the column 'password' is there twice",
+                {"1: the column 'password' appears twice",
+                 "1: the column 'password' appears twice",
                  "1: there must be a column password"});
 }
 
@@ -205,7 +205,7 @@ BOOST_AUTO_TEST_CASE(json_of_emqx_is_taken) {
   expect_starts(problems("[{\"user_id\": \"a\",\n}]"),
                 {"2: the JSON is malformed"});
   expect_starts(problems("{\"user_id\": \"a\"}"),
-                {"1: it is no list of users"});
+                {"1: it is not a list of users"});
 }
 
 BOOST_AUTO_TEST_CASE(tables_are_taken_as_spreadsheets_save_them) {

@@ -25,7 +25,7 @@ void says(std::string_view text, std::string_view what) {
 
 BOOST_AUTO_TEST_CASE(files_of_other_programs_are_recognised) {
   says("# x\nlistener 1883\n", "2: this has the syntax of Mosquitto's files");
-  says("user alice\ntopic read a/#\n", "mosquitto");
+  says("user alice\ntopic read a/#\n", "Mosquitto");
   says("node {\n  name = \"a\"\n}\n", "HOCON, the syntax of emqx.conf");
   says("listeners.tcp.default {\n}\n", "HOCON, the syntax of emqx.conf");
   says("{allow, all}.\n", "EMQX's acl.conf");

@@ -199,7 +199,7 @@ BOOST_AUTO_TEST_CASE(each_setting_that_is_wrong_is_named) {
   fails(with(&options::groups, "no-such"), "groups = \"no-such\"", "not known");
   auto how = all.server();
   how.ask_client = true;
-  fails(how, "cacertfile", "authorities");
+  fails(how, "cacertfile", "the CAs");
   fails({}, "certfile", "psk_file");
 }
 

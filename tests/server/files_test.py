@@ -161,7 +161,7 @@ class LossesTest(Files):
                     *CHEAP, stdin="other\n")
         done = broker.ctl("reload")
         self.assertEqual(0, done.returncode, done.stderr)
-        self.assertRegex(done.stdout, "1 user .* may not log in .*: alice\n")
+        self.assertRegex(done.stdout, "1 user can no longer log in, .*: alice\n")
         self.assertRegex(done.stdout, r"1 user changed \(.*: bob\n")
         for x in alice, bob:
             self.assertEqual(NOT_AUTHORIZED, x.receive()[2][0])
@@ -216,7 +216,7 @@ class BansTest(Files):
         done = self.import_(broker,
                             {"as": "clientid", "who": "a", "until": 4102444800},
                             {"as": "clientid", "who": "b", "until": 1500000000})
-        self.assertIn("bans added: 1; left out", done.stdout)
+        self.assertIn("bans added: 1; skipped", done.stdout)
         row, = broker.ask("ban", "list")
         self.assertEqual(("a", "2100-01-01T00:00:00Z"),
                          (row["who"], row["until"]))

@@ -220,7 +220,7 @@ BOOST_AUTO_TEST_CASE(what_the_dns_does_not_say_is_named) {
   };
   BOOST_TEST(has(asked("nobody.test"), "nobody.test is not known"));
   BOOST_TEST(client.services("troupe.test").empty());
-  BOOST_TEST(has(asked("bad.test"), "cannot be read"));
+  BOOST_TEST(has(asked("bad.test"), "has a malformed answer"));
   dns.fall_silent();
   const auto begin = std::chrono::steady_clock::now();
   BOOST_TEST(has(asked(service), "got no answer from " + dns.address()));

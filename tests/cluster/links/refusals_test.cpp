@@ -89,9 +89,9 @@ BOOST_AUTO_TEST_CASE(no_common_version) {
   later.versions = {3, 5};
   link_pair x{old, later};
   check(x, cause::no_common_version,
-        {"versions 1 to 2", "versions 3 to 5", "upgrade the older node"});
+        {"versions 1 to 2", "versions 3 to 5", "stop all nodes, upgrade them"});
   link_pair reversed{later, old};
-  check(reversed, cause::no_common_version, {"upgrade the older node"});
+  check(reversed, cause::no_common_version, {"stop all nodes, upgrade them"});
 }
 
 BOOST_AUTO_TEST_CASE(the_highest_common_version_is_used) {

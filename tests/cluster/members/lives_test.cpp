@@ -74,20 +74,15 @@ BOOST_AUTO_TEST_CASE(a_client_taken_from_a_silent_node_is_reported_once) {
 }
 
 BOOST_AUTO_TEST_CASE(a_takeover_reaches_a_client_that_waits_for_its_old_will) {
+  three_nodes all{with_leases()};
   auto device = with_will;
   while (troupe::shard::shard_of(device.id, 4) == 0)
     device.id += 'x';
   while (troupe::shard::shard_of(device.will_topic, 4) != 0)
     device.will_topic += 'x';
   // The Will is slow to reach the leader of its shard, which is another node.
-  // Elections are random, so some clusters do not have such leaders.
-  const auto session_shard = troupe::shard::shard_of(device.id, 4);
-  std::optional<three_nodes> cluster;
-  do
-    cluster.emplace(with_leases());
-  while (cluster->leader(0) == cluster->leader(session_shard));
-  auto& all = *cluster;
-  const auto home = all.leader(session_shard);
+  const auto home = all.leader(troupe::shard::shard_of(device.id, 4));
+  BOOST_TEST_REQUIRE(all.leader(0) != home);
   all.connect(home, device);
   all.slow_down(home, 100ms);
   auto& second = all.begin_connect(home, {.id = device.id});

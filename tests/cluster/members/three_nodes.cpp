@@ -129,6 +129,7 @@ three_nodes::three_nodes(cluster::members::replica_options how,
   for (std::uint32_t i = 0; i < count; ++i)
     members_[i] = std::make_unique<member>(*this, i + 1);
   start_all();
+  place_leaders();
 }
 
 three_nodes::three_nodes(one_node, cluster::members::replica_options how,
@@ -189,6 +190,21 @@ void three_nodes::elect() {
       return;
   }
   throw std::runtime_error("the nodes are never ready");
+}
+
+void three_nodes::place_leaders() {
+  const auto& shards = members_.front()->node->shared().shard_actors;
+  for (std::size_t i = 0; i < shards.size(); ++i) {
+    const auto shard = static_cast<std::uint16_t>(i);
+    const std::uint32_t wanted = shard == 0 ? 1 : 3 - shard % 2;
+    if (leader(shard) == wanted)
+      continue;
+    auto& from = *members_[leader(shard) - 1];
+    from.replicas.at(&from.node->shared().shard_actors[shard]->here())
+      ->transfer(shard, static_cast<shard::node_id>(wanted));
+    const auto* to = members_[wanted - 1]->node->shared().shard_actors[shard];
+    run_until([to] { return to->is_led_here(); });
+  }
 }
 
 bool three_nodes::take_turns() {

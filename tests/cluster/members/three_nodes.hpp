@@ -26,7 +26,7 @@ class three_nodes {
 public:
   static constexpr std::uint32_t count = 3;
 
-  /// All are up, and every shard has a leader.
+  /// All are up. Node 1 leads shard 0, and nodes 2 and 3 lead the others.
   /// @param how  but for who they are.
   /// @param apart  by so much the wall clock of each node is ahead of that of
   ///               the one before.
@@ -130,6 +130,8 @@ private:
   bool take_turns();
   void start_all();
   void elect();
+  /// Elections are random, so this gives tests the same leaders in every run.
+  void place_leaders();
 
   cluster::members::replica_options how_;
   configuration configures_;

@@ -99,7 +99,7 @@ class BackupCase(unittest.TestCase):
 class Restore(BackupCase):
     def test_a_backup_under_load_is_restored_and_grows_to_three_nodes(self) -> None:
         self.cluster.start()
-        key = administrator(self.a)
+        key = administrator(self.b)
         with Api(self.b, key) as api:
             api.post("/rules", {"id": "copy", "sql": 'SELECT * FROM "in"', "actions": [
                 {"function": "republish", "args": {"topic": "out"}}]}, 201)

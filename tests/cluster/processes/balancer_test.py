@@ -66,7 +66,7 @@ class Balancer(unittest.TestCase):
             self.client(f"later{i}").ping()
 
     def test_a_node_that_is_killed_costs_no_connection_attempt(self):
-        os.kill(self.cluster.nodes[0].pid, signal.SIGKILL)
+        self.cluster.nodes[0].kill()
         for i in range(12):
             self.client(f"later{i}").ping()
 
