@@ -83,7 +83,7 @@ void disk_guard::act(actors::shared_state& node, const cluster_view& view) {
   const auto& disk = self->says.disk;
   const auto next = policy_.decide(view);
   const bool withdrawn = next != participation::serving;
-  node.disk_full.store(lacks_space(view));
+  node.disk_full.store(policy_.refuses_writes(view));
   node.disk_faulty.store(withdrawn || (disk.is_slow() && majority_is_up(view)));
   if (participation_.exchange(next) != next) {
     log_participation(node, next, disk.state);

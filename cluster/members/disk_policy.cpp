@@ -97,6 +97,13 @@ participation disk_policy::decide(const cluster_view& view) {
   return current_;
 }
 
+bool disk_policy::refuses_writes(const cluster_view& view) {
+  calls_lacking_space_ = lacks_space(view) ? calls_lacking_space_ + 1 : 0;
+  const bool most_have_space = is_majority(
+    view, [](const auto& node) { return !node.says.disk.is_full(); });
+  return calls_lacking_space_ >= (most_have_space ? calls_until_change : 1);
+}
+
 participation disk_policy::enter(participation next) noexcept {
   calls_in_state_ = calls_disagreeing_ = 0;
   current_ = next;

@@ -8,7 +8,6 @@
 namespace troupe::cluster::members {
 
 /// Whether a node's disk is full and no majority is left without such nodes.
-/// All nodes then refuse new stored data.
 bool lacks_space(const cluster_view& view);
 
 /// Whether more than half of the voters are running.
@@ -31,13 +30,17 @@ class disk_policy {
 public:
   /// Call it once a second, with this node's newest report in the view.
   participation decide(const cluster_view& view);
+  /// Whether this node refuses new stored data. One late report does not cause
+  /// that. Call it once a second.
+  bool refuses_writes(const cluster_view& view);
 
 private:
   participation enter(participation next) noexcept;
 
   participation current_ = participation::serving;
   unsigned calls_in_state_ = 0;
-  unsigned calls_disagreeing_ = 0; ///< in a row, that favor a change
+  unsigned calls_disagreeing_ = 0;   ///< in a row, that favor a change
+  unsigned calls_lacking_space_ = 0; ///< in a row
 };
 
 } // namespace troupe::cluster::members

@@ -115,7 +115,7 @@ bool enter_cluster(const config::settings& from,
            "this node bootstraps the cluster with "
              + std::string{owner == storage::data_owner::alone
                              ? "its existing data"
-                             : "nothing"}
+                             : "no data"}
              + "; the other nodes join it");
   }
   identity.cluster = cluster::links::to_string(as.own.cluster);

@@ -80,6 +80,17 @@ BOOST_AUTO_TEST_CASE(a_short_outage_of_another_node_changes_nothing) {
   BOOST_TEST(decisions(policy, view, 4) == "xxxx");
 }
 
+BOOST_AUTO_TEST_CASE(one_late_report_refuses_no_write) {
+  disk_policy policy;
+  auto view = view_with_disks({full, ok, ok});
+  view.nodes[2].up = false;
+  BOOST_TEST(!policy.refuses_writes(view));
+  BOOST_TEST(!policy.refuses_writes(view));
+  BOOST_TEST(policy.refuses_writes(view));
+  BOOST_TEST(!policy.refuses_writes(view_with_disks({full, ok, ok})));
+  BOOST_TEST(policy.refuses_writes(view_with_disks({full, full, ok})));
+}
+
 BOOST_AUTO_TEST_CASE(a_full_node_returns_if_the_others_do_not_hear_each_other) {
   disk_policy policy;
   auto view = view_with_disks({full, ok, ok});
