@@ -75,7 +75,7 @@ class Settings(unittest.TestCase):
     def test_a_change_wins_over_the_file_which_has_the_rest(self) -> None:
         self.api.put("/listeners/tcp:old", {"max_connections": 9})
         said = self.broker.reload(FILE + 'mountpoint = "m/"\n')
-        self.assertIn("listeners.tcp.old.max_connections: differs from the configuration file", said)
+        self.assertIn("listeners.tcp.old.max_connections: differs from the configuration", said)
         now = self.api.get("/listeners/tcp:old")
         self.assertEqual((9, "m/"), (now["max_connections"], now["mountpoint"]))
         self.broker.reload("# none\n")

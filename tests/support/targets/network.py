@@ -36,7 +36,7 @@ class Network:
         self.proxy.target = "127.0.0.1", port
         self.heal()
 
-    def call(self, function: Callable[[], None]) -> None:
+    def call(self, function: Callable[[], object]) -> None:
         """On the thread of the proxy."""
         async def run() -> None:
             function()
