@@ -57,15 +57,13 @@ void describe(const cluster::members::alignment_report& repaired) {
 void describe(const cluster::members::remains& x) {
   std::printf(
     "This node has %zu of %zu shards, and %zu other nodes are in the cluster.\n"
-    "What is lost if it goes on alone:\n"
-    "- everything that was acknowledged and that this node had not got: while "
-    "it "
-    "was\n  down, or cut off, or in the last moments before the others were "
-    "lost\n"
-    "- what the other nodes have on their disks: they can join again only with "
-    "empty\n  directories\n"
-    "%zu entries at the end of its logs may be on no other node; they count, "
-    "acknowledged or not.\n",
+    "If it continues alone, this is lost:\n"
+    "- every acknowledged message that this node did not receive, because it\n"
+    "  was down or partitioned, or in the last moments before the failure\n"
+    "- the data of the other nodes, which can rejoin only with empty "
+    "directories\n"
+    "The last %zu log entries may be on no other node. They are applied even "
+    "if they were not acknowledged.\n",
     x.shards - x.empty, x.shards, x.others, x.unsettled);
 }
 
