@@ -236,8 +236,9 @@ class SlowDiskTest(WithFaults):
                     self.assertLess(time.monotonic() - asked, 1)
                 time.sleep(0.4)
             self.assertEqual(before, self.slow_syncs())
-            self.set_sync_delay(0)
             writer.expect(PUBACK)
+            self.assertGreater(time.monotonic() - began, 3.9)
+            self.set_sync_delay(0)
             self.assertEqual([("queue", b"late")], here.take(1))
         self.assertEqual([b"late"], self.read_all(1))
 
