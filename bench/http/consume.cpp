@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <sys/epoll.h>
+#include <unistd.h>
 #include <utility>
 #include <vector>
 
@@ -87,6 +88,20 @@ std::string ids_in(std::string_view answer, std::size_t& count) {
   return made + "]}";
 }
 
+/// The first fetch creates the group. Messages that are published before it
+/// has been answered would reach nobody.
+void create_group(int port, const std::string& key) {
+  const int fd = connect_to(port);
+  write_all(fd, post_of(std::string{group} + "fetch", key,
+                        "{\"topic\":\"load/#\",\"wait\":0}"));
+  std::string answer;
+  while (answer_size(answer) == 0)
+    read_some(fd, answer);
+  ::close(fd);
+  if (answer.compare(9, 3, "200") != 0)
+    throw std::runtime_error("the broker answers " + answer);
+}
+
 } // namespace
 
 int consume(const std::map<std::string, std::string>& with) {
@@ -97,6 +112,7 @@ int consume(const std::map<std::string, std::string>& with) {
   const auto key = with.at("key");
   const auto fetch = post_of(std::string{group} + "fetch", key,
                              "{\"topic\":\"load/#\",\"limit\":100,\"wait\":1}");
+  create_group(number("http", 18'083), key);
   const int poll = ::epoll_create1(EPOLL_CLOEXEC);
   const auto watch = [&](int fd, std::size_t as) {
     epoll_event x{EPOLLIN, {}};
@@ -108,13 +124,13 @@ int consume(const std::map<std::string, std::string>& with) {
     all[i].fd = connect_to(number("http", 18'083));
     ::fcntl(all[i].fd, F_SETFL, O_NONBLOCK);
     watch(all[i].fd, i);
-    write_all(all[i].fd, fetch); // the first one makes the group
+    write_all(all[i].fd, fetch);
   }
   supplier from{number("mqtt", 1883)};
   watch(from.fd(), all.size());
   std::size_t done = 0;
   std::size_t batches = 0;
-  // The first second is for the group to be made, and to fill.
+  // The first second lets the group fill.
   const auto began = clock_type::now() + std::chrono::seconds{1};
   const auto until = began + std::chrono::seconds{number("seconds", 5)};
   std::size_t before = 0;
@@ -155,6 +171,8 @@ int consume(const std::map<std::string, std::string>& with) {
       x.in.erase(0, whole);
     }
   }
+  if (done == before)
+    throw std::runtime_error("no message was consumed");
   const auto spent = cpu_of(number("pid", 0)) - cpu;
   const auto messages = static_cast<double>(done - before);
   std::printf(
