@@ -21,6 +21,7 @@ class FaultKind:
         return self.inject.__name__
 
 
+DEFAULT_RATE = 4_000  # messages per second of each cluster in the fault report
 NO_LOAD_BALANCER = ("cluster.drain_wait=0s",)
 
 FAULT_KINDS = {x.name: x for x in (

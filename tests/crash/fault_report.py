@@ -23,7 +23,7 @@ import time
 import uuid
 
 from tests.crash import report_page, volume_client
-from tests.crash.catalog import FAULT_KINDS, settings_for
+from tests.crash.catalog import DEFAULT_RATE, FAULT_KINDS, settings_for
 from tests.crash.cluster_nodes import FAULTS_LIBRARY, in_memory
 from tests.crash.round_result import Plan, RoundResult
 from tests.support.broker import PROGRAM
@@ -175,8 +175,8 @@ def parse(words: list[str]) -> argparse.Namespace:
                      help=f"the first seed; each cluster starts {SEEDS_PER_CLUSTER} higher")
     run.add_argument("--rounds", type=positive, default=SEEDS_PER_CLUSTER,
                      help="the greatest number of rounds of each cluster")
-    run.add_argument("--rate", type=positive, default=4_000,
-                     help="messages per second of each cluster's fast client (4000)")
+    run.add_argument("--rate", type=positive, default=DEFAULT_RATE,
+                     help=f"messages per second of each cluster's fast client ({DEFAULT_RATE})")
     run.add_argument("--set", dest="settings", type=setting, action="append", default=[],
                      metavar="KEY=VALUE", help="a setting of all nodes")
     run.add_argument("--out", type=pathlib.Path, metavar="DIR",

@@ -4,7 +4,7 @@ import collections
 import textwrap
 from collections.abc import Iterable, Sequence
 
-from tests.crash.catalog import FAULT_KINDS
+from tests.crash.catalog import DEFAULT_RATE, FAULT_KINDS
 from tests.crash.round_result import RoundResult
 
 METHOD = """\
@@ -97,6 +97,19 @@ def paragraph(text: str) -> str:
     return textwrap.fill(text, 100, break_long_words=False, break_on_hyphens=False)
 
 
+def extra_arguments(rounds: Sequence[RoundResult]) -> list[str]:
+    """Says which rounds had another rate or only selected kinds."""
+    usual_kinds = {name for name, kind in FAULT_KINDS.items() if kind.per_round}
+    seeds = collections.defaultdict(list)
+    for plan in (x.plan for x in rounds):
+        words = [f"`--rate {plan.rate}`"] if plan.rate != DEFAULT_RATE else []
+        if set(plan.kinds) != usual_kinds:
+            words.append("`--kind` for each of " + ", ".join(f"`{x}`" for x in plan.kinds))
+        if words:
+            seeds[" and ".join(words)].append(plan.seed)
+    return [f"- Seeds {ranges(numbers)} ran with {words}." for words, numbers in seeds.items()]
+
+
 def render(results: Iterable[RoundResult]) -> str:
     rounds = list({(x.plan.run, x.plan.seed): x for x in results}.values())
     settings = ", ".join(f"`{key}={value}`" for key, value in common_settings(rounds).items())
@@ -116,5 +129,6 @@ def render(results: Iterable[RoundResult]) -> str:
         "## Repeat it",
         paragraph("Run `./dev chaos report 15`. Add `--seed SEED --clusters NODES --rounds 1` to "
                   "repeat [one round's](../../tests/crash/README.md#the-fault-report) schedule."),
-        paragraph(f"- Seeds: {seeds}") + "\n" + paragraph(f"- Settings: {settings}"),
+        "\n".join(map(paragraph, (f"- Seeds: {seeds}", *extra_arguments(rounds),
+                                  f"- Settings: {settings}"))),
         "## Not tested", NOT_TESTED)) + "\n"

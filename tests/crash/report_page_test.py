@@ -57,6 +57,12 @@ class ReportPageTest(unittest.TestCase):
         selected = result(seed=11, kinds=["kill"], settings=SETTINGS)
         self.assertIn("| Faults | 4 |", render([result(), selected]))
 
+    def test_another_rate_and_selected_kinds_are_stated(self) -> None:
+        page = render([result(), result(seed=11, rate=500), result(seed=12, kinds=["kill"])])
+        self.assertIn("- Seeds 11 ran with `--rate 500`.", page)
+        self.assertIn("- Seeds 12 ran with `--kind` for each of `kill`.", page)
+        self.assertEqual(page.count("ran with"), 2)
+
     def test_the_page_has_at_most_450_words(self) -> None:
         rounds = [result(seed=1_000 * cluster + i, nodes=nodes)
                   for cluster, nodes in enumerate((3, 3, 3, 5, 5)) for i in range(4)]

@@ -174,9 +174,10 @@ class Round:
                 self.add_pause(began - self.began, length)
 
     def add_pause(self, began: float, length: float) -> None:
-        """A pause belongs to the last fault that began before it or with it."""
+        """A pause belongs to the last fault that began before it or early in it, because a
+        fault also delays the messages that were already in flight."""
         kind = next((name for name, since, _ in reversed(self.periods)
-                     if since <= began + min(length, 0.05)
+                     if since <= began + min(length / 2, 0.5)
                      and not FAULT_KINDS[name].rolls_back), "")
         if length > self.timing.node_timeout:
             print(f"{began:8.3f} a publisher waited for {length:.3f} s ({kind})")
