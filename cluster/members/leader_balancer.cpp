@@ -65,23 +65,24 @@ std::vector<links::node_id> successors_of(const cluster_view::node& self,
   return preferred.empty() ? fallback : preferred;
 }
 
-leadership_plan yield_to(const cluster_view& view, links::node_id target) {
-  leadership_plan result;
-  for (const auto& group : view.shards)
-    if (group.leader == view.here)
-      result.transfers.push_back({group.number, target});
-  if (result.transfers.empty())
-    return result;
-  result.severity = links::severity::warning;
-  result.message = "node " + links::to_string(target)
-                   + " takes over the leadership of "
-                   + std::to_string(result.transfers.size())
-                   + " shards from this node, because it reaches nodes that "
-                     "this node cannot reach";
-  return result;
+bool all_hear_each_other(const cluster_view& view) {
+  return std::all_of(view.nodes.begin(), view.nodes.end(),
+                     [&](const auto& node) {
+                       return node.says.hears.size() + 1 >= view.nodes.size();
+                     });
 }
 
 } // namespace
+
+links::node_id choose_leader(const cluster_view& view,
+                             const std::vector<links::node_id>& candidates) {
+  for (const auto qualifies : {may_lead, may_lead_if_needed})
+    for (const auto number : candidates)
+      if (const auto* node = view.find(number);
+          node != nullptr && node->up && qualifies(*node))
+        return number;
+  return links::node_id::none;
+}
 
 leadership_plan leader_balancer::plan(const cluster_view& view,
                                       leader_spread::time_point at) {
@@ -90,14 +91,13 @@ leadership_plan leader_balancer::plan(const cluster_view& view,
     if (const auto targets = successors_of(*self, view); !targets.empty())
       return hand_over_all(*self, targets);
   exclusion_logged_ = false;
-  if (const auto* better = view.find(better_placed(view));
-      better != nullptr && may_lead_if_needed(*better))
-    return yield_to(view, better->number);
   leadership_plan result;
   // An even spread would give shards back to the excluded node.
   if (!std::all_of(view.nodes.begin(), view.nodes.end(), may_lead))
     return result;
-  if (const auto next = spread_.look(view, at)) {
+  // A node with a cut link would have to hand the shard back.
+  if (const auto next = spread_.look(view, at);
+      next && all_hear_each_other(view)) {
     result.transfers.push_back(*next);
     result.message = "node " + links::to_string(next->to)
                      + " takes over the leadership of shard "

@@ -15,20 +15,23 @@ namespace troupe::cluster::members {
 /// view alone, so that all nodes come to the same answer.
 std::string_view leadership_exclusion(const cluster_view::node& node);
 
+/// Returns the first of `candidates` that is ready and may lead, or `none`. A
+/// node with a faulty disk is chosen only if there is no other.
+links::node_id choose_leader(const cluster_view& view,
+                             const std::vector<links::node_id>& candidates);
+
 struct leadership_plan {
   std::vector<leader_spread::transfer> transfers;
   /// A line for the log. It is empty if there is nothing new to say.
   std::string message;
-  links::severity severity = links::severity::info;
   /// Whether this node should let the others stand for election first.
   bool defers_elections = false;
 };
 
-/// Applies three policies, in this order: an excluded node hands over all its
-/// shards, a node hands them to one that reaches more peers, and otherwise
-/// leadership is spread evenly. A node with a faulty disk leads on unless
-/// another node is clearly better, so that leadership does not circle when all
-/// disks are slow. The class has no clock and is not thread-safe.
+/// Applies two policies: an excluded node hands over all its shards, and
+/// otherwise leadership is spread evenly. A node with a faulty disk leads on
+/// unless another node is clearly better, so that leadership does not circle
+/// when all disks are slow. The class has no clock and is not thread-safe.
 class leader_balancer {
 public:
   explicit leader_balancer(const spread_options& options = {})

@@ -1,35 +1,9 @@
 #include "cluster/members/leader_spread.hpp"
 
-#include "cluster/members/reports.hpp"
-
 #include <algorithm>
 #include <map>
-#include <vector>
 
 namespace troupe::cluster::members {
-
-links::node_id better_placed(const cluster_view& now) {
-  std::vector<links::node_id> own; // one that has just died is not missed yet
-  for (const auto& x : now.nodes)
-    if (!x.here && x.silent.count() >= 0 && x.silent < reports::patience)
-      own.push_back(x.number);
-  auto most = own.size();
-  auto best = links::node_id::none;
-  for (const auto& x : now.nodes) {
-    const auto& its = x.says.hears;
-    if (x.here || !x.up || its.size() <= most
-        || std::find(its.begin(), its.end(), now.here) == its.end())
-      continue;
-    if (std::all_of(own.begin(), own.end(), [&](links::node_id y) {
-          return y == x.number
-                 || std::find(its.begin(), its.end(), y) != its.end();
-        })) {
-      most = its.size();
-      best = x.number;
-    }
-  }
-  return best;
-}
 
 bool leader_spread::is_calm(const cluster_view& now) const {
   const bool all_there =

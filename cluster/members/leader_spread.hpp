@@ -19,13 +19,6 @@ struct spread_options {
   std::chrono::milliseconds late{3'000};
 };
 
-/// Where two nodes do not hear each other and a third one hears both, clients
-/// of one wait for ever for shards that the other one leads. So the third one
-/// has to lead.
-/// @returns the node that hears most, if that is more than this one does and
-///          all that this one does.
-links::node_id better_placed(const cluster_view& now);
-
 /// Decides for this node alone: it gives away one lead at a time, and only if
 /// it has the most and another one at least two less. So two nodes never do it
 /// at once, and it ends. While a node is missing or behind nothing moves: the

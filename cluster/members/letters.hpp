@@ -15,11 +15,12 @@ enum class letter_kind : std::uint8_t {
   state,    ///< a part of a shard's rows, for `state_receiver::take`
   answer,   ///< to a part, for `state_sender::take`
   // Of no shard:
-  time,     ///< `cluster_clock::telling`
-  question, ///< for `questions::take`
-  reply,    ///< to a question, likewise
-  report,   ///< for `reports::take`
-  notice,   ///< `notice`
+  time,      ///< `cluster_clock::telling`
+  question,  ///< for `questions::take`
+  reply,     ///< to a question, likewise
+  report,    ///< for `reports::take`
+  notice,    ///< `notice`
+  heartbeat, ///< for `reachability_watch::receive`
 };
 
 constexpr bool belongs_to_shard(letter_kind kind) noexcept {

@@ -54,7 +54,10 @@ member::member(member_options options)
 
 member::~member() { stop(); }
 
-void member::stop() { hub_->stop(); }
+void member::stop() {
+  reachability_.stop();
+  hub_->stop();
+}
 
 // ---- the node's start ------------------------------------------------------
 
@@ -109,6 +112,10 @@ member::make_log(actors::log_parts&& parts) {
     has_logs_.store(true);
     if (recovery_.is_superseded())
       node.withdrawn.store(true);
+    reachability_.start([this](const reachability::decision& next) {
+      broadcast(letter_kind::heartbeat, encode(next.to_send));
+      yield_leadership(next.better_leaders);
+    });
   }
   return made;
 }
@@ -346,6 +353,9 @@ bool member::take_node_message(links::node_id from, letter_kind kind,
   case letter_kind::notice:
     take_notice(bytes);
     return true;
+  case letter_kind::heartbeat:
+    reachability_.receive(from, bytes);
+    return true;
   case letter_kind::report: {
     auto report = decode_report(bytes);
     // A suspended node serves no clients, so nobody waits for its lease to end.
@@ -456,22 +466,48 @@ void member::broadcast_report(std::string settings) {
     const std::lock_guard lock(view_mutex_);
     own.hears = reports_.heard_of(now());
   }
-  const auto text = encode(own);
+  broadcast(letter_kind::report, encode(own));
+  const std::lock_guard lock(view_mutex_);
+  reports_.take(options_.own.node, std::move(own), now(), wall_ms());
+}
+
+void member::broadcast(letter_kind kind, const std::string& bytes) {
   std::vector<links::letter> letters;
   for (const auto& x : nodes())
     if (x.number != options_.own.node)
       // The next one makes up for one that is dropped; none may wait.
-      letters.push_back({x.number, links::lane::consensus,
-                         channel_of(letter_kind::report, 0), text});
+      letters.push_back(
+        {x.number, links::lane::consensus, channel_of(kind, 0), bytes});
   hub_->send(letters);
-  const std::lock_guard lock(view_mutex_);
-  reports_.take(options_.own.node, std::move(own), now(), wall_ms());
+}
+
+void member::yield_leadership(const std::vector<links::node_id>& candidates) {
+  const auto target = candidates.empty() || recovery_.is_superseded()
+                        ? links::node_id::none
+                        : choose_leader(view(), candidates);
+  if (target == links::node_id::none) {
+    yielded_to_ = target;
+    return;
+  }
+  const auto own = figures().replicas;
+  const auto led = std::count_if(
+    own.begin(), own.end(), [](const auto& replica) { return replica.leads; });
+  if (led != 0 && std::exchange(yielded_to_, target) != target)
+    log(links::severity::warning,
+        "node " + links::to_string(target) + " takes over the leadership of "
+          + std::to_string(led)
+          + " shards from this node, because it reaches nodes that this node "
+            "cannot reach");
+  // The figures are up to half a second old, so every replica is asked.
+  for (std::size_t i = 0; i < shards_; ++i)
+    of_shard_[i]->transfer(static_cast<std::uint16_t>(i),
+                           static_cast<shard::node_id>(target));
 }
 
 void member::balance_leaders() {
   const auto plan = balancer_.plan(view(), now());
   if (!plan.message.empty())
-    log(plan.severity, plan.message);
+    log(links::severity::info, plan.message);
   if (plan.defers_elections
       != std::exchange(defers_elections_, plan.defers_elections))
     for (const auto& its : replicas_)

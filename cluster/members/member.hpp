@@ -8,6 +8,7 @@
 #include "cluster/members/leader_balancer.hpp"
 #include "cluster/members/node_roster.hpp"
 #include "cluster/members/questions.hpp"
+#include "cluster/members/reachability_watch.hpp"
 #include "cluster/members/recovery_watch.hpp"
 #include "cluster/members/replicas.hpp"
 #include "cluster/members/reports.hpp"
@@ -148,6 +149,11 @@ private:
   void broadcast_report(std::string settings);
   /// Starts the leadership transfers that the balancer plans.
   void balance_leaders();
+  /// Sends a message to all other nodes, on any thread.
+  void broadcast(letter_kind kind, const std::string& bytes);
+  /// Transfers all shards that this node leads to one of the candidates. It
+  /// runs on the thread of `reachability_`.
+  void yield_leadership(const std::vector<links::node_id>& candidates);
   /// Takes a peer message that belongs to no shard.
   /// @returns false if the message belongs to a shard.
   /// @throws shard::record_error  if the message is malformed.
@@ -195,6 +201,9 @@ private:
   disk_guard disk_;
   questions questions_;
   const std::int64_t started_ms_;
+  reachability_watch reachability_{options_.own.node, options_.node_timeout};
+  /// The node that `yield_leadership` has last logged as the new leader.
+  links::node_id yielded_to_ = links::node_id::none;
 
   mutable std::mutex view_mutex_; ///< of what follows
   reports reports_;

@@ -96,3 +96,9 @@ struct Notice {
   endedBefore @0 :UInt32; # its incarnations before this one are dead; 0: none
   supersededBy @1 :Text;  # the node that reported a recovery; empty: none
 }
+
+struct Heartbeat {
+  # Sent to all nodes several times within cluster.node_timeout.
+  hears @0 :List(UInt64);   # the nodes whose heartbeats the sender receives
+  reaches @1 :List(UInt64); # those of them that receive the sender's
+}

@@ -1,7 +1,9 @@
-// Encodes and decodes the `node_report` that reports.hpp declares.
+// Encodes and decodes the `node_report` of reports.hpp and the `heartbeat` of
+// reachability.hpp.
 
 #include "cluster/members/peer.capnp.h"
 #include "cluster/members/peer_wire.hpp"
+#include "cluster/members/reachability.hpp"
 #include "cluster/members/reports.hpp"
 
 #include <algorithm>
@@ -9,6 +11,20 @@
 namespace troupe::cluster::members {
 
 namespace {
+
+void write_nodes(capnp::List<std::uint64_t>::Builder out,
+                 const std::vector<links::node_id>& nodes) {
+  for (unsigned i = 0; i < out.size(); ++i)
+    out.set(i, static_cast<std::uint64_t>(nodes[i]));
+}
+
+std::vector<links::node_id> read_nodes(capnp::List<std::uint64_t>::Reader in) {
+  std::vector<links::node_id> nodes;
+  nodes.reserve(in.size());
+  for (const auto node : in)
+    nodes.push_back(links::node_id{node});
+  return nodes;
+}
 
 void write_replica(wire::ReplicaStatus::Builder out,
                    const replica_figures& replica) {
@@ -61,9 +77,8 @@ void write_report(wire::NodeReport::Builder out, const node_report& report) {
     out.initReplicas(static_cast<unsigned>(report.replicas.size()));
   for (unsigned i = 0; i < statuses.size(); ++i)
     write_replica(statuses[i], report.replicas[i]);
-  auto hears = out.initHears(static_cast<unsigned>(report.hears.size()));
-  for (unsigned i = 0; i < hears.size(); ++i)
-    hears.set(i, static_cast<std::uint64_t>(report.hears[i]));
+  write_nodes(out.initHears(static_cast<unsigned>(report.hears.size())),
+              report.hears);
   out.setSettings(wire::as_text(report.settings));
   write_disk(out.initDisk(), report.disk);
 }
@@ -76,8 +91,7 @@ node_report read_report(wire::NodeReport::Reader in) {
   report.draining = in.getDraining();
   for (const auto replica : in.getReplicas())
     report.replicas.push_back(read_replica(replica));
-  for (const auto node : in.getHears())
-    report.hears.push_back(links::node_id{node});
+  report.hears = read_nodes(in.getHears());
   report.settings = wire::view_of(in.getSettings());
   report.disk = read_disk(in.getDisk());
   return report;
@@ -93,6 +107,24 @@ std::string encode(const node_report& x) {
 
 node_report decode_report(links::bytes_view in) {
   return wire::parse<wire::NodeReport>(in, "node report", read_report);
+}
+
+std::string encode(const heartbeat& message) {
+  const auto hears = static_cast<unsigned>(message.hears.size());
+  const auto reaches = static_cast<unsigned>(message.reaches.size());
+  return wire::build<wire::Heartbeat>(
+    sizeof(std::uint64_t) * (hears + reaches),
+    [&](wire::Heartbeat::Builder out) {
+      write_nodes(out.initHears(hears), message.hears);
+      write_nodes(out.initReaches(reaches), message.reaches);
+    });
+}
+
+heartbeat decode_heartbeat(std::span<const std::uint8_t> bytes) {
+  return wire::parse<wire::Heartbeat>(
+    bytes, "heartbeat", [](wire::Heartbeat::Reader in) {
+      return heartbeat{read_nodes(in.getHears()), read_nodes(in.getReaches())};
+    });
 }
 
 } // namespace troupe::cluster::members

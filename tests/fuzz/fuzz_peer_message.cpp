@@ -5,6 +5,7 @@
 #include "cluster/members/cluster_clock.hpp"
 #include "cluster/members/notice.hpp"
 #include "cluster/members/questions.hpp"
+#include "cluster/members/reachability.hpp"
 #include "cluster/members/reports.hpp"
 #include "cluster/members/state_letters.hpp"
 #include "shard/record_error.hpp"
@@ -77,6 +78,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data,
     break;
   case letter_kind::report:
     round_trip(input, decode_report);
+    break;
+  case letter_kind::heartbeat:
+    round_trip(input, decode_heartbeat);
     break;
   case letter_kind::notice:
     round_trip(input, [](links::bytes_view in) {

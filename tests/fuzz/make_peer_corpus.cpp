@@ -3,6 +3,7 @@
 #include "cluster/members/cluster_clock.hpp"
 #include "cluster/members/notice.hpp"
 #include "cluster/members/questions.hpp"
+#include "cluster/members/reachability.hpp"
 #include "cluster/members/reports.hpp"
 #include "cluster/members/state_letters.hpp"
 
@@ -45,6 +46,7 @@ int main(int argc, char** argv) {
   report.hears = {peer};
   report.settings = "shards.count = 16\n";
   write("report", letter_kind::report, encode(report));
+  write("heartbeat", letter_kind::heartbeat, encode(heartbeat{{peer}, {peer}}));
   write("time", letter_kind::time,
         encode(cluster_clock::telling{true, 1, 2, 3}));
   write("part", letter_kind::state,

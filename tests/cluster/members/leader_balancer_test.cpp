@@ -10,6 +10,20 @@ using troupe::cluster::links::node_id;
 using troupe::cluster::members::leader_balancer;
 using troupe::test::seen_cluster;
 
+namespace {
+
+/// Returns the view of node 1 when all nodes hear each other.
+auto connected_view(const seen_cluster& nodes) {
+  auto view = nodes.view();
+  for (auto& node : view.nodes)
+    for (const auto& other : view.nodes)
+      if (other.number != node.number)
+        node.says.hears.push_back(other.number);
+  return view;
+}
+
+} // namespace
+
 BOOST_AUTO_TEST_CASE(an_excluded_node_hands_its_shards_to_nodes_that_may_lead) {
   seen_cluster nodes;
   nodes.pass();
@@ -45,7 +59,7 @@ BOOST_AUTO_TEST_CASE(an_excluded_node_gets_no_shards_until_it_may_lead_again) {
     std::size_t count = 0;
     for (int second = 0; second < 20; ++second) {
       nodes.pass();
-      auto view = nodes.view();
+      auto view = connected_view(nodes);
       view.nodes[2].resting = resting;
       for (const auto& transfer : balancer.plan(view, nodes.now).transfers)
         count += transfer.to == node_id{3} ? 1 : 0;
@@ -54,6 +68,38 @@ BOOST_AUTO_TEST_CASE(an_excluded_node_gets_no_shards_until_it_may_lead_again) {
   };
   BOOST_TEST(transfers_to_third(true) == 0U);
   BOOST_TEST(transfers_to_third(false) > 0U);
+}
+
+BOOST_AUTO_TEST_CASE(leadership_is_not_spread_while_a_link_is_cut) {
+  seen_cluster nodes;
+  nodes.leaders = {1, 1, 1, 1, 1, 1};
+  leader_balancer balancer;
+  for (int second = 0; second < 20; ++second) {
+    nodes.pass();
+    auto view = connected_view(nodes);
+    view.nodes[1].says.hears = view.nodes[2].says.hears = {node_id{1}};
+    BOOST_TEST(balancer.plan(view, nodes.now).transfers.empty());
+  }
+  BOOST_TEST(
+    !balancer.plan(connected_view(nodes), nodes.now + std::chrono::seconds{1})
+       .transfers.empty());
+}
+
+BOOST_AUTO_TEST_CASE(the_first_candidate_that_is_ready_and_may_lead_is_chosen) {
+  seen_cluster nodes;
+  nodes.pass();
+  auto view = nodes.view();
+  const auto chosen = [&] {
+    return static_cast<int>(
+      choose_leader(view, {node_id{9}, node_id{2}, node_id{3}}));
+  };
+  BOOST_TEST(chosen() == 2);
+  view.nodes[1].says.disk.state = troupe::cluster::members::disk_state::slow;
+  BOOST_TEST(chosen() == 3);
+  view.nodes[2].resting = true;
+  BOOST_TEST(chosen() == 2);
+  view.nodes[1].up = false;
+  BOOST_TEST(chosen() == 0);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -137,53 +137,6 @@ int moves_within(seen_cluster& x, std::array<leader_spread, 3>& all,
 
 } // namespace
 
-BOOST_AUTO_TEST_CASE(who_hears_two_that_do_not_hear_each_other_is_to_lead) {
-  const auto seen_by = [](std::uint64_t here,
-                          std::vector<std::vector<std::uint64_t>> hears) {
-    cluster_view made;
-    made.here = cluster::links::node_id{here};
-    for (std::uint64_t x = 1; x <= hears.size(); ++x) {
-      auto& its = made.nodes.emplace_back();
-      its.number = cluster::links::node_id{x};
-      its.here = x == here;
-      const auto& own = hears[here - 1];
-      its.up = std::find(own.begin(), own.end(), x) != own.end();
-      its.silent = its.up ? 0s : 4s;
-      for (const auto y : hears[x - 1])
-        its.says.hears.push_back(cluster::links::node_id{y});
-    }
-    return static_cast<std::uint64_t>(better_placed(made));
-  };
-  const std::vector<std::vector<std::uint64_t>> all{{2, 3}, {1, 3}, {1, 2}};
-  const std::vector<std::vector<std::uint64_t>> torn{{3}, {3}, {1, 2}};
-  const std::vector<std::vector<std::uint64_t>> away{{}, {3}, {2}};
-  for (const std::uint64_t x : {1, 2, 3}) {
-    BOOST_TEST(seen_by(x, all) == 0U);
-    BOOST_TEST(seen_by(x, torn) == (x == 3 ? 0U : 3U));
-    BOOST_TEST(seen_by(x, away) == 0U);
-  }
-  // Node 1 hears 4, which node 3 does not: nobody is better in all.
-  BOOST_TEST(seen_by(1, {{3, 4}, {3}, {1, 2, 5}, {1}, {3}}) == 0U);
-}
-
-// Node 1 knows that node 3 has died; node 2 has yet to say so.
-BOOST_AUTO_TEST_CASE(an_old_report_gives_no_lead_away) {
-  cluster_view seen;
-  seen.here = cluster::links::node_id{1};
-  for (std::uint64_t x = 1; x <= 3; ++x) {
-    auto& its = seen.nodes.emplace_back();
-    its.number = cluster::links::node_id{x};
-    its.here = x == 1;
-    its.up = x == 2;
-  }
-  seen.nodes[1].says.hears = {cluster::links::node_id{1},
-                              cluster::links::node_id{3}};
-  seen.nodes[2].silent = 3s;
-  BOOST_TEST(static_cast<std::uint64_t>(better_placed(seen)) == 0U);
-  seen.nodes[2].silent = 4s; // it would have said so by now
-  BOOST_TEST(static_cast<std::uint64_t>(better_placed(seen)) == 2U);
-}
-
 BOOST_AUTO_TEST_CASE(leads_go_one_by_one_to_who_has_fewest) {
   seen_cluster x{16};
   std::array<leader_spread, 3> all;

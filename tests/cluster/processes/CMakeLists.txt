@@ -22,3 +22,6 @@ troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 SCRIPTS
   maintenance rolling_restart)
 set_tests_properties(cluster_processes_rolling_restart PROPERTIES RUN_SERIAL TRUE
   SKIP_RETURN_CODE 77)
+# It runs with the shortest timeouts that are allowed.
+troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS cut_link)
+set_tests_properties(cluster_processes_cut_link PROPERTIES RUN_SERIAL TRUE)

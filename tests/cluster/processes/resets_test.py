@@ -9,10 +9,9 @@ import shutil
 import time
 import unittest
 
+from tests.cluster.processes.proxied_case import BehindProxies
 from tests.support.broker import troupe
-from tests.support.client import Client
-from tests.support.cluster import Cluster, Node
-from tests.support.mesh_process import MeshProcess
+from tests.support.cluster import Node
 from tests.support.packets import DISCONNECT
 from tests.support.waiting import eventually, wait_until
 
@@ -20,49 +19,6 @@ from tests.support.waiting import eventually, wait_until
 def alarms(node: Node) -> set[str]:
     answer = node.ctl("--json", "alarms")
     return {x["name"] for x in json.loads(answer.stdout)} if answer.returncode == 0 else set()
-
-
-class BehindProxies(unittest.TestCase):
-    """Three nodes, each of which reaches each other one through a proxy."""
-
-    def setUp(self) -> None:
-        self.mesh = MeshProcess("abc")
-        self.addCleanup(self.mesh.close)
-        self.cluster = self.enterContext(Cluster("cluster.node_timeout=60s", start=False))
-        self.addCleanup(self.kill_all)
-        self.a, self.b, self.c = self.nodes = self.cluster.nodes
-        for node in self.nodes:
-            self.mesh.listens(node.name, int(node.address.rpartition(":")[2]))
-            text = node.configuration.read_text()
-            for other in self.nodes:
-                if other is not node:
-                    text = text.replace(f'{other.name} {other.address}"',
-                                        f'{other.name} {self.address(node, other)}"')
-            node.configuration.write_text(text)
-        self.cluster.start()
-
-    def address(self, source: Node, target: Node) -> str:
-        return f"127.0.0.1:{self.mesh.port(source.name, target.name)}"
-
-    def kill_all(self) -> None:
-        for node in filter(Node.runs, self.nodes):
-            node.kill()
-
-    def reject(self, node: Node) -> None:
-        """Resets the node's links and refuses new ones, as a firewall does."""
-        for method in ("refuse", "reset"):
-            for proxy in self.mesh.proxies_of(node.name):
-                proxy.call(method)
-
-    def allow(self, source: Node, target: Node) -> None:
-        for proxy in self.mesh.proxies():
-            if proxy.path == (source.name, target.name):
-                proxy.call("start")
-
-    def client(self, node: Node, name: str, **how: object) -> Client:
-        client = self.enterContext(Client(node.mqtt_port))
-        client.connect(name, **how)
-        return client
 
 
 class Resets(BehindProxies):
