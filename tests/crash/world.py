@@ -71,7 +71,8 @@ class World:
         """Whether that node may refuse or disconnect a client because it cannot serve."""
         if self.explains(address):
             return True
-        self.history.counts[TURNED_AWAY] += self.counts_outages
+        if not self.finished:  # The final shutdown disconnects all clients.
+            self.history.counts[TURNED_AWAY] += self.counts_outages
         return self.counts_outages
 
     def home_of(self, role: str) -> Address:
