@@ -2,10 +2,40 @@
 
 from __future__ import annotations
 
+import atexit
+import collections
 import pathlib
 import random
 import socket
 from collections.abc import Iterable
+
+# Each reservation takes a file descriptor, so only the latest ones are kept.
+RESERVATIONS_MAX = 128
+reservations: collections.deque[socket.socket] = collections.deque()
+
+
+def reserve(port: int) -> bool:
+    """Keeps `free_ports` of all processes from choosing the port until this process ends.
+
+    A port looks free before its program has started, and while that program restarts.
+    The reservation is a name in Linux's abstract socket namespace, which leaves no file.
+    """
+    name = socket.socket(socket.AF_UNIX)
+    try:
+        name.bind(f"\0troupe-port-{port}")
+    except OSError:
+        name.close()
+        return False
+    reservations.append(name)
+    if len(reservations) > RESERVATIONS_MAX:
+        reservations.popleft().close()
+    return True
+
+
+@atexit.register
+def release_reservations() -> None:
+    while reservations:
+        reservations.pop().close()
 
 
 def are_free(ports: Iterable[int]) -> bool:
@@ -31,9 +61,11 @@ def free_ports(count: int) -> list[int]:
         end_of_range = 32768
     below = range(20000, end_of_range) if end_of_range > 21000 else \
         range(1024, 65536)
-    for _ in range(100):
-        ports = random.sample(below, count)
-        if are_free(ports):
+    ports = []
+    for port in random.sample(below, len(below)):
+        if reserve(port) and are_free([port]):
+            ports.append(port)
+        if len(ports) == count:
             return ports
     raise OSError("there are no free ports")
 
