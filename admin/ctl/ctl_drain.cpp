@@ -4,6 +4,7 @@
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <set>
@@ -19,6 +20,10 @@ namespace {
 constexpr const char* poll_key = "poll";
 /// After this many polls, `--wait` accepts that a drained node cannot stop.
 constexpr unsigned doubts_max = 12;
+/// `--wait` gives up when a node has missed this many polls in a row. A node
+/// that moves many clients may be too busy to reply to one in time.
+constexpr unsigned misses_max = 10;
+constexpr std::chrono::milliseconds drain_poll_interval{250};
 
 template <class Start>
 base::result<operation> translate_start(const json::object& with) {
@@ -72,6 +77,18 @@ bool has_succeeded(const json::object& status, std::set<std::string> donors) {
   return donors.empty();
 }
 
+/// Whether one of `donors` is missing from the status of all nodes.
+bool lacks_donor(const json::object& status,
+                 const std::set<std::string>& donors) {
+  const auto* unreachable = status.if_contains("unreachable");
+  if (unreachable == nullptr)
+    return false;
+  const auto& names = unreachable->as_array();
+  return std::any_of(names.begin(), names.end(), [&](const json::value& name) {
+    return donors.contains(name.as_string().c_str());
+  });
+}
+
 void show_now(const std::string& text) {
   std::fputs(text.c_str(), stdout);
   std::fflush(stdout);
@@ -112,17 +129,25 @@ int follow_drain(const ctl_exchange& ask, const json::object& with,
   std::set<std::string> donors;
   std::string shown;
   unsigned doubts = 0;
+  unsigned misses = 0;
   for (unsigned round = 0;; ++round) {
     const auto answer = ask(request);
-    if (const auto* why = std::get_if<ctl_failure>(&answer))
-      return tell_failure(*why);
+    const bool expired =
+      *timeout != 0s && steady_clock::now() - started_at >= *timeout;
+    if (const auto* why = std::get_if<ctl_failure>(&answer)) {
+      if (round == 0 || expired || why->code != server::exit_unavailable
+          || ++misses >= misses_max)
+        return tell_failure(*why);
+      std::this_thread::sleep_for(drain_poll_interval);
+      continue;
+    }
     const auto& got = std::get<json::value>(answer);
     const auto& status = got.as_object();
     if (round == 0)
       donors = active_nodes(status);
-    const bool active = status.at("active").as_bool();
-    const bool expired =
-      *timeout != 0s && steady_clock::now() - started_at >= *timeout;
+    misses = lacks_donor(status, donors) ? misses + 1 : 0;
+    const bool active =
+      status.at("active").as_bool() || (misses != 0 && misses < misses_max);
     // The verdict rests on reports that are up to a second old, so it can be
     // negative for a moment, for example after a change of leader.
     const bool in_doubt = server::text_in(status, "state") == "drained"
@@ -143,7 +168,7 @@ int follow_drain(const ctl_exchange& ask, const json::object& with,
       show_now(shown);
     }
     request[poll_key] = "true";
-    std::this_thread::sleep_for(250ms);
+    std::this_thread::sleep_for(drain_poll_interval);
   }
 }
 

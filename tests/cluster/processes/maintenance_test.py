@@ -7,11 +7,12 @@ import signal
 import subprocess
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from tests.cluster.processes.cluster_case import ClusterCase
 from tests.support.broker import PROGRAM
 from tests.support.client import Client
-from tests.support.cluster import Cluster, Node
+from tests.support.cluster import TOLERATE_STALLS, Cluster, Node
 from tests.support.packets import DISCONNECT
 from tests.support.paths import ROOT
 from tests.support.waiting import PATIENCE, eventually
@@ -113,6 +114,33 @@ class Stops(ClusterCase):
         api.post("/load_rebalance/a/start", {"wait_health_check": "5m"})
         self.ask(0, "cluster", "drain", "b", "--wait")
         eventually(lambda: api.get("/cluster/a/drain")["state"] == "cancelled")
+
+
+class Pauses(ClusterCase):
+    settings = ("cluster.drain_wait=0s", TOLERATE_STALLS)
+
+    def wait_through_a_pause(self, *words: str) -> None:
+        """Node b runs the command, and node a is paused while it moves its clients."""
+        for i in range(12):
+            self.client(0, f"c{i}")
+        api = self.apis()[1]
+        with ThreadPoolExecutor() as pool:
+            command = pool.submit(self.ctl, 1, "cluster", *words, "--rate", "2", "--wait")
+            eventually(lambda: api.get("/cluster/a/drain")["moved"] >= 2)
+            self.nodes[0].process.send_signal(signal.SIGSTOP)
+            try:
+                for _ in range(2):  # A poll of the command times out meanwhile, too.
+                    api.get("/cluster/a/drain", 503)
+            finally:
+                self.nodes[0].process.send_signal(signal.SIGCONT)
+        answer = command.result()
+        self.assertEqual(0, answer.returncode, answer.stdout + answer.stderr)
+
+    def test_the_wait_for_a_drain_outlasts_a_pause_of_the_node(self) -> None:
+        self.wait_through_a_pause("drain", "a")
+
+    def test_the_wait_for_a_rebalance_outlasts_a_pause_of_the_node(self) -> None:
+        self.wait_through_a_pause("rebalance")
 
 
 class LastNode(unittest.TestCase):
