@@ -226,6 +226,10 @@ void membership::look_around() {
   state_->its.look_around(state_->settings);
   state_->compare_settings();
   const auto voters = state_->its.voters();
+  // A node with a new disk leaves the shards for a moment and stays a member.
+  // After a full stop, the lower count would let it take a used start number.
+  if (voters < state_->voters && voters < state_->its.list().members().size())
+    return;
   if (voters == 0 || voters == std::exchange(state_->voters, voters))
     return;
   try {
