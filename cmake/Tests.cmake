@@ -131,6 +131,14 @@ function(troupe_repeat name suffix)
   endforeach()
 endfunction()
 
+# also_with_long_cases(<name> ...): again as <name>_long, with the cases and time limits
+# that the script marks with tests/support/tiers.py.
+function(also_with_long_cases)
+  foreach(name ${ARGN})
+    troupe_repeat(${name} long TROUPE_TEST_LONG=1)
+  endforeach()
+endfunction()
+
 # also_with_four_reactors(<name> ...): a machine that builds has few cores and so one
 # reactor, one that serves has many. The test runs with one, and again as
 # <name>_4_reactors with four. For tests of what reactors share or send each other.

@@ -15,6 +15,7 @@ import time
 import unittest
 
 from tests.bench.mosquitto import MOSQUITTO, Mosquitto
+from tests.support.tiers import long_tier
 
 sys.path.insert(0, sys.argv.pop(1))
 import bench_clients  # noqa: E402
@@ -177,6 +178,7 @@ class FiguresTest(unittest.TestCase):
 
 @unittest.skipUnless(os.environ.get("TROUPE_PROGRAM"), "without a broker")
 class NodesTest(unittest.TestCase):
+    @long_tier
     def test_three_nodes_are_timed(self):
         with tempfile.TemporaryDirectory(prefix="troupe-test-") as name:
             programs = {"troupe": pathlib.Path(os.environ["TROUPE_PROGRAM"]),

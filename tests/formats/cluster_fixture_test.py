@@ -10,8 +10,8 @@ import unittest
 
 from tests.formats.device import Device, Message
 from tests.support.broker import troupe
-from tests.support.cluster import Cluster
-from tests.support.waiting import wait_until
+from tests.support.cluster import TOLERATE_STALLS, Cluster
+from tests.support.waiting import eventually
 
 DATA = pathlib.Path(__file__).parent / "cluster_data"
 
@@ -25,7 +25,7 @@ class ClusterFixtureTest(unittest.TestCase):
                 file = packed.extractfile("owed.json")
                 assert file is not None
                 owed = json.load(file)
-                with Cluster(*owed["settings"], "storage.flush_interval=100ms",
+                with Cluster(*owed["settings"], "storage.flush_interval=100ms", TOLERATE_STALLS,
                              start=False) as cluster:
                     packed.extractall(cluster.directory)
                     for node in cluster.nodes:
@@ -44,7 +44,7 @@ class ClusterFixtureTest(unittest.TestCase):
     def check_sessions(self, cluster: Cluster, client_ids: list[str]) -> None:
         """Every replica has released the former owners, and kept their sessions."""
         offline = len(client_ids) + 1  # with the reader
-        wait_until(lambda: all(node.ask("status")["sessions_offline"] == offline
+        eventually(lambda: all(node.ask("status")["sessions_offline"] == offline
                                for node in cluster.nodes),
                    "a replica still has owners from before the upgrade")
         for i, client_id in enumerate(client_ids):
@@ -56,19 +56,26 @@ class ClusterFixtureTest(unittest.TestCase):
         """The reader gets every acknowledged message in order, and every Will once."""
         node = cluster.nodes[-1]
         wills = [f"will/{x}" for x in client_ids]
-        writer = self.connect(node.mqtt_port, "writer")
-        for topic in (*acknowledged, *wills):
-            writer.say(topic, "end")
         reader = self.connect(node.mqtt_port, "reader")
         payloads: dict[str, list[str]] = collections.defaultdict(list)
         unfinished = {*acknowledged, *wills}
-        while unfinished:
+
+        def read() -> None:
             message = reader.next_event()
             assert isinstance(message, Message), message
             if message.payload == "end":
                 unfinished.remove(message.topic)
             else:
                 payloads[message.topic].append(message.payload)
+
+        # A Will travels to the shard of its topic, so an earlier marker could overtake it.
+        while not all(payloads[topic] for topic in wills):
+            read()
+        writer = self.connect(node.mqtt_port, "writer")
+        for topic in (*acknowledged, *wills):
+            writer.say(topic, "end")
+        while unfinished:
+            read()
         for topic, client_id in zip(wills, client_ids):
             self.assertEqual([client_id], payloads[topic])
         for topic, count in acknowledged.items():

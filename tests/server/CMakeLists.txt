@@ -14,6 +14,9 @@ troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_n
 troupe_scripts(server TIER long LABELS server TIMEOUT 900 SCRIPTS access_scale large)
 # Limits of a listener, retained and live messages, locks: reactors share them.
 also_with_four_reactors(server_access server_faults server_listeners)
+also_with_long_cases(server_access server_faults server_tls)
+set_tests_properties(server_access_long server_faults_long server_tls_long
+  PROPERTIES RUN_SERIAL TRUE)
 # Which mounts file systems of its own, where that is permitted.
 set_tests_properties(server_disk_full PROPERTIES
   SKIP_REGULAR_EXPRESSION "cannot be mounted")

@@ -16,7 +16,8 @@ from tests.server.access_case import QUICK, RULE_TEXT, USERS, Access
 from tests.support.broker import ConfiguredBroker, troupe
 from tests.support.client import Client
 from tests.support.packets import AUTH, CONNACK, DISCONNECT, string
-from tests.support.waiting import wait_until
+from tests.support.tiers import check_time_limit
+from tests.support.waiting import PATIENCE, wait_until
 
 NOT_AUTHORIZED, BANNED, BAD_LOGIN = 0x87, 0x8A, 0x86
 ADMINISTRATIVE = 0x98  # what a DISCONNECT says, which may not carry 0x8A
@@ -76,23 +77,29 @@ class UsersTest(Access):
         self.client("2").ping()
 
     def test_brute_force_is_locked_out_and_others_are_served(self):
-        self.start("[auth.guard]\nmax_failures = 5\nlock = \"2s\"\n")
+        self.start("[auth.guard]\nmax_failures = 5\nlock = \"1h\"\n")
         for i in range(5):
             self.client(password=f"guess {i}", code=BAD_LOGIN)
         began = time.monotonic()
         for _ in range(20):
             self.client(code=BANNED)  # although it is right
         self.client("other", "bob", "builder").ping()
-        self.assertLess(time.monotonic() - began, 2)
+        check_time_limit(began, 2)
         self.assertEqual(20, self.metric("client_refused_locked"))
         self.assertIn("too many wrong passwords", self.broker.log())
-        deadline = time.monotonic() + 10
-        while True:  # and it ends
+
+    def test_a_lock_ends_by_itself(self) -> None:
+        self.start("[auth.guard]\nmax_failures = 1\nlock = \"2s\"\n")
+        self.client(password="guess", code=BAD_LOGIN)
+        wait_until(lambda: "too many wrong passwords" in self.broker.log(), self.broker.log)
+        deadline = time.monotonic() + PATIENCE
+        while True:
             try:
                 self.client().ping()
                 break
             except AssertionError:
                 self.assertLess(time.monotonic(), deadline)
+                time.sleep(0.1)
 
     def test_nobody_learns_who_there_is(self):
         self.start()

@@ -118,8 +118,8 @@ class WatermarkTest(OnSmallDisk):
             self.assertEqual(0, self.level())
             self.fill()
             self.assertEqual(2, self.level())
-            self.assertIn("the disk is full", self.broker.log())
-            self.assertFalse((self.data / "reserve").exists())
+            wait_until(lambda: "the disk is full" in self.broker.log(), self.broker.log)
+            wait_until(lambda: not (self.data / "reserve").exists(), "the reserve stays")
 
             # MQTT 5: told so, QoS 1 and 2.
             with Client(port).connect("five") as five:
@@ -178,8 +178,10 @@ class WatermarkTest(OnSmallDisk):
         self.fill()
         self.disk.resize(320)
         wait_until(lambda: self.level() == 0, "the level stays")
-        self.assertIn("the disk has free space again", self.broker.log())
-        self.assertEqual(4 * MEGABYTE, (self.data / "reserve").stat().st_size)
+        wait_until(lambda: "the disk has free space again" in self.broker.log(), self.broker.log)
+        reserve = self.data / "reserve"
+        wait_until(lambda: reserve.exists() and reserve.stat().st_size == 4 * MEGABYTE,
+                   "the reserve is not restored")
         with Client(self.broker.port).connect("more") as more:
             self.assertEqual(0, self.publish(more, 100))
         with Client(self.broker.port) as fresh:

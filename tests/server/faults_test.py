@@ -13,6 +13,7 @@ import unittest
 from tests.server.faults_case import LIBRARY, YEAR, WithFaults
 from tests.support.client import Client
 from tests.support.packets import PUBACK, packet, string
+from tests.support.tiers import long_tier
 from tests.support.waiting import wait_until
 
 HOUR, DAY = 3_600, 86_400
@@ -176,6 +177,7 @@ class SlowDiskTest(WithFaults):
                 time.sleep(0.01)
         return took
 
+    @long_tier
     def test_what_passes_does_not_wait_and_acknowledgements_are_true(self):
         self.set_sync_delay(self.DELAY)
         acknowledged, took, stop = [], [], threading.Event()
@@ -220,6 +222,28 @@ class SlowDiskTest(WithFaults):
         self.start()
         self.assertEqual([b"%d" % i for i in range(100)], self.read_all(100))
 
+    def test_a_hanging_disk_delays_only_what_is_stored(self) -> None:
+        here, passing = self.client("here", expiry=DAY), self.client("passing")
+        sender, writer = self.client("sender"), self.client("writer")
+        here.subscribe("queue", 1)
+        passing.subscribe("passing", 1)
+        self.set_sync_delay(DAY)
+        writer.send(0x32, string("queue") + b"\0\1\0late")
+        until = time.monotonic() + 1  # A wrong PUBACK has this long to arrive.
+        while True:
+            self.assertEqual(0, sender.publish_acked("passing", b"x"))
+            self.assertEqual([("passing", b"x")], passing.take(1))
+            here.ping()  # It fails if the message arrives first.
+            writer.ping()  # It fails if the PUBACK arrives first.
+            if time.monotonic() > until:
+                break
+            time.sleep(0.1)
+        self.set_sync_delay(0)
+        writer.expect(PUBACK)
+        self.assertEqual([("queue", b"late")], here.take(1))
+        self.assertEqual([b"late"], self.read_all(1))
+
+    @long_tier
     def test_a_disk_that_stands_still_costs_no_connection(self):
         with self.client("here", expiry=DAY, keep_alive=1) as here, \
                 self.client("passing", keep_alive=1) as passing, \
@@ -248,7 +272,7 @@ class SlowDiskTest(WithFaults):
         self.restart("storage.flush_interval=500ms",
                      f"overload.connection_bytes={most >> 20}MB")
         before = self.broker.resident()
-        self.set_sync_delay(4)
+        self.set_sync_delay(DAY)
         with Client(self.broker.port, 4).connect("writer") as writer:
             def publish():
                 for i in range(count):

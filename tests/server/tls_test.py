@@ -17,6 +17,7 @@ from tests.support import authority
 from tests.support.broker import ConfiguredBroker, troupe
 from tests.support.client import Client, TlsClient, tls_context
 from tests.support.packets import DISCONNECT
+from tests.support.tiers import long_tier
 from tests.support.waiting import wait_until
 
 LISTENER = """
@@ -299,6 +300,7 @@ class HandshakesTest(Secure):
         it.settimeout(5)
         self.assertEqual(b"\x16", it.recv(1))
 
+    @long_tier
     def test_half_ones_end_and_nobody_waits_for_them(self):
         self.start(more='handshake_timeout = "1s"\n')
         hello = ssl.MemoryBIO()

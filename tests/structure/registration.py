@@ -34,6 +34,16 @@ def files_never_run(root: pathlib.Path, tests: list[Test], batches: str) -> list
             and f'"{file.relative_to(root)}"' not in batches]
 
 
+def long_cases_never_run(root: pathlib.Path, tests: list[Test]) -> list[str]:
+    words = {word for test in tests if test["name"].endswith("_long")
+             for word in test.get("command", [])}
+    return [f"{file.relative_to(root)} has cases of the tier long: add also_with_long_cases "
+            "to its CMakeLists.txt"
+            for file in sorted(root.glob("tests/**/*_test.py"))
+            if re.search(r"^from tests\.support\.tiers ", file.read_text(), re.M)
+            and str(file) not in words]
+
+
 def cases_never_run(program: str, listing: str, tests: list[Test]) -> list[str]:
     """`listing` is what the program prints for --list_content."""
     selected = {word for test in tests if test.get("command", [""])[0] == program
@@ -51,6 +61,7 @@ def main() -> int:
         ["ctest", "--test-dir", build / "tests", "-C", "chaos", "--show-only=json-v1"]))["tests"]
     batches = "".join(file.read_text() for file in build.glob("tests/**/*.batch.cpp"))
     found = without_one_tier(tests) + files_never_run(root, tests, batches)
+    found += long_cases_never_run(root, tests)
     for program in sorted({test["command"][0] for test in tests
                            if "--color_output=no" in test.get("command", [])}):
         listing = subprocess.check_output([program, "--list_content"], text=True,

@@ -32,6 +32,18 @@ class Registration(unittest.TestCase):
         self.assertEqual(["tests/net/b_test.py", "tests/net/d_test.cpp"],
                          [line.split()[0] for line in found])
 
+    def test_a_script_whose_long_cases_nothing_runs_is_named(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            root = pathlib.Path(folder)
+            (root / "tests").mkdir()
+            for name in "ab":
+                (root / f"tests/{name}_test.py").write_text(
+                    "from tests.support.tiers import long_tier\n")
+            (root / "tests/c_test.py").touch()
+            found = registration.long_cases_never_run(root, [
+                entry(name, [], f"{root}/tests/{name[0]}_test.py") for name in ("a_long", "b")])
+        self.assertEqual(["tests/b_test.py"], [line.split()[0] for line in found])
+
     def test_a_case_outside_the_suite_of_its_file_is_named(self):
         found = registration.cases_never_run(
             "bin/net_test", "tcp_test*\n    connects*\nstray_case*\n",

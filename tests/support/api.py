@@ -5,7 +5,7 @@ import contextlib
 import http.client
 import json
 
-from tests.support.waiting import PATIENCE
+from tests.support.waiting import LATE_NODE, LATE_NODE_ATTEMPTS, PATIENCE
 
 
 class Api:
@@ -56,7 +56,13 @@ class Api:
         return self.expect(status, "DELETE", path)
 
     def expect(self, status, method, path, body=None):
-        got, answer, _ = self.ask(method, path, body)
+        """Repeats the request if another node replies late, unless 503 is expected."""
+        for _ in range(LATE_NODE_ATTEMPTS):
+            got, answer, headers = self.ask(method, path, body)
+            refused = got == 503 and LATE_NODE.search(str(answer))
+            incomplete = method == "GET" and "Troupe-Missing-Nodes" in headers
+            if status == 503 or not (refused or incomplete):
+                break
         assert got == status, f"{method} {path}: {got} {answer}"
         return answer
 

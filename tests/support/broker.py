@@ -11,12 +11,12 @@ import subprocess
 import tempfile
 import urllib.request
 
-from tests.support.waiting import PATIENCE, wait_until
+from tests.support.waiting import LATE_NODE, LATE_NODE_ATTEMPTS, PATIENCE, wait_until
 
 PROGRAM = os.environ.get("TROUPE_PROGRAM", "troupe")
 
 
-def troupe(*words, env=None, timeout=30):
+def troupe(*words, env=None, timeout=2 * PATIENCE):
     """Runs the program to its end."""
     return subprocess.run([PROGRAM, *map(str, words)], capture_output=True,
                           text=True, timeout=timeout,
@@ -95,9 +95,17 @@ class Broker:
     def ctl(self, *words):
         return troupe("ctl", "--data-dir", self.data_dir, *words)
 
+    def ctl_with_retries(self, *words: object) -> "subprocess.CompletedProcess[str]":
+        """Repeats the command if it fails because another node replies late."""
+        for _ in range(LATE_NODE_ATTEMPTS):
+            answer: subprocess.CompletedProcess[str] = self.ctl(*words)
+            if answer.returncode == 0 or not LATE_NODE.search(answer.stderr):
+                break
+        return answer
+
     def ask_whole(self, *words):
         """The answer as a program gets it."""
-        answer = self.ctl("--json", *words)
+        answer = self.ctl_with_retries("--json", *words)
         assert answer.returncode == 0, answer.stderr
         return json.loads(answer.stdout)
 

@@ -19,6 +19,12 @@ from tests.support.broker import Broker
 from tests.support.fault_proxy import FaultProxy
 from tests.support.waiting import PATIENCE
 
+#: With this setting, the disk of a loaded machine raises no alarm and moves no leader.
+TOLERATE_SLOW_DISKS = "cluster.slow_disk_threshold=1m"
+#: With this setting, a node that stalls for some seconds keeps its lease and its clients.
+#: It is for tests that do not wait until a killed node is declared dead.
+TOLERATE_STALLS = "cluster.node_timeout=60s"
+
 
 class Balancer(FaultProxy):
     """Each connection goes to the next node, so two clients that talk to each

@@ -1,5 +1,6 @@
 """Waits for a condition, never for a time that should be enough."""
 
+import re
 import time
 from collections.abc import Callable
 from typing import Any, TypeVar
@@ -9,6 +10,11 @@ T = TypeVar("T")
 # Seconds until a test gives up: only a failure takes them, however slow the
 # machine is.
 PATIENCE = 60.0
+
+# A node waits less than two seconds for the reply of another one, and a loaded machine can
+# stall a process for longer. The error then has these words, and the request is repeated.
+LATE_NODE = re.compile("did not answer in time|does not answer; try again")
+LATE_NODE_ATTEMPTS = 4
 
 
 def wait_until(condition: Callable[[], Any], otherwise: object = "the condition never holds",

@@ -27,5 +27,6 @@ if(TROUPE_RAFT)
   cluster_pages_test(cluster standard HealthyCluster)
   cluster_pages_test(failing_node long FailingNode)
 endif()
+also_with_long_cases(admin_dashboard_data admin_dashboard_served)
 # It measures the time to the first paint.
-set_tests_properties(admin_dashboard_served PROPERTIES RUN_SERIAL TRUE)
+set_tests_properties(admin_dashboard_served_long PROPERTIES RUN_SERIAL TRUE)

@@ -173,8 +173,11 @@ class Browser:
                  f".filter(x => !{json.dumps(row)} || (x.closest('tr')"
                  f" ?? x).innerText.includes({json.dumps(row)}))"
                  f".find(x => x.innerText.trim() === {json.dumps(text)})")
-        self.wait_for(f"!!{found}")
-        self.run(f"{found}.click()")
+        self.click_element(found)
+
+    def click_element(self, expression: str) -> None:
+        """Waits for an element and clicks it in one step, as a poll may redraw the page."""
+        self.wait_for(f"(x => (x?.click(), !!x))({expression})")
 
     def fill(self, selector: str, text: str) -> None:
         """Types into a field, as a person does."""

@@ -11,10 +11,10 @@ from tests.admin.dashboard.pages import TEXTS, Pages, main
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.client import Client
-from tests.support.cluster import Cluster
+from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.disk_faults import DiskFaults
 from tests.support.packets import DISCONNECT
-from tests.support.waiting import wait_until
+from tests.support.waiting import eventually, wait_until
 
 USE_ANOTHER_SERVER = 0x9C
 
@@ -24,10 +24,12 @@ class ClusterPages(Pages):
 
     cluster: Cluster
     disks: dict[str, DiskFaults]
+    clustered = True
+    settings: tuple[str, ...] = ()
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.cluster = Cluster("allow_anonymous=true", "cluster.drain_wait=0s",
+        cls.cluster = Cluster("allow_anonymous=true", "cluster.drain_wait=0s", *cls.settings,
                               http=True, start=False)
         cls.addClassCleanup(cls.cluster.close)
         cls.disks = {}
@@ -72,18 +74,18 @@ class ClusterPages(Pages):
                               f" && {self.row(node)}.className === {json.dumps(tone)}")
 
     def open_drain_dialog(self, node: str) -> None:
-        self.browser.wait_for(f"!!{self.row(node)}?.querySelector('button')")
-        self.browser.run(f"{self.row(node)}.querySelector('button').click()")
+        self.browser.click_element(f"{self.row(node)}?.querySelector('button')")
         self.browser.wait_for_text(self.texts["drain.ask"].format(node=node))
 
     def submit(self, **fields: str) -> None:
         for name, value in fields.items():
             self.browser.fill(f"dialog input[name={name}]", value)
-        self.browser.wait_for("!!document.querySelector('dialog [type=submit]')")
-        self.browser.run("document.querySelector('dialog [type=submit]').click()")
+        self.browser.click_element("document.querySelector('dialog [type=submit]:enabled')")
 
 
 class HealthyCluster(ClusterPages):
+    settings = (TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
+
     def test_each_node_is_shown_with_its_clients_leaders_and_links(self) -> None:
         self.connect("b", 2)
         self.open_cluster()
@@ -91,7 +93,7 @@ class HealthyCluster(ClusterPages):
             self.expect_cell(node, "node.clients", clients)
             self.expect_cell(node, "node.links", "2 of 2")
             self.expect_cell(node, "replica.lag", self.texts["replica.in_sync"])
-            self.assertRegex(self.browser.run(self.cell(node, "node.disk")), r"B free of \d")
+            self.browser.wait_for(f"/B free of [0-9]/.test({self.cell(node, 'node.disk')})")
         shards = len(self.api.get("/cluster")["status"]["shards"])
         leaders = " + ".join(f"Number({self.cell(x, 'node.leaders')})" for x in "abc")
         self.browser.wait_for(f"{leaders} === {shards}")
@@ -100,8 +102,8 @@ class HealthyCluster(ClusterPages):
         self.connect("a", 1)
         self.connect("b", 2)
         self.see("node/b", "nodes.title", self.texts["link.round_trip"])
-        self.assertEqual(["a", "a", "c", "c"], self.browser.run(
-            "[...document.querySelectorAll('td a.node')].map(x => x.innerText)"))
+        self.browser.wait_for("[...document.querySelectorAll('td a.node')]"
+                              ".map(x => x.innerText).join() === 'a,a,c,c'")
         self.browser.wait_for_text(self.texts["replica.in_sync"])
         self.browser.click("2", ".facts a")
         self.browser.wait_for_text("clients-b-1")
@@ -168,28 +170,30 @@ class HealthyCluster(ClusterPages):
         self.expect_state("a", "running", "")
         self.do("rebalance.start")
         self.browser.wait_for_text(self.texts["drain.state.rebalanced"].split("{")[0])
-        self.assertLess(self.api.get("/nodes/a")["live_connections"], 75)
+        eventually(lambda: int(self.api.get("/nodes/a")["live_connections"]) < 75)
 
     def test_a_backup_is_created_on_the_chosen_node_and_deleted(self) -> None:
         self.open_cluster()
         self.browser.click(self.texts["backup.start"], "main button")
         self.submit(name="../outside")
         self.browser.wait_for("!!document.querySelector('dialog [role=alert]')")
-        self.browser.run("document.querySelector('dialog select').value = 'b'")
+        # The list offers only the nodes that answered the last poll.
+        self.browser.wait_for("(x => (x.value = 'b', x.value === 'b'))"
+                              "(document.querySelector('dialog select'))")
         self.submit(name="nightly")
         self.browser.wait_for_text(self.texts["state.done"])
         backup, = self.api.get("/backups")["data"]
         self.assertEqual(("b", "nightly"), (backup["node"], backup["name"]))
-        self.assertIn(backup["backup"], self.browser.text())
+        self.browser.wait_for_text(backup["backup"])
         # A backup of the same name in another directory cannot be deleted by that name.
         elsewhere = str(self.cluster.directory / "nightly")
         self.assertEqual(0, self.cluster.nodes[1].ctl("backup", elsewhere).returncode)
         self.browser.wait_for_text(elsewhere)
         self.do("act.delete", "nightly")
         self.gone(backup["backup"])
-        self.assertFalse(pathlib.Path(backup["backup"]).exists())
-        self.assertIn(elsewhere, self.browser.text())
-        self.assertNotIn(self.texts["act.delete"], self.browser.text())
+        wait_until(lambda: not pathlib.Path(backup["backup"]).exists(), "the directory stays")
+        self.browser.wait_for_text(elsewhere)
+        self.gone(self.texts["act.delete"])
 
     def test_a_running_backup_shows_its_progress_and_can_be_stopped(self) -> None:
         """The backup is that of a separate broker, whose disk hangs to keep it running."""
@@ -212,7 +216,8 @@ class HealthyCluster(ClusterPages):
         self.submit()
         disk.heal()
         self.browser.wait_for_text(self.texts["backups.none"])
-        self.assertFalse((single.data_dir / "backups" / "stuck").exists())
+        wait_until(lambda: not (single.data_dir / "backups" / "stuck").exists(),
+                   "the directory stays")
 
     def test_a_viewer_sees_a_drain_but_gets_no_button(self) -> None:
         key = self.broker.ctl("api-key", "create", "wall", "--role", "viewer").stdout.strip()

@@ -10,6 +10,7 @@ from tests.admin.dashboard.fleet import MARKUP
 from tests.admin.dashboard.pages import WRONG, main
 from tests.support.broker import Broker
 from tests.support.client import Client
+from tests.support.tiers import long_tier
 from tests.support.waiting import wait_until
 
 
@@ -157,6 +158,7 @@ class InEnglish(DataPages):
         self.assertFalse(self.browser.run("!!" + self.element("main button, textarea:read-write")))
 
 
+@long_tier
 class InChinese(InEnglish):
     language = "zh"
 

@@ -7,17 +7,18 @@ from typing import Any
 
 from tests.admin.dashboard.fleet import SETTINGS
 from tests.admin.dashboard.pages import Pages, main
-from tests.support.cluster import Cluster
+from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.packets import DISCONNECT
 from tests.support.waiting import wait_until
 
 
 class ThreeNodes(Pages):
     nodes: Any
+    clustered = True
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.nodes = Cluster(*SETTINGS, http=True)
+        cls.nodes = Cluster(*SETTINGS, TOLERATE_SLOW_DISKS, TOLERATE_STALLS, http=True)
         cls.addClassCleanup(cls.nodes.close)
         cls.broker = cls.nodes.nodes[0]
         cls.look_at(cls.broker, [x.port for x in cls.nodes.nodes])
@@ -41,7 +42,7 @@ class ThreeNodes(Pages):
             self.do("client.kick")
             self.browser.wait_for_text(self.texts["client.kicked"].replace("{id}", name))
             self.assertEqual(DISCONNECT, self.fleet.clients[name].receive()[0])
-            self.api.get(f"/clients/{name}", 404)
+            wait_until(lambda: self.api.ask("GET", f"/clients/{name}")[0] == 404, "it stays")
 
     def test_each_client_in_trouble_is_there_once(self) -> None:
         for name in ("screen-0004", "atm-0012", "atm-0031", "till-0666"):

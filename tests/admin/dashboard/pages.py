@@ -23,6 +23,7 @@ TEXTS = {name: json.loads((ROOT / f"admin/dashboard/texts/{name}.json").read_tex
          for name in ("en", "zh")}
 #: What Chromium says of every answer that is no success, however expected.
 REFUSED = "Failed to load resource: the server responded with a status of 4"
+UNAVAILABLE = "Failed to load resource: the server responded with a status of 503"
 WRONG = ("undefined", "NaN", "[object", "{n}", "{id}", "{node}", "Invalid Date")
 
 
@@ -36,6 +37,8 @@ class Pages(unittest.TestCase):
     address: str
     password: str
     texts = TEXTS["en"]
+    #: In a cluster, a poll fails with 503 while another node stalls, and a later one succeeds.
+    clustered = False
 
     @classmethod
     def setUpClass(cls) -> None:
@@ -75,7 +78,8 @@ class Pages(unittest.TestCase):
         self.browser.complaints.clear()
 
     def tearDown(self) -> None:
-        complaints = [x for x in self.browser.complaints if not x.startswith(REFUSED)]
+        expected = (REFUSED, UNAVAILABLE) if self.clustered else (REFUSED,)
+        complaints = [x for x in self.browser.complaints if not x.startswith(expected)]
         self.assertEqual([], complaints)
         # No text of a client has become a part of the page.
         self.assertFalse(self.browser.run("!!document.querySelector('img')"))
@@ -97,8 +101,11 @@ class Pages(unittest.TestCase):
         self.browser.wait_for_text(some)
         waiting = json.dumps(self.texts["wait"])
         self.browser.wait_for(f"!document.body.innerText.includes({waiting})")
-        alert = self.browser.run("document.querySelector('[role=alert]')?.innerText")
-        self.assertIsNone(alert, page)
+        alert = "document.querySelector('[role=alert]')"
+        if self.clustered:
+            self.browser.wait_for(f"!{alert}")
+        else:
+            self.assertIsNone(self.browser.run(f"{alert}?.innerText"), page)
         text = self.browser.text()
         for wrong in WRONG:
             self.assertNotIn(wrong, text, page)

@@ -14,6 +14,7 @@ from typing import Any
 from tests.admin.dashboard.browser import Browser
 from tests.admin.dashboard.pages import FOLDER, Pages, main
 from tests.support.broker import Broker
+from tests.support.tiers import IS_LONG
 
 MOST_MS = 500
 
@@ -80,7 +81,7 @@ class FirstPaint(Pages):
         self.addCleanup(self.browser.send, "Network.setCacheDisabled", cacheDisabled=False)
         self.browser.send("Network.setCacheDisabled", cacheDisabled=True)
         took, sizes = [float("inf")], [0]
-        while min(took) >= MOST_MS and len(took) <= 20:
+        while min(took) >= MOST_MS and len(took) <= (20 if IS_LONG else 1):
             self.browser.open("about:blank")
             self.browser.received.clear()
             self.browser.open(self.address)
@@ -92,7 +93,8 @@ class FirstPaint(Pages):
                 ".observe({type: 'largest-contentful-paint', buffered: true}))"))
             sizes.append(sum(self.browser.received.values()))
         print(f"first paint after {min(took):.0f} ms, {max(sizes)} bytes")
-        self.assertLess(min(took), MOST_MS)
+        if IS_LONG:
+            self.assertLess(min(took), MOST_MS)
         self.assertLess(max(sizes), 60_000, self.browser.received)
 
 

@@ -49,10 +49,11 @@ class Http(ClusterCase):
         eventually(lambda: apis[0].get("/banned")["data"])
 
         self.nodes[1].process.send_signal(signal.SIGSTOP)
-        got = apis[0].get("/clients")
+        code, got, _ = apis[0].ask("GET", "/clients")
+        self.assertEqual(200, code)
         self.assertEqual(["b"], [x["node"] for x in got["meta"]["missing"]])
         self.assertTrue(got["data"])
-        status = {x["node"]: x["node_status"] for x in apis[0].get("/nodes")}
+        status = {x["node"]: x["node_status"] for x in apis[0].ask("GET", "/nodes")[1]}
         self.assertEqual({"a": "running", "b": "stopped", "c": "running"},
                          status)
 

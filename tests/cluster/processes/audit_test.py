@@ -1,6 +1,7 @@
 """The audit log and login locks on three real nodes."""
 
 import shutil
+import time
 import unittest
 
 from tests.cluster.processes.cluster_case import ClusterCase
@@ -18,7 +19,13 @@ class Audit(ClusterCase):
         self.ask(0, "user", "unlock", "ann")
         eventually(lambda: apis[2].ask("POST", "/login", guess)[0] == 401)
 
-        apis[2].post("/banned", {"as": "clientid", "who": "thief"})
+        def ban_is_audited() -> bool:
+            """A response waits for the replication of its audit entry, but only for a second."""
+            began = time.monotonic()
+            apis[2].post("/banned", {"as": "clientid", "who": f"thief-{began}"})
+            return time.monotonic() - began < 1
+
+        eventually(ban_is_audited)
         self.nodes[2].kill()
         shutil.rmtree(self.nodes[2].data_dir)
         for api in apis[:2]:

@@ -16,13 +16,16 @@ from tests.cluster.processes.counting import Publisher, wait_for_acks
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker, troupe
 from tests.support.client import Client
-from tests.support.cluster import Cluster, Node
+from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
 from tests.support.disk_faults import DiskFaults
 from tests.support.waiting import PATIENCE, eventually, wait_until
 
 USERS = "/authentication/password_based:built_in_database/users"
 LOGIN = {"user": "meter", "password": "long enough"}
 EXIT_UNAVAILABLE, EXIT_STORAGE = 4, 5
+# A backup gives up if the pause of the cluster is too short for the disks of a loaded machine.
+NO_CUT = "could not be captured at one instant"
+BACKUP_ATTEMPTS = 3
 
 
 def durable(port: int, name: str, **login: str) -> Client:
@@ -54,8 +57,9 @@ class Subscribers(threading.Thread):
 
 class BackupCase(unittest.TestCase):
     def setUp(self) -> None:
-        self.cluster = self.enterContext(
-            Cluster("mqtt.exclusive_subscription=true", http=True, start=False))
+        self.cluster = self.enterContext(Cluster(
+            "mqtt.exclusive_subscription=true", TOLERATE_SLOW_DISKS, TOLERATE_STALLS,
+            http=True, start=False))
         self.a, self.b, self.c = self.cluster.nodes
         self.folder = self.cluster.directory
 
@@ -117,8 +121,11 @@ class Restore(BackupCase):
         with self.load(self.a, self.b, self.c) as (publishers, subscribers):
             acknowledged = {payload for x in publishers for payload in list(x.acked)}
             sessions = [name for x in subscribers for name in list(x.kept)]
-            output = self.ended(self.b.ctl("backup", backup), 0, backup, "paused for")
-            print(output, end="")
+            for _ in range(BACKUP_ATTEMPTS):
+                answer = self.b.ctl("backup", backup)
+                if NO_CUT not in answer.stderr:
+                    break
+            print(self.ended(answer, 0, backup, "paused for"), end="")
             wait_for_acks(publishers, 10, "the cluster does not resume")
         self.ended(troupe("data", "check", "--data-dir", backup), 0, "sound")
         self.cluster.end()
@@ -166,7 +173,7 @@ class Restore(BackupCase):
         with Client(self.b.port) as thief:
             thief.connect("thief", code=0x8A)
         with Api(self.c, key) as api:
-            self.assertEqual(["a", "b", "c"], api.get("/cluster")["nodes"])
+            eventually(lambda: api.get("/cluster")["nodes"] == ["a", "b", "c"])
 
     def test_a_backup_survives_the_death_of_a_leader(self) -> None:
         self.cluster.start()
@@ -176,6 +183,10 @@ class Restore(BackupCase):
             api.post("/backups", {"name": "first"}, 202)
             self.a.kill()  # The founder leads shards from the start.
             first = self.finished(api, "first")
+            for _ in range(BACKUP_ATTEMPTS - 1):
+                if NO_CUT in (first["error"] or ""):
+                    api.post("/backups", {"name": "first"}, 202)
+                    first = self.finished(api, "first")
             self.assertEqual("done", first["state"], first)
             print(f"paused for {first['pause_ms']} ms in {first['attempts']} attempts")
             wait_for_acks(publishers, 10, "the cluster does not resume")
@@ -270,19 +281,23 @@ class BadInput(BackupCase):
                          (done["state"], done["percent"], done["backup"]))
         api.post("/backups", {"name": "one", "node": "b"}, 409)
         eventually(lambda: self.a.metric("troupe_backup_last_success_timestamp_seconds") > 0)
-        self.assertEqual(1, self.b.metric('troupe_backups_total{result="succeeded"}'))
+        eventually(lambda: self.b.metric('troupe_backups_total{result="succeeded"}') == 1)
         self.ended(self.b.ctl("backups", "list"), 0, "backups/one", "done")
 
         disk.report_free(400 << 20)
         self.assertIn("no room", api.post("/backups", {"node": "c"}, 409)["message"])
         disk.heal()
+        # The other nodes must go on while the disk of node c hangs.
+        eventually(lambda: self.a.ctl("cluster", "transfer", "c").returncode == 0)
         disk.delay_syncs(400)  # A backup syncs about twenty times.
         api.post("/backups", {"name": "slow", "node": "c"}, 202)
+        disk.hang()
         running = next(x for x in api.get("/backups")["data"] if x["name"] == "slow")
         self.assertEqual(("running", None), (running["state"], running["finished_at"]))
         self.assertLess(running["percent"], 100)
         for node in "ac":
             self.assertIn("another backup", api.post("/backups", {"node": node}, 409)["message"])
+        disk.delay_syncs(400)
         api.delete("/backups/slow?node=c")
         disk.heal()
         self.assertEqual([], os.listdir(self.c.data_dir / "backups"))

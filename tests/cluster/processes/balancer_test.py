@@ -10,7 +10,7 @@ import time
 import unittest
 
 from tests.support.client import TlsClient
-from tests.support.cluster import Cluster
+from tests.support.cluster import TOLERATE_STALLS, Cluster
 from tests.support.haproxy import HAPROXY, Haproxy
 from tests.support.tls_files import TlsFiles
 from tests.support.waiting import PATIENCE
@@ -25,7 +25,7 @@ class Balancer(unittest.TestCase):
         self.cluster = Cluster(
             *self.files.settings("ssl.balancer"),
             "listeners.ssl.balancer.proxy_protocol=true",
-            "allow_anonymous=true", http=True)
+            "allow_anonymous=true", TOLERATE_STALLS, http=True)
         self.addCleanup(self.cluster.close)
         self.port = self.enterContext(Haproxy(self.cluster, "ssl:balancer")).port
 

@@ -7,7 +7,7 @@ import urllib.request
 
 from tests.support.api import Api, administrator
 from tests.support.client import Client
-from tests.support.cluster import Cluster
+from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
 from tests.support.waiting import PATIENCE, eventually
 
 SUMMARY = "3 of 3 nodes; every shard has a leader and a majority"
@@ -17,7 +17,7 @@ class ClusterCase(unittest.TestCase):
     settings = ()
 
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(*self.settings, http=True))
+        self.cluster = self.enterContext(Cluster(TOLERATE_SLOW_DISKS, *self.settings, http=True))
         self.nodes = self.cluster.nodes
         self.ports = [x.port for x in self.nodes]
         eventually(lambda: self.ask(0, "cluster", "status")["summary"] == SUMMARY)
@@ -26,7 +26,8 @@ class ClusterCase(unittest.TestCase):
         return self.nodes[at].ctl(*words)
 
     def ask(self, at, *words, code=0):
-        answer = self.ctl(at, *words, "--json")
+        node = self.nodes[at]
+        answer = (node.ctl_with_retries if code == 0 else node.ctl)(*words, "--json")
         self.assertEqual(answer.returncode, code, answer.stderr)
         return json.loads(answer.stdout)
 

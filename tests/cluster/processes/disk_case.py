@@ -64,9 +64,10 @@ class DiskCase(unittest.TestCase):
 
     def wait_for_alarm(self, name: str, node: Node) -> str:
         """Waits until every node has the alarm, and returns the message of `node`."""
+        messages: dict[Node, str] = {}
         for other in self.cluster.nodes:
-            self.wait_for(lambda: name in self.alarms(other))
-        return self.alarms(node)[name]
+            messages[other] = self.wait_for(lambda: self.alarms(other).get(name))
+        return messages[node]
 
     def publish(self, client: Client) -> None:
         for topic in TOPICS:

@@ -8,13 +8,14 @@ import unittest
 
 from tests.cluster.processes.disk_case import (MEGABYTE, QUOTA_EXCEEDED, SERVER_UNAVAILABLE,
                                                SHARDS, USE_ANOTHER_SERVER, DiskCase)
+from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS
 from tests.support.packets import DISCONNECT
 
 
 class Disks(DiskCase):
     def test_a_full_node_withdraws_and_returns_when_the_majority_needs_it(self) -> None:
         a, b, c = self.cluster.nodes
-        self.start()
+        self.start(TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
         own = self.client(a, "own")
         publisher = self.client(b, "publisher")
         listener = self.client(c, "listener")
@@ -29,8 +30,8 @@ class Disks(DiskCase):
         self.client(a, "late", code=SERVER_UNAVAILABLE)
         self.wait_for(lambda: self.disk_of(a, b).get("suspended"))
         self.wait_until_others_lead(a, b)
-        self.assertIn('! the disk of node 1 "a"', b.ctl("cluster", "status").stdout)
-        self.assertEqual(b.metric('troupe_cluster_node_disk_full{node="a"}'), 1)
+        self.wait_for(lambda: '! the disk of node 1 "a"' in b.ctl("cluster", "status").stdout)
+        self.wait_for(lambda: b.metric('troupe_cluster_node_disk_full{node="a"}') == 1)
         self.assertNotRegex(a.log()[logged:], "no (majority|quorum)")
         written = a.metric("troupe_storage_log_groups_total")
         self.publish(publisher)
@@ -50,7 +51,7 @@ class Disks(DiskCase):
 
     def test_a_node_outlasts_failing_writes_and_catches_up(self) -> None:
         a, b, _ = self.cluster.nodes
-        self.start()
+        self.start(TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
         own = self.client(a, "own")
         publisher = self.client(b, "publisher")
         self.disks[a].fail_writes()
@@ -63,8 +64,8 @@ class Disks(DiskCase):
 
     def test_a_slow_node_gives_up_leadership_and_shared_messages(self) -> None:
         a, b, c = self.cluster.nodes
-        # The disks of a busy test machine stay below this threshold.
-        self.start("cluster.slow_disk_threshold=400ms")
+        # If a loaded machine's disks exceed this threshold too, the waits below outlast that.
+        self.start("cluster.slow_disk_threshold=400ms", TOLERATE_STALLS)
         slow_member, fast_member = self.client(a, "slow"), self.client(c, "fast")
         for member in (slow_member, fast_member):
             member.subscribe("$share/workers/jobs", 1)
@@ -73,7 +74,7 @@ class Disks(DiskCase):
         self.assertIn(str(a.data_dir), self.wait_for_alarm("node_disk_slow:a", a))
         self.wait_until_others_lead(a, b)
         self.assertEqual(len(self.leaders(b)), SHARDS)
-        self.assertEqual(b.metric('troupe_cluster_node_disk_slow{node="a"}'), 1)
+        self.wait_for(lambda: b.metric('troupe_cluster_node_disk_slow{node="a"}') == 1)
         fast_member.subscribe("marker", 1)
 
         def fast_member_gets_all() -> bool:

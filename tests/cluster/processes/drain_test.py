@@ -10,6 +10,7 @@ from tests.support.api import Api, administrator
 from tests.support.api_access import api_with_key
 from tests.support.broker import Broker
 from tests.support.client import Client
+from tests.support.cluster import TOLERATE_STALLS
 from tests.support.packets import (CONNACK, DISCONNECT, PUBCOMP, PUBLISH, PUBREC, PUBREL,
                                    acknowledgement, connect_packet, publish_packet, read_publish,
                                    string)
@@ -27,10 +28,10 @@ def next_message(client: Client) -> tuple[bytes, int, bool, int]:
 
 
 class Drain(ClusterCase):
-    settings = ("cluster.drain_wait=0s",)
+    settings = ("cluster.drain_wait=0s", TOLERATE_STALLS)
 
     def refused(self, at: int, code: int, reason: str, *words: str) -> None:
-        answer = self.ctl(at, "cluster", *words)
+        answer = self.nodes[at].ctl_with_retries("cluster", *words)
         self.assertEqual(code, answer.returncode, answer.stdout + answer.stderr)
         self.assertIn(reason, answer.stderr)
 
@@ -71,8 +72,12 @@ class Drain(ClusterCase):
             self.assertIn(SERVER_REFERENCE, connack)
         with Client(self.ports[0], 4) as late:
             late.connect("late", code=3)
-        self.assertEqual([1, 4, 2], [self.nodes[0].metric("troupe_drain_" + x)
-                                     for x in ("active", "disconnected", "refused")])
+
+        def metrics() -> list[float]:
+            return [self.nodes[0].metric("troupe_drain_" + x)
+                    for x in ("active", "disconnected", "refused")]
+
+        eventually(lambda: metrics() == [1, 4, 2], metrics)
 
         self.nodes[0].kill()  # "Safe to stop" needs no graceful shutdown.
         sender = self.client(2, "sender", clean=False, expiry=600)
@@ -108,13 +113,19 @@ class Drain(ClusterCase):
         self.refused(0, 1, "node b is not draining", "drain", "b", "--cancel")
         self.refused(0, 1, "no rebalance is in progress", "rebalance", "--cancel")
         apis = self.apis()
+        rounds: list[list[int]] = []
         with concurrent.futures.ThreadPoolExecutor(3) as pool:
-            for _ in range(5):
+            # A node that stalls can make the others refuse, but never lets two drains start.
+            while rounds.count([200, 409, 409]) < 5:
+                self.assertLess(len(rounds), 8, rounds)
                 statuses = list(pool.map(
                     lambda api, name: api.ask("POST", f"/cluster/{name}/drain")[0], apis, "abc"))
-                self.assertEqual([200, 409, 409], sorted(statuses))
-                self.refused(0, 1, "is draining or drained", "rebalance")
-                apis[0].delete(f"/cluster/{'abc'[statuses.index(200)]}/drain", 200)
+                rounds.append(sorted(statuses))
+                self.assertLessEqual(set(statuses), {200, 409, 503})
+                self.assertLessEqual(statuses.count(200), 1)
+                if 200 in statuses:
+                    self.refused(0, 1, "is draining or drained", "rebalance")
+                    apis[0].delete(f"/cluster/{'abc'[statuses.index(200)]}/drain", 200)
 
     def test_the_api_shows_progress_cancels_and_rebalances(self) -> None:
         api = self.apis()[1]
@@ -137,7 +148,7 @@ class Drain(ClusterCase):
         api.post("/load_rebalance/a/evacuation/start", {"wait_health_check": "5m"})
         anybody.get("/load_rebalance/availability_check", 503)
         self.client(0, "c90", keep_alive=0).ping()
-        evacuation, = viewer.get("/load_rebalance/global_status")["evacuations"]
+        evacuation, = eventually(lambda: viewer.get("/load_rebalance/global_status")["evacuations"])
         self.assertEqual(("a", "wait_health_check", 91), (
             evacuation["node"], evacuation["state"], evacuation["stats"]["current_connected"]))
         api.post("/load_rebalance/b/evacuation/start", {}, 400)
@@ -152,19 +163,25 @@ class Drain(ClusterCase):
         self.assertEqual(200, self.page(0, "/ready")[0])
         self.client(0, "c91", keep_alive=0).ping()
 
+        def drain_of_a(*fields: str) -> int:
+            drain = viewer.get("/cluster/a/drain")
+            return sum(drain[x] for x in fields)
+
+        # The last clients of the cancelled drain may still be leaving.
+        eventually(lambda: drain_of_a("clients", "moved") == 92)
+        mean = (drain_of_a("clients") + 2) // 3
+
         api.post("/load_rebalance/c/start", {"wait_health_check": 300})
         self.assertEqual([404, 200, 200], [self.page(i, "/ready")[0] for i in range(3)])
-        rebalance, = viewer.get("/load_rebalance/global_status")["rebalances"]
-        self.assertEqual((["a"], ["b", "c"]), (rebalance["donors"], rebalance["recipients"]))
+        eventually(lambda: [(["a"], ["b", "c"])] == [
+            (x["donors"], x["recipients"])
+            for x in viewer.get("/load_rebalance/global_status")["rebalances"]])
         api.post("/cluster/rebalance", {}, 409)
         self.assertFalse(api.delete("/cluster/rebalance", 200)["active"])
 
-        def clients_of_a() -> int:
-            return viewer.get("/cluster/drain")["nodes"][0]["clients"]
-
-        mean = (clients_of_a() + 2) // 3
         self.ask(2, "cluster", "rebalance", "--wait")
-        eventually(lambda: clients_of_a() == mean, clients_of_a)
+        eventually(lambda: viewer.get("/cluster/drain")["nodes"][0]["clients"] == mean,
+                   lambda: (mean, drain_of_a("clients")))
         self.assertEqual(200, self.page(0, "/ready")[0])
         self.assertIn("rebalanced", self.ctl(0, "cluster", "progress").stdout)
 

@@ -14,7 +14,8 @@ from tests.cluster.processes.counting import Publisher, wait_for_acks
 from tests.support.api import Api
 from tests.support.broker import troupe
 from tests.support.client import Client
-from tests.support.cluster import Cluster, Node
+from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster, Node
+from tests.support.tiers import long_tier
 from tests.support.waiting import eventually, wait_until
 
 
@@ -22,7 +23,8 @@ class Nodes(unittest.TestCase):
     """Up to four nodes, none of which is started."""
 
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(nodes=4, http=True, start=False))
+        self.cluster = self.enterContext(Cluster(
+            TOLERATE_SLOW_DISKS, "cluster.drain_wait=0s", nodes=4, http=True, start=False))
         self.nodes = self.cluster.nodes
         for x in self.nodes[:3]:
             self.edit(x, self.nodes[:3])
@@ -100,6 +102,7 @@ class Growth(Nodes):
             x.end()
         self.check_kept(self.b.mqtt_port, publishers)
 
+    @long_tier
     def test_a_crash_at_any_moment_of_the_change_is_mended(self):
         self.start_alone(self.a)
         self.keep(self.a.mqtt_port)
@@ -145,6 +148,7 @@ class Running(Nodes):
 
 
 class Replacement(Running):
+    @long_tier
     def test_a_node_whose_disk_is_lost_comes_back_by_itself(self):
         for lost, next_one in ((self.b, self.c), (self.a, self.b)):
             lost.kill()
@@ -193,7 +197,9 @@ class Members(Running):
         answer = self.ctl(self.a, "cluster", "remove", "x")
         self.assertEqual(answer.returncode, 1)
         self.assertIn("its nodes are a, b, c, d", answer.stderr)
-        self.assertIn("is removed", self.asked(self.b, "cluster", "remove", "a"))
+        # The command waits for only 20 s, and the removal goes on without it.
+        eventually(lambda: "is removed" in self.ctl(self.b, "cluster", "remove", "a").stdout,
+                   self.b.log)
         wait_until(lambda: not self.a.runs(), "a goes on")
         self.assertIn("was removed from cluster", self.a.log())
         self.publisher.ports = self.ports[1:]
@@ -229,6 +235,7 @@ class Members(Running):
     def leaders(self):
         return {x["leader"] for x in self.status(self.a)["shards"]}
 
+    @long_tier
     def test_a_node_hands_over_before_it_is_stopped(self):
         answer = self.ctl(self.a, "cluster", "transfer", "x")
         self.assertEqual(answer.returncode, 1)
@@ -247,6 +254,7 @@ class Members(Running):
         wait_until(lambda: "b" in self.leaders(),
                    "b leads nothing though it has started again")
 
+    @long_tier
     def test_one_node_goes_on_when_the_others_are_lost(self):
         answer = self.ctl(self.a, "--config", self.a.configuration,
                           "cluster", "recover")

@@ -11,6 +11,8 @@ CYCLE = 1 << 20  # the replicated state keeps start numbers modulo this
 
 
 class ManyNewDisks(ReplacementCase):
+    settings = ()  # The tests wait until a node is declared dead.
+
     def start_with_number(self, number: int) -> None:
         """Skips ahead as doubling did. The full stop stores every earlier jump."""
         def deaths() -> int:

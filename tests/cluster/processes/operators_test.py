@@ -11,6 +11,7 @@ import unittest
 from tests.cluster.processes.cluster_case import SUMMARY, ClusterCase
 from tests.support.broker import troupe
 from tests.support.client import Client
+from tests.support.tiers import check_time_limit, long_tier
 from tests.support.waiting import eventually
 
 BANNED = 0x8A
@@ -31,9 +32,9 @@ class Questions(ClusterCase):
             0, "clients", "list", "--node", "b")["data"]])
         kicked = self.ask(0, "clients", "kick", "x2")
         self.assertEqual(("c", True), (kicked["node"], kicked["kicked"]))
-        self.assertEqual(["x0", "x1"], [
+        eventually(lambda: ["x0", "x1"] == [
             x["clientid"] for x in self.ask(1, "clients", "list")["data"]])
-        self.assertEqual(1, self.ctl(0, "clients", "kick", "x2").returncode)
+        self.assertEqual(1, self.nodes[0].ctl_with_retries("clients", "kick", "x2").returncode)
 
     def test_each_node_answers_for_itself(self):
         got = self.ask(0, "status", "--all-nodes")
@@ -43,7 +44,7 @@ class Questions(ClusterCase):
         self.assertEqual(self.nodes[1].pid,
                          self.ask(2, "status", "--node", "b")["pid"])
         self.assertEqual("a", self.ask(0, "status")["node"])
-        text = self.ctl(0, "listeners", "list", "--all-nodes").stdout
+        text = self.nodes[0].ctl_with_retries("listeners", "list", "--all-nodes").stdout
         self.assertIn("== node c ==", text)
         answer = self.ctl(0, "status", "--node", "z")
         self.assertEqual(2, answer.returncode)
@@ -56,8 +57,7 @@ class Questions(ClusterCase):
         self.nodes[1].process.send_signal(signal.SIGSTOP)
         begin = time.monotonic()
         answer = self.ctl(0, "clients", "list")
-        took = time.monotonic() - begin
-        self.assertLess(took, 2.5)  # with the time of two processes
+        check_time_limit(begin, 2.5)  # with the time of two processes
         self.assertEqual(4, answer.returncode)
         self.assertIn("here", answer.stdout)
         self.assertIn("node b is missing from this result", answer.stderr)
@@ -108,6 +108,7 @@ class Status(ClusterCase):
             x.restart()
         eventually(lambda: self.page(0, "/status")[0] == 200)
 
+    @long_tier
     def test_leads_are_spread_again_after_restarts(self):
         for x in self.nodes[1:]:  # now the first one leads most, or all
             x.restart()
@@ -140,8 +141,8 @@ class Refusals(ClusterCase):
         begin = time.monotonic()
         eventually(lambda: all(self.refused(at, "thief") == BANNED
                                for at in range(3)))
-        self.assertLess(time.monotonic() - begin, 1)
-        self.assertNotIn("thief", [
+        check_time_limit(begin, 1)
+        eventually(lambda: "thief" not in [
             x["clientid"] for x in self.ask(0, "clients", "list")["data"]])
         for x in self.nodes:
             x.restart()

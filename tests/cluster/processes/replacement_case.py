@@ -6,12 +6,14 @@ import unittest
 
 from tests.cluster.processes.counting import Publisher, wait_for_acks
 from tests.support.client import Client
-from tests.support.cluster import Cluster, Node
+from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
 
 
 class ReplacementCase(unittest.TestCase):
+    settings: tuple[str, ...] = (TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
+
     def setUp(self) -> None:
-        self.cluster = self.enterContext(Cluster("log.rate_limit=infinity"))
+        self.cluster = self.enterContext(Cluster("log.rate_limit=infinity", *self.settings))
         self.a, self.b, self.c = self.nodes = self.cluster.nodes
         with Client(self.a.mqtt_port) as client:
             client.connect("keeper", clean=False, expiry=3600)

@@ -15,6 +15,7 @@ import unittest
 from tests.support.broker import PROGRAM
 from tests.support.client import Client
 from tests.support.paths import ROOT
+from tests.support.tiers import long_tier
 from tests.support.waiting import wait_until
 
 TOOL = ROOT / "scripts" / "cluster.py"
@@ -84,6 +85,7 @@ class Tool(unittest.TestCase):
             client.connect("r").subscribe("a")
             self.assertEqual(client.take(1), [("a", b"x")])
 
+    @long_tier
     def test_a_start_that_is_killed_is_taken_up(self):
         for moment in ("cluster.json", "certs", "a/out", "b/data/troupe.lock"):
             with self.subTest(moment), subprocess.Popen(

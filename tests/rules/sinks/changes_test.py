@@ -11,7 +11,7 @@ from tests.rules.sinks.rules_case import RulesCase, republish
 from tests.support.api import Api
 from tests.support.broker import Broker, ConfiguredBroker, troupe
 from tests.support.client import Client
-from tests.support.cluster import Cluster
+from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.packets import PUBACK, string
 from tests.support.paths import ROOT
 from tests.support.targets.target import Json
@@ -159,7 +159,8 @@ class UnderLoad(Case):
 @unittest.skipUnless(os.environ.get("TROUPE_TEST_RAFT") == "1", "built without the cluster")
 class ThreeNodes(UnderLoad):
     def start(self) -> Broker:
-        self.nodes = self.enterContext(Cluster(http=True)).nodes
+        self.nodes = self.enterContext(
+            Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, http=True)).nodes
         return self.nodes[0]
 
     def publishers_port(self) -> int | None:
