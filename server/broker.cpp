@@ -5,6 +5,7 @@
 #include "server/backup/backup_service.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
+#include "server/process/shutdown_guard.hpp"
 #include "server/process/space_wait.hpp"
 #include "server/settings/checked_settings.hpp"
 #include "server/settings/listeners.hpp"
@@ -198,6 +199,17 @@ void broker::start(operator_interfaces& operators) {
   // Not before: a node that was made has to be started to end.
   node_.emplace(std::move(options),
                 [this](const actors::log_line& line) { log_.write(line); });
+  // If the start fails, the links must stop before the node is destroyed: their
+  // thread passes peer messages to its reactors.
+  BOOST_SCOPE_EXIT_ALL(this) {
+    if (serves_.load())
+      return;
+    node_->shared().no_more_questions = true;
+    if (rules_)
+      rules_->stop();
+    node_->stop();
+    membership_->stop();
+  };
   node_->set_client_news(client_news_of(settings_));
   try {
     bans_.load(node_->admission());
@@ -316,7 +328,7 @@ std::string broker::unready() {
 void broker::start_anew() {
   constexpr std::chrono::milliseconds to_tell_clients{200};
   auto& node = node_->shared();
-  if (node.stopping.load() || node.drain.removed.load())
+  if (shutdown_requested() || node.stopping.load() || node.drain.removed.load())
     return;
   log_.warning("cluster",
                "the cluster declared this node dead because it was silent for "
@@ -332,6 +344,8 @@ void broker::start_anew() {
                         }))
     std::this_thread::sleep_for(std::chrono::milliseconds{2});
   log_.flush();
+  if (shutdown_requested())
+    return;
   // What was acknowledged is on the disk: nothing else has to be closed.
   const auto why = begin_again(lives_);
   give_up("the cluster declared this node dead, and it cannot restart itself: "

@@ -147,6 +147,8 @@ std::int64_t member::agree_on_time(const shard::clock_at_start& own) {
 // ---- the list of nodes -----------------------------------------------------
 
 std::uint32_t member::voters() const {
+  if (!has_logs_.load()) // The starting thread is still adding replicas.
+    return 0;
   return static_cast<std::uint32_t>(figures().members.size());
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <csignal>
 #include <cstdint>
@@ -20,6 +21,8 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds forever{-1};
+
+std::atomic<bool> received_shutdown_signal{false};
 
 sigset_t ending_signals() {
   sigset_t set;
@@ -39,6 +42,8 @@ sigset_t ending_signals() {
 }
 
 } // namespace
+
+bool shutdown_requested() noexcept { return received_shutdown_signal.load(); }
 
 shutdown_guard::shutdown_guard(milliseconds most, handlers call)
   : most_(most),
@@ -89,6 +94,7 @@ void shutdown_guard::watch() {
     call_.reload();
   if (first == 0)
     return;
+  received_shutdown_signal.store(true);
   call_.begin(first);
   int second = SIGHUP;
   const auto until = std::chrono::steady_clock::now() + most_;

@@ -44,4 +44,8 @@ private:
   std::thread thread_;
 };
 
+/// Whether a guard has received SIGINT or SIGTERM. The program must not restart
+/// itself from then on, because the new program would not know of the signal.
+bool shutdown_requested() noexcept;
+
 } // namespace troupe::server

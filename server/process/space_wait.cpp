@@ -1,15 +1,34 @@
 #include "server/process/space_wait.hpp"
 
+#include "server/process/exit_codes.hpp"
+#include "server/process/shutdown_guard.hpp"
 #include "server/text/table.hpp"
 #include "storage/disk_probe.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <cstdlib>
 #include <string>
 #include <thread>
 
 namespace troupe::server {
+
+namespace {
+
+/// A graceful shutdown cannot finish after a failed write.
+void exit_if_shutting_down(std::string_view error, log_writer& log) {
+  if (!shutdown_requested())
+    return;
+  log.error(
+    "storage",
+    std::string{error} + "; the broker was asked to stop, and exits with code "
+      + std::to_string(exit_storage) + ". No acknowledged message is lost");
+  log.flush();
+  std::_Exit(exit_storage);
+}
+
+} // namespace
 
 void restart_when_disk_has_space(std::string_view error,
                                  const config::settings& settings,
@@ -20,6 +39,7 @@ void restart_when_disk_has_space(std::string_view error,
   const auto needed = std::max<std::uint64_t>(
     needed_min, full + full / 10 + settings.storage.reserve.count);
   const std::string directory = settings.node.data_dir;
+  exit_if_shutting_down(error, log);
   log.error("storage", std::string{error}
                          + "; this node stores nothing more, and restarts "
                            "itself when "
@@ -27,10 +47,12 @@ void restart_when_disk_has_space(std::string_view error,
                          + ". No acknowledged message is lost");
   while (true) {
     std::this_thread::sleep_for(std::chrono::seconds{1});
+    exit_if_shutting_down(error, log);
     if (!storage::can_allocate(directory, needed))
       continue;
     log.info("storage", "the disk has space again: this node restarts");
     log.flush();
+    exit_if_shutting_down(error, log);
     const auto obstacle = begin_again(lives);
     log.warning("storage",
                 "this node tries again in a minute to restart: " + obstacle);

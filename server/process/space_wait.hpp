@@ -11,7 +11,8 @@ namespace troupe::server {
 
 /// A database cannot go on after a failed write, because the content of its
 /// files is unknown. This function logs `error`, waits until the data directory
-/// has space again, and restarts the program within the same process.
+/// has space again, and restarts the program within the same process. If a
+/// shutdown is requested first, the process exits with `exit_storage` instead.
 [[noreturn]] void restart_when_disk_has_space(std::string_view error,
                                               const config::settings& settings,
                                               const new_lives& lives,
