@@ -2,6 +2,7 @@
 
 #include "actors/observation/trace_event.hpp"
 #include "actors/shards/record_board.hpp"
+#include "admin/operations/worker_pool.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 #include "protocol/safe_text.hpp"
@@ -11,6 +12,7 @@
 
 #include <algorithm>
 #include <array>
+#include <future>
 #include <string_view>
 #include <utility>
 
@@ -25,6 +27,9 @@ constexpr std::string_view audit_records = "api/audit/";
 /// Proposals wait in memory while there is no majority, so they are limited.
 constexpr std::size_t proposals_max = 256;
 constexpr std::chrono::seconds proposal_retry{30};
+/// A node whose disk hangs must still answer, for example to a drain.
+constexpr std::chrono::seconds change_write_timeout{2};
+constexpr std::size_t unwritten_changes_max = 4'096;
 
 constexpr std::size_t value_max = 4'096; ///< bytes of what is noted as text
 
@@ -38,7 +43,7 @@ bool is_secret(std::string_view name) {
 
 } // namespace
 
-/// The work that other threads hand to the audit log's thread. It has a mutex
+/// The work that other threads hand to the audit log's threads. It has a mutex
 /// of its own, because a reactor must not wait for a query.
 struct audit_log::inbox {
   /// A record that was put, or erased if `line` is nullopt.
@@ -63,6 +68,8 @@ struct audit_log::inbox {
   bool has_work = true;
   bool is_stopped = false;
   std::vector<record_change> changes;
+  /// Appends to the file of changes, so that replication goes on meanwhile.
+  worker_pool change_writer{1, unwritten_changes_max};
 };
 
 audit_log::audit_log(std::filesystem::path file, std::string node)
@@ -98,6 +105,7 @@ void audit_log::start(actors::record_board& records, error_handler on_error) {
 }
 
 void audit_log::stop() {
+  inbox_->change_writer.join();
   if (!thread_.joinable())
     return;
   inbox_->wake_after([this] { inbox_->is_stopped = true; });
@@ -130,7 +138,16 @@ void audit_log::add(json::object&& change) {
   const auto line = create(audit_kind::change, std::move(change));
   lock.unlock();
   inbox_->wake();
-  write(audit_kind::change, line);
+  const auto written = std::make_shared<std::promise<void>>();
+  const auto finished = written->get_future();
+  const auto append = [this, line, written] {
+    write(audit_kind::change, line);
+    written->set_value();
+  };
+  if (inbox_->change_writer.submit(append))
+    finished.wait_for(change_write_timeout);
+  else
+    append();
 }
 
 void audit_log::await_replication() {

@@ -43,7 +43,7 @@ public:
   /// Writes the events that still wait, and ends the thread.
   void stop();
 
-  /// Records a change, and waits for this node's disk.
+  /// Records a change, and waits up to two seconds for this node's disk.
   /// @param change  has at, who, from, method, path, before, after and status
   void add(boost::json::object&& change);
   /// Waits until the changes added so far are on a quorum of disks, or for one

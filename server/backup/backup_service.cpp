@@ -1,6 +1,7 @@
 #include "server/backup/backup_service.hpp"
 
 #include "actors/node.hpp"
+#include "actors/shards/node_storage.hpp"
 #include "base/time_text.hpp"
 #include "base/wall_time.hpp"
 #include "server/backup/backup_job.hpp"
@@ -86,9 +87,30 @@ backup_status status_of(const std::filesystem::path& directory,
   return status;
 }
 
-base::error nothing_to_back_up() {
-  return {base::error_kind::conflict,
-          "there is nothing to back up, because storage.enable is false"};
+/// An error unless the node has storage that takes writes.
+/// @param hanging_write  a write that has taken this long counts as hanging.
+base::result<void> check_backup_source(
+  actors::node& node,
+  std::chrono::seconds hanging_write = std::chrono::seconds{5}) {
+  auto* disk = node.storage();
+  if (disk == nullptr)
+    return base::error{
+      base::error_kind::conflict,
+      "there is nothing to back up, because storage.enable is false"};
+  const auto pending =
+    std::chrono::floor<std::chrono::seconds>(disk->log().timing().pending);
+  const bool hangs = pending >= hanging_write;
+  if (!hangs && !node.shared().withdrawn.load() && !disk->ran_out_of_space())
+    return {};
+  return base::error{
+    base::error_kind::unavailable,
+    fmt::format(
+      "no backup can be made on this node, because {}; see troupe "
+      "ctl alarms{}",
+      hangs ? fmt::format("a write to the disk of {} has not finished for {} s",
+                          disk->options().directory.string(), pending.count())
+            : "it has withdrawn from its cluster",
+      node.shared().clustered() ? ", or use another node" : "")};
 }
 
 } // namespace
@@ -130,11 +152,15 @@ backup_service::begin(const std::filesystem::path& directory,
     job_ = job;
   }
   if (const auto prepared = job->prepare(checks_space); !prepared) {
+    // A disk that has just begun to hang looks like a lost majority to the job.
+    const auto usable = prepared.error().kind == base::error_kind::unavailable
+                          ? check_backup_source(node_, std::chrono::seconds{1})
+                          : base::result<void>{};
     const std::lock_guard lock(mutex_);
     ++failed_;
     job_.reset();
     finished_.notify_all();
-    return prepared.error();
+    return usable ? prepared.error() : usable.error();
   }
   return job;
 }
@@ -171,8 +197,8 @@ base::result<backup_status> backup_service::complete(backup_job& job) {
 
 base::result<backup_status>
 backup_service::run(const std::filesystem::path& directory) {
-  if (node_.storage() == nullptr)
-    return nothing_to_back_up();
+  if (const auto usable = check_backup_source(node_); !usable)
+    return usable.error();
   // `remove` compares paths, so `a/b/` and `a/./b` have to become `a/b`.
   const auto job =
     begin((directory / "").lexically_normal().parent_path(), false);
@@ -182,12 +208,12 @@ backup_service::run(const std::filesystem::path& directory) {
 }
 
 base::result<backup_status> backup_service::start(std::string name) {
-  if (node_.storage() == nullptr)
-    return nothing_to_back_up();
   if (name.empty())
     name = default_backup_name();
   if (const auto valid = check_backup_name(name); !valid)
     return valid.error();
+  if (const auto usable = check_backup_source(node_); !usable)
+    return usable.error();
   // Its parents are not created: a missing one may be a disk to be mounted.
   std::error_code error;
   std::filesystem::create_directory(root_, error);

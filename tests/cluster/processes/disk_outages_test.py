@@ -12,6 +12,7 @@ import unittest
 
 from tests.cluster.processes.disk_case import (MEGABYTE, QUOTA_EXCEEDED, TOPICS,
                                                USE_ANOTHER_SERVER, DiskCase)
+from tests.support.api import Api, administrator
 from tests.support.client import Client
 from tests.support.packets import DISCONNECT
 from tests.support.small_disk import Disk, isolate_mounts
@@ -80,6 +81,17 @@ class SlowDisks(DiskCase):
 
     def test_a_node_whose_disk_hangs_withdraws(self) -> None:
         self.check_stall(86_400_000)
+
+    def test_a_backup_on_a_hanging_disk_is_refused_and_audited(self) -> None:
+        self.start()
+        api = self.enterContext(Api(self.c, administrator(self.c)))
+        self.disks[self.c].hang()
+        api.post("/backups", {"name": "../outside"}, 400)
+        self.assertIn("has not finished", api.post("/backups", status=503)["message"])
+        self.assertIn("has not finished", self.c.ctl("backups", "start").stderr)
+        self.disks[self.c].heal()
+        audit = self.c.data_dir / "audit.jsonl"
+        self.wait_for(lambda: '"status":503' in audit.read_text())
 
     def test_leadership_stays_when_all_disks_are_slow(self) -> None:
         self.start()
