@@ -4,8 +4,14 @@
 #include "cli/outbox_check.hpp"
 #include "cli/shard_check.hpp"
 #include "server/backup/row_archive.hpp"
+#include "server/backup/row_restore.hpp"
+#include "server/text/table.hpp"
 #include "storage/keys.hpp"
 
+#include <boost/scope_exit.hpp>
+
+#include <cerrno>
+#include <cstdlib>
 #include <fstream>
 
 namespace troupe::cli {
@@ -37,6 +43,34 @@ void read_outbox(const storage::state_store& state, std::uint16_t shard,
                  shard::load_row(family, key, value, shard, times, target);
                  return true;
                });
+}
+
+/// Creates a private temporary directory, if the rows fit on its disk.
+base::result<std::filesystem::path>
+create_scratch_directory(std::uint64_t row_bytes) {
+  // A compaction has two copies of the rows for a while.
+  const std::uint64_t needed = 2 * row_bytes + (std::uint64_t{256} << 20);
+  const auto refusal = [&](const std::string& why) {
+    return base::error{
+      base::error_kind::unavailable,
+      "the checksums of the backup match, but checking its data needs a "
+      "temporary directory with "
+        + server::print_bytes(needed) + " free: " + why
+        + "; name another one in the environment variable TMPDIR"};
+  };
+  std::error_code error;
+  const auto parent = std::filesystem::temp_directory_path(error);
+  if (error)
+    return refusal(error.message());
+  if (const auto space = std::filesystem::space(parent, error);
+      !error && space.available < needed)
+    return refusal(parent.string() + " has only "
+                   + server::print_bytes(space.available));
+  auto name = (parent / "troupe-check-XXXXXX").string();
+  if (::mkdtemp(name.data()) != nullptr)
+    return std::filesystem::path{name};
+  error.assign(errno, std::generic_category());
+  return refusal(parent.string() + " cannot be written: " + error.message());
 }
 
 } // namespace
@@ -124,23 +158,34 @@ verify_cluster_backup(const std::filesystem::path& directory) {
 base::result<data_findings>
 check_cluster_backup(const std::filesystem::path& directory,
                      const server::backup_manifest& manifest) {
-  const shard::time_base times{shard::time_point{}, manifest.started_ms};
-  outbox_check outboxes;
+  std::uint64_t row_bytes = 0;
   const auto read = server::read_row_files(
-    directory, [&](shard::row_family family, std::string_view key,
-                   std::string_view value) {
+    directory,
+    [&](shard::row_family, std::string_view key, std::string_view value) {
       if (key.size() < sizeof(std::uint16_t)
           || storage::get<std::uint16_t>(key) >= manifest.shards)
         throw shard::record_error{
           "the backup is damaged: it has a row of a shard that its manifest "
           "does not name; restore another backup"};
-      const auto shard = storage::get<std::uint16_t>(key);
-      outbox_rows target{outboxes, shard};
-      shard::load_row(family, key, value, shard, times, target);
+      row_bytes += key.size() + value.size();
     });
   if (!read)
     return read.error();
-  return data_findings{outboxes.problems(), {}};
+  // Rows refer to each other, and row files cannot be searched.
+  const auto scratch = create_scratch_directory(row_bytes);
+  if (!scratch)
+    return scratch.error();
+  BOOST_SCOPE_EXIT_ALL(&scratch) {
+    std::error_code ignored;
+    std::filesystem::remove_all(*scratch, ignored);
+  };
+  if (const auto restored = server::restore_rows(directory, manifest, *scratch);
+      !restored)
+    return restored.error();
+  storage::data_format format;
+  format.shards = manifest.shards;
+  format.write(*scratch);
+  return check_databases(databases{*scratch});
 }
 
 } // namespace troupe::cli

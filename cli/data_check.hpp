@@ -43,8 +43,8 @@ bool is_cluster_backup(const std::filesystem::path& directory);
 /// Reads the manifest of such a backup, and compares all checksums.
 base::result<server::backup_manifest>
 verify_cluster_backup(const std::filesystem::path& directory);
-/// Decodes every row of a verified backup, and compares the outboxes.
-/// @throws shard::record_error
+/// Restores a verified backup to a temporary directory, and checks it there.
+/// @throws shard::record_error, storage::storage_error
 base::result<data_findings>
 check_cluster_backup(const std::filesystem::path& directory,
                      const server::backup_manifest& manifest);

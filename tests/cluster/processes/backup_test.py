@@ -1,6 +1,8 @@
 """Backups of three real nodes: under load, with faults, restored, and with bad input."""
 
 import contextlib
+import gzip
+import hashlib
 import itertools
 import json
 import os
@@ -259,6 +261,20 @@ class BadInput(BackupCase):
             self.assertEqual(EXIT_STORAGE, mistaken.process.wait(PATIENCE))
             self.assertIn("troupe restore", mistaken.log())
         self.ended(troupe("restore", good, "--data-dir", new), 0, "sound")
+
+        # The checksums match, but the rows contradict each other.
+        shutil.rmtree(bad)
+        shutil.copytree(good, bad)
+        content = gzip.compress(b"")
+        rows.write_bytes(content)
+        edit_manifest(files=json.loads(manifest.read_text())["files"] | {rows.name: {
+            "bytes": len(content), "sha256": hashlib.sha256(content).hexdigest()}})
+        scratch = self.folder / "scratch"
+        check, env = ("data", "check", "--data-dir", bad), {"TMPDIR": str(scratch)}
+        scratch.mkdir()
+        self.ended(troupe(*check, env=env), EXIT_STORAGE, "retained messages")
+        scratch.rmdir()  # fails unless the check has left it empty
+        self.ended(troupe(*check, env=env), EXIT_UNAVAILABLE, "TMPDIR")
 
     def test_the_api_runs_one_backup_at_a_time_in_its_own_directory(self) -> None:
         disk = DiskFaults(self.folder / "faults")
