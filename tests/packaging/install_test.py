@@ -33,6 +33,9 @@ case " $* " in
   *" is-enabled "*) echo enabled ;;
 esac
 echo "$*" >>/systemctl.log
+case " $* " in
+  *" try-restart "*) [ ! -e /never-ready ] || exec sleep 900 ;;
+esac
 """
 
 
@@ -315,7 +318,10 @@ class InstallTest(unittest.TestCase):
             "/etc/systemd/system/multi-user.target.wants/troupe.service")
         self.assertTrue(os.path.lexists(link))
         # One that the operator has stopped does not start with an upgrade.
-        self.install(NEW)
+        # The upgrade also ends if the node waits for a cluster that refuses it.
+        self.on.path("/never-ready").touch()
+        self.assertIn("not ready yet", self.install(NEW).stderr)
+        self.on.path("/never-ready").unlink()
         self.assertEqual(["daemon-reload", "try-restart troupe.service"],
                          self.systemctl())
         self.on.dpkg("-r", "troupe")
