@@ -101,6 +101,21 @@ json::object cluster_object_of(const view& now, const view::shard& x) {
           {"majority", x.majority}, {"replicas", std::move(replicas)}};
 }
 
+/// For example ` (c does not vote in every shard)`, or nothing.
+std::string learners_of(const view& now) {
+  std::vector<std::string> names;
+  for (const auto& node : now.nodes)
+    if (const auto& all = node.says.replicas;
+        node.up && std::any_of(all.begin(), all.end(), [](const auto& replica) {
+          return !replica.votes;
+        }))
+      names.push_back(node.name);
+  if (names.empty())
+    return {};
+  return fmt::format(" ({} {} not vote in every shard)", fmt::join(names, ", "),
+                     names.size() == 1 ? "does" : "do");
+}
+
 std::string summary_of(const view& now) {
   const auto up = std::count_if(now.nodes.begin(), now.nodes.end(),
                                 [](const auto& x) { return x.up; });
@@ -108,7 +123,7 @@ std::string summary_of(const view& now) {
     std::count_if(now.shards.begin(), now.shards.end(),
                   [](const auto& x) { return x.majority; }));
   return fmt::format(
-    "{} of {} nodes; {}", up, now.nodes.size(),
+    "{} of {} nodes{}; {}", up, now.nodes.size(), learners_of(now),
     good == now.shards.size()
       ? std::string{"every shard has a leader and a majority"}
       : fmt::format("{} of {} shards have a leader and a majority", good,
@@ -170,7 +185,8 @@ json::object describe(const view& now, std::int64_t wall_ms,
 operation_result cluster_status::run(const control_context& context) const {
   const auto now = context.broker.cluster().view();
   if (!now)
-    return conflict("this node is alone: cluster.enable is false");
+    return conflict("this node is not in a cluster (cluster.enable is false); "
+                    "troupe ctl status describes a single node");
   const auto& settings = context.broker.settings();
   auto status = describe(*now, base::wall_ms(), settings.alarms.clock_jump);
   status["cluster"] = settings.cluster.name;

@@ -101,8 +101,9 @@ private:
     std::string has;
     std::string missing;
     for (const auto& x : options_.nodes) {
-      const bool there =
-        x.number == options_.own.node || heard_.contains(x.number);
+      if (x.number == options_.own.node)
+        continue;
+      const bool there = heard_.contains(x.number);
       auto& to = there ? has : missing;
       to += (to.empty() ? "" : ", ") + x.name;
       if (const auto why = unreached_.find(x.number);
@@ -114,7 +115,8 @@ private:
              + " to bootstrap the cluster";
     return "this node has no data and is looking for its cluster, or for all "
            "nodes of a new one: connected to "
-           + has + "; cannot reach " + missing;
+           + (has.empty() ? "no other node" : has) + "; cannot reach "
+           + missing;
   }
 
   std::optional<links::ending> admit(const links::hello& own,

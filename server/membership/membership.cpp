@@ -71,7 +71,9 @@ struct membership::state {
     const auto links = its.link_status();
     std::vector<node_in_reach> all;
     for (const auto& x : its.nodes()) {
-      auto& one = all.emplace_back(node_in_reach{x.name, x.number == here, {}});
+      if (x.number == here)
+        continue;
+      auto& one = all.emplace_back(node_in_reach{x.name, false, {}});
       for (const auto& link : links)
         if (const auto& lane = link.of.front(); link.node == x.number) {
           one.reached = lane.up;

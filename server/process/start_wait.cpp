@@ -16,10 +16,11 @@ std::string waits_for(const std::vector<node_in_reach>& nodes,
   }
   const auto reached = static_cast<std::size_t>(std::count_if(
     nodes.begin(), nodes.end(), [](const auto& x) { return x.reached; }));
-  return (2 * reached > voters
+  return (2 * (reached + 1) > voters
             ? "getting ready with the other nodes: connected to "
             : "waiting for a quorum: connected to ")
-         + has + (missing.empty() ? "" : "; cannot reach " + missing);
+         + (has.empty() ? "no other node" : has)
+         + (missing.empty() ? "" : "; cannot reach " + missing);
 }
 
 } // namespace troupe::server

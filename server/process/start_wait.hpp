@@ -10,15 +10,15 @@
 
 namespace troupe::server {
 
-/// A node of the cluster, as one that starts sees it.
+/// Another node of the cluster, as one that starts sees it.
 struct node_in_reach {
   std::string name;
-  bool reached = false; ///< or it is the one that starts
-  std::string why;      ///< it is not reached; may be empty
+  bool reached = false;
+  std::string why; ///< it is not reached; may be empty
 };
 
 /// `waiting for a quorum: connected to a; cannot reach b (REASON)`
-/// @param voters  of which it needs a majority.
+/// @param voters  of which it needs a majority; this node is one of them.
 std::string waits_for(const std::vector<node_in_reach>& nodes,
                       std::size_t voters);
 

@@ -73,18 +73,19 @@ BOOST_AUTO_TEST_CASE(a_node_that_starts_says_what_it_waits_for) {
 }
 
 BOOST_AUTO_TEST_CASE(a_start_names_who_is_there_and_who_is_not) {
-  const std::vector<node_in_reach> few{
-    {"a", true, {}}, {"b", false, "Connection refused"}, {"c", false, {}}};
+  const std::vector<node_in_reach> few{{"b", false, "Connection refused"},
+                                       {"c", false, {}}};
   BOOST_TEST(
     waits_for(few, 3)
-    == "waiting for a quorum: connected to a; cannot reach b (Connection "
-       "refused), c");
+    == "waiting for a quorum: connected to no other node; cannot reach b "
+       "(Connection refused), c");
   // Half of them is no majority.
-  BOOST_TEST(waits_for({{"a", true, {}}, {"b", false, {}}}, 2)
-             == "waiting for a quorum: connected to a; cannot reach b");
   BOOST_TEST(
-    waits_for({{"a", true, {}}, {"b", true, {}}, {"c", false, {}}}, 3)
-    == "getting ready with the other nodes: connected to a, b; cannot reach c");
+    waits_for({{"b", false, {}}}, 2)
+    == "waiting for a quorum: connected to no other node; cannot reach b");
+  BOOST_TEST(
+    waits_for({{"b", true, {}}, {"c", false, {}}}, 3)
+    == "getting ready with the other nodes: connected to b; cannot reach c");
 }
 
 BOOST_AUTO_TEST_CASE(targets_are_matched_as_a_whole) {

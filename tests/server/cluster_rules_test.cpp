@@ -41,6 +41,17 @@ BOOST_AUTO_TEST_CASE(a_cluster_that_is_well_has_no_faults) {
              text);
 }
 
+BOOST_AUTO_TEST_CASE(the_summary_names_a_node_that_does_not_vote_yet) {
+  seen_cluster x;
+  x.pass();
+  auto view = x.view();
+  view.nodes.back().says.replicas.front().votes = false;
+  const auto text =
+    print_cluster_status(troupe::admin::ops::describe(view, x.wall, 2s));
+  BOOST_TEST(
+    text.starts_with("3 of 3 nodes (c does not vote in every shard); "), text);
+}
+
 BOOST_AUTO_TEST_CASE(a_missing_node_is_named_with_what_to_do) {
   seen_cluster x;
   x.pass();

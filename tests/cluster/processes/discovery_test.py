@@ -161,7 +161,7 @@ class Discovery(unittest.TestCase):
             x.end(signal.SIGKILL)
         again = self.start(1)
         self.wait_for(1, again,
-                      "waiting for a quorum: connected to troupe-1; cannot reach troupe-0 (")
+                      "waiting for a quorum: connected to no other node; cannot reach troupe-0 (")
         self.assertIn("continuing with the nodes in", again.log())
         other = self.start(2)
         for x in again, other:
