@@ -16,7 +16,8 @@ troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPT
   certificates new_disk)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 SCRIPTS many_new_disks)
 troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS resets)
-troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS recovery)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS
+  drain_faults recovery start_stop)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS backup)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS backup_figures)
 set_tests_properties(cluster_processes_backup_figures PROPERTIES RUN_SERIAL TRUE)
