@@ -3,7 +3,7 @@ troupe_test_program(cluster_members TIER quick LABELS members DEPENDS
 troupe_suites(cluster_members three_nodes.cpp clocks_test.cpp exclusive_test.cpp
   groups_test.cpp growth_test.cpp limits_test.cpp lives_test.cpp messages_test.cpp
   questions_test.cpp reports_test.cpp rules_test.cpp states_test.cpp takeover_test.cpp
-  turns_test.cpp)
+  turns_test.cpp ../raft/election_seed.cpp)
 
 troupe_test_program(cluster_policies TIER quick LABELS members DEPENDS troupe::members)
 troupe_suites(cluster_policies disk_policy_test.cpp slow_disk_detector_test.cpp

@@ -59,6 +59,9 @@ struct three_nodes::member final : cluster::members::post {
                  all.now_.time_since_epoch())
                  .count();
     };
+    made.world.random = [this] {
+      return static_cast<std::uint32_t>(all.random_());
+    };
     made.world.drive = [this] { return all.take_turns(); };
     if (all.configures_)
       all.configures_(number, made);
@@ -205,6 +208,9 @@ void three_nodes::place_leaders() {
     const auto* to = members_[wanted - 1]->node->shared().shard_actors[shard];
     run_until([to] { return to->is_led_here(); });
   }
+  // A new leader proposes an entry with its time as soon as it leads. That
+  // entry must be in all logs before a test begins to count entries.
+  run_until_idle();
 }
 
 bool three_nodes::take_turns() {

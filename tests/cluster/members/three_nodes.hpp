@@ -5,6 +5,7 @@
 #include "cluster/members/replicas.hpp"
 #include "cluster/members/shard_alignment.hpp"
 #include "tests/actors/client.hpp"
+#include "tests/support/seed.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 #include <array>
@@ -13,6 +14,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <random>
 #include <string>
 #include <vector>
 
@@ -26,7 +28,8 @@ class three_nodes {
 public:
   static constexpr std::uint32_t count = 3;
 
-  /// All are up. Node 1 leads shard 0, and nodes 2 and 3 lead the others.
+  /// All are up and idle. Node 1 leads shard 0, and nodes 2 and 3 lead the
+  /// others.
   /// @param how  but for who they are.
   /// @param apart  by so much the wall clock of each node is ahead of that of
   ///               the one before.
@@ -130,7 +133,7 @@ private:
   bool take_turns();
   void start_all();
   void elect();
-  /// Elections are random, so this gives tests the same leaders in every run.
+  /// Gives tests the same leaders, whichever nodes have won the elections.
   void place_leaders();
 
   cluster::members::replica_options how_;
@@ -140,6 +143,7 @@ private:
   std::uint32_t survivor_ = 0; ///< the only voter after `recover`
   std::map<cluster::members::letter_kind, std::size_t> sent_;
   std::chrono::steady_clock::time_point now_{1h};
+  std::mt19937 random_{given_seed().value_or(1)}; ///< for all nodes
   std::deque<letter> on_its_way_;
   std::uint32_t behind_ = 0; ///< see `hold_back`
   std::deque<letter> held_back_;
