@@ -49,14 +49,11 @@ inline void find_nothing(std::uint32_t seed,
 }
 
 /// The given seed with all of its events; else those from 1 on for some
-/// `time`, and new ones for as long.
+/// `time`. New seeds are left to `run_chaos`.
 inline void run_given_or_many(std::chrono::duration<double> time) {
   if (const auto seed = test::given_seed())
     return has_no_violation({.seed = *seed, .lines = 100'000});
   find_nothing(1, time);
-  const auto fresh = std::random_device{}();
-  std::cout << "from " << test::say_seed(fresh) << " on\n";
-  find_nothing(fresh, time);
 }
 
 /// As long as `./dev chaos` says.

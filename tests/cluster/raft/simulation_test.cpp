@@ -53,9 +53,12 @@ void is_noticed(broken_rule broken, std::uint32_t first = 1) {
 
 BOOST_AUTO_TEST_SUITE(raft)
 
-// With TROUPE_CHAOS_SECONDS in the environment for as long as that.
+// With TROUPE_CHAOS_SECONDS in the environment, it runs new seeds for that
+// long. Otherwise the seeds are fixed, because four random runs may lack one of
+// the events that are required below.
 BOOST_AUTO_TEST_CASE(what_is_committed_stays_and_replicas_agree) {
-  const auto first = test_seed();
+  const auto first =
+    chaos_time().count() > 0 ? test_seed() : given_seed().value_or(1);
   simulation_counters sum;
   const auto runs = run_seeds(first, 4, chaos_time(), [&](std::uint32_t seed) {
     const auto wrong = run_once(seed, broken_rule::none, sum);
