@@ -75,29 +75,34 @@ BOOST_AUTO_TEST_CASE(a_killed_process_is_known_to_be_dead_at_once) {
       [](const auto& x) { return x.why == cause::connection_refused; });
   }));
   BOOST_TEST((std::chrono::steady_clock::now() - killed < 5s));
-  BOOST_TEST(a.downs.size() == 2);
+  // One channel may be refused before the end of the other one is noticed.
+  BOOST_TEST_REQUIRE(a.wait([&] { return a.downs.size() == 2; }));
   BOOST_TEST((a.downs[0].why == cause::closed));
 }
 
 BOOST_AUTO_TEST_CASE(a_silent_network_is_noticed_by_both_within_the_time_out) {
   test::cluster_files files;
-  test_node b{files, 2};
-  test_node a{files, 1};
+  const auto short_timeouts = [](hub_options& x) {
+    x.limits.silence_max = 3s;
+    x.limits.handshake_timeout = 3s;
+  };
+  test_node b{files, 2, short_timeouts};
+  test_node a{files, 1, short_timeouts};
   test::relay network{b.hub->port()};
   a.hub->set_peers({{b.id(), network.address()}});
   BOOST_TEST_REQUIRE(a.wait_up(b));
   BOOST_TEST_REQUIRE(b.wait_up(a));
-  std::this_thread::sleep_for(1'500ms); // longer than the time-out
+  std::this_thread::sleep_for(3'500ms); // longer than the time-out
   BOOST_TEST(a.downs.empty());
   const auto cut = std::chrono::steady_clock::now();
   network.fall_silent();
   for (auto* x : {&a, &b}) {
-    BOOST_TEST(x->wait([&] { return x->downs.size() == 2; }));
+    BOOST_TEST_REQUIRE(x->wait([&] { return x->downs.size() == 2; }));
     BOOST_TEST((x->downs[0].why == cause::silent));
   }
   const auto took = std::chrono::steady_clock::now() - cut;
-  BOOST_TEST((took > 700ms));
-  BOOST_TEST((took < 5s));
+  BOOST_TEST((took > 1s));
+  BOOST_TEST((took < 15s));
   // Nobody answers there now, which is no proof that the process is dead.
   BOOST_TEST(a.wait([&] { return !a.unreachable.empty(); }));
   BOOST_TEST((a.first_unreachable().why != cause::connection_refused));
@@ -105,7 +110,10 @@ BOOST_AUTO_TEST_CASE(a_silent_network_is_noticed_by_both_within_the_time_out) {
 
 BOOST_AUTO_TEST_CASE(strangers_are_closed_and_fill_neither_memory_nor_log) {
   test::cluster_files files;
-  test_node b{files, 2, [](hub_options& x) { x.strangers_max = 8; }};
+  test_node b{files, 2, [](hub_options& x) {
+                x.strangers_max = 8;
+                x.limits.handshake_timeout = 1s;
+              }};
   const auto port = b.hub->port();
   for (int i = 0; i < 20; ++i) {
     const test::stranger x{port};
@@ -121,7 +129,10 @@ BOOST_AUTO_TEST_CASE(strangers_are_closed_and_fill_neither_memory_nor_log) {
   for (const auto& x : idle)
     BOOST_TEST(x.is_closed_within(5));
   BOOST_TEST(b.wait([&] { return !b.lines.empty(); }));
-  BOOST_TEST(b.lines.size() <= 4); // one for each cause
+  {
+    const std::lock_guard lock(b.mutex);
+    BOOST_TEST(b.lines.size() <= 4); // one for each cause
+  }
   // Who belongs here gets in while they try.
   idle.clear();
   for (int i = 0; i < 7; ++i)
@@ -135,11 +146,12 @@ BOOST_AUTO_TEST_CASE(names_are_looked_up_and_bad_ones_are_named) {
   test::cluster_files files;
   test_node b{files, 2};
   test_node a{files, 1};
+  // The resolver refuses an empty label without asking a name server.
   a.hub->set_peers({{b.id(), "localhost:" + std::to_string(b.hub->port())},
-                    {node_id{3}, "no-such-host.invalid:7000"},
+                    {node_id{3}, "no-such-host..invalid:7000"},
                     {node_id{4}, "no port"}});
   BOOST_TEST(a.wait_up(b));
-  BOOST_TEST(a.wait_log("the name in no-such-host.invalid:7000"));
+  BOOST_TEST(a.wait_log("the name in no-such-host..invalid:7000"));
   BOOST_TEST(a.wait_log("\"no port\" is not an address: it must be HOST:PORT"));
 }
 

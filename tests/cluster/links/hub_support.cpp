@@ -31,14 +31,6 @@ certificate_files cluster_files::node(const std::string& name) {
   return files_of(name);
 }
 
-link_limits quick() {
-  link_limits made;
-  made.ping_interval = 100ms;
-  made.silence_max = 1'000ms;
-  made.handshake_timeout = 1'000ms;
-  return made;
-}
-
 test_node::test_node(cluster_files& files, std::uint64_t number,
                      const std::function<void(hub_options&)>& change) {
   auto& own = options.own;
@@ -48,7 +40,9 @@ test_node::test_node(cluster_files& files, std::uint64_t number,
   own.node_name = "node" + std::to_string(number);
   own.incarnation = 1;
   options.bind = "127.0.0.1:0";
-  options.limits = quick();
+  options.limits.ping_interval = 100ms;
+  options.limits.silence_max = 60s;
+  options.limits.handshake_timeout = 60s;
   options.retry_max = 200ms;
   options.certificates = files.node(own.node_name);
   if (change)

@@ -28,10 +28,9 @@ struct cluster_files {
   net::certificate_authority authority;
 };
 
-/// Limits with which a test does not wait for long.
-cluster::links::link_limits quick();
-
-/// A hub and the notes of its events.
+/// A hub and the notes of its events. Its timeouts are longer than any wait of
+/// a test, so that a busy machine ends no link; a test of a timeout shortens
+/// it.
 class test_node final : public cluster::links::hub_events {
 public:
   struct event {
