@@ -136,7 +136,7 @@ BOOST_AUTO_TEST_CASE(
   auto watcher = subscriber(v, topic);
   auto c = connected(v);
   c.send(publish(v, {.topic = topic, .payload = "x", .qos = 1, .id = 1}));
-  BOOST_TEST(c.anything_within(1s));
+  BOOST_TEST(c.anything_within(patience));
   try {
     BOOST_TEST(c.expect(PUBACK).id == 1U);
   } catch (const unexpected&) {

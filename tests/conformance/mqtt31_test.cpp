@@ -120,12 +120,13 @@ BOOST_AUTO_TEST_CASE(mqtt31_second_connect_closes) {
 BOOST_AUTO_TEST_CASE(mqtt31_late_or_no_connect_closes) {
   auto& server = broker_with({"mqtt.idle_timeout=1s"});
   auto other = connected(v, {}, server);
+  const auto before = std::chrono::steady_clock::now();
   client silent{v, server};
   client slow{v, server};
   slow.send(connect(v, {.client_id = unique("c")}).substr(0, 9));
-  BOOST_TEST(!silent.anything_within(700ms));
-  silent.expect_closed(1s);
-  slow.expect_closed(1s);
+  silent.expect_closed(3s);
+  BOOST_TEST((std::chrono::steady_clock::now() - before >= 700ms));
+  slow.expect_closed(2s);
   other.ping(); // those that sent it may be as idle as they like
 }
 

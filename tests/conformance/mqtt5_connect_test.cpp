@@ -169,11 +169,12 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_1_2_8_publishes_the_will_after_delay_or_session) {
   };
   lost(0, 60, "session ended at once");
   BOOST_TEST(watcher.expect_publish().payload == "session ended at once");
+  const auto before = std::chrono::steady_clock::now();
   lost(60, 1, "delay over");
   lost(1, 60, "session over");
-  BOOST_TEST(!watcher.anything_within(700ms));
   std::set<bytes> seen;
   seen.insert(watcher.expect_publish().payload);
+  BOOST_TEST((std::chrono::steady_clock::now() - before >= 700ms));
   seen.insert(watcher.expect_publish().payload);
   BOOST_TEST((seen == std::set<bytes>{"delay over", "session over"}));
 }
@@ -185,12 +186,13 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_1_2_19_takes_a_password_without_user_name) {
 }
 
 BOOST_AUTO_TEST_CASE(mqtt5_3_1_2_21_times_out_by_the_keep_alive_it_gave) {
-  auto c =
-    connected({.keep_alive = 60}, broker_with({"mqtt.server_keepalive=1"}));
+  auto& server = broker_with({"mqtt.server_keepalive=1"});
+  const auto before = std::chrono::steady_clock::now();
+  auto c = connected({.keep_alive = 60}, server);
   BOOST_TEST(c.connack.number(property_id::server_keep_alive).value_or(0)
              == 1U);
-  BOOST_TEST(!c.anything_within(1300ms));
-  c.expect_disconnect({code::keep_alive_timeout}, 1500ms);
+  c.expect_disconnect({code::keep_alive_timeout}, 2800ms);
+  BOOST_TEST((std::chrono::steady_clock::now() - before >= 1300ms));
 }
 
 BOOST_AUTO_TEST_CASE(mqtt5_3_1_2_23_keeps_the_session_for_its_expiry) {

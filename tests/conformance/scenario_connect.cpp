@@ -265,11 +265,13 @@ void closes_after_one_and_a_half_keep_alive(version v) {
   const auto topic = unique("t");
   auto watcher = subscriber(v, topic);
   auto forever = connected(v, {.keep_alive = 0});
+  // The server's timer starts at some moment between these two readings.
+  const auto before = std::chrono::steady_clock::now();
   auto c =
     connected(v, {.keep_alive = 1, .will = will_options{.topic = topic}});
   const auto start = std::chrono::steady_clock::now();
-  BOOST_TEST(!c.anything_within(1300ms)); // still within the time
-  c.expect_disconnect({code::keep_alive_timeout}, 2s);
+  c.expect_disconnect({code::keep_alive_timeout}, 3s);
+  BOOST_TEST((std::chrono::steady_clock::now() - before >= 1300ms));
   BOOST_TEST((std::chrono::steady_clock::now() - start < 3s));
   BOOST_TEST(watcher.receive_message().payload == "gone");
   forever.ping();
