@@ -39,4 +39,5 @@ troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
   shards/shard_actor_lost.cpp shards/shard_actor_handover.cpp shards/will_barrier.cpp)
 troupe_batch(troupe_actors operations/client_mover.cpp operations/delayed_messages.cpp
   operations/shard_barrier.cpp shards/shard_actor_pacing.cpp)
-troupe_batch(troupe_actors shards/backup_cut.cpp shards/shard_actor_backup.cpp)
+troupe_batch(troupe_actors shards/backup_cut.cpp shards/shard_actor_backup.cpp
+  shards/shard_actor_barrier.cpp)

@@ -199,6 +199,7 @@ void connection::read(bool to_the_end) {
 }
 
 void connection::take(protocol::bytes_view fresh) {
+  catch_up_.reset();
   if (input_.empty()) {
     if (const auto used = consume(fresh)) {
       if (*used < fresh.size()) {

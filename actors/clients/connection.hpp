@@ -174,6 +174,12 @@ private:
     bool has_turn = false;         ///< counts as a handshake under way
     std::chrono::steady_clock::time_point queued_since; ///< last
   };
+  /// In a cluster: the shards that catch up for the SUBSCRIBE packets that have
+  /// been read. Packets that are read later need another catch-up.
+  struct catch_up {
+    std::vector<bool> asked; ///< by shard
+    std::size_t pending = 0;
+  };
   enum class verdict : std::uint8_t { yes, no };
   static constexpr std::string_view subscription_lost =
     "the ACL no longer allows one of its subscriptions";
@@ -282,8 +288,13 @@ private:
   /// Whether an answer of somebody else, or time, is waited for.
   bool waits() const noexcept {
     return (login_ && login_->waits()) || holds() || behind_publications_
-           || behind_others_ || paced();
+           || behind_others_ || paced()
+           || (catch_up_ && catch_up_->pending != 0);
   }
+  /// Whether this SUBSCRIBE has to wait for the local replicas of its shards.
+  /// One that lags would deliver older messages to the new subscription.
+  bool waits_for_replicas(const protocol::frame& in);
+  void replica_caught_up();
   bool paced() const noexcept { return pace_ && pace_->waits(); }
   pace& its_pace();
   /// Goes on with what came meanwhile.
@@ -390,7 +401,8 @@ private:
   /// Whether the client may publish its Will; null: it has none, or no rules.
   std::unique_ptr<permissions::question> will_;
   std::unique_ptr<topic_aliases> aliases_; ///< null: there are none
-  std::unique_ptr<pace> pace_;             ///< null: as it likes
+  std::unique_ptr<catch_up> catch_up_;
+  std::unique_ptr<pace> pace_; ///< null: as it likes
   struct {
     std::uint64_t received = 0; ///< PUBLISH packets
     std::uint64_t sent = 0;     ///< likewise

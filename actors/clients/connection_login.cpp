@@ -494,6 +494,7 @@ void connection::give_way() {
     if (pace_)
       pace_->go_on();
     reading_paused_ = behind_publications_ = false;
+    catch_up_.reset();
     take_what_waited();
     if (fd_ >= 0 && !holds() && !behind_others_)
       read(true);

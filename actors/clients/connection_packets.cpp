@@ -40,7 +40,9 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
     behind_publications_ = frame.value()->type() == packet_type::subscribe
                            && session_ != nullptr && !giving_way_
                            && session_->has_uncommitted();
-    if (behind_publications_)
+    if (behind_publications_
+        || (frame.value()->type() == packet_type::subscribe
+            && waits_for_replicas(*frame.value())))
       break;
     const bool was_held = permissions_ && permissions_->begin_packet();
     if (!was_held && !done_in_part_)

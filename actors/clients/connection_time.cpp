@@ -81,6 +81,48 @@ void connection::publications_committed() {
     });
 }
 
+bool connection::waits_for_replicas(const protocol::frame& in) {
+  if (!here().shared().clustered() || session_ == nullptr || giving_way_
+      || looks_again())
+    return false;
+  const auto packet = protocol::decode_subscribe(in, version_);
+  if (!packet)
+    return false;
+  if (!catch_up_) {
+    catch_up_ = std::make_unique<catch_up>();
+    catch_up_->asked.resize(here().dials().shards);
+  }
+  const auto ask = [this](std::uint16_t shard) {
+    if (catch_up_->asked[shard])
+      return;
+    catch_up_->asked[shard] = true;
+    ++catch_up_->pending;
+    here().after_catch_up(shard, [on = &here(), self = self_] {
+      if (auto* x = on->connection_of(self))
+        x->guarded([x] { x->replica_caught_up(); });
+    });
+  };
+  std::string room;
+  protocol::for_each_subscription(
+    packet.value(), [&](const protocol::subscription_request& x) {
+      if (const auto parsed = protocol::parse_subscription_filter(x.filter))
+        here().for_each_shard_of(session_->mounted(parsed.value().filter, room),
+                                 ask);
+    });
+  return catch_up_->pending != 0;
+}
+
+void connection::replica_caught_up() {
+  if (!catch_up_) // `give_way` did not wait for it
+    return;
+  --catch_up_->pending;
+  if (waits())
+    return;
+  take_what_waited();
+  if (input_.empty())
+    catch_up_.reset();
+}
+
 void connection::slow_down(std::size_t bytes) {
   if (giving_way_)
     return;

@@ -39,7 +39,6 @@ session::session(caf::actor_config& config, reactor& on, setup&& from)
     expiry_interval_(from.expiry_interval),
     version_(from.version),
     durable_(from.expiry_interval != 0 || from.resumed),
-    resumed_(from.resumed),
     bridge_(from.bridge),
     has_will_(from.has_will),
     has_user_(from.has_user) {
@@ -99,6 +98,9 @@ void session::restore(const shard::session_record& from) {
                       shard::group_online_command{x.share_name, x.filter});
     });
   }
+  if (here().shared().clustered())
+    for (auto& progress : extras_->progress)
+      fetch_after_catch_up(progress);
   std::vector<in_flight> sent;
   for (const auto& x : from.kept) {
     count(numbers.resumed);
@@ -114,6 +116,18 @@ void session::restore(const shard::session_record& from) {
   }
   check_what_waits();
   begin_recovery(from.outbound, std::move(sent));
+}
+
+void session::fetch_after_catch_up(shard_progress& progress) {
+  progress.fetching = true;
+  auto fetch = [on = &here(), self = self_, shard = progress.shard] {
+    if (auto* resumed = on->session_of(self))
+      on->guarded(self, [&] {
+        resumed->make_progress(shard).fetching = false;
+        resumed->pump();
+      });
+  };
+  here().after_catch_up(progress.shard, std::move(fetch));
 }
 
 void session::resume_delivery() {

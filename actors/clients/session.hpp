@@ -63,6 +63,8 @@ public:
     return rules_.queued() + (extras_ ? extras_->behind_retained.size() : 0);
   }
 
+  /// `topic` behind the client's mountpoint; in `room` if there is one.
+  std::string_view mounted(std::string_view topic, std::string& room) const;
   /// Takes over what its listener says now about queues.
   void limits_changed();
   /// Takes the state of an earlier connection over.
@@ -107,9 +109,6 @@ public:
   bool published(const protocol::message& message) const noexcept {
     return message.publisher() == hash_;
   }
-  /// Whether the client began its session here later than `then`, by more than
-  /// clocks of nodes may differ.
-  bool came_after(protocol::time_point then) const noexcept;
   /// @param last  `message` if the caller needs it no more: counting owners
   ///              costs more than the rest when memory is cold. May be null.
   void deliver(const message_ptr& message, message_ptr* last,
@@ -313,8 +312,6 @@ private:
                                protocol::reason_code reason);
   void acknowledge(const protocol::publish_packet& in,
                    protocol::reason_code reason);
-  /// `topic` behind the client's mountpoint; in `room` if there is one.
-  std::string_view mounted(std::string_view topic, std::string& room) const;
   // session_subscribe.cpp
   protocol::reason_code subscribe_one(const protocol::subscription_request& in,
                                       std::uint32_t identifier,
@@ -458,6 +455,9 @@ private:
   std::size_t queue_goal() const noexcept;
   bool room_for_page() const noexcept;
   void fetch_what_was_missed();
+  /// Delays a resumed session's first fetch until the local replica is current.
+  /// One that lags would pass on messages from before the subscription.
+  void fetch_after_catch_up(shard_progress& progress);
   shard_progress* progress_of(std::uint16_t shard) noexcept;
   shard_progress& make_progress(std::uint16_t shard);
   // session_close.cpp
@@ -479,7 +479,6 @@ private:
   protocol::protocol_version version_;
   /// Its shard keeps it: it outlives its connection, or has outlived one.
   bool durable_;
-  bool resumed_;
   bool bridge_;
   bool has_will_ : 1;
   bool has_user_ : 1;

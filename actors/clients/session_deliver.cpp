@@ -27,11 +27,6 @@ bool session::takes_from(const shared_group& group) const noexcept {
   return x != nullptr && !x->left; // [MQTT-3.10.4-2]
 }
 
-bool session::came_after(protocol::time_point then) const noexcept {
-  constexpr std::chrono::milliseconds clocks_differ{500};
-  return !resumed_ && connection_->connected_at() > then + clocks_differ;
-}
-
 void session::deliver(const message_ptr& message, message_ptr* last,
                       shard_position position, packed_options options,
                       std::uint32_t identifier, shared_group* group,

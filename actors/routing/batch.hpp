@@ -27,7 +27,6 @@ struct to_subscribers {
   shard_position position;
   std::uint32_t first_node = 0; ///< in `batch::nodes`
   std::uint32_t node_count = 0;
-  protocol::time_point late_since{}; ///< as of `reactor::route`
 };
 
 /// A message of a shared group for the member that was picked.

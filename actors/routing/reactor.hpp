@@ -282,6 +282,9 @@ public:
 
   /// Those that wait for an answer of a shard.
   operator_questions& questions() noexcept { return questions_; }
+  /// In a cluster: calls `then` on this reactor when all messages that the
+  /// shard has committed by now have reached its subscribers. It logs nothing.
+  void after_catch_up(std::uint16_t shard, std::function<void()> then);
   /// Null while nobody looks.
   activity* watched() noexcept { return activity_.get(); }
   /// Somebody looks now.
@@ -294,13 +297,9 @@ public:
 
   /// To all live subscribers of the node, and one member of each group.
   /// @param publisher   whose group cursors to use; may be null.
-  /// @param late_since  if this node is behind the others of its cluster: when
-  ///                    the message was committed. Who came since then has seen
-  ///                    newer ones elsewhere, and does not get it.
   /// @returns whether anybody was to have it.
   bool route(message_ptr message, shard_position position,
-             const match_result& to, session* publisher,
-             protocol::time_point late_since = {});
+             const match_result& to, session* publisher);
 
   /// To one member of `group` other than `except`.
   /// @returns false if there is none.
@@ -434,8 +433,7 @@ private:
   /// @param last  as of `session::deliver`.
   void deliver_here(const message_ptr& message, message_ptr* last,
                     shard_position position,
-                    std::span<filter_node* const> nodes,
-                    protocol::time_point late_since);
+                    std::span<filter_node* const> nodes);
   void handle(client_ref who, client_event& what);
   void carry_on();
   void carry_out(batch& in, batch::item& what);

@@ -86,8 +86,7 @@ batch& reactor::outbox(std::size_t to) {
 }
 
 bool reactor::route(message_ptr message, shard_position position,
-                    const match_result& to, session* publisher,
-                    protocol::time_point late_since) {
+                    const match_result& to, session* publisher) {
   bool somebody = to.reactors != 0;
   auto left = to.reactors;
   const auto put = [&](batch& box, reactor_set bit, message_ptr&& what) {
@@ -98,7 +97,7 @@ bool reactor::route(message_ptr message, shard_position position,
     const auto count_of = static_cast<std::uint32_t>(box.nodes.size()) - first;
     slice_.did(count_of);
     box.items.emplace_back(
-      to_subscribers{std::move(what), position, first, count_of, late_since});
+      to_subscribers{std::move(what), position, first, count_of});
   };
   if (const auto own = set_of(index()); (left & own) != 0) {
     left &= ~own;
@@ -106,8 +105,7 @@ bool reactor::route(message_ptr message, shard_position position,
     if (publisher == nullptr && (!line_.empty() || slice_.over()))
       put(end_of_line(), own, message_ptr{message});
     else
-      deliver_here(message, last ? &message : nullptr, position, to.nodes,
-                   late_since);
+      deliver_here(message, last ? &message : nullptr, position, to.nodes);
   }
   for (auto* group : to.groups)
     somebody |= route_to_group(message, {}, *group, publisher, {}, 0);
@@ -125,9 +123,7 @@ bool reactor::route(message_ptr message, shard_position position,
 
 void reactor::deliver_here(const message_ptr& message, message_ptr* last,
                            shard_position position,
-                           std::span<filter_node* const> nodes,
-                           protocol::time_point late_since) {
-  const bool late = late_since != protocol::time_point{};
+                           std::span<filter_node* const> nodes) {
   if (nodes.size() == 1) {
     const auto& list = nodes[0]->list(index());
     const auto size = list.size();
@@ -135,8 +131,6 @@ void reactor::deliver_here(const message_ptr& message, message_ptr* last,
     if (size != 1)
       last = nullptr;
     list.for_each([&](const subscriber_list::entry& x) {
-      if (late && x.who->came_after(late_since))
-        return;
       deliver_to(*x.who, position, [&] {
         x.who->deliver(message, last, position, x.options, x.identifier,
                        nullptr);
@@ -150,8 +144,7 @@ void reactor::deliver_here(const message_ptr& message, message_ptr* last,
   std::size_t used = 0;
   for (auto* node : nodes)
     node->list(index()).for_each([&](const subscriber_list::entry& x) {
-      if (((x.options & 4) != 0 && x.who->published(*message))
-          || (late && x.who->came_after(late_since)))
+      if ((x.options & 4) != 0 && x.who->published(*message))
         return;
       for (std::size_t k = 0; k < used; ++k)
         if (overlaps_[k].who == x.who) {
@@ -426,8 +419,7 @@ void reactor::carry_on() {
 void reactor::carry_out(batch& in, batch::item& what) {
   if (auto* x = std::get_if<to_subscribers>(&what)) {
     deliver_here(x->message, &x->message, x->position,
-                 std::span{in.nodes}.subspan(x->first_node, x->node_count),
-                 x->late_since);
+                 std::span{in.nodes}.subspan(x->first_node, x->node_count));
   } else if (auto* member = std::get_if<to_member>(&what)) {
     if (!deliver_to_member(*member))
       redeliver(member->message, member->position, *member->group,

@@ -424,6 +424,7 @@ void shard_actor::apply(const shard::entry_ptr& entry) {
     log_->refused();
     drop(entry->commands, &shard_actor::is_late);
     lost(entry);
+    serve_readers();
     propose();
     return;
   }
@@ -473,6 +474,8 @@ void shard_actor::apply_some(bool whole) {
   flush_if_due();
   give_memory_back();
   take_early();
+  if (readers_.index())
+    serve_readers();
   arm();
   propose();
 }

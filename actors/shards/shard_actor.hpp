@@ -5,6 +5,7 @@
 #include "actors/shards/backlog_shares.hpp"
 #include "actors/shards/lost_owners.hpp"
 #include "actors/shards/outbox_retry.hpp"
+#include "actors/shards/read_barrier.hpp"
 #include "actors/shards/shard_clock.hpp"
 #include "actors/shards/will_barrier.hpp"
 #include "shard/log/replicated_log.hpp"
@@ -98,6 +99,9 @@ public:
   std::optional<shard::log_index> flush_applied();
   void read_index(const shard::replicated_log::read_done& done);
 
+  /// Answers `who` when this replica has applied all that is committed by now.
+  void catch_up(client_ref who);
+
   /// Whether commands wait to be committed or applied.
   bool busy() const noexcept {
     return next_ != nullptr || applying_ != nullptr || !committed_.empty()
@@ -142,6 +146,8 @@ private:
   void take(shard::command&& x);
   /// Goes on with reads that this replica was not new enough for.
   void take_early();
+  /// Answers the waiters of `catch_up` that are due, and asks for the others.
+  void serve_readers();
   /// Whether this node acts for the shard: tells other shards, and what is due.
   bool acts() const noexcept {
     return !replaying_ && (!here().shared().clustered() || log_->leads());
@@ -173,9 +179,6 @@ private:
   void ask_for_claims();
   void give_memory_back();
   shard::time_point shard_time() const;
-  /// When the entry that is applied was committed, if that is long ago; else
-  /// the time's beginning.
-  shard::time_point late_since() const;
   /// In a cluster: learns the shard's time from an entry that is applied.
   void keep_time(const shard::log_entry& entry);
   void committed(shard::log_index index, const shard::entry_ptr& entry);
@@ -322,6 +325,7 @@ private:
     last_words_; ///< of earlier lives, by node
   latest_lives::view lives_;
   will_barrier barrier_;
+  read_barrier readers_;
   outbox_retry outbox_retry_;
   lost_owners lost_owners_;
   std::function<std::string(std::uint32_t)> node_name_; ///< set in a cluster

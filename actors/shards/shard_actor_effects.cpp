@@ -12,9 +12,6 @@ namespace troupe::actors {
 
 namespace {
 
-/// A node that is so far behind the others may have clients that have seen more
-/// elsewhere.
-constexpr std::chrono::seconds is_behind{1};
 /// The connection of a client that has gone on elsewhere ends within that time.
 constexpr std::chrono::seconds hears_that_it_is_gone{10};
 
@@ -44,14 +41,6 @@ void shard_actor::retained_changed(int by) {
   here().shared().retained_in_shard[shard_].fetch_add(by);
 }
 
-shard::time_point shard_actor::late_since() const {
-  if (!here().shared().clustered() || applying_ == nullptr)
-    return {};
-  const auto now = here().now();
-  const auto age = clock_.age(applying_->at, now);
-  return age > is_behind ? now - age : shard::time_point{};
-}
-
 bool shard_actor::route(const message_ptr& message, shard_position position) {
   if (replaying_)
     return false;
@@ -64,13 +53,12 @@ bool shard_actor::route(const message_ptr& message, shard_position position) {
                              to.reactors != 0 || !to.groups.empty()
                                || state_->routes_what_is_held()
                                || here().shared().clustered());
-  const auto late = late_since();
   if (to.groups.empty() && to.durable_groups.empty())
-    return here().route(message, position, to, nullptr, late);
+    return here().route(message, position, to, nullptr);
   if (here().shared().clustered()) { // the state knows where members are
     auto others = to;
     others.groups.clear();
-    return here().route(message, position, others, nullptr, late);
+    return here().route(message, position, others, nullptr);
   }
   // While a group becomes durable, or ceases to be, index and shard differ for
   // a moment: it is served here if and only if no row of the shard serves it.

@@ -193,6 +193,7 @@ void shard_actor::take_new_state(
   here().shared().end_clients({.reason = protocol::reason_code::server_busy,
                                .cause = "the node was behind the others"});
   release_grants();
+  serve_readers();
   apply_next();
   propose();
   arm();

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <utility>
 
 namespace troupe::actors {
 
@@ -27,18 +26,7 @@ public:
 
   /// An entry got its time before it came here `now`.
   void take(time_point entry, time_point now) noexcept {
-    const auto ahead = entry - now;
-    ahead_ = std::max(ahead_, ahead);
-    if (now >= next_span_) {
-      before_ = std::exchange(least_, ahead);
-      next_span_ = now + span;
-    }
-    least_ = std::max(least_, ahead);
-  }
-  /// So long ago that entry got its time, at least: longer than the quickest
-  /// one of late. Whatever the clocks show, one that came at once is new.
-  time_point::duration age(time_point entry, time_point now) const noexcept {
-    return now - entry + std::max(before_, least_);
+    ahead_ = std::max(ahead_, entry - now);
   }
   /// One of this node got it after it was proposed, too.
   void take_own(time_point entry, time_point proposed,
@@ -49,15 +37,7 @@ public:
   }
 
 private:
-  /// Clocks drift by less than a tenth of a second in it.
-  static constexpr std::chrono::minutes span{10};
-
   time_point::duration ahead_{0};
-  /// By so much it is ahead at least, as the entries of this span and of the
-  /// one before show.
-  time_point::duration least_ = -std::chrono::hours{24 * 365 * 100};
-  time_point::duration before_ = least_;
-  time_point next_span_{};
 };
 
 } // namespace troupe::actors

@@ -57,27 +57,6 @@ BOOST_AUTO_TEST_CASE(every_qos_reaches_subscribers_of_all_reactors) {
   });
 }
 
-BOOST_AUTO_TEST_CASE(who_came_since_gets_nothing_of_a_node_that_is_behind) {
-  manual_node node{options_with(2)};
-  const auto make = [&](std::size_t reactor, const char* id, bool resumes) {
-    auto& x = node.connect(
-      reactor, {.id = id, .clean_start = !resumes, .expiry = resumes ? 9U : 0});
-    node.subscribe(x, "t");
-    return &x;
-  };
-  const auto* const early = make(0, "early", false);
-  make(1, "back", true)->disconnect();
-  node.advance(3s);
-  const auto* const late = make(1, "late", false);
-  const auto* const back = make(0, "back", true);
-  node.hand_out_late("t", "old", 2s);
-  node.hand_out_late("t", "new", 100ms);
-  BOOST_TEST(early->payloads() == (texts{"old", "new"}), each);
-  BOOST_TEST(late->payloads() == texts{"new"}, each);
-  // Its shards know what it has had.
-  BOOST_TEST(back->payloads() == (texts{"old", "new"}), each);
-}
-
 BOOST_AUTO_TEST_CASE(mqtt5_4_6_0_5_order_is_kept_between_both_paths) {
   // RETAIN sends a message through its shard; what follows must not overtake.
   on_every_shape([](std::size_t reactors, auto delay) {

@@ -161,20 +161,6 @@ void manual_node::take_over(const client& who, bool discard) {
   parts_->connection_of(who).handle(actors::eviction{discard});
 }
 
-void manual_node::hand_out_late(std::string_view topic,
-                                std::string_view payload,
-                                std::chrono::milliseconds behind) {
-  auto& on = *parts_->reactors().front();
-  on.post([&on, behind,
-           what = protocol::message::make(
-             {.topic = topic,
-              .payload = {reinterpret_cast<const std::uint8_t*>(payload.data()),
-                          payload.size()}})] {
-    on.route(what, {}, on.match(what->topic()), nullptr, on.now() - behind);
-  });
-  run_until_idle();
-}
-
 void manual_node::kick(const client& who) {
   const auto to =
     caf::actor_cast<actors::actor_of<actors::connection_interface>>(

@@ -46,9 +46,6 @@ public:
   /// Another connection takes the session of `who` over, and its reactor is
   /// told so before it looks at the socket again.
   void take_over(const client& who, bool discard = false);
-  /// What a shard hands out that is so far behind the other nodes.
-  void hand_out_late(std::string_view topic, std::string_view payload,
-                     std::chrono::milliseconds behind);
   /// Ends the connection of `who` by a message through CAF, as any thread may.
   void kick(const client& who);
 

@@ -51,24 +51,4 @@ BOOST_AUTO_TEST_CASE(its_own_entries_do_not_change_a_leaders_time) {
   BOOST_TEST((x.shard_time(here) == here));
 }
 
-BOOST_AUTO_TEST_CASE(an_entry_is_as_old_as_it_took_longer_than_others) {
-  for (const auto differs : {-1h, 0h, 1h}) {
-    shard_clock x;
-    for (int i = 0; i < 100; ++i)
-      x.take(here + i * 1min + differs, here + i * 1min + 20ms);
-    const auto now = here + 2h;
-    BOOST_TEST((x.age(now - 5s + differs, now) == 5s - 20ms));
-    BOOST_TEST((x.age(now - 20ms + differs, now) == 0s));
-  }
-}
-
-BOOST_AUTO_TEST_CASE(clocks_that_drift_make_nothing_old) {
-  shard_clock x;
-  for (int i = 0; i < 10'000; ++i) { // the leader's is slower
-    const auto now = here + i * 1min;
-    x.take(now - i * 6ms, now);
-    BOOST_TEST((x.age(now - i * 6ms, now) < 200ms));
-  }
-}
-
 BOOST_AUTO_TEST_SUITE_END()

@@ -82,7 +82,6 @@ BOOST_FIXTURE_TEST_CASE(no_kind_of_subscription_receives_an_earlier_message,
     for (const std::uint32_t expiry : {0U, 100U})
       for (const auto& filter : {topic, std::string{"t/+"}})
         connect(expiry)->subscribe(filter, {.maximum_qos = level});
-  connect(0)->subscribe("$exclusive/" + topic);
   connect(0)->subscribe("$share/g/t/+");
   all.advance(50ms);
   catch_up();
@@ -108,9 +107,12 @@ BOOST_FIXTURE_TEST_CASE(an_earlier_retained_message_arrives_as_retained,
 BOOST_FIXTURE_TEST_CASE(a_resumed_session_receives_nothing_from_before_it_began,
                         lagging_node) {
   start_lagging();
-  const connect_shape durable{.id = id, .clean_start = false, .expiry = 100};
+  // If node 2 led the session's shard, it would queue its fetch behind the
+  // subscription that it forwards to shard 0.
+  const connect_shape durable{
+    .id = name_in(2, "durable"), .clean_start = false, .expiry = 100};
   all.subscribe(all.connect(3, durable), topic);
-  all.pause(3); // it never reports where the subscription began
+  all.kill(3); // it never reports where the subscription began
   auto& resumed = all.connect(lagging, durable);
   BOOST_TEST(resumed.session_present);
   all.advance(50ms);
@@ -148,7 +150,7 @@ BOOST_FIXTURE_TEST_CASE(a_waiting_subscribe_does_not_delay_a_takeover,
   BOOST_TEST(first.got.empty());
 }
 
-BOOST_FIXTURE_TEST_CASE(a_subscribe_is_answered_after_the_leader_dies,
+BOOST_FIXTURE_TEST_CASE(a_subscribe_is_answered_by_the_next_leader,
                         lagging_node) {
   auto& subscriber = all.connect(lagging, {.id = id});
   const auto elsewhere = name_in(2, "other");
