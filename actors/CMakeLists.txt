@@ -9,6 +9,8 @@ troupe_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cp
   routing/subscriber_list.cpp observation/hop_histogram.cpp clients/admission.cpp
   routing/subscription_index.cpp shards/backlog_shares.cpp)
 troupe_batch(troupe_actor_logic shards/proposal_pacer.cpp)
+troupe_batch(troupe_actor_logic clients/catch_up.cpp clients/qos2_journal.cpp
+  clients/retained_reader.cpp clients/subscription_requests.cpp)
 
 if(TROUPE_WITHOUT_CAF)
   return()

@@ -1,0 +1,105 @@
+#pragma once
+// How far a durable session has read the messages that shards store for it.
+
+#include "protocol/client_session.hpp"
+#include "shard/records.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <span>
+#include <vector>
+
+namespace troupe::actors {
+
+/// A session's position in one topic shard. A session that is level with the
+/// shard accepts live copies. A session that is behind skips them and fetches
+/// pages of stored messages until it is level again.
+class shard_progress {
+public:
+  explicit shard_progress(std::uint16_t shard) noexcept : shard_(shard) {}
+
+  std::uint16_t shard() const noexcept { return shard_; }
+  bool behind() const noexcept { return behind_; }
+  void fall_behind() noexcept { behind_ = true; }
+  /// Continues after `sequence`, where an earlier connection stopped.
+  void resume_after(std::uint64_t sequence) noexcept {
+    accepted_ = reported_ = sequence;
+    behind_ = true;
+  }
+  /// The session needs no further copy of messages up to `sequence`.
+  void accept(std::uint64_t sequence) noexcept {
+    accepted_ = std::max(accepted_, sequence);
+  }
+  /// Takes back the acceptance of `sequence` and of all later messages.
+  /// @returns false if `sequence` was not accepted.
+  bool rewind(std::uint64_t sequence) noexcept;
+
+  /// The shard may not store every accepted message up to `sequence`: one may
+  /// have arrived before a SUBACK, or match only a filter that is removed.
+  void mark_uncertain(std::uint64_t sequence) noexcept {
+    uncertain_ = sequence;
+  }
+  void mark_all_uncertain() noexcept { uncertain_ = accepted_; }
+  bool is_certain(std::uint64_t sequence) const noexcept {
+    return sequence > uncertain_;
+  }
+
+  /// Starts a fetch if the session is behind and none is under way.
+  /// @returns whether the caller must request the page after `accepted()`.
+  bool begin_fetch() noexcept;
+  /// @param level  the session has accepted everything that the shard stores.
+  void end_fetch(bool level) noexcept;
+  std::uint64_t accepted() const noexcept { return accepted_; }
+
+  /// @returns whether `sequence` is beyond what the shard was last told.
+  bool report(std::uint64_t sequence) noexcept;
+
+private:
+  std::uint64_t accepted_ = 0;
+  std::uint64_t reported_ = 0;
+  std::uint64_t uncertain_ = 0;
+  std::uint16_t shard_;
+  bool behind_ = false;
+  bool fetching_ = false;
+};
+
+/// The positions of one session in all shards that store messages for it.
+/// Not thread-safe.
+class catch_up {
+public:
+  bool empty() const noexcept { return shards_.empty(); }
+  /// Null if the shard stores nothing for the session.
+  shard_progress* find(std::uint16_t shard) noexcept {
+    for (auto& x : shards_)
+      if (x.shard() == shard)
+        return &x;
+    return nullptr;
+  }
+  /// Adds the shard if it is new, which invalidates earlier results.
+  shard_progress& track(std::uint16_t shard);
+
+  /// Calls `fetch(shard, after)` for each shard whose next page is needed.
+  template <class F>
+  void begin_fetches(F&& fetch) {
+    for (auto& x : shards_)
+      if (x.begin_fetch())
+        fetch(x.shard(), x.accepted());
+  }
+
+  /// Where the next connection continues in each shard: before the first
+  /// message that has not been sent.
+  /// @param held  messages that wait outside the queue of `delivery`.
+  std::vector<shard::cursor>
+  release_cursors(protocol::client_session& delivery,
+                  std::span<const protocol::outbound> held) const;
+  /// The cursors that have moved since the last call. A cursor stays before
+  /// the first message that is not acknowledged.
+  std::vector<shard::cursor>
+  checkpoint_cursors(protocol::client_session& delivery,
+                     std::span<const protocol::outbound> held);
+
+private:
+  std::vector<shard_progress> shards_;
+};
+
+} // namespace troupe::actors

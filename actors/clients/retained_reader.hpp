@@ -1,0 +1,117 @@
+#pragma once
+// The retained messages that are being read for one session's subscriptions.
+
+#include "actors/routing/subscriber_list.hpp"
+#include "protocol/client_session.hpp"
+#include "shard/command.hpp"
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace troupe::actors {
+
+/// Tracks one scan of the shards for each filter, and holds back live messages
+/// whose topic has an older retained message still to come. The session sends
+/// the reads and the messages. Not thread-safe.
+class retained_reader {
+public:
+  /// The number of retained messages in each shard.
+  using shard_counts = std::span<const std::atomic<std::int64_t>>;
+
+  struct scan {
+    std::uint32_t token = 0;
+    std::string filter;
+    packed_options options = 0;
+    std::uint32_t identifier = 0; ///< Subscription Identifier, 0: none
+    std::uint16_t shard = 0;      ///< being read now
+    bool parked = false;          ///< waits for the queue to drain
+    bool in_order = false;        ///< newer messages wait for this scan
+    std::string after;            ///< the last key that was read
+    /// Retained messages that arrived as live copies during the scan.
+    std::vector<protocol::shard_position> seen;
+
+    /// The sequence numbers of `seen` in one shard, ascending.
+    std::vector<std::uint64_t> seen_in(std::uint16_t number) const;
+    /// Unparks the scan and returns the request for its next page.
+    shard::retained_read next_read(shard::client_ref who, std::size_t limit);
+  };
+
+  // ---- scans ---------------------------------------------------------------
+
+  std::size_t scan_count() const noexcept { return scans_.size(); }
+  /// @returns null if no shard can have a retained message for `filter`.
+  scan* begin(shard_counts counts, std::string_view filter,
+              packed_options options, std::uint32_t identifier);
+  /// Begins a scan for one topic, for which no live message waits.
+  /// @returns null if that topic is being read already.
+  scan* begin_topic(std::uint16_t shard, std::string_view topic,
+                    packed_options options, std::uint32_t identifier);
+  /// Null if the scan has ended or was cancelled.
+  scan* find(std::uint32_t token) noexcept;
+  /// Moves a scan to the next shard that has retained messages.
+  /// @returns false if there is none; the scan is then destroyed.
+  bool next_shard(shard_counts counts, scan& current);
+  void cancel(std::string_view filter);
+  template <class F>
+  void for_each_parked(F&& f) {
+    for (auto& entry : scans_)
+      if (entry.second.parked)
+        f(entry.second);
+  }
+  /// Remembers the live copy of a retained message, so that scans skip it.
+  void note_live(protocol::shard_position position, std::string_view topic);
+
+  // ---- live messages that wait ---------------------------------------------
+
+  std::span<const protocol::outbound> held() const noexcept { return held_; }
+  std::size_t held_bytes() const noexcept { return held_bytes_; }
+  /// Whether an older, retained message of the same topic is still to come.
+  bool must_wait(shard_counts counts, const protocol::outbound& x) const;
+  /// @returns false if so much is held that the order must be given up.
+  bool hold(protocol::outbound&& x);
+  /// No message waits for the current scans any longer.
+  void give_up_order() noexcept;
+  std::vector<protocol::outbound> take_held() noexcept {
+    held_bytes_ = 0;
+    return std::exchange(held_, {});
+  }
+  /// Calls `send(outbound&&)` for each held message that need not wait now.
+  template <class F>
+  void release(shard_counts counts, F&& send) {
+    for (auto& x : take_held())
+      if (must_wait(counts, x))
+        append(std::move(x));
+      else
+        send(std::move(x));
+  }
+  /// Calls `send(outbound&&)` for each held message of `topic` that is older
+  /// than the retained message at `position`.
+  template <class F>
+  void release_older(protocol::shard_position position, std::string_view topic,
+                     F&& send) {
+    for (auto& x : extract_older(position, topic)) {
+      held_bytes_ -= x.message->memory();
+      send(std::move(x));
+    }
+  }
+
+private:
+  scan& add(std::uint16_t shard, std::string_view filter,
+            packed_options options, std::uint32_t identifier);
+  void append(protocol::outbound&& x);
+  std::vector<protocol::outbound>
+  extract_older(protocol::shard_position position, std::string_view topic);
+
+  std::map<std::uint32_t, scan> scans_; ///< by token
+  std::vector<protocol::outbound> held_;
+  std::size_t held_bytes_ = 0;
+  std::uint32_t next_token_ = 1;
+};
+
+} // namespace troupe::actors

@@ -1,0 +1,69 @@
+#pragma once
+// The SUBSCRIBE and UNSUBSCRIBE packets of one session that have no answer yet.
+
+#include "protocol/control_packet.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::actors {
+
+/// A request is answered once all its parts are done: the pass over its
+/// filters, and each command that it gave to a shard. Not thread-safe.
+class subscription_requests {
+public:
+  struct request {
+    std::uint32_t token = 0;
+    bool subscribe = false;
+    std::uint16_t packet_identifier = 0; ///< 0: not sent by the client
+    std::size_t waiting = 0;             ///< parts that are not done
+    std::vector<protocol::reason_code> reasons;
+    std::vector<std::uint32_t> reads; ///< retained scans to start after SUBACK
+    bool forgets = false; ///< shards will store less for this session
+  };
+  /// An `$exclusive/` filter that the cluster has to decide about.
+  struct claim {
+    std::uint32_t token; ///< of the SUBSCRIBE
+    std::size_t answer;  ///< its index in `request::reasons`
+    std::string filter;
+    protocol::subscription_options options;
+    std::uint32_t identifier;
+    bool withdrawn = false; ///< by UNSUBSCRIBE
+  };
+
+  bool empty() const noexcept { return requests_.empty(); }
+  bool any_forgets() const noexcept;
+  /// Whether some filters of the latest packet are still to be handled.
+  bool has_open() const noexcept { return open_ != 0; }
+  /// The open request, or else a new one with room for `filters` answers.
+  request& open(bool subscribe, std::uint16_t packet_identifier,
+                std::size_t filters);
+  /// Ends the pass over the filters. @returns the request's token.
+  std::uint32_t close() noexcept;
+  /// A request of the broker itself, to `add` if it has to wait for shards.
+  request make_internal() noexcept;
+  void add(request&& x) { requests_.push_back(std::move(x)); }
+  request* find(std::uint32_t token) noexcept;
+  /// Removes and returns the request if this was its last part.
+  std::optional<request> complete_part(std::uint32_t token);
+
+  /// Makes `owner` wait for the decision about the filter that it handles now.
+  void add_claim(request& owner, std::string_view filter,
+                 const protocol::subscription_options& options,
+                 std::uint32_t identifier);
+  std::optional<claim> take_claim(std::uint32_t token, std::string_view filter);
+  bool has_claim(std::string_view filter) const noexcept;
+  /// @returns whether there was a claim that had not been withdrawn.
+  bool withdraw_claims(std::string_view filter) noexcept;
+
+private:
+  std::vector<request> requests_;
+  std::vector<claim> claims_;
+  std::uint32_t next_token_ = 1;
+  std::uint32_t open_ = 0; ///< a token, 0: none
+};
+
+} // namespace troupe::actors
