@@ -49,6 +49,9 @@ public:
   bool begin_fetch() noexcept;
   /// @param level  the session has accepted everything that the shard stores.
   void end_fetch(bool level) noexcept;
+  /// No fetch begins until `resume_fetches`. None may be under way.
+  void suspend_fetches() noexcept { fetching_ = true; }
+  void resume_fetches() noexcept { fetching_ = false; }
   std::uint64_t accepted() const noexcept { return accepted_; }
 
   /// @returns whether `sequence` is beyond what the shard was last told.
@@ -77,6 +80,11 @@ public:
   }
   /// Adds the shard if it is new, which invalidates earlier results.
   shard_progress& track(std::uint16_t shard);
+  template <class F>
+  void for_each(F&& f) {
+    for (auto& x : shards_)
+      f(x);
+  }
 
   /// Calls `fetch(shard, after)` for each shard whose next page is needed.
   template <class F>

@@ -71,26 +71,23 @@ void session::restore(const shard::session_record& from) {
   for (const auto& x : from.awaiting_release)
     awaiting.push_back(x.packet_identifier);
   rules_.restore_awaiting_release(std::move(awaiting));
-  for (const auto& x : from.cursors) {
-    auto& progress = make_progress(x.shard);
-    progress.taken = progress.reported = x.sequence;
-    progress.catching_up = true;
-  }
+  auto& backlog = extras_->backlog;
+  for (const auto& x : from.cursors)
+    backlog.track(x.shard).resume_after(x.sequence);
   for (const auto& x : from.subscriptions) {
     const auto options = pack(x.options);
     if (x.share_name.empty()) {
-      add_to_index(here().shared().index.acquire(x.filter), options,
-                   x.identifier, x.exclusive);
+      subscriptions_.subscribe(here(), *this, x.filter, options, x.identifier,
+                               x.exclusive);
       if (x.held())
         here().for_each_shard_of(x.filter, [&](std::uint16_t shard) {
-          make_progress(shard).catching_up = true;
+          backlog.track(shard).fall_behind();
         });
       continue;
     }
-    auto& group = here().shared().index.join(x.share_name, x.filter,
-                                             {self_, options, x.identifier});
-    more().groups.push_back({&group, options, false, x.identifier});
-    tell_shards_of(group, true, nullptr);
+    const auto joined = subscriptions_.join(here(), x.share_name, x.filter,
+                                            {self_, options, x.identifier});
+    tell_shards_of(*joined.group, true, nullptr);
     if (here().shared().clustered())
       continue;
     here().for_each_shard_of(x.filter, [&](std::uint16_t shard) {
@@ -99,8 +96,7 @@ void session::restore(const shard::session_record& from) {
     });
   }
   if (here().shared().clustered())
-    for (auto& progress : extras_->progress)
-      fetch_after_catch_up(progress);
+    backlog.for_each([&](shard_progress& x) { fetch_after_catch_up(x); });
   std::vector<in_flight> sent;
   for (const auto& x : from.kept) {
     count(numbers.resumed);
@@ -119,19 +115,19 @@ void session::restore(const shard::session_record& from) {
 }
 
 void session::fetch_after_catch_up(shard_progress& progress) {
-  progress.fetching = true;
-  auto fetch = [on = &here(), self = self_, shard = progress.shard] {
+  progress.suspend_fetches();
+  auto fetch = [on = &here(), self = self_, shard = progress.shard()] {
     if (auto* resumed = on->session_of(self))
       on->guarded(self, [&] {
-        resumed->make_progress(shard).fetching = false;
+        resumed->more().backlog.track(shard).resume_fetches();
         resumed->pump();
       });
   };
-  here().after_catch_up(progress.shard, std::move(fetch));
+  here().after_catch_up(progress.shard(), std::move(fetch));
 }
 
 void session::resume_delivery() {
-  if (extras_ && extras_->recovering)
+  if (recovering())
     return; // with `end_recovery`
   // [MQTT-4.4.0-1]: PUBREL at once, PUBLISH within the quota, by `pump`.
   rules_.for_each_in_flight([&](protocol::client_session::in_flight& x) {
@@ -151,31 +147,6 @@ session::group_cursor_entry& session::group_cursor(const shared_group& group) {
     cursors.erase(cursors.begin());
   cursors.push_back({&group, 0, false, {}});
   return cursors.back();
-}
-
-std::size_t session::subscription_count() const noexcept {
-  auto all = subscriptions_.size();
-  if (extras_)
-    all += static_cast<std::size_t>(
-      std::count_if(extras_->groups.begin(), extras_->groups.end(),
-                    [](const auto& x) { return !x.left; }));
-  return all;
-}
-
-std::vector<subscription_info> session::describe_subscriptions() const {
-  std::vector<subscription_info> all;
-  for (const auto& x : subscriptions_) {
-    const auto entry = x.node->list(here().index()).at(x.slot);
-    all.push_back({x.exclusive ? "$exclusive" : "", std::string{x.node->text()},
-                   unpack(x.options), entry.identifier});
-  }
-  if (extras_)
-    for (const auto& x : extras_->groups)
-      if (!x.left)
-        all.push_back({x.group->share_name,
-                       std::string{x.group->filter->text()}, unpack(x.options),
-                       x.identifier});
-  return all;
 }
 
 } // namespace troupe::actors

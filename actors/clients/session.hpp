@@ -1,13 +1,16 @@
 #pragma once
 // The live session of one Client Identifier.
 
+#include "actors/clients/catch_up.hpp"
 #include "actors/clients/client_info.hpp"
-#include "actors/clients/keyed_list.hpp"
+#include "actors/clients/qos2_journal.hpp"
+#include "actors/clients/retained_reader.hpp"
+#include "actors/clients/subscription_requests.hpp"
+#include "actors/clients/subscriptions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "protocol/client_session.hpp"
 #include "protocol/publish_rules.hpp"
 
-#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -20,7 +23,8 @@ class connection;
 /// Runs on the reactor of its connection and lives exactly as long as that:
 /// an offline durable session is a record in its shard. Carries packets and
 /// deliveries to the rules of `protocol::client_session` and carries out what
-/// they answer.
+/// they answer. It does the same for `subscriptions`, `subscription_requests`,
+/// `retained_reader`, `catch_up` and `qos2_journal`, which own their state.
 class session final : public typed_pinned_actor<session, session_interface> {
 public:
   struct setup {
@@ -48,7 +52,9 @@ public:
   void set_expiry_interval(std::uint32_t seconds) noexcept {
     expiry_interval_ = seconds;
   }
-  std::size_t subscription_count() const noexcept;
+  std::size_t subscription_count() const noexcept {
+    return subscriptions_.size();
+  }
   /// Of its publications that wait in shards.
   std::size_t uncommitted_bytes() const noexcept {
     return extras_ ? extras_->uncommitted_bytes : 0;
@@ -60,7 +66,7 @@ public:
   const protocol::client_session& rules() const noexcept { return rules_; }
   /// Messages that wait for the client, or for older ones.
   std::size_t queued() const noexcept {
-    return rules_.queued() + (extras_ ? extras_->behind_retained.size() : 0);
+    return rules_.queued() + (extras_ ? extras_->retained.held().size() : 0);
   }
 
   /// `topic` behind the client's mountpoint; in `room` if there is one.
@@ -90,7 +96,7 @@ public:
   /// Whether filters of the last SUBSCRIBE or UNSUBSCRIBE are still to be done:
   /// by handing it over again, in another turn or when the rules have answered.
   bool has_open_request() const noexcept {
-    return extras_ && extras_->open_request != 0;
+    return extras_ && extras_->requests.has_open();
   }
   /// Room was made: sends what waits.
   void pump();
@@ -150,123 +156,39 @@ public:
   group_cursor_entry& group_cursor(const shared_group& group);
 
   /// By the list of a filter: this session's entry there has moved.
-  void subscription_moved(const filter_node& node, std::uint32_t slot) noexcept;
+  void subscription_moved(const filter_node& node,
+                          std::uint32_t slot) noexcept {
+    subscriptions_.moved(node, slot);
+  }
 
-  std::vector<subscription_info> describe_subscriptions() const;
+  std::vector<subscription_info> describe_subscriptions() const {
+    return subscriptions_.describe(here());
+  }
 
 private:
-  struct subscription {
-    filter_node* node;
-    std::uint32_t slot; ///< in the node's list of this reactor
-    packed_options options;
-    bool exclusive; ///< `$exclusive/`
-  };
-  struct group_subscription {
-    shared_group* group;
-    packed_options options;
-    bool left; ///< unsubscribed; messages of it may still be in flight
-    std::uint32_t identifier;
-  };
-  /// A SUBSCRIBE or UNSUBSCRIBE that waits for shards.
-  struct pending_request {
-    std::uint32_t token;
-    bool subscribe;
-    std::uint16_t packet_identifier;
-    std::size_t waiting;
-    std::vector<protocol::reason_code> reasons;
-    std::vector<std::uint32_t> reads; ///< retained reads to begin with SUBACK
-    bool forgets = false; ///< shards will keep less for this session
-  };
-  /// An `$exclusive/` filter that the cluster decides about.
-  struct asked_filter {
-    std::uint32_t token; ///< of the SUBSCRIBE
-    std::size_t answer;  ///< its place among the reasons
-    std::string filter;
-    protocol::subscription_options options;
-    std::uint32_t identifier;
-    bool withdrawn = false; ///< by UNSUBSCRIBE
-  };
-  struct retained_reading {
-    std::string filter;
-    packed_options options;
-    std::uint32_t identifier;
-    std::uint16_t shard; ///< being read now
-    bool parked;         ///< waits for the queue to drain
-    std::string after;
-    /// Live copies of retained messages that came meanwhile.
-    std::vector<shard_position> seen;
-    bool in_order; ///< what is newer waits for it
-
-    void came_live(shard_position x);
-    /// Sequences in shard `of`, ascending.
-    std::vector<std::uint64_t> seen_of(std::uint16_t of) const;
-  };
+  using pending_request = subscription_requests::request;
   struct outstanding_in_shard {
     std::uint16_t shard;
     std::uint32_t count;
     std::size_t bytes;
   };
-  struct shard_progress {
-    std::uint16_t shard;
-    std::uint64_t taken;    ///< accepted up to here
-    std::uint64_t reported; ///< told the shard: done up to here
-    bool catching_up;       ///< live copies are skipped, pages are fetched
-    bool fetching;
-    /// Of what was accepted up to here, the shard may not keep all: it came
-    /// live before a SUBACK, or is of a filter that was given up.
-    std::uint64_t unsure;
-  };
   struct uncommitted {
     std::uint16_t packet_identifier;
     protocol::reason_code reason; ///< of the PUBREC
   };
-  /// QoS 2 messages whose state is committed before it is relied on.
-  struct noted_states {
-    /// What leaves when the states before it are committed, in order.
-    struct item {
-      enum class kind : std::uint8_t { publish, pubrel, nothing } what;
-      std::uint16_t packet_identifier;
-      protocol::outbound qos0; ///< a PUBLISH without identifier
-    };
-    std::vector<item> under_way;
-    std::vector<item> next;
-    shard::outbound_command states; ///< of `next`
-    std::size_t waiting = 0;        ///< commands with those of `under_way`
-    std::size_t unsent = 0;         ///< PUBLISH packets among the items
-    bool ever = false;
-  };
-  /// After a crash: what was sent at QoS 2 goes first, as it was sent.
-  struct recovering_states {
-    std::vector<shard::outbound_state> states;
-    std::vector<protocol::client_session::in_flight> kept;
-    std::vector<protocol::outbound> found;
-    std::size_t pages = 0; ///< that are still to come
-    /// Shards hear of these behind them: they may give up what is asked for.
-    std::vector<shard::subscribe_command> subscriptions;
-  };
   /// What only some sessions need.
   struct extras {
-    keyed_list<group_subscription, &group_subscription::group> groups;
+    subscription_requests requests;
+    retained_reader retained;
+    catch_up backlog;
+    qos2_journal journal;
     std::vector<group_cursor_entry> group_cursors;
-    std::vector<pending_request> requests;
-    std::vector<asked_filter> asked;
-    std::map<std::uint32_t, retained_reading> readings; ///< by token
-    /// Messages of topics whose retained message is still being read: that one
-    /// is older, and goes first.
-    std::vector<protocol::outbound> behind_retained;
-    std::size_t behind_retained_bytes = 0;
     std::vector<outstanding_in_shard> outstanding;
     std::size_t uncommitted_bytes = 0;         ///< of all of these
     std::vector<uncommitted> uncommitted_qos2; ///< inbound, no PUBREC yet
-    std::vector<shard_progress> progress;
-    noted_states notes;
-    std::unique_ptr<recovering_states> recovering; ///< null: not
-    std::vector<shard_position> known;             ///< of states before a crash
     std::uint64_t incarnation = 0;
     std::vector<client_ref> former;    ///< see `setup`
     std::vector<std::uint16_t> fenced; ///< shards that know of them
-    std::uint32_t next_token = 1;
-    std::uint32_t open_request = 0; ///< token; 0: none, see above
     bool keeps = false; ///< its shard has messages kept by its record
     std::uint32_t unacknowledged_qos1 = 0; ///< inbound, in shards
     std::uint32_t settled = 0;             ///< since the last checkpoint
@@ -329,8 +251,6 @@ private:
   void ask_for_exclusive(std::string_view filter, bool takes,
                          std::uint32_t token);
   void give_exclusive_back(std::string_view filter);
-  /// @returns whether the cluster was asked for it, and has not answered.
-  bool withdraw_asked(std::string_view filter);
   void subscribe_plain(const protocol::subscription_filter& parsed,
                        const protocol::subscription_options& options,
                        std::uint32_t identifier, pending_request& request);
@@ -343,10 +263,6 @@ private:
                          bool subscribes, bool held_before,
                          pending_request& request);
   void send_subscription(shard::subscribe_command&& x);
-  /// The request that is open, or a new one for so many filters.
-  pending_request& open_request(bool subscribes,
-                                std::uint16_t packet_identifier,
-                                std::size_t filters);
   /// A filter has its answer.
   /// @param first  filter of this part
   /// @returns whether the next one belongs to it.
@@ -354,28 +270,16 @@ private:
                      std::size_t first);
   void part_of_request_done(std::uint32_t token);
   void finish(pending_request& request);
-  bool has_subscription(const protocol::subscription_filter& what);
-  void add_to_index(filter_node& node, packed_options options,
-                    std::uint32_t identifier, bool exclusive);
-  void remove_from_index(subscription& x);
+  // session_retained.cpp
   void begin_retained(std::string_view filter, packed_options options,
                       std::uint32_t identifier, pending_request& request);
-  /// The first shard from `from` on that may have retained messages for
-  /// `filter`; `shard_position::none` if there is none.
-  std::uint16_t next_retained_shard(std::string_view filter,
-                                    std::size_t from) const;
-  void read_retained(std::uint32_t token, retained_reading& x);
+  void read_retained(retained_reader::scan& x);
   void read_retained_of(std::string_view topic, packed_options options,
                         std::uint32_t identifier);
-  /// Whether an older, retained message of the topic of `x` is still to come.
-  bool is_behind_retained(const protocol::outbound& x) const;
-  void wait_for_retained(protocol::outbound&& x);
   /// Behind the retained message of its topic, if that is still to come.
   void send_in_order(protocol::outbound&& x);
-  /// Sends what waits of `topic` and is older than its retained message.
-  void send_older(shard_position than, std::string_view topic);
-  /// Nothing waits for retained messages any more.
-  void give_order_up();
+  /// Sends a message that `retained_reader` has held back.
+  void send_held(protocol::outbound&& x);
   /// Retained messages were read: sends what waited for them.
   void retained_came();
   // session_deliver.cpp
@@ -405,52 +309,6 @@ private:
   /// A durable group's shard need not keep `x` any more.
   void done_for_group(const protocol::outbound& x);
   void checkpoint_soon();
-  void send_in_flight(const protocol::client_session::in_flight& x, bool again);
-  /// Has a state of a QoS 2 message committed; `outbound_noted` goes on.
-  void note(std::uint16_t packet_identifier, shard_position position,
-            shard::outbound_state::state now);
-  /// Likewise before its first PUBLISH. What no shard keeps for this session
-  /// alone is its own from here on.
-  void note_sent(protocol::client_session::in_flight& x);
-  void note_next();
-  /// Whether a topic shard has `x` for this session until that is done with it.
-  bool is_stored(const protocol::outbound& x) noexcept;
-  /// The session's own record keeps `x` from here on. Its topic shard may do so
-  /// as well, and is not asked for it.
-  void keep_itself(protocol::client_session::in_flight& x);
-  /// Has the shard of a group bind a QoS 2 message to this transient session;
-  /// `group_taken` sends it.
-  void bind_to_this(protocol::client_session::in_flight& x);
-  /// A PUBLISH leaves behind those that wait for their states.
-  void hold_back(protocol::outbound&& qos0);
-  void hold_back(std::uint16_t packet_identifier);
-  /// Whether the client and the states before it let one more PUBLISH begin.
-  bool may_start() const noexcept;
-  /// As the session's own record keeps it.
-  static shard::kept_message own(const protocol::client_session::in_flight& x);
-  /// All that is noted, also while earlier ones are under way.
-  void send_notes();
-  void send_items(std::vector<noted_states::item>&& items);
-  /// Whether PUBLISH packets wait for their states, and others behind them.
-  bool behind_notes() const noexcept {
-    return extras_ && extras_->notes.unsent != 0;
-  }
-  /// So much may wait there; what is more waits in the bounded queue.
-  static constexpr std::size_t most_unsent = 1'024;
-  void note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
-                    bool begins);
-  void begin_recovery(const std::vector<shard::outbound_state>& states,
-                      std::vector<protocol::client_session::in_flight>&& kept);
-  void end_recovery();
-  /// Puts what was in flight back, in the order of Packet Identifiers.
-  void
-  restore_in_flight(std::vector<protocol::client_session::in_flight>&& all);
-  /// The session itself keeps what it has in flight at QoS 2 of `filter`.
-  void keep_in_flight_of(std::string_view filter);
-  /// Whether a message read of a shard is in flight already, or was finished.
-  bool delivered_before(shard_position x);
-  /// Up to where nothing is wanted of a shard but what is in flight here.
-  std::uint64_t taken_over(const shard_progress& x);
   /// Messages that may wait before what shards keep is not asked for.
   std::size_t queue_goal() const noexcept;
   bool room_for_page() const noexcept;
@@ -458,8 +316,34 @@ private:
   /// Delays a resumed session's first fetch until the local replica is current.
   /// One that lags would pass on messages from before the subscription.
   void fetch_after_catch_up(shard_progress& progress);
-  shard_progress* progress_of(std::uint16_t shard) noexcept;
-  shard_progress& make_progress(std::uint16_t shard);
+  // session_qos2.cpp
+  void send_in_flight(const protocol::client_session::in_flight& x, bool again);
+  /// Has a state of a QoS 2 message committed; `outbound_noted` goes on.
+  void note(std::uint16_t packet_identifier, shard_position position,
+            shard::outbound_state::state now);
+  /// Has the state before the first PUBLISH of `x` committed.
+  void note_sent(protocol::client_session::in_flight& x);
+  /// Has the shard of a group bind a QoS 2 message to this transient session;
+  /// `group_taken` sends it.
+  void bind_to_this(protocol::client_session::in_flight& x);
+  /// Whether the client and the states before it let one more PUBLISH begin.
+  bool may_start() const noexcept;
+  /// All that is noted, also while earlier ones are under way.
+  void send_notes();
+  /// Sends a packet that `qos2_journal` has held back.
+  void send_packet(qos2_journal::held_packet& x);
+  /// Whether PUBLISH packets wait for their states, and others behind them.
+  bool behind_notes() const noexcept {
+    return extras_ && extras_->journal.holds_publishes();
+  }
+  bool recovering() const noexcept {
+    return extras_ && extras_->journal.recovering();
+  }
+  void note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
+                    bool begins);
+  void begin_recovery(const std::vector<shard::outbound_state>& states,
+                      std::vector<protocol::client_session::in_flight>&& kept);
+  void end_recovery();
   // session_close.cpp
   void hand_groups_over(bool ends);
   void leave_groups();
@@ -473,17 +357,18 @@ private:
   std::uint64_t hash_;
   std::uint64_t epoch_;
   client_ref self_;
-  keyed_list<subscription, &subscription::node> subscriptions_;
+  subscriptions subscriptions_;
   std::unique_ptr<extras> extras_;
   std::uint32_t expiry_interval_;
   protocol::protocol_version version_;
   /// Its shard keeps it: it outlives its connection, or has outlived one.
   bool durable_;
-  bool bridge_;
+  bool reads_retained_ = false; ///< retained messages for it are on their way
+  bool bridge_ : 1;
   bool has_will_ : 1;
   bool has_user_ : 1;
-  bool reads_retained_ = false; ///< retained messages for it are on their way
-  bool checks_queue_ = false; ///< what waits there may be older than the rules
+  /// What waits in the queue may be older than the ACL.
+  bool checks_queue_ : 1 = false;
 };
 
 } // namespace troupe::actors

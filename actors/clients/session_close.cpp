@@ -19,7 +19,7 @@ void session::on_connection_closed(bool discard_will, bool discard) {
   const bool ends = discard || expiry_interval_ == 0;
   leave_groups();
   if (extras_)
-    for (auto& x : std::exchange(extras_->behind_retained, {})) {
+    for (auto& x : extras_->retained.take_held()) {
       left_queue(*x.message);
       put_in_queue(std::move(x), true);
     }
@@ -37,19 +37,19 @@ void session::on_connection_closed(bool discard_will, bool discard) {
   release.deferrable =
     discard_will && here().shared().clustered() && may_defer_release(ends);
   if (!ends) {
-    if (extras_ && extras_->recovering)
-      for (auto& x : extras_->recovering->subscriptions)
+    if (extras_) {
+      for (auto& x : extras_->journal.take_deferred())
         send_subscription(std::move(x));
-    if (extras_)
       send_notes();
+    }
     hand_groups_over(false);
     release.record = make_record();
   } else {
     if (extras_)
       send_notes(); // groups hear what is this session's alone
-    if (extras_ && extras_->recovering)
+    if (recovering())
       count_drop(numbers, drop_reason::session_ended,
-                 extras_->recovering->kept.size());
+                 extras_->journal.unrestored().size());
     hand_groups_over(true);
     rules_.for_each_queued([&](outbound& x) {
       if (!x.message)
@@ -68,12 +68,7 @@ void session::on_connection_closed(bool discard_will, bool discard) {
     });
     count(discard ? numbers.session_discarded : numbers.session_terminated);
   }
-  if (extras_)
-    for (auto& x : extras_->groups)
-      here().shared().index.forget(*x.group);
-  for (auto& x : subscriptions_)
-    remove_from_index(x);
-  subscriptions_.clear();
+  subscriptions_.clear(here());
   if (!is_inside(connection_->scope()))
     count(numbers.sessions, std::int64_t{-1});
   const auto shard = here().shard_of(client_id_);
@@ -94,29 +89,23 @@ bool session::may_defer_release(bool ends) const {
   // and other clients are refused the Client Identifier and exclusive filters.
   if (has_will_ || (ends && has_user_))
     return false;
-  return std::none_of(subscriptions_.begin(), subscriptions_.end(),
-                      [](const auto& x) { return x.exclusive; });
+  return !subscriptions_.has_exclusive();
 }
 
 void session::leave_groups() {
-  auto& index = here().shared().index;
   // Else its shard knows when the session ends.
   if (!durable_ && !here().shared().clustered())
-    for (auto& x : subscriptions_)
-      if (x.exclusive)
-        here().shared().release_exclusive(x.node->text(), hash_);
-  if (extras_)
-    for (auto& x : extras_->groups)
-      if (!x.left) {
-        index.leave(*x.group, self_);
-        // First: then what is given back goes to a node that has members.
-        tell_shards_of(*x.group, false, nullptr);
-        count(here().numbers().subscriptions, std::int64_t{-1});
-      }
+    subscriptions_.for_each_exclusive([&](std::string_view filter) {
+      here().shared().release_exclusive(filter, hash_);
+    });
+  subscriptions_.leave_all(here(), self_, [&](const shared_group& group) {
+    // First: then what is given back goes to a node that has members.
+    tell_shards_of(group, false, nullptr);
+  });
 }
 
 void session::hand_groups_over(bool ends) {
-  if (!extras_ || extras_->groups.empty())
+  if (!subscriptions_.has_groups())
     return;
   auto& numbers = here().numbers();
   // QoS 1 of a group goes to another member; QoS 2 stays with this session
@@ -151,8 +140,8 @@ std::shared_ptr<shard::session_record> session::make_record() {
   auto& numbers = here().numbers();
   auto record = std::make_shared<shard::session_record>();
   if (extras_)
-    for (const auto& x : extras_->progress)
-      record->cursors.push_back({x.shard, taken_over(x)});
+    record->cursors =
+      extras_->backlog.release_cursors(rules_, extras_->retained.held());
   // From here on the record keeps what is in flight: it is behind the cursors,
   // unless it was put back after a crash and not read again since. Then the
   // states that the session's shard has of it stand.
@@ -170,8 +159,8 @@ std::shared_ptr<shard::session_record> session::make_record() {
     x.position = {};
     record->kept.emplace_back(std::move(x), identifier, released);
   };
-  if (extras_ && extras_->recovering) // not put back yet
-    for (auto& x : extras_->recovering->kept)
+  if (extras_)
+    for (auto& x : extras_->journal.unrestored())
       keep(x.what, x.packet_identifier, x.now == in_flight::state::released);
   rules_.for_each_in_flight([&](in_flight& x) {
     if (ahead(x.what))
@@ -183,7 +172,8 @@ std::shared_ptr<shard::session_record> session::make_record() {
     if (!x.message)
       return;
     const bool kept_by_shard =
-      x.position && extras_ && progress_of(x.position.shard) != nullptr
+      x.position && extras_
+      && extras_->backlog.find(x.position.shard) != nullptr
       && x.qos != qos::at_most_once && x.message->qos() != qos::at_most_once;
     if (kept_by_shard)
       count(numbers.handed_over);

@@ -15,16 +15,13 @@ using protocol::qos;
 using in_flight = protocol::client_session::in_flight;
 
 bool session::is_full() const noexcept {
-  return extras_ ? rules_.queue_full(extras_->behind_retained.size(),
-                                     extras_->behind_retained_bytes)
+  return extras_ ? rules_.queue_full(extras_->retained.held().size(),
+                                     extras_->retained.held_bytes())
                  : rules_.queue_full();
 }
 
 bool session::takes_from(const shared_group& group) const noexcept {
-  if (is_full() || !extras_)
-    return false;
-  const auto* x = extras_->groups.find(&group);
-  return x != nullptr && !x->left; // [MQTT-3.10.4-2]
+  return !is_full() && subscriptions_.is_member(group); // [MQTT-3.10.4-2]
 }
 
 void session::deliver(const message_ptr& message, message_ptr* last,
@@ -53,10 +50,10 @@ void session::deliver(const message_ptr& message, message_ptr* last,
   if (position && extras_) {
     if (durable_ && message->qos() != qos::at_most_once
         && x.qos != qos::at_most_once && group == nullptr)
-      if (auto* progress = progress_of(position.shard)) {
-        if (!progress->catching_up && is_full())
-          progress->catching_up = true; // its shard keeps what follows
-        if (progress->catching_up) {
+      if (auto* progress = extras_->backlog.find(position.shard)) {
+        if (!progress->behind() && is_full())
+          progress->fall_behind(); // its shard keeps what follows
+        if (progress->behind()) {
           count(numbers.catch_up_skipped);
           if (here().tracing())
             trace_outbound("left to its shard", *message,
@@ -67,19 +64,16 @@ void session::deliver(const message_ptr& message, message_ptr* last,
             read_retained_of(message->topic(), options, identifier);
           return;
         }
-        progress->taken = std::max(progress->taken, position.sequence);
+        progress->accept(position.sequence);
         // This node may be behind the one that had the session before.
-        if (delivered_before(position))
+        if (extras_->journal.delivered_before(position))
           return;
         if (!extras_->requests.empty())
-          progress->unsure = position.sequence;
+          progress->mark_uncertain(position.sequence);
         checkpoint_soon();
       }
     if (message->retain())
-      for (auto& [token, reading] : extras_->readings)
-        if (position.shard >= reading.shard
-            && protocol::matches(reading.filter, message->topic()))
-          reading.came_live(position);
+      extras_->retained.note_live(position, message->topic());
   }
   count(numbers.routed);
   here().may_fail("delivery", client_id_);
@@ -105,19 +99,16 @@ void session::deliver(const message_ptr& message, message_ptr* last,
     x.more_identifiers = std::make_unique<std::vector<std::uint32_t>>(
       more_identifiers.begin(), more_identifiers.end());
   if (reads_retained_)
-    here().slice().did(extras_->readings.size());
+    here().slice().did(extras_->retained.scan_count());
   send_in_order(std::move(x));
 }
 
 void session::delivery_failed(shard_position position, bool has_another,
                               std::string_view what) {
   if (position && extras_)
-    if (auto* progress = progress_of(position.shard);
-        progress != nullptr && progress->taken >= position.sequence) {
-      progress->taken = position.sequence - 1;
-      progress->catching_up = true; // nothing behind it is taken any more
+    if (auto* progress = extras_->backlog.find(position.shard);
+        progress != nullptr && progress->rewind(position.sequence))
       has_another = true;
-    }
   if (has_another)
     count(here().numbers().handed_over);
   else
@@ -167,10 +158,8 @@ void session::send_or_queue(outbound&& x, bool had_room) {
     lose(std::move(x), drop_reason::qos0_slow);
     return;
   }
-  const bool waits_for_others = extras_ && extras_->recovering;
   if (rules_.queued() == 0 && may_start()
-      && (x.qos == qos::at_most_once
-          || (rules_.may_send() && !waits_for_others))) {
+      && (x.qos == qos::at_most_once || (rules_.may_send() && !recovering()))) {
     if (!expired_or_too_large(x))
       send_now(std::move(x));
     return;
@@ -262,7 +251,7 @@ void session::send_now(outbound&& x) {
     if (here().notes_slow())
       note_if_slow(*x.message);
     if (behind_notes())
-      hold_back(std::move(x));
+      extras_->journal.hold_back(0, std::move(x));
     else
       connection_->send(*x.message, how);
     return;
@@ -278,30 +267,19 @@ void session::send_now(outbound&& x) {
   else if (binds)
     bind_to_this(*rules_.in_flight_with(how.packet_identifier));
   else if (behind_notes())
-    hold_back(how.packet_identifier);
+    extras_->journal.hold_back(how.packet_identifier, {});
   else
     connection_->send(*message, how);
 }
 
 bool session::still_allowed(const outbound& x) const {
   const auto topic = x.message->topic();
-  if (connection_->may_have(topic, x.qos))
-    return true;
   // Rules may allow a filter and not each topic in it.
-  const auto matches = [&](const filter_node& node) {
-    return protocol::matches(node.text(), topic);
-  };
-  return std::any_of(subscriptions_.begin(), subscriptions_.end(),
-                     [&](const auto& y) { return matches(*y.node); })
-         || (extras_
-             && std::any_of(extras_->groups.begin(), extras_->groups.end(),
-                            [&](const auto& y) {
-                              return !y.left && matches(*y.group->filter);
-                            }));
+  return connection_->may_have(topic, x.qos) || subscriptions_.matches(topic);
 }
 
 void session::pump() {
-  if (extras_ && extras_->recovering)
+  if (recovering())
     return; // nothing goes before what was sent already
   auto& numbers = here().numbers();
   while (connection_->writable())
@@ -324,11 +302,10 @@ void session::pump() {
       send_now(std::move(x));
     x = {};
   }
-  checks_queue_ &= rules_.queued() != 0;
+  checks_queue_ = checks_queue_ && rules_.queued() != 0;
   if (extras_ && room_for_page())
-    for (auto& [token, reading] : extras_->readings)
-      if (reading.parked)
-        read_retained(token, reading);
+    extras_->retained.for_each_parked(
+      [&](retained_reader::scan& scan) { read_retained(scan); });
   fetch_what_was_missed();
 }
 
@@ -407,21 +384,6 @@ void session::done_for_group(const outbound& x) {
 
 // ---- what the shard keeps --------------------------------------------------
 
-session::shard_progress* session::progress_of(std::uint16_t shard) noexcept {
-  for (auto& x : extras_->progress)
-    if (x.shard == shard)
-      return &x;
-  return nullptr;
-}
-
-session::shard_progress& session::make_progress(std::uint16_t shard) {
-  auto& all = more().progress;
-  if (auto* found = progress_of(shard))
-    return *found;
-  all.push_back({shard, 0, 0, false, false, 0});
-  return all.back();
-}
-
 std::size_t session::queue_goal() const noexcept {
   const auto most = connection_->limits().max_mqueue_len;
   return most == 0 ? 1'000 : most;
@@ -434,59 +396,53 @@ bool session::room_for_page() const noexcept {
 void session::fetch_what_was_missed() {
   if (!extras_ || !room_for_page() || is_full())
     return;
-  for (auto& x : extras_->progress)
-    if (x.catching_up && !x.fetching) {
-      x.fetching = true;
-      shard::fetch_read read;
-      read.client_id = client_id_;
-      read.who = self_;
-      read.after = x.taken;
-      read.limit = std::clamp<std::size_t>(queue_goal() / 4, 16, 1'000);
-      here().to_shard(x.shard, std::move(read));
-    }
+  extras_->backlog.begin_fetches([&](std::uint16_t shard, std::uint64_t after) {
+    shard::fetch_read read;
+    read.client_id = client_id_;
+    read.who = self_;
+    read.after = after;
+    read.limit = std::clamp<std::size_t>(queue_goal() / 4, 16, 1'000);
+    here().to_shard(shard, std::move(read));
+  });
 }
 
 void session::handle(const fetched_page_ptr& found) {
   auto& page = *found;
+  auto& journal = more().journal;
   if (page.only) {
-    auto& x = *extras_->recovering;
-    std::move(page.messages.begin(), page.messages.end(),
-              std::back_inserter(x.found));
-    if (--x.pages == 0)
+    if (journal.add_page(page.messages))
       end_recovery();
     return;
   }
-  auto& progress = make_progress(page.shard);
-  const auto& requests = extras_->requests;
-  const bool forgets = std::any_of(requests.begin(), requests.end(),
-                                   [](const auto& x) { return x.forgets; });
+  auto& progress = extras_->backlog.track(page.shard);
+  const bool forgets = extras_->requests.any_forgets();
   bool whole = true;
   for (auto& x : page.messages) {
     // Pages of several shards come at once: what finds no room stays there.
     whole = !is_full();
     if (!whole)
       break;
-    if (delivered_before(x.position)) {
-      progress.taken = std::max(progress.taken, x.position.sequence);
+    if (journal.delivered_before(x.position)) {
+      progress.accept(x.position.sequence);
       continue;
     }
     count(here().numbers().routed);
     if (here().tracing() && x.message)
       trace_outbound("read of its shard", *x.message, {}, x.position);
-    progress.taken = std::max(progress.taken, x.position.sequence);
+    progress.accept(x.position.sequence);
     if (forgets)
-      progress.unsure = x.position.sequence;
+      progress.mark_uncertain(x.position.sequence);
     if (still_allowed(x)) // its shard may not know yet that a filter is gone
       send_in_order(std::move(x));
     else
       lose(std::move(x), drop_reason::not_allowed);
   }
   if (whole)
-    progress.taken = std::max(progress.taken, page.up_to);
-  progress.fetching = false; // and not before: the rest would come twice
-  progress.catching_up = !whole || !page.complete;
+    progress.accept(page.up_to);
+  // The fetch ends only here, or the rest of the page would come twice.
+  progress.end_fetch(whole && page.complete);
   checkpoint_soon();
-  if (progress.catching_up)
+  if (progress.behind())
     pump();
 }
 
@@ -495,42 +451,21 @@ void session::checkpoint_soon() {
     here().checkpoint_later(self_);
 }
 
-std::uint64_t session::taken_over(const shard_progress& x) {
-  auto up_to = x.taken;
-  rules_.for_each_queued([&](outbound& waiting) {
-    if (waiting.position && waiting.position.shard == x.shard
-        && waiting.group == nullptr)
-      up_to = std::min(up_to, waiting.position.sequence - 1);
-  });
-  for (const auto& waiting : extras_->behind_retained)
-    if (waiting.position && waiting.position.shard == x.shard)
-      up_to = std::min(up_to, waiting.position.sequence - 1);
-  return up_to;
-}
-
 void session::checkpoint() {
-  if (!extras_ || extras_->recovering)
+  if (!extras_ || recovering())
     return;
   extras_->checkpoint_due = false;
   extras_->settled = 0;
-  if (!extras_->notes.states.kept.empty())
+  if (extras_->journal.has_messages_to_commit())
     send_notes(); // where these were kept is told with them, not here
   shard::checkpoint_command command;
-  for (auto& x : extras_->progress) {
-    auto up_to = taken_over(x);
-    rules_.for_each_in_flight([&](in_flight& sent) {
-      if (sent.what.position && sent.what.position.shard == x.shard
-          && sent.what.group == nullptr)
-        up_to = std::min(up_to, sent.what.position.sequence - 1);
-    });
-    if (up_to <= x.reported)
-      continue;
-    x.reported = up_to;
-    if (extras_->notes.ever)
-      command.cursors.push_back({x.shard, up_to});
-    else
-      here().to_shard(x.shard, shard::advance_command{client_id_, up_to});
-  }
+  auto cursors =
+    extras_->backlog.checkpoint_cursors(rules_, extras_->retained.held());
+  if (extras_->journal.used())
+    command.cursors = std::move(cursors);
+  else
+    for (const auto& x : cursors)
+      here().to_shard(x.shard, shard::advance_command{client_id_, x.sequence});
   if (!durable_)
     return;
   // What no shard keeps, the session's own shard does.
@@ -543,7 +478,7 @@ void session::checkpoint() {
     keep(x.what, x.packet_identifier, x.now == in_flight::state::released);
   });
   rules_.for_each_queued([&](outbound& x) { keep(x, 0, false); });
-  for (const auto& x : extras_->behind_retained)
+  for (const auto& x : extras_->retained.held())
     keep(x, 0, false);
   const bool had = std::exchange(extras_->keeps, !command.kept.empty());
   if (command.cursors.empty() && command.kept.empty() && !had)

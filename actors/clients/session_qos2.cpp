@@ -3,15 +3,11 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
-#include "protocol/topic.hpp"
 
 #include <algorithm>
-#include <iterator>
-#include <map>
 
 namespace troupe::actors {
 
-using protocol::outbound;
 using protocol::qos;
 using shard::outbound_state;
 using in_flight = protocol::client_session::in_flight;
@@ -22,53 +18,21 @@ using protocol::reason_code;
 
 void session::note(std::uint16_t packet_identifier, shard_position position,
                    outbound_state::state now) {
-  using kind = noted_states::item::kind;
-  auto& notes = more().notes;
-  notes.states.states.push_back({position, packet_identifier, now});
-  const auto what = now == outbound_state::state::sent       ? kind::publish
-                    : now == outbound_state::state::released ? kind::pubrel
-                                                             : kind::nothing;
-  notes.unsent += what == kind::publish ? 1 : 0;
-  notes.next.push_back({what, packet_identifier, {}});
-  note_next();
-}
-
-bool session::is_stored(const outbound& x) noexcept {
-  const auto* progress = progress_of(x.position.shard);
-  return progress != nullptr && x.position.sequence > progress->unsure
-         && x.message->qos() != qos::at_most_once;
-}
-
-void session::keep_itself(in_flight& x) {
-  auto& states = more().notes.states;
-  states.states.push_back({std::exchange(x.what.position, {}),
-                           x.packet_identifier,
-                           outbound_state::state::finished});
-  states.kept.push_back(own(x));
+  auto& journal = more().journal;
+  journal.record(packet_identifier, position, now);
+  if (!journal.committing())
+    send_notes(); // else with what comes meanwhile
 }
 
 void session::note_sent(in_flight& x) {
-  if (x.what.group == nullptr && x.what.position) {
-    if (!is_stored(x.what))
-      keep_itself(x);
-  } else {
-    auto& states = more().notes.states;
-    if (x.what.position) {
-      const auto& group = *static_cast<const shared_group*>(x.what.group);
-      states.taken.push_back({group.share_name,
-                              std::string{group.filter->text()},
-                              std::exchange(x.what.position, {})});
-    }
-    states.kept.push_back(own(x));
-  }
-  note(x.packet_identifier, x.what.position, outbound_state::state::sent);
-}
-
-void session::note_next() {
-  auto& notes = extras_->notes;
-  notes.ever = true;
-  if (notes.waiting == 0)
-    send_notes(); // else with what comes meanwhile
+  auto& journal = more().journal;
+  const auto* progress = extras_->backlog.find(x.what.position.shard);
+  const bool stored = progress != nullptr
+                      && progress->is_certain(x.what.position.sequence)
+                      && x.what.message->qos() != qos::at_most_once;
+  journal.record_sent(x, stored);
+  if (!journal.committing())
+    send_notes();
 }
 
 void session::bind_to_this(in_flight& x) {
@@ -88,94 +52,47 @@ void session::handle(const group_taken& in) {
     send_in_flight(*open, false);
 }
 
-void session::hold_back(outbound&& qos0) {
-  auto& notes = extras_->notes;
-  ++notes.unsent;
-  notes.next.push_back({noted_states::item::kind::publish, 0, std::move(qos0)});
-}
-
-void session::hold_back(std::uint16_t packet_identifier) {
-  auto& notes = extras_->notes;
-  ++notes.unsent;
-  notes.next.push_back(
-    {noted_states::item::kind::publish, packet_identifier, {}});
-}
-
 bool session::may_start() const noexcept {
-  return connection_->writable()
-         && (!extras_ || extras_->notes.unsent < most_unsent);
+  return connection_->writable() && (!extras_ || extras_->journal.has_room());
 }
 
 void session::send_notes() {
-  auto& notes = extras_->notes;
-  if (notes.states.states.empty() && notes.states.kept.empty()) {
-    if (notes.waiting == 0)
-      send_items(std::exchange(notes.next, {}));
-    return;
+  auto& journal = extras_->journal;
+  if (auto command = journal.begin_commit()) {
+    command->client_id = client_id_;
+    command->epoch = epoch_;
+    command->who = self_;
+    here().to_shard(here().shard_of(client_id_), std::move(*command));
+  } else if (!journal.committing()) {
+    journal.release_rest([&](qos2_journal::held_packet& x) { send_packet(x); });
   }
-  ++notes.waiting;
-  std::move(notes.next.begin(), notes.next.end(),
-            std::back_inserter(notes.under_way));
-  notes.next.clear();
-  auto command = std::exchange(notes.states, {});
-  command.client_id = client_id_;
-  command.epoch = epoch_;
-  command.who = self_;
-  here().to_shard(here().shard_of(client_id_), std::move(command));
 }
 
 void session::handle(const outbound_noted&) {
-  auto& notes = extras_->notes;
-  if (--notes.waiting != 0)
+  auto& journal = extras_->journal;
+  if (!journal.end_commit(
+        [&](qos2_journal::held_packet& x) { send_packet(x); }))
     return;
-  send_items(std::exchange(notes.under_way, {}));
   send_notes();
   if (rules_.queued() != 0)
     pump();
 }
 
-void session::send_items(std::vector<noted_states::item>&& items) {
-  using kind = noted_states::item::kind;
-  for (auto& x : items) {
-    if (x.what == kind::nothing)
-      continue;
-    if (x.what == kind::pubrel) {
-      if (rules_.in_flight_with(x.packet_identifier) != nullptr)
-        connection_->send_ack(packet_type::pubrel, x.packet_identifier,
-                              reason_code::success);
-      continue;
-    }
-    --extras_->notes.unsent;
-    if (x.qos0.message) {
-      in_flight once;
-      once.what = std::move(x.qos0);
-      send_in_flight(once, false);
-    } else if (const auto* open = rules_.in_flight_with(x.packet_identifier);
-               open != nullptr && open->now == in_flight::state::sent) {
-      send_in_flight(*open, false);
-    }
-  }
-}
-
-shard::kept_message session::own(const in_flight& x) {
-  auto copy = shard::copy_of(x.what);
-  copy.position = {};
-  return {std::move(copy), x.packet_identifier,
-          x.now == in_flight::state::released};
-}
-
-void session::keep_in_flight_of(std::string_view filter) {
-  rules_.for_each_in_flight([&](in_flight& x) {
-    if (x.what.qos != qos::exactly_once || !x.what.position
-        || !protocol::matches(filter, x.what.message->topic()))
-      return;
-    keep_itself(x);
-  });
-  auto& notes = more().notes;
-  if (notes.states.kept.empty())
+void session::send_packet(qos2_journal::held_packet& x) {
+  if (x.qos0.message) {
+    in_flight once;
+    once.what = std::move(x.qos0);
+    send_in_flight(once, false);
     return;
-  notes.ever = true;
-  send_notes(); // before the shards hear that the filter is given up
+  }
+  const auto* open = rules_.in_flight_with(x.packet_identifier);
+  if (open == nullptr)
+    return;
+  if (x.what == qos2_journal::held_packet::kind::pubrel)
+    connection_->send_ack(packet_type::pubrel, x.packet_identifier,
+                          reason_code::success);
+  else if (open->now == in_flight::state::sent)
+    send_in_flight(*open, false);
 }
 
 void session::send_in_flight(const in_flight& x, bool again) {
@@ -223,24 +140,8 @@ void session::handle(const inbound_noted& in) {
 
 void session::begin_recovery(const std::vector<outbound_state>& states,
                              std::vector<in_flight>&& kept) {
-  std::map<std::uint16_t, std::vector<std::uint64_t>> wanted;
-  for (const auto& state : states) {
-    more().notes.ever = true;
-    extras_->known.push_back(state.position);
-    if (state.now != outbound_state::state::finished)
-      wanted[state.position.shard].push_back(state.position.sequence);
-  }
-  if (wanted.empty()) {
-    restore_in_flight(std::move(kept));
-    return;
-  }
-  auto& x = more();
-  x.recovering = std::make_unique<recovering_states>();
-  x.recovering->states = states;
-  x.recovering->kept = std::move(kept);
-  x.recovering->pages = wanted.size();
+  auto wanted = more().journal.begin_recovery(rules_, states, std::move(kept));
   for (auto& [shard, sequences] : wanted) {
-    std::sort(sequences.begin(), sequences.end());
     shard::fetch_read read;
     read.client_id = client_id_;
     read.who = self_;
@@ -251,81 +152,12 @@ void session::begin_recovery(const std::vector<outbound_state>& states,
 }
 
 void session::end_recovery() {
-  const auto from = std::exchange(extras_->recovering, nullptr);
-  auto all = std::move(from->kept);
-  const auto place = [](const shard_position& x) {
-    return std::pair{x.shard, x.sequence};
-  };
-  std::sort(from->found.begin(), from->found.end(),
-            [&](const auto& x, const auto& y) {
-              return place(x.position) < place(y.position);
-            });
-  for (const auto& x : from->states) {
-    if (x.now == outbound_state::state::finished)
-      continue;
-    const auto found =
-      std::lower_bound(from->found.begin(), from->found.end(), x.position,
-                       [&](const auto& y, const shard_position& at) {
-                         return place(y.position) < place(at);
-                       });
-    bool released = x.now == outbound_state::state::released;
-    outbound what;
-    if (found != from->found.end()
-        && place(found->position) == place(x.position)) {
-      what = std::move(*found);
-    } else {
-      // Its message is gone, but the client may hold the identifier: it is
-      // completed without being sent again.
-      what.message = protocol::message::make({.topic = "-"});
-      released = true;
-    }
-    what.qos = qos::exactly_once;
-    count(here().numbers().routed);
-    all.push_back(
-      {std::move(what), x.packet_identifier,
-       released ? in_flight::state::released : in_flight::state::sent, false});
-  }
-  restore_in_flight(std::move(all));
-  for (auto& x : from->subscriptions)
+  auto deferred = extras_->journal.take_deferred();
+  const std::uint64_t fetched = extras_->journal.end_recovery(rules_);
+  count(here().numbers().routed, fetched);
+  for (auto& x : deferred)
     send_subscription(std::move(x));
   resume_delivery();
-}
-
-void session::restore_in_flight(std::vector<in_flight>&& all) {
-  if (all.empty())
-    return;
-  // Identifiers were given in their order, from somewhere on: from behind the
-  // widest gap.
-  std::sort(all.begin(), all.end(), [](const auto& x, const auto& y) {
-    return x.packet_identifier < y.packet_identifier;
-  });
-  std::size_t first = 0;
-  std::size_t widest =
-    65'535U + all.front().packet_identifier - all.back().packet_identifier;
-  for (std::size_t i = 1; i < all.size(); ++i)
-    if (const std::size_t gap =
-          all[i].packet_identifier - all[i - 1].packet_identifier;
-        gap > widest) {
-      widest = gap;
-      first = i;
-    }
-  std::rotate(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(first),
-              all.end());
-  std::uint16_t before = 0;
-  for (auto& x : all)
-    if (std::exchange(before, x.packet_identifier) != x.packet_identifier)
-      rules_.restore(std::move(x));
-}
-
-bool session::delivered_before(shard_position x) {
-  auto& known = extras_->known;
-  const auto at = std::find_if(known.begin(), known.end(), [&](const auto& y) {
-    return y.shard == x.shard && y.sequence == x.sequence;
-  });
-  if (at == known.end())
-    return false;
-  known.erase(at);
-  return true;
 }
 
 } // namespace troupe::actors

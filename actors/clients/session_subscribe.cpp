@@ -16,13 +16,6 @@ using protocol::subscription_filter;
 
 namespace {
 
-/// Takes the request out of the list once nothing is waited for any more.
-template <class Requests>
-auto find_request(Requests& all, std::uint32_t token) {
-  return std::find_if(all.begin(), all.end(),
-                      [&](const auto& x) { return x.token == token; });
-}
-
 /// What shards of a cluster choose the node by; there the strategy chooses
 /// among its members.
 shard::share_choice choice_of(share_strategy x) noexcept {
@@ -43,20 +36,6 @@ shard::share_choice choice_of(share_strategy x) noexcept {
 }
 
 } // namespace
-
-session::pending_request& session::open_request(bool subscribes,
-                                                std::uint16_t packet_identifier,
-                                                std::size_t filters) {
-  auto& x = more();
-  if (x.open_request != 0)
-    return *find_request(x.requests, x.open_request);
-  x.open_request = x.next_token++;
-  // It waits for its filters, and for what shards have to do for them.
-  x.requests.push_back(
-    {x.open_request, subscribes, packet_identifier, 1, {}, {}});
-  x.requests.back().reasons.reserve(filters);
-  return x.requests.back();
-}
 
 bool session::answer_filter(pending_request& request, reason_code answer,
                             std::size_t first) {
@@ -80,7 +59,8 @@ reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
       });
   if (no_local_shared)
     return reason_code::protocol_error;
-  auto& request = open_request(true, in.packet_identifier, in.filter_count);
+  auto& request =
+    more().requests.open(true, in.packet_identifier, in.filter_count);
   const auto first = request.reasons.size();
   std::size_t at = 0;
   bool goes_on = true;
@@ -106,7 +86,7 @@ reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
       goes_on = answer_filter(request, answer, first);
     });
   if (request.reasons.size() == in.filter_count)
-    part_of_request_done(std::exchange(extras_->open_request, 0));
+    part_of_request_done(extras_->requests.close());
   return reason_code::success;
 }
 
@@ -134,7 +114,7 @@ reason_code session::subscribe_one(const protocol::subscription_request& in,
     return reason_code::quota_exceeded;
   if (limits.max_subscriptions != 0
       && subscription_count() >= limits.max_subscriptions
-      && !has_subscription(what)) // else it is replaced [MQTT-3.8.4-3]
+      && !subscriptions_.contains(here(), what)) // [MQTT-3.8.4-3]
     return reason_code::quota_exceeded;
   // Last: what is refused for another reason must not keep the filter.
   const bool clustered = here().shared().clustered();
@@ -151,9 +131,7 @@ reason_code session::subscribe_one(const protocol::subscription_request& in,
   if (what.what == subscription_filter::kind::shared)
     subscribe_group(what, pack(options), identifier, request);
   else if (exclusive && clustered) {
-    more().asked.push_back({request.token, request.reasons.size(),
-                            std::string{what.filter}, options, identifier});
-    ++request.waiting;
+    extras_->requests.add_claim(request, what.filter, options, identifier);
     ask_for_exclusive(what.filter, true, request.token);
   } else
     subscribe_plain(what, options, identifier, request);
@@ -177,58 +155,24 @@ void session::give_exclusive_back(std::string_view filter) {
 
 /// Only now it enters the index: nobody gets what another one has for itself.
 void session::handle(const exclusive_decided& x) {
-  auto& all = more().asked;
-  const auto at = std::find_if(all.begin(), all.end(), [&](const auto& y) {
-    return y.token == x.token && y.filter == x.filter;
-  });
-  if (at == all.end())
+  auto& requests = more().requests;
+  const auto asked = requests.take_claim(x.token, x.filter);
+  auto* request = requests.find(x.token);
+  if (!asked || request == nullptr)
     return;
-  const auto asked = std::move(*at);
-  all.erase(at);
-  const auto request = find_request(extras_->requests, x.token);
-  if (request == extras_->requests.end())
-    return;
-  if (asked.withdrawn) {
+  if (asked->withdrawn) {
     // It was given back at once, before anything that was asked for since.
   } else if (x.has_it) {
     subscription_filter what;
     what.what = subscription_filter::kind::exclusive;
-    what.filter = asked.filter;
-    subscribe_plain(what, asked.options, asked.identifier, *request);
+    what.filter = asked->filter;
+    subscribe_plain(what, asked->options, asked->identifier, *request);
   } else {
-    request->reasons.at(asked.answer) = reason_code::quota_exceeded;
-    if (std::none_of(all.begin(), all.end(), [&](const auto& y) {
-          return y.filter == asked.filter; // its answer may be another one
-        }))
-      give_exclusive_back(asked.filter);
+    request->reasons.at(asked->answer) = reason_code::quota_exceeded;
+    if (!requests.has_claim(asked->filter)) // a later claim may still succeed
+      give_exclusive_back(asked->filter);
   }
   part_of_request_done(x.token);
-}
-
-bool session::withdraw_asked(std::string_view filter) {
-  if (!extras_)
-    return false;
-  bool any = false;
-  for (auto& x : extras_->asked)
-    if (x.filter == filter && !std::exchange(x.withdrawn, true))
-      any = true;
-  if (any)
-    give_exclusive_back(filter);
-  return any;
-}
-
-bool session::has_subscription(const subscription_filter& what) {
-  if (what.what != subscription_filter::kind::shared) {
-    const auto* node = here().shared().index.find(what.filter);
-    return node != nullptr && subscriptions_.find(node) != nullptr;
-  }
-  return extras_
-         && std::any_of(extras_->groups.begin(), extras_->groups.end(),
-                        [&](const group_subscription& x) {
-                          return !x.left
-                                 && x.group->share_name == what.share_name
-                                 && x.group->filter->text() == what.filter;
-                        });
 }
 
 qos session::granted_for(std::string_view text) {
@@ -236,43 +180,9 @@ qos session::granted_for(std::string_view text) {
   if (!parsed)
     return qos::at_most_once;
   std::string room;
-  const auto filter = mounted(parsed.value().filter, room);
-  auto& index = here().shared().index;
-  const auto of = [](const auto* x) {
-    return x == nullptr ? qos::at_most_once : static_cast<qos>(x->options & 3U);
-  };
-  if (parsed.value().what == subscription_filter::kind::shared)
-    return of(
-      more().groups.find(index.find_group(parsed.value().share_name, filter)));
-  return of(subscriptions_.find(index.find(filter)));
-}
-
-void session::add_to_index(filter_node& node, packed_options options,
-                           std::uint32_t identifier, bool exclusive) {
-  auto& list = node.list(here().index());
-  const bool first = list.empty();
-  const auto slot = list.add(this, options, identifier);
-  subscriptions_.push_back({&node, slot, options, exclusive});
-  // Also when the bit is set already: results found before do not hold.
-  if (first)
-    here().shared().index.set_reactor(node, here().index(), true);
-  count(here().numbers().subscriptions, std::int64_t{1});
-}
-
-void session::remove_from_index(subscription& x) {
-  auto& list = x.node->list(here().index());
-  if (auto* moved = list.remove(x.slot))
-    moved->subscription_moved(*x.node, x.slot);
-  if (list.empty())
-    here().shared().index.set_reactor(*x.node, here().index(), false);
-  here().shared().index.release(*x.node);
-  count(here().numbers().subscriptions, std::int64_t{-1});
-}
-
-void session::subscription_moved(const filter_node& node,
-                                 std::uint32_t slot) noexcept {
-  if (auto* x = subscriptions_.find(&node))
-    x->slot = slot;
+  auto what = parsed.value();
+  what.filter = mounted(what.filter, room);
+  return subscriptions_.granted_qos(here(), what);
 }
 
 void session::keep_subscription(const shard::subscription_record& what,
@@ -294,20 +204,21 @@ void session::keep_subscription(const shard::subscription_record& what,
       request.waiting += shard::holds(shard::rule::subacks_wait) ? 1 : 0;
       if (!what.share_name.empty())
         return;
-      auto& progress = make_progress(shard);
+      auto& progress = more().backlog.track(shard);
       if (forgets)
-        progress.unsure = progress.taken;
+        progress.mark_all_uncertain();
     });
-  if (extras_->recovering)
-    extras_->recovering->subscriptions.push_back(std::move(command));
+  if (recovering())
+    extras_->journal.defer(std::move(command));
   else
     send_subscription(std::move(command));
 }
 
 void session::send_subscription(shard::subscribe_command&& x) {
   const auto& what = x.subscription;
-  if (what.share_name.empty() && !(x.subscribes && what.held()))
-    keep_in_flight_of(what.filter);
+  if (what.share_name.empty() && !(x.subscribes && what.held())
+      && more().journal.keep_matching(rules_, what.filter))
+    send_notes(); // before the shards hear that the filter is given up
   here().to_shard(here().shard_of(client_id_), std::move(x));
 }
 
@@ -315,28 +226,17 @@ void session::subscribe_plain(const subscription_filter& parsed,
                               const protocol::subscription_options& options,
                               std::uint32_t identifier,
                               pending_request& request) {
-  auto& index = here().shared().index;
   const auto packed = pack(options);
   const bool exclusive = parsed.what == subscription_filter::kind::exclusive;
-  auto* existing = [&]() -> subscription* {
-    auto* node = index.find(parsed.filter);
-    return node == nullptr ? nullptr : subscriptions_.find(node);
-  }();
-  const bool fresh = existing == nullptr;
-  const bool held_before = !fresh && (existing->options & 3U) != 0;
-  if (fresh) {
-    add_to_index(index.acquire(parsed.filter), packed, identifier, exclusive);
-  } else { // [MQTT-3.8.4-3]: replaces the old one
-    existing->node->list(here().index())
-      .change(existing->slot, packed, identifier);
-    existing->options = packed;
-    if (std::exchange(existing->exclusive, exclusive) && !exclusive)
-      give_exclusive_back(parsed.filter);
-  }
+  const auto before = subscriptions_.subscribe(here(), *this, parsed.filter,
+                                               packed, identifier, exclusive);
+  const bool fresh = !before.existed;
+  if (before.exclusive && !exclusive)
+    give_exclusive_back(parsed.filter);
   if (durable_)
     keep_subscription(
       {{}, std::string{parsed.filter}, options, identifier, exclusive}, true,
-      held_before, request);
+      before.held, request);
   using protocol::retain_handling;
   if (options.handling == retain_handling::send_on_subscribe
       || (options.handling == retain_handling::send_on_new_subscription
@@ -347,33 +247,16 @@ void session::subscribe_plain(const subscription_filter& parsed,
 void session::subscribe_group(const subscription_filter& parsed,
                               packed_options options, std::uint32_t identifier,
                               pending_request& request) {
-  auto& index = here().shared().index;
-  auto& group =
-    index.join(parsed.share_name, parsed.filter, {self_, options, identifier});
-  auto& all = more().groups;
-  auto* at_group = all.find(&group);
-  bool held_before = false;
-  if (at_group == nullptr || at_group->left)
+  const auto joined = subscriptions_.join(
+    here(), parsed.share_name, parsed.filter, {self_, options, identifier});
+  const auto& group = *joined.group;
+  if (!joined.before.existed)
     tell_shards_of(group, true, &request);
-  if (at_group == nullptr) {
-    at_group = &all.push_back({&group, options, false, identifier});
-    count(here().numbers().subscriptions, std::int64_t{1});
-  } else if (at_group->left) {
-    // `join` counted a second reference; the one of the former membership is
-    // given back now that this one keeps the group alive.
-    at_group->left = false;
-    index.forget(group);
-    count(here().numbers().subscriptions, std::int64_t{1});
-  } else {
-    held_before = (at_group->options & 3U) != 0;
-  }
-  at_group->options = options;
-  at_group->identifier = identifier;
   if (durable_)
     keep_subscription({std::string{parsed.share_name},
                        std::string{parsed.filter}, unpack(options), identifier,
                        false},
-                      true, held_before, request);
+                      true, joined.before.held, request);
   if (group.durable_members.load() != 0 && !here().shared().clustered())
     here().for_each_shard_of(parsed.filter, [&](std::uint16_t shard) {
       here().to_shard(
@@ -404,9 +287,9 @@ void session::tell_shards_of(const shared_group& group, bool joins,
 }
 
 void session::handle(const hold_committed& in) {
-  if (auto* progress = progress_of(in.shard);
-      progress != nullptr && !progress->catching_up)
-    progress->taken = std::max(progress->taken, in.start);
+  if (auto* progress = more().backlog.find(in.shard);
+      progress != nullptr && !progress->behind())
+    progress->accept(in.start);
   part_of_request_done(in.token);
 }
 
@@ -415,15 +298,8 @@ void session::handle(const subscription_committed& in) {
 }
 
 void session::part_of_request_done(std::uint32_t token) {
-  auto& all = more().requests;
-  const auto request = find_request(all, token);
-  if (request == all.end() || --request->waiting != 0)
-    return;
-  auto complete = std::move(*request);
-  all.erase(request);
-  if (all.empty())
-    all.shrink_to_fit();
-  finish(complete);
+  if (auto complete = more().requests.complete_part(token))
+    finish(*complete);
 }
 
 void session::finish(pending_request& request) {
@@ -443,15 +319,15 @@ void session::finish(pending_request& request) {
   if (request.packet_identifier != 0) // else an operator asked for it
     connection_->send_suback(request.packet_identifier, request.reasons);
   for (const auto token : request.reads)
-    if (const auto x = extras_->readings.find(token);
-        x != extras_->readings.end())
-      read_retained(token, x->second);
+    if (auto* scan = extras_->retained.find(token))
+      read_retained(*scan);
 }
 
 // ---- UNSUBSCRIBE -----------------------------------------------------------
 
 reason_code session::on_unsubscribe(const protocol::unsubscribe_packet& in) {
-  auto& request = open_request(false, in.packet_identifier, in.filter_count);
+  auto& request =
+    more().requests.open(false, in.packet_identifier, in.filter_count);
   const auto first = request.reasons.size();
   std::size_t at = 0;
   bool goes_on = true;
@@ -467,7 +343,7 @@ reason_code session::on_unsubscribe(const protocol::unsubscribe_packet& in) {
     goes_on = answer_filter(request, answer, first);
   });
   if (request.reasons.size() == in.filter_count)
-    part_of_request_done(std::exchange(extras_->open_request, 0));
+    part_of_request_done(extras_->requests.close());
   return reason_code::success;
 }
 
@@ -491,7 +367,7 @@ std::size_t session::drop_subscriptions(
       dropped.push_back(std::move(x));
   if (dropped.empty())
     return 0;
-  pending_request request{more().next_token++, false, 0, 0, {}, {}};
+  auto request = more().requests.make_internal();
   for (const auto& x : dropped) {
     using kind = subscription_filter::kind;
     subscription_filter what;
@@ -511,22 +387,18 @@ std::size_t session::drop_subscriptions(
        .topic = x.filter});
   }
   if (request.waiting != 0)
-    more().requests.push_back(std::move(request));
+    more().requests.add(std::move(request));
   return dropped.size();
 }
 
 reason_code session::remove(const subscription_filter& what,
                             pending_request& request) {
-  auto& index = here().shared().index;
   if (what.what == subscription_filter::kind::shared) {
-    auto* x =
-      more().groups.find(index.find_group(what.share_name, what.filter));
-    if (x == nullptr || x->left)
+    const auto* x =
+      subscriptions_.leave(here(), what.share_name, what.filter, self_);
+    if (x == nullptr)
       return reason_code::no_subscription_existed;
-    x->left = true; // its messages in flight are still completed
-    index.leave(*x->group, self_);
     tell_shards_of(*x->group, false, nullptr);
-    count(here().numbers().subscriptions, std::int64_t{-1});
     if (durable_)
       keep_subscription({x->group->share_name, std::string{what.filter},
                          unpack(x->options), 0, false},
@@ -534,9 +406,11 @@ reason_code session::remove(const subscription_filter& what,
     return reason_code::success;
   }
   const bool exclusive = what.what == subscription_filter::kind::exclusive;
-  const bool withdrawn = exclusive && withdraw_asked(what.filter);
-  auto* node = index.find(what.filter);
-  auto* x = node == nullptr ? nullptr : subscriptions_.find(node);
+  const bool withdrawn =
+    exclusive && more().requests.withdraw_claims(what.filter);
+  if (withdrawn)
+    give_exclusive_back(what.filter);
+  auto* x = subscriptions_.find(here(), what.filter);
   if (x == nullptr || x->exclusive != exclusive)
     return withdrawn ? reason_code::success
                      : reason_code::no_subscription_existed;
@@ -547,14 +421,11 @@ reason_code session::remove(const subscription_filter& what,
   if (x->exclusive)
     give_exclusive_back(what.filter);
   if (reads_retained_) {
-    here().slice().did(extras_->readings.size());
-    std::erase_if(extras_->readings, [&](const auto& reading) {
-      return reading.second.filter == what.filter;
-    });
+    here().slice().did(extras_->retained.scan_count());
+    extras_->retained.cancel(what.filter);
     retained_came();
   }
-  remove_from_index(*x);
-  subscriptions_.erase(*x);
+  subscriptions_.unsubscribe(here(), *x);
   return reason_code::success;
 }
 

@@ -1,0 +1,187 @@
+#include "actors/clients/subscriptions.hpp"
+
+#include "actors/clients/session.hpp"
+#include "actors/routing/reactor.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::actors {
+
+std::size_t subscriptions::size() const noexcept {
+  auto all = plain_.size();
+  if (groups_)
+    all += static_cast<std::size_t>(
+      std::count_if(groups_->begin(), groups_->end(),
+                    [](const membership& x) { return !x.left; }));
+  return all;
+}
+
+bool subscriptions::contains(reactor& on,
+                             const protocol::subscription_filter& what) {
+  if (what.what != protocol::subscription_filter::kind::shared)
+    return find(on, what.filter) != nullptr;
+  const auto* x = find_membership(on, what.share_name, what.filter);
+  return x != nullptr && !x->left;
+}
+
+protocol::qos
+subscriptions::granted_qos(reactor& on,
+                           const protocol::subscription_filter& what) {
+  const auto qos_of = [](const auto* x) {
+    return x == nullptr ? protocol::qos::at_most_once
+                        : static_cast<protocol::qos>(x->options & 3U);
+  };
+  if (what.what == protocol::subscription_filter::kind::shared)
+    return qos_of(find_membership(on, what.share_name, what.filter));
+  return qos_of(find(on, what.filter));
+}
+
+bool subscriptions::matches(std::string_view topic) const {
+  const auto covers = [&](const filter_node& node) {
+    return protocol::matches(node.text(), topic);
+  };
+  return std::any_of(plain_.begin(), plain_.end(),
+                     [&](const plain& x) { return covers(*x.node); })
+         || (groups_
+             && std::any_of(groups_->begin(), groups_->end(),
+                            [&](const membership& x) {
+                              return !x.left && covers(*x.group->filter);
+                            }));
+}
+
+std::vector<subscription_info> subscriptions::describe(reactor& on) const {
+  std::vector<subscription_info> all;
+  all.reserve(size());
+  for (const auto& x : plain_) {
+    const auto entry = x.node->list(on.index()).at(x.slot);
+    all.push_back({x.exclusive ? "$exclusive" : "", std::string{x.node->text()},
+                   unpack(x.options), entry.identifier});
+  }
+  if (groups_)
+    for (const auto& x : *groups_)
+      if (!x.left)
+        all.push_back({x.group->share_name,
+                       std::string{x.group->filter->text()}, unpack(x.options),
+                       x.identifier});
+  return all;
+}
+
+void subscriptions::clear(reactor& on) {
+  if (groups_)
+    for (const auto& x : *groups_)
+      on.shared().index.forget(*x.group);
+  groups_.reset();
+  for (const auto& x : plain_)
+    remove_from_index(on, x);
+  plain_.clear();
+}
+
+// ---- subscriptions that are not shared -------------------------------------
+
+subscriptions::plain* subscriptions::find(reactor& on,
+                                          std::string_view filter) {
+  const auto* node = on.shared().index.find(filter);
+  return node == nullptr ? nullptr : plain_.find(node);
+}
+
+subscriptions::replaced subscriptions::subscribe(reactor& on, session& owner,
+                                                 std::string_view filter,
+                                                 packed_options options,
+                                                 std::uint32_t identifier,
+                                                 bool exclusive) {
+  if (auto* x = find(on, filter)) {
+    const replaced before{true, (x->options & 3U) != 0, x->exclusive};
+    x->node->list(on.index()).change(x->slot, options, identifier);
+    x->options = options;
+    x->exclusive = exclusive;
+    return before;
+  }
+  auto& index = on.shared().index;
+  auto& node = index.acquire(filter);
+  auto& list = node.list(on.index());
+  const bool first = list.empty();
+  const auto slot = list.add(&owner, options, identifier);
+  plain_.push_back({&node, slot, options, exclusive});
+  // This also invalidates cached matches if the reactor's bit is already set.
+  if (first)
+    index.set_reactor(node, on.index(), true);
+  count(on.numbers().subscriptions, std::int64_t{1});
+  return {};
+}
+
+void subscriptions::unsubscribe(reactor& on, plain& x) {
+  remove_from_index(on, x);
+  plain_.erase(x);
+}
+
+void subscriptions::remove_from_index(reactor& on, const plain& x) {
+  auto& list = x.node->list(on.index());
+  if (auto* other = list.remove(x.slot))
+    other->subscription_moved(*x.node, x.slot);
+  if (list.empty())
+    on.shared().index.set_reactor(*x.node, on.index(), false);
+  on.shared().index.release(*x.node);
+  count(on.numbers().subscriptions, std::int64_t{-1});
+}
+
+void subscriptions::moved(const filter_node& node,
+                          std::uint32_t slot) noexcept {
+  if (auto* x = plain_.find(&node))
+    x->slot = slot;
+}
+
+bool subscriptions::has_exclusive() const noexcept {
+  return std::any_of(plain_.begin(), plain_.end(),
+                     [](const plain& x) { return x.exclusive; });
+}
+
+// ---- shared subscriptions --------------------------------------------------
+
+subscriptions::membership*
+subscriptions::find_membership(reactor& on, std::string_view share_name,
+                               std::string_view filter) {
+  if (!groups_)
+    return nullptr;
+  return groups_->find(on.shared().index.find_group(share_name, filter));
+}
+
+subscriptions::joined subscriptions::join(reactor& on,
+                                          std::string_view share_name,
+                                          std::string_view filter,
+                                          const group_member& member) {
+  if (!groups_)
+    groups_ = std::make_unique<group_list>();
+  auto& group = on.shared().index.join(share_name, filter, member);
+  auto* x = groups_->find(&group);
+  replaced before;
+  if (x == nullptr)
+    x = &groups_->push_back({&group, member.options, false, member.identifier});
+  else if (std::exchange(x->left, false))
+    on.shared().index.forget(group); // the former membership's reference
+  else
+    before = {true, (x->options & 3U) != 0, false};
+  x->options = member.options;
+  x->identifier = member.identifier;
+  if (!before.existed)
+    count(on.numbers().subscriptions, std::int64_t{1});
+  return {&group, before};
+}
+
+const subscriptions::membership*
+subscriptions::leave(reactor& on, std::string_view share_name,
+                     std::string_view filter, client_ref who) {
+  auto* x = find_membership(on, share_name, filter);
+  if (x == nullptr || x->left)
+    return nullptr;
+  leave_group(on, *x, who);
+  return x;
+}
+
+void subscriptions::leave_group(reactor& on, membership& x, client_ref who) {
+  x.left = true;
+  on.shared().index.leave(*x.group, who);
+  count(on.numbers().subscriptions, std::int64_t{-1});
+}
+
+} // namespace troupe::actors

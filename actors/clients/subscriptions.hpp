@@ -1,0 +1,114 @@
+#pragma once
+// The subscriptions of one connected session.
+
+#include "actors/clients/client_info.hpp"
+#include "actors/clients/keyed_list.hpp"
+#include "actors/routing/subscription_index.hpp"
+#include "protocol/topic.hpp"
+
+#include <memory>
+#include <string_view>
+#include <vector>
+
+namespace troupe::actors {
+
+class reactor;
+
+/// Owns the session's entries in the node's `subscription_index` and keeps the
+/// two in step. Filters include the client's mountpoint. `on` is always the
+/// session's reactor, on whose thread every method runs.
+class subscriptions {
+public:
+  /// A subscription that is not shared.
+  struct plain {
+    filter_node* node;
+    std::uint32_t slot; ///< in the node's list of this reactor
+    packed_options options;
+    bool exclusive; ///< `$exclusive/`
+  };
+  struct membership {
+    shared_group* group;
+    packed_options options;
+    bool left; ///< unsubscribed, but messages may still be in flight
+    std::uint32_t identifier;
+  };
+  /// What a new subscription has replaced [MQTT-3.8.4-3].
+  struct replaced {
+    bool existed = false;
+    bool held = false; ///< it had QoS 1 or 2
+    bool exclusive = false;
+  };
+
+  std::size_t size() const noexcept;
+  bool contains(reactor& on, const protocol::subscription_filter& what);
+  /// QoS 0 if there is no such subscription.
+  protocol::qos granted_qos(reactor& on,
+                            const protocol::subscription_filter& what);
+  /// Whether any subscription matches `topic`.
+  bool matches(std::string_view topic) const;
+  std::vector<subscription_info> describe(reactor& on) const;
+  /// Removes everything from the index. Call `leave_all` first.
+  void clear(reactor& on);
+
+  // ---- subscriptions that are not shared -----------------------------------
+
+  plain* find(reactor& on, std::string_view filter);
+  replaced subscribe(reactor& on, session& owner, std::string_view filter,
+                     packed_options options, std::uint32_t identifier,
+                     bool exclusive);
+  /// @param x  a result of `find`.
+  void unsubscribe(reactor& on, plain& x);
+  /// The session's entry in the list of `node` has moved to `slot`.
+  void moved(const filter_node& node, std::uint32_t slot) noexcept;
+  bool has_exclusive() const noexcept;
+  /// Calls `f(filter)` for each `$exclusive/` subscription.
+  template <class F>
+  void for_each_exclusive(F&& f) const {
+    for (const auto& x : plain_)
+      if (x.exclusive)
+        f(x.node->text());
+  }
+
+  // ---- shared subscriptions ------------------------------------------------
+
+  /// Whether the session is or was a member of any group.
+  bool has_groups() const noexcept { return groups_ && !groups_->empty(); }
+  bool is_member(const shared_group& group) const noexcept {
+    const auto* x = groups_ ? groups_->find(&group) : nullptr;
+    return x != nullptr && !x->left;
+  }
+  struct joined {
+    shared_group* group;
+    replaced before;
+  };
+  joined join(reactor& on, std::string_view share_name, std::string_view filter,
+              const group_member& member);
+  /// The group stays valid until `clear`, for the messages in flight.
+  /// @returns null if the session is not a member.
+  const membership* leave(reactor& on, std::string_view share_name,
+                          std::string_view filter, client_ref who);
+  /// Leaves each group, and then calls `f(const shared_group&)` for it.
+  template <class F>
+  void leave_all(reactor& on, client_ref who, F&& f) {
+    if (!groups_)
+      return;
+    for (auto& x : *groups_)
+      if (!x.left) {
+        leave_group(on, x, who);
+        f(*x.group);
+      }
+  }
+
+private:
+  using group_list = keyed_list<membership, &membership::group>;
+
+  membership* find_membership(reactor& on, std::string_view share_name,
+                              std::string_view filter);
+  static void leave_group(reactor& on, membership& x, client_ref who);
+  static void remove_from_index(reactor& on, const plain& x);
+
+  keyed_list<plain, &plain::node> plain_;
+  std::unique_ptr<group_list> groups_; ///< null: it never joined a group
+};
+
+} // namespace troupe::actors
