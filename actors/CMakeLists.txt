@@ -25,8 +25,10 @@ troupe_batch(troupe_actors clients/client_checks.cpp clients/client_news.cpp
 troupe_batch(troupe_actors clients/session_deliver.cpp clients/session_publish.cpp
   clients/session_qos2.cpp clients/session_retained.cpp clients/session_subscribe.cpp
   clients/session_trace.cpp clients/shared_refusals.cpp clients/topic_aliases.cpp
-  routing/pinned_actor.cpp routing/reactor.cpp routing/reactor_routing.cpp
-  routing/reactor_trace.cpp)
+  routing/pinned_actor.cpp routing/reactor.cpp routing/router.cpp
+  routing/reactor_trace.cpp routing/client_table.cpp routing/inbox.cpp
+  routing/match_cache.cpp routing/member_choice.cpp routing/outboxes.cpp
+  routing/shared_state.cpp)
 troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cpp
   operations/client_messages.cpp operations/one_client.cpp operations/operations.cpp
   operations/operations_clients.cpp operations/operations_sessions.cpp rules/origins.cpp

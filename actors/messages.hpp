@@ -17,7 +17,7 @@ using shard::client_ref;
 /// The messages that an actor takes. For each the actor has a method `handle`,
 /// which is called
 /// - by code on the actor's own reactor, directly;
-/// - with what comes in a batch from another reactor (`reactor::to_client`);
+/// - with what comes in a batch from another reactor (`router::to_client`);
 /// - with what comes through CAF: `actor_of` is the handle to send to, and a
 ///   message that is not in the list does not compile.
 template <class... Messages>

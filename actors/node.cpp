@@ -50,7 +50,7 @@ node::node(node_options options, log_sink log) : started_(options.world.now()) {
     shared_->reactors.push_back(std::make_unique<reactor>(*shared_, x));
   }
   for (auto& x : shared_->reactors)
-    x->connect_reactors();
+    x->outboxes().connect_reactors();
   for (std::size_t i = 0; i < dials.shards; ++i) {
     auto made = spawn_pinned<shard_actor>(
       *system_, *shared_->reactors[i % dials.reactors],
@@ -98,7 +98,8 @@ void node::end_without_threads() {
   for (auto& x : shared_->reactors) {
     x->adopt_this_thread();
     std::vector<connection*> left; // e.g. with a claim that nobody answers
-    x->for_each_connection([&](connection& c) { left.push_back(&c); });
+    x->clients().for_each_connection(
+      [&](connection& c) { left.push_back(&c); });
     for (auto* c : left)
       c->quit(caf::exit_reason::user_shutdown);
   }
@@ -188,7 +189,7 @@ void node::stop() {
     on_all([](reactor&) {});
   on_all([](reactor& on) {
     std::vector<connection*> all;
-    on.for_each_connection([&](connection& x) { all.push_back(&x); });
+    on.clients().for_each_connection([&](connection& x) { all.push_back(&x); });
     for (auto* x : all)
       x->handle(kick{protocol::reason_code::server_shutting_down});
   });
@@ -246,7 +247,7 @@ void node::publish(const protocol::message_options& what) {
   options.received_at = shared_->as_stored(shared_->options.world.now());
   const auto message = protocol::message::make(options);
   auto& on = *shared_->reactors.front();
-  on.post([&on, message] { on.publish(message); });
+  on.post([&on, message] { on.router().publish(message); });
 }
 
 } // namespace troupe::actors

@@ -105,7 +105,7 @@ void node::end_connections_of(const std::string& id) {
   on_all([&](reactor& on) {
     const auto* scope = on.find_scope(id);
     std::vector<connection*> all;
-    on.for_each_connection([&](connection& x) {
+    on.clients().for_each_connection([&](connection& x) {
       if (&x.scope() == scope)
         all.push_back(&x);
     });
@@ -202,7 +202,7 @@ void node::change(const settings& to) {
     on.set_mqtt(to.mqtt);
     for (const auto& x : to.listeners)
       on.scope(x);
-    on.for_each_connection([](connection& x) { x.limits_changed(); });
+    on.clients().for_each_connection([](connection& x) { x.limits_changed(); });
   });
   if (supervisor_)
     caf::anon_send(

@@ -23,7 +23,7 @@ node::numbers node::count_all() {
   on_all([&](reactor& on) {
     std::int64_t in_flight = 0;
     std::int64_t queued = 0;
-    on.for_each_connection([&](connection& x) {
+    on.clients().for_each_connection([&](connection& x) {
       if (const auto* its = x.its_session()) {
         in_flight += static_cast<std::int64_t>(its->rules().in_flight_count());
         queued += static_cast<std::int64_t>(its->rules().queued());
@@ -61,7 +61,7 @@ node::numbers node::count_all() {
       r.kinds[k] = {x.kinds[k].runs.load(), x.kinds[k].mails.load(),
                     x.kinds[k].deepest.load(), x.kinds[k].nanoseconds.load()};
     for (std::size_t to = 0; to < shared_->reactors.size(); ++to)
-      r.credit_used += shared_->credit(on.index(), to).used.load();
+      r.credit_used += shared_->credits.between(on.index(), to).used();
   });
   all.filters = static_cast<std::int64_t>(shared_->index.size());
   if (storage_) {
@@ -204,7 +204,7 @@ std::optional<client_info> node::client(std::string_view client_id) {
   std::optional<client_info> found;
   std::mutex guard;
   on_all([&](reactor& on) {
-    on.for_each_connection([&](connection& x) {
+    on.clients().for_each_connection([&](connection& x) {
       if (const auto* its = x.its_session();
           its != nullptr && its->client_id() == client_id) {
         const std::lock_guard lock(guard);

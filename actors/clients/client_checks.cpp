@@ -37,11 +37,12 @@ void client_checks::go_on() {
   // So much in a turn: with a hundred thousand clients it takes a while.
   constexpr std::size_t at_once = 256;
   for (std::size_t done = 0; ban_round_.active && done < at_once; ++done) {
-    const bool more = on_.for_each_connection(at_, 1, [&](connection& x) {
-      if (rule_round_.active)
-        done += x.subscription_count();
-      x.check_again(rule_round_.active);
-    });
+    const bool more =
+      on_.clients().for_each_connection(at_, 1, [&](connection& x) {
+        if (rule_round_.active)
+          done += x.subscription_count();
+        x.check_again(rule_round_.active);
+      });
     at_ = more ? at_ + 1 : 0;
     for (auto* one : {&ban_round_, &rule_round_}) {
       one->came_round |= !more;

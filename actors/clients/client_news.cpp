@@ -87,7 +87,7 @@ message_ptr event_message(reactor& on, std::string_view topic,
 /// In a turn of its own, for the same reason.
 void publish_later(reactor& on, std::string topic, std::string payload) {
   on.post([&on, topic = std::move(topic), payload = std::move(payload)] {
-    on.publish(event_message(on, topic, payload));
+    on.router().publish(event_message(on, topic, payload));
   });
 }
 
@@ -102,8 +102,9 @@ void publish_event(reactor& on, std::string_view client_id, std::string topic,
     match_result found;
     on.shared().index.match(topic, found);
     if (found.groups.empty() && found.durable_groups.empty())
-      return on.to_shard(on.shard_of(client_id),
-                         deferrable_publish(event_message(on, topic, payload)));
+      return on.outboxes().to_shard(
+        on.shard_of(client_id),
+        deferrable_publish(event_message(on, topic, payload)));
   }
   publish_later(on, std::move(topic), std::move(payload));
 }

@@ -41,7 +41,7 @@ connection::~connection() {
 }
 
 void connection::begin(actor_handle self) {
-  self_ = here().enter(*this, std::move(self));
+  self_ = here().clients().enter(*this, std::move(self));
   here().shared().connections.fetch_add(1, std::memory_order_relaxed);
   scope_.connections().fetch_add(1, std::memory_order_relaxed);
   if (!is_inside(scope_))
@@ -339,7 +339,7 @@ void connection::close_socket() {
 
 void connection::leave_reactor() {
   const caf::strong_actor_ptr keep{ctrl()};
-  here().leave(self_);
+  here().clients().leave(self_);
   quit();
 }
 

@@ -60,7 +60,7 @@ auth::decision connection::may(const auth::request& what, bool holds) {
             generation = access.generation](
              const auth::authorization_chain::verdict& answer) {
       on->post([on, self, asked, answer = answer.what, generation] {
-        if (auto* x = on->connection_of(self))
+        if (auto* x = on->clients().connection_of(self))
           x->on_decided(asked, answer, generation);
       });
     };

@@ -137,7 +137,7 @@ bool connection::carry_out(const login::inquiry& x) {
         }
       }
       on->post([on, self, answer = std::move(answer)] {
-        if (auto* to = on->connection_of(self))
+        if (auto* to = on->clients().connection_of(self))
           to->verified(answer);
       });
     });
@@ -208,7 +208,7 @@ void connection::claim_session(shard::time_point fresh_until) {
       std::make_shared<shard::will_author>(std::move(author));
   }
   const auto shard = here().shard_of(command.client_id);
-  here().to_shard(shard, std::move(command));
+  here().outboxes().to_shard(shard, std::move(command));
 }
 
 // ---- what its claim is answered --------------------------------------------
@@ -248,7 +248,7 @@ void connection::handle(const claim_granted_ptr& grant) {
                    && (account_->user_name || !account_->mountpoint.empty());
   auto made =
     spawn_pinned<session>(here().shared().system, here(), std::move(setup));
-  here().set_session(self_, made.self, std::move(made.handle));
+  here().clients().set_session(self_, made.self, std::move(made.handle));
   if (grant->record)
     try {
       made.self->restore(*grant->record);

@@ -71,7 +71,7 @@ void connection::publications_committed() {
   // Its shard is in the middle of something.
   if (std::exchange(behind_publications_, false) || gives_way)
     here().post([on = &here(), self = self_] {
-      if (auto* x = on->connection_of(self))
+      if (auto* x = on->clients().connection_of(self))
         x->guarded([x] {
           if (x->giving_way_)
             x->give_way();
@@ -98,7 +98,7 @@ bool connection::waits_for_replicas(const protocol::frame& in) {
     catch_up_->asked[shard] = true;
     ++catch_up_->pending;
     here().after_catch_up(shard, [on = &here(), self = self_] {
-      if (auto* x = on->connection_of(self))
+      if (auto* x = on->clients().connection_of(self))
         x->guarded([x] { x->replica_caught_up(); });
     });
   };
@@ -210,7 +210,7 @@ void connection::time_passed() {
       return;
     }
   } else if (keep_alive_ != 0 && now >= keep_alive_end()) {
-    if (!reading_paused_ && !waits() && !here().stalled()) {
+    if (!reading_paused_ && !waits() && !here().outboxes().stalled()) {
       count(numbers.close_keepalive);
       close(reason_code::keep_alive_timeout,
             silent_client(keep_alive_, scope_));

@@ -145,7 +145,9 @@ void connection::wants_flush() {
     here().at_end_of_turn(*this);
     return;
   }
-  here().send_batches(); // what is acknowledged is in its receivers' mailboxes
+  here()
+    .outboxes()
+    .send(); // what is acknowledged is in its receivers' mailboxes
   write(false);
 }
 

@@ -11,10 +11,10 @@ void housekeeper::start() {
 
 void housekeeper::on_timer() {
   for (const auto who : std::exchange(to_checkpoint_, {}))
-    if (auto* x = on_.session_of(who))
-      on_.guarded(who, [&] { x->checkpoint(); });
+    if (auto* x = on_.clients().session_of(who))
+      on_.clients().guarded(who, [&] { x->checkpoint(); });
   std::erase_if(to_release_, [&](client_ref who) {
-    auto* x = on_.connection_of(who);
+    auto* x = on_.clients().connection_of(who);
     return x == nullptr || x->release_buffers();
   });
   if (to_release_.empty() && to_release_.capacity() > 1'024)

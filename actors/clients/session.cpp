@@ -91,8 +91,8 @@ void session::restore(const shard::session_record& from) {
     if (here().shared().clustered())
       continue;
     here().for_each_shard_of(x.filter, [&](std::uint16_t shard) {
-      here().to_shard(shard,
-                      shard::group_online_command{x.share_name, x.filter});
+      here().outboxes().to_shard(
+        shard, shard::group_online_command{x.share_name, x.filter});
     });
   }
   if (here().shared().clustered())
@@ -117,8 +117,8 @@ void session::restore(const shard::session_record& from) {
 void session::fetch_after_catch_up(shard_progress& progress) {
   progress.suspend_fetches();
   auto fetch = [on = &here(), self = self_, shard = progress.shard()] {
-    if (auto* resumed = on->session_of(self))
-      on->guarded(self, [&] {
+    if (auto* resumed = on->clients().session_of(self))
+      on->clients().guarded(self, [&] {
         resumed->more().backlog.track(shard).resume_fetches();
         resumed->pump();
       });

@@ -78,9 +78,9 @@ void session::on_connection_closed(bool discard_will, bool discard) {
       left += x.count;
     here().left_behind().add(self_, shard, left, here().now());
   }
-  here().to_shard(shard, std::move(release));
+  here().outboxes().to_shard(shard, std::move(release));
   const caf::strong_actor_ptr keep{ctrl()};
-  here().set_session(self_, nullptr, {});
+  here().clients().set_session(self_, nullptr, {});
   quit();
 }
 
@@ -96,7 +96,7 @@ void session::leave_groups() {
   // Else its shard knows when the session ends.
   if (!durable_ && !here().shared().clustered())
     subscriptions_.for_each_exclusive([&](std::string_view filter) {
-      here().shared().release_exclusive(filter, hash_);
+      here().shared().exclusive.release(filter, hash_);
     });
   subscriptions_.leave_all(here(), self_, [&](const shared_group& group) {
     // First: then what is given back goes to a node that has members.
@@ -122,7 +122,7 @@ void session::hand_groups_over(bool ends) {
         && (!ends || group->durable_members.load() == 0))
       return false;
     count(numbers.handed_over);
-    here().redeliver(x.message, x.position, *group, self_, 0);
+    here().router().redeliver(x.message, x.position, *group, self_, 0);
     return true;
   };
   rules_.for_each_in_flight([&](in_flight& x) {

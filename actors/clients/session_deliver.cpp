@@ -113,7 +113,7 @@ void session::delivery_failed(shard_position position, bool has_another,
     count(here().numbers().handed_over);
   else
     count_drop(here().numbers(), drop_reason::session_ended);
-  here().client_failed(self_, what);
+  here().clients().fail(self_, what);
 }
 
 void session::put_in_queue(outbound&& x, bool had_room) {
@@ -324,8 +324,8 @@ void session::lose(outbound&& x, drop_reason why) {
     count(here().numbers().handed_over);
     if (here().tracing())
       trace_outbound("handed over", *x.message, name_of(why), x.position);
-    here().redeliver(x.message, x.position,
-                     *static_cast<shared_group*>(x.group), self_, 0);
+    here().router().redeliver(x.message, x.position,
+                              *static_cast<shared_group*>(x.group), self_, 0);
     return;
   }
   note_drop(x.message, why, x.position);
@@ -340,10 +340,10 @@ bool session::serves_inside_client() const noexcept {
 void session::return_to_group(outbound&& x) {
   if (x.position) {
     const auto& group = *static_cast<const shared_group*>(x.group);
-    here().to_shard(x.position.shard,
-                    shard::group_failure_command{
-                      group.share_name, std::string{group.filter->text()},
-                      x.position.sequence});
+    here().outboxes().to_shard(
+      x.position.shard, shard::group_failure_command{
+                          group.share_name, std::string{group.filter->text()},
+                          x.position.sequence});
   }
   lose(std::move(x), drop_reason::refused);
 }
@@ -376,10 +376,10 @@ void session::done_for_group(const outbound& x) {
   if (x.group == nullptr || !x.position)
     return;
   const auto& group = *static_cast<const shared_group*>(x.group);
-  here().to_shard(x.position.shard,
-                  shard::group_done_command{group.share_name,
-                                            std::string{group.filter->text()},
-                                            x.position.sequence});
+  here().outboxes().to_shard(
+    x.position.shard, shard::group_done_command{
+                        group.share_name, std::string{group.filter->text()},
+                        x.position.sequence});
 }
 
 // ---- what the shard keeps --------------------------------------------------
@@ -402,7 +402,7 @@ void session::fetch_what_was_missed() {
     read.who = self_;
     read.after = after;
     read.limit = std::clamp<std::size_t>(queue_goal() / 4, 16, 1'000);
-    here().to_shard(shard, std::move(read));
+    here().outboxes().to_shard(shard, std::move(read));
   });
 }
 
@@ -465,7 +465,8 @@ void session::checkpoint() {
     command.cursors = std::move(cursors);
   else
     for (const auto& x : cursors)
-      here().to_shard(x.shard, shard::advance_command{client_id_, x.sequence});
+      here().outboxes().to_shard(
+        x.shard, shard::advance_command{client_id_, x.sequence});
   if (!durable_)
     return;
   // What no shard keeps, the session's own shard does.
@@ -485,7 +486,7 @@ void session::checkpoint() {
     return;
   command.client_id = client_id_;
   command.epoch = epoch_;
-  here().to_shard(here().shard_of(client_id_), std::move(command));
+  here().outboxes().to_shard(here().shard_of(client_id_), std::move(command));
 }
 
 } // namespace troupe::actors

@@ -83,7 +83,7 @@ reason_code session::on_publish(const protocol::publish_packet& in,
     answer.delay_seconds == 0 ? received.part : std::uint8_t{0};
   made.publisher = hash_;
 
-  const auto& to = here().match(topic);
+  const auto& to = here().router().match(topic);
   std::string origin;
   if (to.ruled || answer.delay_seconds != 0) { // a rule may be there by then
     origin = origin_of(here(), *connection_, in.dup);
@@ -130,8 +130,8 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   if (here().tracing())
     trace_accepted(*message, in, protocol::shard_position::none, false, to);
   if (to.ruled)
-    here().tell_rules(message, to);
-  const bool somebody = here().route(std::move(message), {}, to, this);
+    here().router().tell_rules(message, to);
+  const bool somebody = here().router().route(std::move(message), {}, to, this);
   if (somebody)
     here().clock().routed();
   count(somebody ? numbers.accepted_routed : numbers.accepted_unrouted);
@@ -209,7 +209,7 @@ void session::hand_to_shard(const protocol::publish_packet& in,
     command.inbound = {client_id_, x.incarnation, in.packet_identifier};
   if (!x.former.empty())
     fence(shard);
-  here().to_shard(shard, std::move(command));
+  here().outboxes().to_shard(shard, std::move(command));
 }
 
 void session::fence(std::uint16_t shard) {
@@ -218,7 +218,7 @@ void session::fence(std::uint16_t shard) {
     return;
   x.fenced.push_back(shard);
   for (const auto& one : x.former)
-    here().to_shard(shard, shard::fence_command{one});
+    here().outboxes().to_shard(shard, shard::fence_command{one});
 }
 
 reason_code session::refuse(const protocol::publish_packet& in,

@@ -40,10 +40,10 @@ void session::bind_to_this(in_flight& x) {
   // message to anybody else from now on, a crash included [MQTT-4.8.2-5].
   const auto& group = *static_cast<const shared_group*>(x.what.group);
   const auto position = std::exchange(x.what.position, {});
-  here().to_shard(position.shard,
-                  shard::group_done_command{
-                    group.share_name, std::string{group.filter->text()},
-                    position.sequence, self_, x.packet_identifier});
+  here().outboxes().to_shard(
+    position.shard, shard::group_done_command{
+                      group.share_name, std::string{group.filter->text()},
+                      position.sequence, self_, x.packet_identifier});
 }
 
 void session::handle(const group_taken& in) {
@@ -62,7 +62,8 @@ void session::send_notes() {
     command->client_id = client_id_;
     command->epoch = epoch_;
     command->who = self_;
-    here().to_shard(here().shard_of(client_id_), std::move(*command));
+    here().outboxes().to_shard(here().shard_of(client_id_),
+                               std::move(*command));
   } else if (!journal.committing()) {
     journal.release_rest([&](qos2_journal::held_packet& x) { send_packet(x); });
   }
@@ -115,9 +116,10 @@ void session::send_in_flight(const in_flight& x, bool again) {
 
 void session::note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
                            bool begins) {
-  here().to_shard(here().shard_of(client_id_),
-                  shard::inbound_command{client_id_, epoch_, packet_identifier,
-                                         shard, begins, self_});
+  here().outboxes().to_shard(here().shard_of(client_id_),
+                             shard::inbound_command{client_id_, epoch_,
+                                                    packet_identifier, shard,
+                                                    begins, self_});
 }
 
 void session::handle(const inbound_noted& in) {
@@ -147,7 +149,7 @@ void session::begin_recovery(const std::vector<outbound_state>& states,
     read.who = self_;
     read.limit = sequences.size();
     read.only = std::move(sequences);
-    here().to_shard(shard, std::move(read));
+    here().outboxes().to_shard(shard, std::move(read));
   }
 }
 

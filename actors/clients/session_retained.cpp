@@ -29,7 +29,7 @@ void session::begin_retained(std::string_view filter, packed_options options,
 
 void session::read_retained(retained_reader::scan& x) {
   const auto limit = std::clamp<std::size_t>(queue_goal() / 4, 1, 500);
-  here().to_shard(x.shard, x.next_read(self_, limit));
+  here().outboxes().to_shard(x.shard, x.next_read(self_, limit));
 }
 
 /// Its shard may not keep this message for the filter of a SUBSCRIBE that is

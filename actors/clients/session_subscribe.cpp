@@ -119,7 +119,7 @@ reason_code session::subscribe_one(const protocol::subscription_request& in,
   // Last: what is refused for another reason must not keep the filter.
   const bool clustered = here().shared().clustered();
   if (exclusive && !clustered
-      && !here().shared().hold_exclusive(what.filter, hash_))
+      && !here().shared().exclusive.hold(what.filter, hash_))
     return reason_code::quota_exceeded;
   auto options = in.options;
   options.maximum_qos =
@@ -140,7 +140,7 @@ reason_code session::subscribe_one(const protocol::subscription_request& in,
 
 void session::ask_for_exclusive(std::string_view filter, bool takes,
                                 std::uint32_t token) {
-  here().to_shard(
+  here().outboxes().to_shard(
     here().shard_of(client_id_),
     shard::exclusive_command{client_id_, epoch_, std::string{filter}, takes,
                              takes ? self_ : client_ref{}, token});
@@ -150,7 +150,7 @@ void session::give_exclusive_back(std::string_view filter) {
   if (here().shared().clustered())
     ask_for_exclusive(filter, false, 0);
   else
-    here().shared().release_exclusive(filter, hash_);
+    here().shared().exclusive.release(filter, hash_);
 }
 
 /// Only now it enters the index: nobody gets what another one has for itself.
@@ -219,7 +219,7 @@ void session::send_subscription(shard::subscribe_command&& x) {
   if (what.share_name.empty() && !(x.subscribes && what.held())
       && more().journal.keep_matching(rules_, what.filter))
     send_notes(); // before the shards hear that the filter is given up
-  here().to_shard(here().shard_of(client_id_), std::move(x));
+  here().outboxes().to_shard(here().shard_of(client_id_), std::move(x));
 }
 
 void session::subscribe_plain(const subscription_filter& parsed,
@@ -259,7 +259,7 @@ void session::subscribe_group(const subscription_filter& parsed,
                       true, joined.before.held, request);
   if (group.durable_members.load() != 0 && !here().shared().clustered())
     here().for_each_shard_of(parsed.filter, [&](std::uint16_t shard) {
-      here().to_shard(
+      here().outboxes().to_shard(
         shard, shard::group_online_command{std::string{parsed.share_name},
                                            std::string{parsed.filter}});
     });
@@ -282,7 +282,7 @@ void session::tell_shards_of(const shared_group& group, bool joins,
   here().for_each_shard_of(command.filter, [&](std::uint16_t shard) {
     if (waits != nullptr)
       ++waits->waiting;
-    here().to_shard(shard, shard::group_member_command{command});
+    here().outboxes().to_shard(shard, shard::group_member_command{command});
   });
 }
 

@@ -31,7 +31,7 @@ std::uint64_t redirect_clients(reactor& on, std::size_t& slot,
   };
   const auto first = slot;
   do
-    slot = on.for_each_connection(slot, 1, visit) ? slot + 1 : 0;
+    slot = on.clients().for_each_connection(slot, 1, visit) ? slot + 1 : 0;
   while (asked < wanted && slot != first);
   return asked;
 }
@@ -72,7 +72,7 @@ void client_mover::flush_releases() const {
     const auto done = std::make_shared<std::promise<void>>();
     const auto flushed = done->get_future();
     each->post([on = each.get(), done] {
-      on->send_batches();
+      on->outboxes().send();
       done->set_value();
     });
     flushed.wait();

@@ -39,11 +39,14 @@ shard::client_ref find_client(shared_state& of, const std::string& client_id) {
     bool more = !who;
     for (std::size_t from = 0; more; from += at_once)
       run_on(*on, [&] {
-        more = on->for_each_connection(from, at_once, [&](const connection& x) {
-          if (x.its_session() != nullptr
-              && x.its_session()->client_id() == client_id)
-            who = x.self();
-        }) && !who;
+        more = on->clients().for_each_connection(
+                 from, at_once,
+                 [&](const connection& x) {
+                   if (x.its_session() != nullptr
+                       && x.its_session()->client_id() == client_id)
+                     who = x.self();
+                 })
+               && !who;
       });
   }
   return who;
@@ -56,7 +59,7 @@ bool with_client(node& of, const std::string& client_id,
   bool found = false;
   if (who)
     run_on(*shared.reactors[who.reactor], [&] {
-      auto* x = shared.reactors[who.reactor]->connection_of(who);
+      auto* x = shared.reactors[who.reactor]->clients().connection_of(who);
       found = x != nullptr && x->its_session() != nullptr;
       if (found)
         f(*x, *x->its_session());

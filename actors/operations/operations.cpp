@@ -34,7 +34,7 @@ void ask_behind(reactor& on, std::uint16_t shard, const std::string& filter,
   behind.filter = filter;
   behind.who = who;
   behind.limit = 1;
-  on.to_shard(shard, std::move(behind));
+  on.outboxes().to_shard(shard, std::move(behind));
 }
 
 } // namespace
@@ -61,8 +61,8 @@ void operations::on_clients(
   std::atomic<bool> more{true};
   for (std::size_t from = 0; more.exchange(false); from += clients_at_once)
     on_all([&](reactor& on) {
-      if (on.for_each_connection(from, clients_at_once,
-                                 [&](connection& x) { f(on, x); }))
+      if (on.clients().for_each_connection(from, clients_at_once,
+                                           [&](connection& x) { f(on, x); }))
         more = true;
     });
 }
@@ -75,7 +75,7 @@ std::optional<client_event> operations::ask(
   auto& at = *shared_.reactors[on];
   at.post([&at, place, begin = std::move(begin), go_on = std::move(go_on)] {
     const auto me = std::make_shared<client_ref>();
-    *me = at.questions().add(at.whose(),
+    *me = at.questions().add(at.clients().whose(),
                              [&at, me, place, go_on](client_event& said) {
                                if (go_on && go_on(at, *me, said))
                                  return true;
@@ -150,7 +150,7 @@ operations::retained_found operations::retained(const std::string& filter,
         what.who = who;
         what.after = key;
         what.limit = limit;
-        on.to_shard(shard, std::move(what));
+        on.outboxes().to_shard(shard, std::move(what));
       });
       auto* page = said ? std::get_if<retained_page_ptr>(&*said) : nullptr;
       if (page == nullptr) {
@@ -179,7 +179,7 @@ operations::outcome operations::remove_retained(const std::string& topic) {
     return outcome::none;
   const auto said = ask(0, [topic](reactor& on, client_ref who) {
     const auto shard = on.shard_of(topic);
-    on.to_shard(shard, shard::remove_retained_command{topic});
+    on.outboxes().to_shard(shard, shard::remove_retained_command{topic});
     ask_behind(on, shard, topic, who);
   });
   return said ? outcome::done : outcome::late;
@@ -201,7 +201,7 @@ bool operations::declare_group(const shard::filter_name& name, bool declared) {
                  command.subscription.options.maximum_qos =
                    protocol::qos::exactly_once;
                  command.holds = declared;
-                 on.to_shard(shard, std::move(command));
+                 on.outboxes().to_shard(shard, std::move(command));
                  ask_behind(on, shard, name.filter, who);
                })
       .has_value();
@@ -221,7 +221,8 @@ operations::published operations::publish(const publication& what) {
                              reactor& on, client_ref who) {
     if (what.payload.size() > on.mqtt().max_packet_size) {
       noted->limit = on.mqtt().max_packet_size;
-      on.to_client(who, publish_acked{0, reason_code::packet_too_large});
+      on.router().to_client(who,
+                            publish_acked{0, reason_code::packet_too_large});
       return;
     }
     // As of a client's, see `session::on_publish`.
@@ -239,7 +240,7 @@ operations::published operations::publish(const publication& what) {
     noted->filters = done.filters;
     noted->committed = done.committed;
     if (done.reason)
-      on.to_client(who, publish_acked{0, *done.reason});
+      on.router().to_client(who, publish_acked{0, *done.reason});
   });
   published found;
   found.filters = noted->filters;

@@ -70,7 +70,7 @@ bool operations::disconnect(const std::string& client_id, bool discard) {
   bool was_there = false;
   if (its)
     on_one(its.reactor, [&](reactor& on) {
-      if (auto* x = on.connection_of(its)) {
+      if (auto* x = on.clients().connection_of(its)) {
         was_there = true;
         x->handle(kick{protocol::reason_code::administrative_action, discard});
       }
@@ -90,7 +90,7 @@ void operations::wait_for_shard_of(const std::string& client_id,
     behind.filter = client_id;
     behind.who = who;
     behind.limit = 1;
-    at.to_shard(at.shard_of(client_id), std::move(behind));
+    at.outboxes().to_shard(at.shard_of(client_id), std::move(behind));
   });
 }
 

@@ -107,7 +107,7 @@ struct page_search {
       described += look_at(x) ? 1U : 0U;
     };
     while (place < end && described < scale * described_at_once)
-      if (!on.for_each_connection(place++, 1, look) || found.more)
+      if (!on.clients().for_each_connection(place++, 1, look) || found.more)
         return false;
     return true;
   }
@@ -174,7 +174,7 @@ std::optional<client_info> operations::client(const std::string& client_id) {
   std::optional<client_info> found;
   if (const auto who = find(client_id))
     on_one(who.reactor, [&](reactor& on) {
-      if (const auto* x = on.connection_of(who))
+      if (const auto* x = on.clients().connection_of(who))
         found = x->describe();
     });
   return found;
@@ -208,7 +208,7 @@ std::vector<client_info> operations::behind(std::size_t queued,
     for (std::size_t from = 0; further && found.size() < end;
          from += places_at_once)
       on_one(i, [&](reactor& on) {
-        further = on.for_each_connection(
+        further = on.clients().for_each_connection(
           from, places_at_once, [&](const connection& x) {
             if (x.its_session() == nullptr || is_inside(x.scope())
                 || found.size() == end

@@ -188,7 +188,7 @@ fetched_page_ptr operations::fetch(const std::string& client_id,
     what.who = me;
     what.after = after;
     what.limit = limit;
-    on.to_shard(shard, std::move(what));
+    on.outboxes().to_shard(shard, std::move(what));
   });
   auto* page = said ? std::get_if<fetched_page_ptr>(&*said) : nullptr;
   return page == nullptr ? nullptr : std::move(*page);
@@ -250,7 +250,7 @@ operations::outcome operations::end_session(const std::string& client_id) {
       shard::claim_command claim;
       claim.client_id = client_id;
       claim.who = who;
-      on.to_shard(on.shard_of(client_id), std::move(claim));
+      on.outboxes().to_shard(on.shard_of(client_id), std::move(claim));
     },
     [client_id](reactor& on, client_ref who, client_event& what) {
       const auto* grant = std::get_if<claim_granted_ptr>(&what);
@@ -261,12 +261,12 @@ operations::outcome operations::end_session(const std::string& client_id) {
       release.client_id = client_id;
       release.who = who;
       release.epoch = (*grant)->epoch;
-      on.to_shard(shard, std::move(release));
+      on.outboxes().to_shard(shard, std::move(release));
       shard::retained_read behind; // answered when that is committed
       behind.filter = client_id;
       behind.who = who;
       behind.limit = 1;
-      on.to_shard(shard, std::move(behind));
+      on.outboxes().to_shard(shard, std::move(behind));
       return true;
     });
   if (!said)

@@ -14,7 +14,7 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
                                std::uint32_t delay_seconds, client_ref who,
                                std::uint32_t token, bool behind_others) {
   using way = protocol::publish_answer::way;
-  const auto& to = on.match(message->topic());
+  const auto& to = on.router().match(message->topic());
   const auto shard = on.shard_of(message->topic());
   protocol::publish_packet in;
   in.qos = message->qos();
@@ -50,8 +50,9 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
   }
   if (decided.what != way::shard) {
     if (to.ruled)
-      on.tell_rules(message, to);
-    const bool somebody = on.route(std::move(message), {}, to, nullptr);
+      on.router().tell_rules(message, to);
+    const bool somebody =
+      on.router().route(std::move(message), {}, to, nullptr);
     count(somebody ? numbers.accepted_routed : numbers.accepted_unrouted);
     said.reason =
       somebody ? reason_code::success : reason_code::no_matching_subscribers;
@@ -66,7 +67,7 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
   command.token = token;
   command.delay_seconds = delay_seconds;
   command.logged = decided.logged;
-  on.to_shard(shard, std::move(command));
+  on.outboxes().to_shard(shard, std::move(command));
   return said;
 }
 
@@ -117,8 +118,8 @@ void outside_messages::carry_out(reactor& on,
                                  const std::shared_ptr<answers>& to) {
   // One question stands for all that shards answer.
   const auto open = std::make_shared<std::size_t>(0);
-  const auto who =
-    on.questions().add(on.whose(), [what, to, open](client_event& event) {
+  const auto who = on.questions().add(
+    on.clients().whose(), [what, to, open](client_event& event) {
       const auto* acked = std::get_if<publish_acked>(&event);
       if (acked == nullptr || acked->token >= what->items.size())
         return true;

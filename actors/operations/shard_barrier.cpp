@@ -17,15 +17,16 @@ void propose_then(node& of, std::uint16_t index,
   on.post([&on, index, commands = std::move(commands),
            then = std::move(then)]() mutable {
     for (auto& command : commands)
-      on.to_shard(index, std::move(command));
+      on.outboxes().to_shard(index, std::move(command));
     shard::retained_read barrier;
     barrier.filter = "$barrier";
     barrier.limit = 1;
-    barrier.who = on.questions().add(on.whose(), [then](client_event&) {
-      then();
-      return false;
-    });
-    on.to_shard(index, std::move(barrier));
+    barrier.who =
+      on.questions().add(on.clients().whose(), [then](client_event&) {
+        then();
+        return false;
+      });
+    on.outboxes().to_shard(index, std::move(barrier));
   });
 }
 

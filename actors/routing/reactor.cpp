@@ -1,14 +1,12 @@
 #include "actors/routing/reactor.hpp"
 
 #include "actors/clients/connection.hpp"
-#include "actors/clients/session.hpp"
+#include "actors/rules/rule_taps.hpp"
 #include "actors/shards/copied_files.hpp"
-#include "protocol/hash.hpp"
 
 #include <caf/all.hpp>
 
 #include <algorithm>
-#include <bit>
 
 namespace troupe::actors {
 
@@ -21,71 +19,9 @@ public:
   actor_kind kind() const noexcept override { return actor_kind::dispatcher; }
   void handle(const batch_ptr& in) {
     here().may_fail("dispatcher");
-    here().carry_out(in);
+    here().router().receive(in);
   }
 };
-
-shared_state::shared_state(caf::actor_system& actors,
-                           const node_options& settings, log_sink sink)
-  : system(actors),
-    options(settings),
-    log(std::move(sink)),
-    graveyard(settings.actors.reactors,
-              [this] {
-                for (auto& x : reactors)
-                  x->wake();
-              }),
-    index(settings.actors.reactors, graveyard, settings.world.random()),
-    credits(settings.actors.reactors * settings.actors.reactors),
-    shard_credits(settings.actors.reactors),
-    retained_in_shard(settings.actors.shards),
-    admission(settings.admission),
-    tracer({settings.trace_directory},
-           [this](const std::shared_ptr<const trace_set>& now) {
-             for (auto& x : reactors)
-               x->post([on = x.get(), now] { on->set_traces(now); });
-           }) {}
-
-void shared_state::fail(std::string_view what) {
-  if (options.on_failure)
-    options.on_failure(what);
-}
-
-void shared_state::given_up() {
-  // A withdrawn node is told again when it returns, and restarts then.
-  if (withdrawn.load() || given_up_.exchange(true))
-    return;
-  if (options.on_given_up)
-    options.on_given_up();
-  else
-    fail("the cluster declared this node dead because it was silent for too "
-         "long, so it has to restart");
-}
-
-void shared_state::end_clients(const kick& by) {
-  for (const auto& x : reactors)
-    x->post([on = &*x, by] {
-      std::vector<connection*> all;
-      on->for_each_connection([&](connection& one) { all.push_back(&one); });
-      for (auto* one : all)
-        one->handle(by);
-    });
-}
-
-bool shared_state::hold_exclusive(std::string_view filter,
-                                  std::uint64_t client) {
-  std::lock_guard guard(exclusive_mutex_);
-  return exclusive_.try_emplace(std::string{filter}, client).first->second
-         == client;
-}
-
-void shared_state::release_exclusive(std::string_view filter,
-                                     std::uint64_t client) {
-  std::lock_guard guard(exclusive_mutex_);
-  if (const auto at = exclusive_.find(std::string{filter});
-      at != exclusive_.end() && at->second == client)
-    exclusive_.erase(at);
-}
 
 namespace {
 /// The reactor that this thread drives at the moment; null on other threads.
@@ -107,18 +43,13 @@ reactor::reactor(shared_state& shared, const net::reactor_options& options)
     traces_(std::make_shared<const trace_set>()),
     random_(shared.options.world.random()),
     reads_(shared.options.actors.read_buffer),
-    cache_(shared.options.actors.match_cache),
-    outboxes_(shared.options.actors.reactors),
-    shard_outboxes_(shared.options.actors.shards) {
+    clients_(*this, options.index, shared.options.life),
+    outboxes_(shared, options.index, numbers_),
+    router_(*this) {
   dispatcher_handle = spawn_pinned<dispatcher>(shared.system, *this).handle;
 }
 
 reactor::~reactor() = default;
-
-void reactor::connect_reactors() {
-  for (const auto& x : shared_.reactors)
-    dispatchers_.push_back(x->dispatcher_handle);
-}
 
 void reactor::on_start() {
   const auto& options = shared().options;
@@ -151,7 +82,8 @@ void reactor::wake_others() {
   // Little to do: this thread does it for who sleeps. Much to do: wake them,
   // so that both work at once. A descriptor means nothing on a thread with
   // another file table, and help does not nest.
-  const bool helps = helper_ == nullptr && sent_in_turn_ <= help_at_most
+  const bool helps = helper_ == nullptr
+                     && outboxes_.sent_in_turn() <= help_at_most
                      && !dials().own_file_tables;
   waking_.swap(to_wake_);
   for (auto* other : waking_)
@@ -173,7 +105,7 @@ void reactor::run_openings() {
   constexpr std::chrono::milliseconds most{1};
   const auto until = std::chrono::steady_clock::now() + most;
   while (const auto who = openings_.next()) {
-    if (auto* x = connection_of(*who))
+    if (auto* x = clients_.connection_of(*who))
       x->open();
     if (std::chrono::steady_clock::now() >= until)
       return;
@@ -217,7 +149,7 @@ void reactor::run_unfinished() {
   for (auto left = to_read_.size(); left != 0 && !slice_.over(); --left) {
     const auto who = to_read_.front();
     to_read_.pop_front();
-    if (auto* x = connection_of(who))
+    if (auto* x = clients_.connection_of(who))
       x->read_on();
   }
 }
@@ -236,6 +168,12 @@ void reactor::set_observation(const observation_options& to) {
   notes_slow_ = to.slow_subs.enable;
   note_watchful();
   openings_.limit(to.max_handshakes);
+}
+
+void reactor::set_rules(std::shared_ptr<const rule_taps> to) {
+  rules_ = std::move(to);
+  rule_events_ = rules_ ? rules_->events() : rule_events{0};
+  router_.set_rules(rules_.get());
 }
 
 listener_state* reactor::find_scope(std::string_view id) noexcept {
@@ -266,74 +204,6 @@ void reactor::failed(std::string_view what) {
                + " ended by an exception: " + std::string{what});
 }
 
-// ---- clients ---------------------------------------------------------------
-
-client_ref reactor::enter(connection& who,
-                          actor_of<connection_interface> handle) {
-  std::uint32_t slot = first_free_;
-  if (slot == no_place) {
-    slot = static_cast<std::uint32_t>(clients_.size());
-    clients_.emplace_back();
-  } else {
-    first_free_ = clients_[slot].next_free;
-  }
-  auto& x = clients_[slot];
-  x.connected = &who;
-  x.connection_handle = std::move(handle);
-  auto made = whose();
-  made.slot = slot;
-  made.generation = x.generation;
-  return made;
-}
-
-void reactor::set_session(client_ref who, session* its,
-                          actor_of<session_interface> handle) {
-  clients_[who.slot].its = its;
-  clients_[who.slot].session_handle = std::move(handle);
-}
-
-void reactor::leave(client_ref who) {
-  auto& x = clients_[who.slot];
-  if (x.generation != who.generation)
-    return;
-  x.connected = nullptr;
-  x.its = nullptr;
-  x.connection_handle = nullptr;
-  x.session_handle = nullptr;
-  x.generation = x.generation == 0xFFFF
-                   ? std::uint16_t{1}
-                   : static_cast<std::uint16_t>(x.generation + 1);
-  x.next_free = first_free_;
-  first_free_ = who.slot;
-}
-
-connection* reactor::connection_of(client_ref who) noexcept {
-  return who.slot < clients_.size()
-             && clients_[who.slot].generation == who.generation
-           ? clients_[who.slot].connected
-           : nullptr;
-}
-
-session* reactor::session_of(client_ref who) noexcept {
-  return who.slot < clients_.size()
-             && clients_[who.slot].generation == who.generation
-           ? clients_[who.slot].its
-           : nullptr;
-}
-
-void reactor::client_failed(client_ref who, std::string_view what) {
-  const auto* its = session_of(who);
-  log({.level = log_level::error,
-       .cause = "actor.crash",
-       .text =
-         "an exception closed the client's connection: " + std::string{what},
-       .client = its == nullptr ? std::string_view{} : its->client_id()});
-  post([this, who] {
-    if (auto* x = connection_of(who))
-      x->close(protocol::reason_code::unspecified_error, "internal error");
-  });
-}
-
 // ---- turns -----------------------------------------------------------------
 
 activity& reactor::watch_activity() {
@@ -346,16 +216,16 @@ activity& reactor::watch_activity() {
 void reactor::before_flush() {
   if (shared_.clustered())
     propose_due_entries();
-  send_batches();
+  outboxes_.send();
   clock_.batches_sent();
-  if (sent_in_turn_ > help_at_most)
+  if (outboxes_.sent_in_turn() > help_at_most)
     wake_others(); // they work while this one writes
 }
 
 void reactor::begin_of_turn() {
   helper_ = std::exchange(driven, this);
-  sent_in_turn_ = 0;
-  turn_before_ = std::exchange(turn_began_, shared_.graveyard.turn_began());
+  outboxes_.begin_turn();
+  router_.begin_turn(shared_.graveyard.turn_began());
   slice_.begin(now());
   if (load_.look(now())) {
     const auto level = load_.verdict().level;
@@ -365,29 +235,13 @@ void reactor::begin_of_turn() {
   }
 }
 
-bool reactor::may_read() {
-  const auto limit = dials().credit;
-  const auto over = [&](shared_state::credit_cell& x) {
-    if (x.used.load(std::memory_order_acquire) < limit)
-      return false;
-    x.wanted.store(true, std::memory_order_release);
-    return x.used.load(std::memory_order_acquire) >= limit;
-  };
-  bool stalled = over(shared_.shard_credits[index()]);
-  for (std::size_t r = 0; r < outboxes_.size() && !stalled; ++r)
-    stalled = over(shared_.credit(index(), r));
-  if (stalled && !stalled_)
-    count(numbers_.credit_stalls);
-  stalled_ = stalled;
-  return !stalled;
-}
+bool reactor::may_read() { return outboxes_.check_credit(); }
 
 void reactor::end_of_turn() {
   if (!holds_output()) {
-    send_batches(); // what flushing and timers brought up
+    outboxes_.send(); // what flushing and timers brought up
     // Not while a batch here still names what others may free.
-    shared_.graveyard.turn_ended(index(), line_.empty() ? turn_began_
-                                                        : line_.front().turn);
+    shared_.graveyard.turn_ended(index(), router_.oldest_turn());
   } else {
     clock_.batches_wait();
   }

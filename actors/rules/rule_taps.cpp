@@ -43,7 +43,7 @@ void store(reactor& on, const rule_taps::rule& of, std::uint16_t shard,
   shard::publish_command command;
   command.message =
     copy_for_rule(of.own_topic, about, from, on.shared().as_stored(on.now()));
-  on.to_shard(shard, std::move(command));
+  on.outboxes().to_shard(shard, std::move(command));
 }
 
 } // namespace

@@ -58,7 +58,7 @@ void record_board::put(std::string key, std::optional<std::string> value,
         if (!timer_.armed())
           on.wheel().arm(timer_, on.now() + patience);
       }
-      on.to_shard(shared_records::shard, std::move(x));
+      on.outboxes().to_shard(shared_records::shard, std::move(x));
     });
 }
 

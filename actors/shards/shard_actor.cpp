@@ -183,7 +183,7 @@ client_ref shard_actor::owner_of(const std::string& client_id) const {
     return registry_.owner_of(client_id);
   const auto row = state_->resident_session(client_id);
   const bool is_here = row && *row != nullptr && (*row)->owned
-                       && (*row)->owner.life == here().whose().life;
+                       && (*row)->owner.life == here().clients().whose().life;
   return is_here ? (*row)->owner : client_ref{};
 }
 
@@ -202,7 +202,7 @@ void shard_actor::admit(shard::claim_command&& x) {
     unsure_.push_back(std::move(x));
   } else if (!*kept && x.expiry_interval != 0
              && here().shared().disk_full.load(std::memory_order_relaxed)) {
-    here().to_client(x.who, claim_refused{});
+    here().router().to_client(x.who, claim_refused{});
     registry_.refused(x.client_id);
   } else if (*kept || x.expiry_interval != 0 || x.will != nullptr) {
     gathered_.emplace_back(std::move(x));
@@ -445,7 +445,7 @@ void shard_actor::apply_some(bool whole) {
   const auto entry = applying_;
   auto& slice = here().slice();
   for (; applied_commands_ < entry->commands.size(); ++applied_commands_) {
-    if (!whole && (slice.over() || here().line_is_full())) {
+    if (!whole && (slice.over() || here().router().is_congested())) {
       here().go_on_later([this, alive = caf::strong_actor_ptr{ctrl()}] {
         if (ended())
           return;
@@ -463,7 +463,8 @@ void shard_actor::apply_some(bool whole) {
   count(here().numbers().shard_commands,
         static_cast<std::uint64_t>(entry->commands.size()));
   for (const auto& x : std::exchange(to_confirm_, {}))
-    here().to_shard(x.shard, shard::forwarded_command{shard_, x.sequence});
+    here().outboxes().to_shard(x.shard,
+                               shard::forwarded_command{shard_, x.sequence});
   if (!lost_owners_.empty())
     report_lost_owners(*entry);
   if (barrier_.has_wills())
@@ -531,10 +532,7 @@ shard_actor::take_owed(std::size_t commands) {
 
 void shard_actor::give_credit_back() {
   for (const auto& x : std::exchange(owed_in_log_, {})) {
-    auto& credit = here().shared().shard_credits[x.from];
-    credit.used.fetch_sub(x.count, std::memory_order_acq_rel);
-    if (credit.wanted.load(std::memory_order_acquire)
-        && credit.wanted.exchange(false, std::memory_order_acq_rel))
+    if (here().shared().credits.to_shards(x.from).give_back(x.count))
       here().shared().reactors[x.from]->wake();
   }
 }

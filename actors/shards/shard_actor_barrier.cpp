@@ -8,8 +8,8 @@ namespace troupe::actors {
 
 void reactor::after_catch_up(std::uint16_t shard, std::function<void()> then) {
   // The answer takes the path of deliveries, so it follows the earlier ones.
-  const auto who =
-    questions_.add(whose(), [this, run = std::move(then)](client_event&) {
+  const auto who = questions_.add(
+    clients_.whose(), [this, run = std::move(then)](client_event&) {
       post(run); // the shard may be in the middle of applying entries
       return false;
     });
@@ -29,7 +29,7 @@ void shard_actor::serve_readers() {
       index && !replaced_ && applying_ == nullptr
       && (committed_.empty() || committed_.front().first > *index))
     for (const auto& who : readers_.release())
-      here().to_client(who, subscription_committed{});
+      here().router().to_client(who, subscription_committed{});
   // Without a majority this repeats, and the node's lease ends its clients.
   if (readers_.begin_request())
     log_->read_index([this](std::optional<shard::log_index> index) {

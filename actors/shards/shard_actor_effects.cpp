@@ -34,7 +34,7 @@ void shard_actor::acknowledge(client_ref publisher, std::uint32_t token,
   else
     count(static_cast<unsigned>(reason) >= 0x80 ? numbers.accepted_refused
                                                 : numbers.accepted_unrouted);
-  here().to_client(publisher, publish_acked{token, reason});
+  here().router().to_client(publisher, publish_acked{token, reason});
 }
 
 void shard_actor::retained_changed(int by) {
@@ -46,7 +46,7 @@ bool shard_actor::route(const message_ptr& message, shard_position position) {
     return false;
   if (here().tracing())
     here().trace_message("routed", *message, position);
-  const auto& to = here().match(message->topic());
+  const auto& to = here().router().match(message->topic());
   // Whether somebody on another node has subscribed is not known here.
   if (to.ruled && acts())
     here().rules().published(here(), message, to, shard_,
@@ -54,11 +54,11 @@ bool shard_actor::route(const message_ptr& message, shard_position position) {
                                || state_->routes_what_is_held()
                                || here().shared().clustered());
   if (to.groups.empty() && to.durable_groups.empty())
-    return here().route(message, position, to, nullptr);
+    return here().router().route(message, position, to, nullptr);
   if (here().shared().clustered()) { // the state knows where members are
     auto others = to;
     others.groups.clear();
-    return here().route(message, position, others, nullptr);
+    return here().router().route(message, position, others, nullptr);
   }
   // While a group becomes durable, or ceases to be, index and shard differ for
   // a moment: it is served here if and only if no row of the shard serves it.
@@ -70,7 +70,7 @@ bool shard_actor::route(const message_ptr& message, shard_position position) {
   for (auto* x : to.durable_groups)
     if (!has_row(x))
       others.groups.push_back(x);
-  return here().route(message, position, others, nullptr);
+  return here().router().route(message, position, others, nullptr);
 }
 
 void shard_actor::read(shard::disk_wants&& what) {
@@ -114,8 +114,8 @@ bool shard_actor::is_here(shard::node_life life) {
 void shard_actor::group_lost(const std::string& share_name,
                              const std::string& filter,
                              std::uint64_t sequence) {
-  here().to_shard(shard_,
-                  shard::group_done_command{share_name, filter, sequence});
+  here().outboxes().to_shard(
+    shard_, shard::group_done_command{share_name, filter, sequence});
 }
 
 void shard_actor::route_to_group(const std::string& share_name,
@@ -124,16 +124,17 @@ void shard_actor::route_to_group(const std::string& share_name,
                                  shard_position position) {
   if (auto* group = here().shared().index.find_group(share_name, filter);
       group != nullptr
-      && here().route_to_group(message, position, *group, nullptr, {}, 0,
-                               state_->routed_failures()))
+      && here().router().route_to_group(message, position, *group, nullptr, {},
+                                        0, state_->routed_failures()))
     return;
   // Its last live member just went: the shard hears of it later.
   if (message->qos() == protocol::qos::at_most_once) {
     dropped(protocol::drop_reason::session_ended, 1);
     return;
   }
-  here().to_shard(shard_, shard::group_return_command{
-                            share_name, filter, message, position.sequence});
+  here().outboxes().to_shard(
+    shard_, shard::group_return_command{share_name, filter, message,
+                                        position.sequence});
 }
 
 void shard_actor::not_kept(const message_ptr& message, shard::no_room why) {
@@ -185,7 +186,7 @@ void shard_actor::forward(std::uint16_t to, shard::forward_command&& what) {
     what.what = std::make_shared<shard::boxed_command>();
     what.what->what = shard::forwarded_command{};
   }
-  here().to_shard(to, std::move(what));
+  here().outboxes().to_shard(to, std::move(what));
 }
 
 /// Whether a Will may not be published any more, though its CONNECT was let in.
@@ -263,14 +264,15 @@ void shard_actor::exclusive_held(const std::string& client_id,
                                  const std::string& filter, bool kept) {
   const auto who = protocol::hash64(client_id);
   if (kept)
-    here().shared().hold_exclusive(filter, who);
+    here().shared().exclusive.hold(filter, who);
   else
-    here().shared().release_exclusive(filter, who);
+    here().shared().exclusive.release(filter, who);
 }
 
 void shard_actor::exclusive_decided(client_ref who, std::uint32_t token,
                                     const std::string& filter, bool has_it) {
-  here().to_client(who, actors::exclusive_decided{token, filter, has_it});
+  here().router().to_client(who,
+                            actors::exclusive_decided{token, filter, has_it});
 }
 
 // ---- effects: clients ------------------------------------------------------
@@ -287,7 +289,7 @@ void shard_actor::granted(client_ref who, const std::string& client_id,
 }
 
 void shard_actor::no_room_for(client_ref who, const std::string& /*client*/) {
-  here().to_client(who, claim_refused{});
+  here().router().to_client(who, claim_refused{});
 }
 
 void shard_actor::not_granted(client_ref who, const std::string& client_id) {
@@ -298,7 +300,7 @@ void shard_actor::not_granted(client_ref who, const std::string& client_id) {
 }
 
 void shard_actor::refuse(client_ref who) {
-  here().to_client(who, claim_refused{true});
+  here().router().to_client(who, claim_refused{true});
 }
 
 void shard_actor::released(const std::string& client_id) {
@@ -307,22 +309,23 @@ void shard_actor::released(const std::string& client_id) {
 }
 
 void shard_actor::superseded(client_ref who) {
-  here().to_client(who, claim_superseded{});
+  here().router().to_client(who, claim_superseded{});
 }
 
 void shard_actor::claim_again(client_ref who) {
-  here().to_client(who, claim_late{});
+  here().router().to_client(who, claim_late{});
 }
 
 void shard_actor::evict(client_ref owner, bool discard) {
   if (!barrier_.hold_eviction(owner, {discard}))
-    here().to_client(owner, eviction{discard});
+    here().router().to_client(owner, eviction{discard});
 }
 
 void shard_actor::fenced(client_ref former) {
   gone_[key_of(former)] = here().now() + hears_that_it_is_gone;
-  here().to_client(former, kick{protocol::reason_code::session_taken_over,
-                                false, "taken over on another node"});
+  here().router().to_client(former,
+                            kick{protocol::reason_code::session_taken_over,
+                                 false, "taken over on another node"});
   drop(gathered_, &shard_actor::is_late);
 }
 
@@ -337,33 +340,33 @@ void shard_actor::session_ended(const std::string&,
 }
 
 void shard_actor::subscribed(client_ref who, std::uint32_t token) {
-  here().to_client(who, subscription_committed{token});
+  here().router().to_client(who, subscription_committed{token});
 }
 
 void shard_actor::held(client_ref who, std::uint32_t token,
                        std::uint64_t start) {
-  here().to_client(who, hold_committed{shard_, token, start});
+  here().router().to_client(who, hold_committed{shard_, token, start});
 }
 
 void shard_actor::inbound_begun(client_ref who, std::uint16_t identifier) {
-  here().to_client(who, inbound_noted{identifier, true});
+  here().router().to_client(who, inbound_noted{identifier, true});
 }
 
 void shard_actor::inbound_ended(client_ref who, std::uint16_t identifier) {
-  here().to_client(who, inbound_noted{identifier, false});
+  here().router().to_client(who, inbound_noted{identifier, false});
 }
 
 void shard_actor::group_taken(client_ref who, std::uint16_t identifier) {
-  here().to_client(who, actors::group_taken{identifier});
+  here().router().to_client(who, actors::group_taken{identifier});
 }
 
 void shard_actor::outbound_noted(client_ref who) {
-  here().to_client(who, actors::outbound_noted{});
+  here().router().to_client(who, actors::outbound_noted{});
 }
 
 void shard_actor::group_unclaimed(const shard::group_place& what) {
   // Its shard has the message itself, and takes only its place from here.
-  here().to_shard(
+  here().outboxes().to_shard(
     what.position.shard,
     shard::group_return_command{what.share_name, what.filter,
                                 protocol::message::make({.topic = "-"}),
@@ -371,12 +374,13 @@ void shard_actor::group_unclaimed(const shard::group_place& what) {
 }
 
 void shard_actor::fetched(client_ref who, shard::fetched_page&& page) {
-  here().to_client(who, std::make_shared<shard::fetched_page>(std::move(page)));
+  here().router().to_client(
+    who, std::make_shared<shard::fetched_page>(std::move(page)));
 }
 
 void shard_actor::retained(client_ref who, shard::retained_page&& page) {
-  here().to_client(who,
-                   std::make_shared<shard::retained_page>(std::move(page)));
+  here().router().to_client(
+    who, std::make_shared<shard::retained_page>(std::move(page)));
 }
 
 } // namespace troupe::actors

@@ -32,7 +32,7 @@ void shard_actor::send_grant(client_ref who, const std::string& client_id,
     if (const auto client = protocol::hash64(client_id);
         barrier_.has_will(client))
       return barrier_.hold(client, who, std::move(grant));
-  here().to_client(who, std::move(grant));
+  here().router().to_client(who, std::move(grant));
 }
 
 void shard_actor::release_grants() {
@@ -40,9 +40,9 @@ void shard_actor::release_grants() {
     return state_->has_forwarded({will});
   };
   for (auto& held : barrier_.release(is_committed)) {
-    here().to_client(held.who, std::move(held.grant));
+    here().router().to_client(held.who, std::move(held.grant));
     if (held.evicted)
-      here().to_client(held.who, eviction{*held.evicted});
+      here().router().to_client(held.who, eviction{*held.evicted});
   }
 }
 

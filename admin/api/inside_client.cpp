@@ -248,7 +248,7 @@ void inside_client::take_publish(const protocol::frame& in) {
       take_properties(run, made);
       made.encoded_properties += text_of(run);
     }
-  // See `reactor::deliver_to_member`.
+  // See `router::deliver_to_member`.
   if (!x.subscription_identifiers.empty())
     made.delivery_count += x.subscription_identifiers.front();
   owner_.on_message(std::move(made));

@@ -187,7 +187,8 @@ private:
       return;
     for (const auto next : of_.ended_)
       if (!actor_.state().is_over(shard::last_life(next))) {
-        place_.on.to_shard(shard_, shard::node_ended_command{next, {}});
+        place_.on.outboxes().to_shard(shard_,
+                                      shard::node_ended_command{next, {}});
         told_ = told_again;
       }
   }

@@ -99,14 +99,15 @@ std::vector<shard_port::page> node_port::read(const std::string& holder,
   for (const auto at : from)
     at_shard(node_, at.shard, [=](reactor& on, const actors::shard_actor& its) {
       const auto last = its.state().last_sequence();
-      const auto who = on.questions().add(on.whose(), [pages, last](
-                                                        actors::client_event&
-                                                          event) {
-        auto& x = *std::get<actors::fetched_page_ptr>(event);
-        pages->add({x.shard, std::move(x.messages), x.up_to, last, x.complete});
-        return false;
-      });
-      on.to_shard(at.shard, shard::fetch_read{holder, who, at.after, limit});
+      const auto who = on.questions().add(
+        on.clients().whose(), [pages, last](actors::client_event& event) {
+          auto& x = *std::get<actors::fetched_page_ptr>(event);
+          pages->add(
+            {x.shard, std::move(x.messages), x.up_to, last, x.complete});
+          return false;
+        });
+      on.outboxes().to_shard(at.shard,
+                             shard::fetch_read{holder, who, at.after, limit});
     });
   return pages->wait(answer_within, stop);
 }
@@ -114,7 +115,7 @@ std::vector<shard_port::page> node_port::read(const std::string& holder,
 void node_port::advance(const std::string& holder, std::uint16_t shard,
                         std::uint64_t sequence) {
   at_shard(node_, shard, [=](reactor& on, const actors::shard_actor&) {
-    on.to_shard(shard, shard::advance_command{holder, sequence});
+    on.outboxes().to_shard(shard, shard::advance_command{holder, sequence});
   });
 }
 
@@ -167,17 +168,18 @@ base::result<void> node_port::return_to_group(
     node_, place_of_topic, [=](reactor& on, const actors::shard_actor& its) {
       if (!its.state().keeps_for_group(share_name, filter))
         return kept->add(false);
-      on.to_shard(place_of_topic,
-                  shard::group_return_command{share_name, filter, message, 0});
+      on.outboxes().to_shard(place_of_topic, shard::group_return_command{
+                                               share_name, filter, message, 0});
       // A shard answers a read after it has applied the commands before it.
       const auto who =
-        on.questions().add(on.whose(), [kept](actors::client_event&) {
+        on.questions().add(on.clients().whose(), [kept](actors::client_event&) {
           kept->add(true);
           return false;
         });
-      on.to_shard(place_of_topic,
-                  shard::fetch_read{
-                    shard::sink_holder(shard::dead_letter_owner, {}), who});
+      on.outboxes().to_shard(
+        place_of_topic,
+        shard::fetch_read{shard::sink_holder(shard::dead_letter_owner, {}),
+                          who});
     });
   const auto said = kept->wait(answer_within, stop);
   if (said.empty())
@@ -284,7 +286,7 @@ void node_port::set_taps(const std::shared_ptr<const actors::rule_taps>& to) {
   for (const auto& x : all)
     x->post([&on = *x, to, done] {
       on.set_rules(to);
-      on.send_batches(); // what has no origin comes before any new hold
+      on.outboxes().send(); // what has no origin comes before any new hold
       done->add(true);
     });
   done->wait(answer_within);

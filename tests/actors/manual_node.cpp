@@ -27,7 +27,7 @@ struct manual_node::parts {
   auto& reactors() { return node.shared().reactors; }
   std::vector<actors::connection*> connections(reactor& on) {
     std::vector<actors::connection*> all;
-    on.for_each_connection([&](auto& x) { all.push_back(&x); });
+    on.clients().for_each_connection([&](auto& x) { all.push_back(&x); });
     return all;
   }
   actors::connection& connection_of(const client& who) {
@@ -49,7 +49,7 @@ struct manual_node::parts {
   std::int64_t sum_sessions(F&& f) {
     return sum([&](reactor& on) {
       std::int64_t total = 0;
-      on.for_each_connection([&](actors::connection& x) {
+      on.clients().for_each_connection([&](actors::connection& x) {
         if (const auto* its = x.its_session())
           total += static_cast<std::int64_t>(f(*its));
       });

@@ -23,7 +23,7 @@ SESSION_PUBLISH = "actors/clients/session_publish.cpp"
 MUTATIONS = [
     Mutation(
         "mqtt5 3.3.4-2", "an overlap is delivered at the lowest QoS",
-        [("actors/routing/reactor_routing.cpp",
+        [("actors/routing/router.cpp",
           "std::max<unsigned>(merged.options & 3U, x.options & 3U)",
           "std::min<unsigned>(merged.options & 3U, x.options & 3U)")],
         ["mqtt311 3.3.5-1"]),

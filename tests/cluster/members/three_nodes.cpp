@@ -521,7 +521,7 @@ void three_nodes::give_up(std::uint32_t node, std::uint16_t shard) {
   auto& by = *members_.at(node % count)->node;
   auto& on = *by.shared().reactors.front();
   on.adopt_this_thread();
-  on.to_shard(shard, shard::node_ended_command{next, {}});
+  on.outboxes().to_shard(shard, shard::node_ended_command{next, {}});
   run_until_idle();
 }
 

@@ -1,0 +1,49 @@
+#include "actors/routing/match_cache.hpp"
+
+#include "actors/rules/rule_taps.hpp"
+#include "protocol/hash.hpp"
+
+namespace troupe::actors {
+
+const match_result& match_cache::match(std::string_view topic) {
+  if (entries_.empty()) {
+    look_up(topic, uncached_);
+    return uncached_;
+  }
+  const auto version = index_.version();
+  // A publisher mostly stays with its topic for a while.
+  if (last_ != nullptr && last_->version == version && last_->topic == topic) {
+    count(numbers_.match_cache_hits);
+    return last_->result;
+  }
+  const auto hash = protocol::hash64(topic);
+  auto& cached = entries_[hash % entries_.size()];
+  last_ = &cached;
+  if (cached.version == version && cached.hash == hash
+      && cached.topic == topic) {
+    count(numbers_.match_cache_hits);
+    return cached.result;
+  }
+  look_up(topic, cached.result);
+  cached.version = version;
+  cached.hash = hash;
+  cached.topic = topic;
+  return cached.result;
+}
+
+void match_cache::look_up(std::string_view topic, match_result& result) {
+  count(numbers_.match_cache_misses);
+  result.clear();
+  index_.match(topic, result);
+  if (rules_ != nullptr)
+    rules_->match(topic, result);
+}
+
+void match_cache::set_rules(const rule_taps* rules) {
+  rules_ = rules;
+  last_ = nullptr;
+  for (auto& x : entries_)
+    x.topic.clear(); // no message has an empty topic
+}
+
+} // namespace troupe::actors

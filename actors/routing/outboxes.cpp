@@ -1,0 +1,80 @@
+#include "actors/routing/outboxes.hpp"
+
+#include "actors/routing/reactor.hpp"
+
+#include <caf/all.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::actors {
+
+outboxes::outboxes(shared_state& node, std::size_t index, metrics& numbers)
+  : node_(node),
+    numbers_(numbers),
+    index_(static_cast<std::uint16_t>(index)),
+    batches_(node.options.actors.reactors),
+    commands_(node.options.actors.shards) {}
+
+void outboxes::connect_reactors() {
+  dispatchers_.reserve(node_.reactors.size());
+  for (const auto& x : node_.reactors)
+    dispatchers_.push_back(x->dispatcher_handle);
+}
+
+batch& outboxes::for_reactor(std::size_t to) {
+  auto& box = batches_[to];
+  if (!box) {
+    box = std::make_shared<batch>();
+    box->from = index_;
+  }
+  return *box;
+}
+
+void outboxes::to_shard(std::uint16_t shard, shard::command&& what) {
+  auto& box = commands_[shard];
+  if (!box) {
+    box = std::make_shared<command_batch>();
+    box->from = index_;
+    shards_to_send_.push_back(shard);
+  }
+  box->commands.push_back(std::move(what));
+}
+
+void outboxes::send() {
+  // Deliveries leave before commands: what a publisher sent directly is in its
+  // receivers' mailboxes before a shard sees what it sent afterwards.
+  for (std::size_t r = 0; r < batches_.size(); ++r)
+    if (auto& box = batches_[r]) {
+      // Many filters may match a message: that is as much work as many
+      // messages.
+      box->credit = static_cast<std::uint32_t>(
+        std::max(box->items.size(), box->nodes.size()));
+      sent_in_turn_ += box->items.size();
+      node_.credits.between(index_, r).use(box->credit);
+      count(numbers_.batches_sent);
+      count(numbers_.batch_items_sent, std::uint64_t{box->items.size()});
+      caf::anon_send(dispatchers_[r], std::exchange(box, nullptr));
+    }
+  for (const auto shard : shards_to_send_) {
+    auto& box = commands_[shard];
+    sent_in_turn_ += box->commands.size();
+    node_.credits.to_shards(index_).use(
+      static_cast<std::uint32_t>(box->commands.size()));
+    caf::anon_send(node_.shards[shard], std::exchange(box, nullptr));
+  }
+  shards_to_send_.clear();
+}
+
+bool outboxes::check_credit() {
+  const auto limit = node_.options.actors.credit;
+  bool exhausted = node_.credits.to_shards(index_).is_exhausted(limit);
+  for (std::size_t r = 0; r < batches_.size() && !exhausted; ++r)
+    exhausted = node_.credits.between(index_, r).is_exhausted(limit);
+  if (exhausted && !stalled_)
+    count(numbers_.credit_stalls);
+  stalled_ = exhausted;
+  return !exhausted;
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,307 @@
+#include "actors/routing/router.hpp"
+
+#include "actors/clients/connection.hpp"
+#include "actors/clients/session.hpp"
+#include "actors/routing/member_choice.hpp"
+#include "actors/routing/reactor.hpp"
+#include "actors/rules/rule_taps.hpp"
+
+#include <caf/all.hpp>
+
+#include <algorithm>
+#include <bit>
+
+namespace troupe::actors {
+
+namespace {
+
+/// Runs `f()`, a delivery to `to`. What it throws ends that client, and neither
+/// the publisher nor the receivers behind it.
+template <class F>
+void deliver_to(session& to, shard_position position, F&& f) {
+  try {
+    f();
+  } catch (const std::exception& e) {
+    to.delivery_failed(position, false, e.what());
+  }
+}
+
+} // namespace
+
+router::router(reactor& on)
+  : reactor_(on),
+    clients_(on.clients()),
+    outboxes_(on.outboxes()),
+    slice_(on.slice()),
+    index_(on.index()),
+    life_(on.shared().options.life),
+    inbox_(on.shared(), on.index()),
+    matches_(on.shared().index, on.dials().match_cache, on.numbers()) {}
+
+void router::tell_rules(const message_ptr& message, const match_result& to) {
+  reactor_.rules().published(reactor_, message, to,
+                             reactor_.shard_of(message->topic()),
+                             to.reactors != 0 || !to.groups.empty());
+}
+
+bool router::route(message_ptr message, shard_position position,
+                   const match_result& to, session* publisher) {
+  bool somebody = to.reactors != 0;
+  auto left = to.reactors;
+  const auto put = [&](batch& box, reactor_set bit, message_ptr&& what) {
+    const auto first = static_cast<std::uint32_t>(box.nodes.size());
+    for (auto* node : to.nodes)
+      if ((node->reactors.load(std::memory_order_relaxed) & bit) != 0)
+        box.nodes.push_back(node);
+    const auto count_of = static_cast<std::uint32_t>(box.nodes.size()) - first;
+    slice_.did(count_of);
+    box.items.emplace_back(
+      to_subscribers{std::move(what), position, first, count_of});
+  };
+  if (const auto own = set_of(index_); (left & own) != 0) {
+    left &= ~own;
+    const bool last = left == 0 && to.groups.empty();
+    if (publisher == nullptr && (!inbox_.empty() || slice_.over()))
+      put(defer(), own, message_ptr{message});
+    else
+      deliver_here(message, last ? &message : nullptr, position, to.nodes);
+  }
+  for (auto* group : to.groups)
+    somebody |= route_to_group(message, {}, *group, publisher, {}, 0);
+  while (left != 0) {
+    const auto bit = left & (~left + 1);
+    left &= ~bit;
+    auto& box =
+      outboxes_.for_reactor(static_cast<std::size_t>(std::countr_zero(bit)));
+    // The last one gets our reference: counting costs more than it seems,
+    // when another processor holds the message's memory.
+    put(box, bit,
+        left != 0 ? message_ptr{message} : std::exchange(message, {}));
+  }
+  return somebody;
+}
+
+void router::deliver_here(const message_ptr& message, message_ptr* last,
+                          shard_position position,
+                          std::span<filter_node* const> nodes) {
+  if (nodes.size() == 1) {
+    const auto& list = nodes[0]->list(index_);
+    const auto size = list.size();
+    slice_.did(size);
+    if (size != 1)
+      last = nullptr;
+    list.for_each([&](const subscriber_list::entry& x) {
+      deliver_to(*x.who, position, [&] {
+        x.who->deliver(message, last, position, x.options, x.identifier,
+                       nullptr);
+      });
+    });
+    return;
+  }
+  slice_.did(nodes.size());
+  // Overlapping filters: one copy with the highest QoS and all Subscription
+  // Identifiers [MQTT-3.3.4-2 to -4].
+  std::size_t used = 0;
+  for (auto* node : nodes)
+    node->list(index_).for_each([&](const subscriber_list::entry& x) {
+      if ((x.options & 4) != 0 && x.who->published(*message))
+        return;
+      for (std::size_t k = 0; k < used; ++k)
+        if (overlaps_[k].who == x.who) {
+          auto& merged = overlaps_[k];
+          const auto qos =
+            std::max<unsigned>(merged.options & 3U, x.options & 3U);
+          merged.options = static_cast<packed_options>(
+            qos | (merged.options & 8U) | (x.options & 8U));
+          if (x.identifier != 0 && merged.identifier == 0)
+            merged.identifier = x.identifier;
+          else if (x.identifier != 0)
+            merged.more.push_back(x.identifier);
+          return;
+        }
+      if (used == overlaps_.size())
+        overlaps_.emplace_back();
+      auto& fresh = overlaps_[used++];
+      fresh.who = x.who;
+      fresh.options = x.options;
+      fresh.identifier = x.identifier;
+      fresh.more.clear();
+    });
+  for (std::size_t k = 0; k < used; ++k) {
+    auto& x = overlaps_[k];
+    deliver_to(*x.who, position, [&] {
+      x.who->deliver(message, nullptr, position, x.options, x.identifier,
+                     nullptr, x.more);
+    });
+  }
+}
+
+bool router::route_to_group(const message_ptr& message, shard_position position,
+                            shared_group& group, session* publisher,
+                            client_ref except, std::uint32_t attempts,
+                            std::uint32_t failures) {
+  const auto& members = *group.members.load(std::memory_order_acquire);
+  if (members.empty() || attempts > members.size())
+    return false;
+  auto at = choose_member(reactor_, group, members, message, publisher);
+  if (attempts != 0) // the one behind whoever could not take it
+    for (std::size_t i = 0; i < members.size(); ++i)
+      if (members[i].who == except)
+        at = i + 1;
+  at %= members.size();
+  if (members[at].who == except)
+    at = (at + 1) % members.size();
+  if (members[at].who == except)
+    return false;
+  to_member what{message, position, &group, members[at], attempts, failures};
+  if (what.member.who.reactor == index_ && publisher == nullptr
+      && !inbox_.empty()) {
+    defer().items.emplace_back(std::move(what));
+  } else if (what.member.who.reactor == index_) {
+    if (!deliver_to_member(what))
+      redeliver(message, position, group, what.member.who, attempts);
+  } else {
+    outboxes_.for_reactor(what.member.who.reactor)
+      .items.emplace_back(std::move(what));
+  }
+  return true;
+}
+
+bool router::deliver_to_member(to_member& what) {
+  auto* to = clients_.session_of(what.member.who);
+  if (to == nullptr || !to->takes_from(*what.group))
+    return false;
+  // A shard counts on the message to come back if this fails.
+  auto* const last = what.position ? nullptr : &what.message;
+  // The API's consumers subscribe without a Subscription Identifier, and get
+  // the number of failed deliveries in its place.
+  const auto identifier = what.failures != 0 && to->serves_inside_client()
+                            ? what.failures
+                            : what.member.identifier;
+  try {
+    to->deliver(what.message, last, what.position, what.member.options,
+                identifier, what.group);
+    return true;
+  } catch (const std::exception& e) {
+    const bool left = static_cast<bool>(what.message);
+    to->delivery_failed({}, left, e.what());
+    return !left; // else another member gets it
+  }
+}
+
+void router::redeliver(const message_ptr& message, shard_position position,
+                       shared_group& group, client_ref from,
+                       std::uint32_t attempts) {
+  count(reactor_.numbers().shared_redelivered);
+  if (route_to_group(message, position, group, nullptr, from, attempts + 1))
+    return;
+  // Nobody else: a durable group's shard keeps it; otherwise the one it came
+  // from may be the only member, whose queue is full.
+  if (group.durable_members.load(std::memory_order_acquire) != 0
+      && (position || message->qos() != protocol::qos::at_most_once)) {
+    shard::group_return_command back;
+    back.share_name = group.share_name;
+    back.filter = std::string{group.filter->text()};
+    back.message = message.kept();
+    back.sequence = position.sequence;
+    outboxes_.to_shard(reactor_.shard_of(message->topic()), std::move(back));
+    return;
+  }
+  count(reactor_.numbers().routed);
+  const auto why = clients_.session_of(from) != nullptr
+                     ? protocol::drop_reason::queue_full
+                     : protocol::drop_reason::session_ended;
+  count_drop(reactor_.numbers(), why);
+  if (reactor_.tracing())
+    reactor_.trace_message("dropped", *message, position, name_of(why));
+}
+
+void router::publish(const message_ptr& message) {
+  const auto& to = match(message->topic());
+  if (message->retain() || to.durable || reactor_.shared().clustered()) {
+    shard::publish_command command;
+    command.message = message;
+    outboxes_.to_shard(reactor_.shard_of(message->topic()), std::move(command));
+    return;
+  }
+  if (to.ruled)
+    tell_rules(message, to);
+  route(message, {}, to, nullptr);
+}
+
+void router::to_client(client_ref who, client_event&& what) {
+  if (!who || who.life != life_)
+    return; // nobody, or on another node
+  const bool is_here = who.reactor == index_;
+  if (is_here && inbox_.empty()) {
+    deliver_event(who, what);
+    return;
+  }
+  auto& box = is_here ? defer() : outboxes_.for_reactor(who.reactor);
+  box.items.emplace_back(addressed_event{who, std::move(what)});
+}
+
+void router::deliver_event(client_ref who, client_event& what) {
+  if (operator_questions::is_one(who)) {
+    reactor_.questions().handle(who, what);
+    return;
+  }
+  if (std::holds_alternative<publish_acked>(what)
+      && clients_.session_of(who) == nullptr) {
+    if (const auto shard = reactor_.left_behind().answered(who))
+      outboxes_.to_shard(*shard, shard::settled_command{who});
+    return;
+  }
+  // A connection that waits for its claim stays until it is answered, so an
+  // event without an addressee is stale and may be dropped.
+  std::visit(
+    [&]<class T>(const T& x) {
+      const auto give = [&](auto* to) {
+        if (to != nullptr)
+          clients_.guarded(who, [&] {
+            reactor_.may_fail("event");
+            to->handle(x);
+          });
+      };
+      if constexpr (session_interface::takes<T>)
+        give(clients_.session_of(who));
+      else
+        give(clients_.connection_of(who));
+    },
+    what);
+}
+
+batch& router::defer() {
+  if (inbox_.empty())
+    reactor_.go_on_later([this] { drain_inbox(); });
+  return inbox_.back_for_item();
+}
+
+void router::receive(const batch_ptr& in) {
+  const bool was_idle = inbox_.empty();
+  inbox_.push(in);
+  if (was_idle)
+    drain_inbox();
+}
+
+void router::drain_inbox() {
+  const bool is_done = inbox_.drain(
+    slice_, [this](batch& in, batch::item& what) { deliver_item(in, what); });
+  if (!is_done)
+    reactor_.go_on_later([this] { drain_inbox(); });
+}
+
+void router::deliver_item(batch& in, batch::item& what) {
+  if (auto* x = std::get_if<to_subscribers>(&what)) {
+    deliver_here(x->message, &x->message, x->position,
+                 std::span{in.nodes}.subspan(x->first_node, x->node_count));
+  } else if (auto* member = std::get_if<to_member>(&what)) {
+    if (!deliver_to_member(*member))
+      redeliver(member->message, member->position, *member->group,
+                member->member.who, member->attempts);
+  } else if (auto* event = std::get_if<addressed_event>(&what)) {
+    deliver_event(event->who, event->what);
+  }
+}
+
+} // namespace troupe::actors

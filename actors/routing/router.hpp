@@ -1,0 +1,99 @@
+#pragma once
+// Decides where messages and client events go, and delivers the local ones.
+
+#include "actors/routing/batch.hpp"
+#include "actors/routing/inbox.hpp"
+#include "actors/routing/match_cache.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+namespace troupe::actors {
+
+class client_table;
+class outboxes;
+class reactor;
+class session;
+
+/// Every message for subscribers and every answer for a client passes through
+/// a router. A receiver on the same reactor is called directly, and the others
+/// get an item in their reactor's batch. Belongs to its reactor's thread.
+class router {
+public:
+  /// The reactor's `clients`, `outboxes`, `slice` and `numbers` must exist.
+  explicit router(reactor& on);
+
+  /// The subscribers and rules of `topic`, valid until the next call.
+  const match_result& match(std::string_view topic) {
+    return matches_.match(topic);
+  }
+  /// @param rules  may be null; must stay alive until the next `set_rules`.
+  void set_rules(const rule_taps* rules) { matches_.set_rules(rules); }
+  /// Passes a `ruled` message that takes the direct path to the rule engine.
+  void tell_rules(const message_ptr& message, const match_result& to);
+
+  /// Publishes a message of the node itself, such as one on `$SYS`.
+  void publish(const message_ptr& message);
+  /// Sends to all live subscribers of the node, and one member of each group.
+  /// @param publisher  has the group cursors to use; may be null.
+  /// @returns whether the message had a receiver.
+  bool route(message_ptr message, shard_position position,
+             const match_result& to, session* publisher);
+  /// Sends to one member of `group` other than `except`.
+  /// @returns false if there is none.
+  bool route_to_group(const message_ptr& message, shard_position position,
+                      shared_group& group, session* publisher,
+                      client_ref except, std::uint32_t attempts,
+                      std::uint32_t failures = 0);
+  /// A message that a member could not keep goes to another member or to the
+  /// group's shard, or is dropped with a reason.
+  void redeliver(const message_ptr& message, shard_position position,
+                 shared_group& group, client_ref from, std::uint32_t attempts);
+  /// Sends an event to a client of this node, and ignores any other client.
+  void to_client(client_ref who, client_event&& what);
+
+  /// Delivers a batch of another reactor, after those that came before.
+  void receive(const batch_ptr& in);
+  /// Whether shards should wait until the inbox has become shorter.
+  bool is_congested() const noexcept { return inbox_.is_full(); }
+
+  /// @param turn  the result of `reclaimer::turn_began`.
+  void begin_turn(std::uint64_t turn) noexcept { inbox_.begin_turn(turn); }
+  /// The argument for `reclaimer::turn_ended`.
+  std::uint64_t oldest_turn() const noexcept { return inbox_.oldest_turn(); }
+
+private:
+  /// A subscriber that several filters match.
+  struct overlap {
+    session* who;
+    packed_options options;
+    std::uint32_t identifier;
+    std::vector<std::uint32_t> more;
+  };
+
+  /// @param last  as in `session::deliver`.
+  void deliver_here(const message_ptr& message, message_ptr* last,
+                    shard_position position,
+                    std::span<filter_node* const> nodes);
+  bool deliver_to_member(to_member& what);
+  void deliver_event(client_ref who, client_event& what);
+  void deliver_item(batch& in, batch::item& what);
+  /// The batch for one local item that has to wait.
+  batch& defer();
+  void drain_inbox();
+
+  reactor& reactor_;
+  client_table& clients_;
+  outboxes& outboxes_;
+  work_slice& slice_;
+  std::size_t index_; ///< of the reactor
+  shard::node_life life_;
+  inbox inbox_;
+  match_cache matches_;
+  std::vector<overlap> overlaps_; ///< scratch space of `deliver_here`
+};
+
+} // namespace troupe::actors

@@ -1,0 +1,57 @@
+#include "actors/routing/shared_state.hpp"
+
+#include "actors/clients/connection.hpp"
+#include "actors/routing/reactor.hpp"
+
+namespace troupe::actors {
+
+shared_state::shared_state(caf::actor_system& actors,
+                           const node_options& settings, log_sink sink)
+  : system(actors),
+    options(settings),
+    log(std::move(sink)),
+    graveyard(settings.actors.reactors,
+              [this] {
+                for (auto& x : reactors)
+                  x->wake();
+              }),
+    index(settings.actors.reactors, graveyard, settings.world.random()),
+    credits(settings.actors.reactors),
+    retained_in_shard(settings.actors.shards),
+    admission(settings.admission),
+    tracer({settings.trace_directory},
+           [this](const std::shared_ptr<const trace_set>& now) {
+             for (auto& x : reactors)
+               x->post([on = x.get(), now] { on->set_traces(now); });
+           }) {}
+
+shared_state::~shared_state() = default;
+
+void shared_state::fail(std::string_view what) {
+  if (options.on_failure)
+    options.on_failure(what);
+}
+
+void shared_state::given_up() {
+  // A withdrawn node is told again when it returns, and restarts then.
+  if (withdrawn.load() || given_up_.exchange(true))
+    return;
+  if (options.on_given_up)
+    options.on_given_up();
+  else
+    fail("the cluster declared this node dead because it was silent for too "
+         "long, so it has to restart");
+}
+
+void shared_state::end_clients(const kick& by) {
+  for (const auto& x : reactors)
+    x->post([on = &*x, by] {
+      std::vector<connection*> all;
+      on->clients().for_each_connection(
+        [&](connection& one) { all.push_back(&one); });
+      for (auto* one : all)
+        one->handle(by);
+    });
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,131 @@
+#pragma once
+// The data that all reactors of a node share.
+
+#include "actors/clients/admission.hpp"
+#include "actors/clients/client_news.hpp"
+#include "actors/clients/drain_gate.hpp"
+#include "actors/observation/alarm_board.hpp"
+#include "actors/observation/tracer.hpp"
+#include "actors/observation/waiting_messages.hpp"
+#include "actors/options.hpp"
+#include "actors/routing/credit.hpp"
+#include "actors/routing/exclusive_filters.hpp"
+#include "actors/routing/pinned_actor.hpp"
+#include "actors/routing/subscription_index.hpp"
+#include "actors/shards/ended_lives.hpp"
+#include "actors/shards/latest_lives.hpp"
+#include "actors/shards/node_quota.hpp"
+#include "actors/shards/record_board.hpp"
+#include "shard/time_base.hpp"
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+namespace troupe::actors {
+
+class reactor;
+class shard_actor;
+
+/// Where logs go; the node does not know how they are written.
+enum class log_level : std::uint8_t { debug, info, warning, error };
+struct log_line {
+  log_level level = log_level::info;
+  std::string_view cause = {};    ///< a fixed text: the rate limit is per cause
+  std::string_view text = {};     ///< what happened, in words
+  std::string_view client = {};   ///< client identifier, may be empty
+  std::string_view peer = {};     ///< address, may be empty
+  std::string_view user = {};     ///< user name, may be empty
+  std::string_view listener = {}; ///< `tcp:default`, may be empty
+  std::string_view topic = {};    ///< name or filter, may be empty
+  bool always = false;            ///< whatever rate limit and level are
+};
+using log_sink = std::function<void(const log_line&)>;
+
+/// What all reactors of a node share; made first, destroyed last.
+struct shared_state {
+  shared_state(caf::actor_system& actors, const node_options& settings,
+               log_sink sink);
+  ~shared_state();
+
+  /// Whether other nodes have a part in what shards do.
+  bool clustered() const noexcept {
+    return options.life != shard::node_life::alone;
+  }
+
+  caf::actor_system& system;
+  node_options options;
+  log_sink log;
+  std::vector<std::unique_ptr<reactor>> reactors;
+  reclaimer graveyard;
+  subscription_index index;
+  std::vector<actor_of<shard_interface>> shards; ///< by shard number
+  /// The same actors; for their reactors, until these end.
+  std::vector<shard_actor*> shard_actors;
+
+  credit_table credits;
+
+  /// Retained messages by shard, so that nobody asks those without any. Raised
+  /// before a message is routed; a subscriber reads it after it joined the
+  /// index, so either of the two sees the other.
+  std::vector<std::atomic<std::int64_t>> retained_in_shard;
+  node_quota retained_quota;
+  node_quota delayed_quota;
+
+  /// How times are stored; set before the reactors run. Null: they are not.
+  const shard::time_base* times = nullptr;
+  /// The way a message that comes now will be read of the disk, so that all
+  /// who have it agree when it expires.
+  shard::time_point as_stored(shard::time_point x) const noexcept {
+    return times == nullptr ? x : times->rounded(x);
+  }
+
+  record_board records{*this};
+  actors::ended_lives ended_lives;
+  actors::latest_lives latest_lives;
+  waiting_messages waiting; ///< in queues of sessions
+  actors::admission admission;
+  actors::tracer tracer;
+  client_news news;
+  alarm_board alarms;
+  drain_gate drain;
+  exclusive_filters exclusive;
+
+  std::atomic<std::size_t> connections{0};
+  std::atomic<bool> stopping{false};
+  std::atomic<bool> takes_clients{true}; ///< else those that come wait
+  /// No majority of the cluster's nodes answers: nobody new is taken.
+  std::atomic<bool> cut_off{false};
+  /// From then on nobody new is taken, unless a majority answers again. A node
+  /// that wakes up from a pause reads CONNECTs before it finds itself
+  /// `cut_off`.
+  std::atomic<shard::time_point> claims_until{shard::never};
+  /// Operators' questions are given up: the node is about to end.
+  std::atomic<bool> no_more_questions{false};
+  /// Nothing is taken that would need the disk.
+  std::atomic<bool> disk_full{false};
+  /// This cluster node serves no clients, because its disk is full or stalled.
+  std::atomic<bool> withdrawn{false};
+  /// If this node has no lease, the cause is its disk and not the other nodes.
+  std::atomic<bool> disk_faulty{false};
+  /// The process has more memory than it should: nobody new is taken.
+  std::atomic<bool> memory_high{false};
+
+  /// A part without which no client can be served has failed: ends the process
+  /// with its reason, see `node_options::on_failure`. Any thread.
+  void fail(std::string_view what);
+
+  /// The other nodes have ended this life of the node while it was away: see
+  /// `node_options::on_given_up`. Any thread.
+  void given_up();
+  /// Ends all clients, or those that `by` is for, on their reactors. Any
+  /// thread.
+  void end_clients(const kick& by);
+
+private:
+  std::atomic<bool> given_up_{false};
+};
+
+} // namespace troupe::actors
