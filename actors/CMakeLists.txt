@@ -32,16 +32,16 @@ troupe_batch(troupe_actors clients/session_deliver.cpp clients/session_publish.c
 troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cpp
   operations/client_messages.cpp operations/one_client.cpp operations/operations.cpp
   operations/operations_clients.cpp operations/operations_sessions.cpp rules/origins.cpp
-  rules/rule_taps.cpp shards/shard_actor.cpp
-  shards/shard_actor_disk.cpp shards/shard_actor_limits.cpp
-  shards/shard_actor_replace.cpp supervisor.cpp)
+  rules/rule_taps.cpp supervisor.cpp)
 troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
   observation/hop_clock.cpp observation/metrics.cpp operations/client_subscriptions.cpp
   operations/operations_lookup.cpp operations/outside_messages.cpp
   rules/event_reports.cpp shards/copied_files.cpp shards/node_storage.cpp
-  shards/record_board.cpp shards/shard_actor_effects.cpp shards/shard_actor_ended.cpp
-  shards/shard_actor_lost.cpp shards/shard_actor_handover.cpp shards/will_barrier.cpp)
+  shards/record_board.cpp shards/will_barrier.cpp)
 troupe_batch(troupe_actors operations/client_mover.cpp operations/delayed_messages.cpp
-  operations/shard_barrier.cpp shards/shard_actor_pacing.cpp)
-troupe_batch(troupe_actors shards/backup_cut.cpp shards/shard_actor_backup.cpp
-  shards/shard_actor_barrier.cpp)
+  operations/shard_barrier.cpp shards/backup_cut.cpp)
+troupe_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
+  shards/effect_runner.cpp shards/flusher.cpp shards/forwarder.cpp
+  shards/node_failures.cpp shards/proposer.cpp shards/session_claims.cpp
+  shards/shard_quota.cpp shards/shard_replica.cpp shards/snapshot_installer.cpp
+  shards/sweeper.cpp)

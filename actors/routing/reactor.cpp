@@ -3,6 +3,7 @@
 #include "actors/clients/connection.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "actors/shards/copied_files.hpp"
+#include "actors/shards/shard_actor.hpp"
 
 #include <caf/all.hpp>
 
@@ -211,6 +212,25 @@ activity& reactor::watch_activity() {
     activity_ = std::make_unique<activity>();
   activity_->until = now() + activity::patience;
   return *activity_;
+}
+
+void reactor::after_catch_up(std::uint16_t shard, std::function<void()> then) {
+  // The answer takes the path of deliveries, so it follows the earlier ones.
+  const auto who = questions_.add(
+    clients_.whose(), [this, run = std::move(then)](client_event&) {
+      post(run); // the shard may be in the middle of applying entries
+      return false;
+    });
+  auto* const actor = shared_.shard_actors[shard];
+  actor->here().post([actor, who] { actor->catch_up(who); });
+}
+
+void reactor::propose_due_entries() {
+  const bool stopping = shared_.stopping.load(std::memory_order_relaxed);
+  for (const auto due : pacer_.take_due(stopping ? shard::never : now()))
+    shared_.shard_actors[due]->propose_held_commands();
+  pacer_.end_round();
+  set_turn_deadline(pacer_.next_deadline());
 }
 
 void reactor::before_flush() {

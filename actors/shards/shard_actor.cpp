@@ -1,379 +1,245 @@
 #include "actors/shards/shard_actor.hpp"
 
-#include "actors/clients/session.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "shard/log/memory_log.hpp"
 
 #include <caf/all.hpp>
 
 #include <algorithm>
-#include <iterator>
 
 namespace troupe::actors {
 
 namespace {
 
-shard::shard_options options_of(reactor& at, std::uint16_t shard) {
-  const auto& limits = at.mqtt();
-  const auto shards = at.dials().shards;
-  const auto share = [&](std::size_t whole) {
-    return whole == 0 ? 0 : std::max<std::size_t>(1, whole / shards);
-  };
-  shard::shard_options options;
-  options.shard = shard;
-  options.shards = shards;
-  options.in_cluster = at.shared().clustered();
-  // For entries that were written before they had their limits with them.
-  options.retain = limits.retain_available && limits.retainer_enable;
-  options.retained_payload_max = limits.retainer_max_payload_size;
-  options.has_disk = at.keeps_on_disk();
-  options.stored_bytes_max = limits.stored_bytes_max;
-  if (options.has_disk) {
-    options.stored_age_max = limits.stored_age_max;
-    options.tail_bytes = at.shared().options.storage->tail_bytes / shards;
-  } else {
-    options.stored_bytes_max = share(limits.stored_bytes_max);
-  }
-  options.exact_filters = &at.shared().index.exact_durable();
-  return options;
-}
-
-/// Who asks for rows.
-constexpr std::uint64_t for_others = 0;
-constexpr std::uint64_t for_entry = 1;
-constexpr std::uint64_t for_claims = 2;
-
-/// Retained messages are read by so many pages for an entry.
-constexpr std::size_t most_pages = 64;
-/// An entry has so many commands: it is written, and its rows are looked for,
-/// in one go.
-constexpr std::size_t most_commands = 8'192;
 /// The last entry of a log stays there, and a start reads it. One of this size
 /// is not to be the last.
 constexpr std::size_t large_entry = std::size_t{1} << 20;
 /// When a log that leads does not take an entry.
 constexpr std::chrono::milliseconds again_after{10};
 
-bool ends_node(const shard::command& x) {
-  return std::holds_alternative<shard::node_ended_command>(x);
-}
+/// The log's delay: a timer of the wheel, or the next turn.
+struct delayed_call final : net::timing_wheel::timer {
+  std::function<void()> what;
+  void on_timer() override {
+    const auto run = std::move(what);
+    delete this;
+    run();
+  }
+};
 
-/// What the client may have had of the shard, on whatever node: a replica that
-/// is not as new must not answer yet.
-std::uint64_t had(const shard::fetch_read& x) {
-  return x.only.empty() ? x.after : x.only.back();
-}
-
-bool lets_time_pass(const std::vector<shard::command>& all) {
-  return std::any_of(all.begin(), all.end(), [](const shard::command& x) {
-    return std::holds_alternative<shard::time_command>(x);
-  });
-}
-
-/// The rows for an entry are read before any of it is applied. So time passes
-/// once, and first: else it would meet timers that nobody has read rows for.
-/// Before that, clients of a node that has ended are looked for, which others
-/// would change.
-void put_time_first(std::vector<shard::command>& next) {
-  const auto found = std::erase_if(next, [](const shard::command& x) {
-    return std::holds_alternative<shard::time_command>(x);
-  });
-  if (found != 0)
-    next.emplace(next.begin(), shard::time_command{});
-  if (const auto end = std::find_if(next.begin(), next.end(), ends_node);
-      end != next.end())
-    std::rotate(next.begin(), end, end + 1);
-}
-
-/// They have left the processor's cache while their entry was committed.
-void prefetch_messages(const shard::log_entry& entry) noexcept {
-  for (const auto& x : entry.commands)
-    if (const auto* its = std::get_if<shard::publish_command>(&x)) {
-      __builtin_prefetch(its->message.get());
-      __builtin_prefetch(its->message.get() + 1); // the topic
-    }
+/// Runs `f` after `delay`, unless `actor` has ended by then.
+void call_after(pinned_actor& actor, std::chrono::milliseconds delay,
+                std::function<void()> f) {
+  auto* call = new delayed_call;
+  call->what = [&actor, alive = caf::strong_actor_ptr{actor.ctrl()},
+                run = std::move(f)] {
+    if (!actor.ended())
+      run();
+  };
+  auto& on = actor.here();
+  if (delay.count() == 0)
+    on.post([call] { call->on_timer(); });
+  else
+    on.wheel().arm(*call, on.now() + delay);
 }
 
 } // namespace
 
+// ---- start -----------------------------------------------------------------
+
 shard_actor::shard_actor(caf::actor_config& config, reactor& on,
                          std::uint16_t shard)
   : typed_pinned_actor(config, on),
-    shard_(shard),
-    state_(make_state()),
-    registry_(*this),
-    log_(std::make_unique<shard::memory_log>(
-      on.dials().log_commit_delay,
-      [this](std::chrono::milliseconds delay, std::function<void()> f) {
-        auto* call = new delayed_call;
-        call->what = [this, alive = caf::strong_actor_ptr{ctrl()},
-                      run = std::move(f)] {
-          if (!ended())
-            run();
-        };
-        if (delay.count() == 0)
-          here().post([call] { call->on_timer(); });
-        else
-          here().wheel().arm(*call, here().now() + delay);
-      },
-      [this](shard::log_index index, const shard::entry_ptr& entry) {
-        committed(index, entry);
-      })) {}
-
-std::unique_ptr<shard::shard_state_machine> shard_actor::make_state() {
-  shard::shard_effects& effects = *this; // a private base
-  return std::make_unique<shard::shard_state_machine>(
-    options_of(here(), shard_), effects);
+    replica_(on, shard) {
+  replica_.set_state(replica_.make_state(effects_));
+  replica_.set_log(std::make_unique<shard::memory_log>(
+    on.dials().log_commit_delay,
+    [this](std::chrono::milliseconds delay, std::function<void()> f) {
+      call_after(*this, delay, std::move(f));
+    },
+    [this](shard::log_index index, const shard::entry_ptr& entry) {
+      committed(index, entry);
+    }));
 }
 
-// ---- commands --------------------------------------------------------------
-
-void shard_actor::handle(const command_batch_ptr& in) {
-  here().may_fail("shard");
-  owed_.push_back({in->from, static_cast<std::uint32_t>(in->commands.size())});
-  if (!gone_.empty())
-    std::erase_if(gone_,
-                  [&](const auto& x) { return x.second <= here().now(); });
-  std::int64_t weight = 0;
-  for (auto& x : in->commands) {
-    if (!gone_.empty() && is_late(x)) {
-      count(here().numbers().accepted_too_late);
-      continue;
-    }
-    weight += weight_of(x);
-    take(std::move(x));
+void shard_actor::recover(node_storage& from) {
+  led_ = false;
+  replica_.load(from);
+  flusher_.state_loaded();
+  claims_.note_wills_in_outbox();
+  auto on_committed = [this](shard::log_index index,
+                             const shard::entry_ptr& entry) {
+    committed(index, entry);
+  };
+  if (const auto& make_log = here().shared().options.world.make_log) {
+    // Entries after the applied one may be overwritten, so the log reports
+    // those that are committed.
+    replica_.set_log(
+      make_log({number(), from.log(), from.times(), replica_.applied(),
+                std::move(on_committed),
+                [this](const shard::entry_ptr& entry) { lost(entry); }, here(),
+                [this] { return replica_.time(); }}));
+  } else {
+    replica_.replay_log();
+    replica_.set_log(std::make_unique<shard::local_log>(
+      number(), from.log(), from.times(), replica_.applied(),
+      std::move(on_committed)));
   }
-  if (weight != 0)
-    count(here().numbers().uncommitted_bytes, weight);
-  ask_for_claims();
+  replica_.publish_records();
+  quota_.count_kept(false);
+  update_gauges();
+}
+
+void shard_actor::begin() {
+  to_begin_ = true;
   propose();
 }
 
-void shard_actor::take(shard::command&& x) {
-  if (here().shared().clustered()) { // it is decided where it is applied
-    auto* read = std::get_if<shard::fetch_read>(&x);
-    if (read != nullptr && had(*read) > state_->last_sequence()) {
-      early_.push_back(std::move(*read));
-      return;
-    }
-    if (auto* claim = std::get_if<shard::claim_command>(&x)) {
-      claim->only_resumes =
-        here().shared().disk_full.load(std::memory_order_relaxed);
-      if (claim->fresh_until != shard::never)
-        claim->fresh_until =
-          here().shared().as_stored(clock_.shard_time(claim->fresh_until));
-    }
-    gathered_.push_back(std::move(x));
-  } else if (auto* claim = std::get_if<shard::claim_command>(&x)) {
-    registry_.claim(std::move(*claim));
-  } else if (auto* release = std::get_if<shard::release_command>(&x)) {
-    if (!registry_.release(release->client_id, release->who))
-      return;
-    if (release->epoch != 0)
-      gathered_.push_back(std::move(x));
-    else
-      registry_.released(release->client_id);
-  } else {
-    gathered_.push_back(std::move(x));
-  }
-}
-
-client_ref shard_actor::owner_of(const std::string& client_id) const {
-  if (!here().shared().clustered())
-    return registry_.owner_of(client_id);
-  const auto row = state_->resident_session(client_id);
-  const bool is_here = row && *row != nullptr && (*row)->owned
-                       && (*row)->owner.life == here().clients().whose().life;
-  return is_here ? (*row)->owner : client_ref{};
-}
-
-void shard_actor::take_early() {
-  std::erase_if(early_, [&](shard::fetch_read& x) {
-    if (had(x) > state_->last_sequence())
-      return false;
-    gathered_.emplace_back(std::move(x));
-    return true;
-  });
-}
-
-void shard_actor::admit(shard::claim_command&& x) {
-  const auto kept = state_->keeps_session(x.client_id);
-  if (!kept) {
-    unsure_.push_back(std::move(x));
-  } else if (!*kept && x.expiry_interval != 0
-             && here().shared().disk_full.load(std::memory_order_relaxed)) {
-    here().router().to_client(x.who, claim_refused{});
-    registry_.refused(x.client_id);
-  } else if (*kept || x.expiry_interval != 0 || x.will != nullptr) {
-    gathered_.emplace_back(std::move(x));
-  } else { // nothing of it outlives its connection
-    granted(x.who, x.client_id, {});
-  }
-}
-
-void shard_actor::ask_for_claims() {
-  if (unsure_.empty() || std::exchange(asked_for_claims_, true))
-    return;
-  std::vector<std::string> client_ids;
-  for (const auto& x : unsure_)
-    client_ids.push_back(x.client_id);
-  ask_disk(state_->want_sessions(for_claims, client_ids));
-}
-
-shard::time_point shard_actor::shard_time() const {
-  const auto now =
-    std::max(clock_.shard_time(here().now()), state_->last_time());
-  return storage_ == nullptr ? now : storage_->times().rounded(now);
-}
-
-void shard_actor::keep_time(const shard::log_entry& entry) {
-  if (entry.from == shard::node_life::alone)
-    return;
-  if (applies_own_)
-    clock_.take_own(entry.at, proposed_at_, here().now());
+void shard_actor::begin_now() {
+  to_begin_ = false;
+  replica_.end_replay();
+  forwarder_.forward_again();
+  if (replica_.clustered())
+    proposer_.add_first(shard::node_ended_command{replica_.life(), {}});
   else
-    clock_.take(entry.at, here().now());
+    proposer_.add_first(shard::restart_command{});
+  flusher_.start();
+  sweeper_.start();
 }
 
-/// Only so many, and fewer reads of retained messages: their pages are in
-/// memory together. One end of a node, as each looks for clients of its own.
-/// What is behind them waits.
-std::vector<shard::command> shard_actor::take_gathered() {
-  auto end = gathered_.begin();
-  const auto last =
-    end
-    + static_cast<std::ptrdiff_t>(std::min(gathered_.size(), most_commands));
-  std::size_t ends = 0;
-  for (std::size_t pages = 0; end != last; ++end)
-    if ((std::holds_alternative<shard::retained_read>(*end)
-         && ++pages > most_pages)
-        || (ends_node(*end) && ++ends > 1))
-      break;
-  std::vector rest(std::make_move_iterator(end),
-                   std::make_move_iterator(gathered_.end()));
-  gathered_.erase(end, gathered_.end());
-  return std::exchange(gathered_, std::move(rest));
-}
+// ---- proposing -------------------------------------------------------------
 
-bool shard_actor::leads() const noexcept {
-  return applying_ == nullptr && committed_.empty() && !replaced_
-         && log_->leads();
-}
-
-bool shard_actor::may_propose() const noexcept {
-  return here().shared().clustered()
-           ? applying_ == nullptr && committed_.empty() && !replaced_
-               && !pause_.armed()
-           : leads();
+void shard_actor::handle(const command_batch_ptr& in) {
+  here().may_fail("shard");
+  proposer_.receive(*in,
+                    [this](shard::command& x) { return claims_.intercept(x); });
+  claims_.read_rows();
+  propose();
 }
 
 void shard_actor::propose() {
-  const bool is_paced = here().shared().clustered();
-  if (is_paced && next_ == nullptr)
-    here().pacer().finished(shard_);
-  // Gather while the entry before is being written, or somebody else leads.
-  if (next_ != nullptr || !may_propose() || (replaying_ && !to_begin_))
+  if (proposer_.pending() != nullptr)
     return;
-  // What has become due meanwhile comes before clients that come back.
+  if (replica_.clustered())
+    here().pacer().finished(number());
+  // In a cluster every node proposes, and the log finds the leader.
+  const bool may_propose =
+    replica_.clustered() ? is_caught_up() && !pause_.armed() : leads();
+  if (!may_propose || (replica_.is_replaying() && !to_begin_))
+    return;
   if (leads() && !std::exchange(led_, true)) {
-    gathered_.emplace(gathered_.begin(), shard::time_command{});
     if (!to_begin_)
-      forward_again();
-    state_->go_on_ending(gathered_);
+      forwarder_.forward_again();
+    proposer_.begin_term();
   }
   if (to_begin_)
     begin_now();
-  if (gathered_.empty()) {
-    owed_in_log_ = std::exchange(owed_, {});
-    give_credit_back();
+  if (proposer_.propose(claims_.has_open_wills()))
+    apply_next();
+}
+
+void shard_actor::propose_held_commands() {
+  if (!ended())
+    propose();
+}
+
+void shard_actor::appended(shard::log_index index) {
+  if (!ended())
+    replica_.log().appended(index);
+}
+
+void shard_actor::lost(const shard::entry_ptr& entry) {
+  if (entry != proposer_.pending())
     return;
-  }
-  if (is_paced && holds_back())
+  proposer_.take_back();
+  arm();
+}
+
+// ---- applying --------------------------------------------------------------
+
+void shard_actor::committed(shard::log_index index,
+                            const shard::entry_ptr& entry) {
+  if (installer_.is_active()) // the snapshot has it, or it is reported again
     return;
-  end_lives_first();
-  next_ = std::make_shared<shard::log_entry>();
-  next_->at = shard_time();
-  next_->commands = take_gathered();
-  put_time_first(next_->commands);
-  state_->log_what_is_held(next_->commands);
-  put_limits(next_->commands);
-  owed_in_log_ = gathered_.empty() ? std::exchange(owed_, {})
-                                   : take_owed(next_->commands.size());
-  next_is_logged_ = std::any_of(
-    next_->commands.begin(), next_->commands.end(), [&](const auto& x) {
-      // A retained message must not be older than one that another node has
-      // acknowledged: what is committed before this entry is here then.
-      return shard::needs_log(x)
-             || (here().shared().clustered()
-                 && std::holds_alternative<shard::retained_read>(x));
-    });
-  proposed_at_ = here().now();
-  next_->fences = state_->fences_of(here().shared().options.life);
-  if (is_paced && next_is_logged_)
-    here().pacer().proposed(shard_, proposed_at_);
-  if (next_is_logged_)
-    log_->propose(next_);
-  else
-    count(here().numbers().shard_unlogged,
-          static_cast<std::uint64_t>(next_->commands.size()));
+  const auto size = replica_.log().take_size();
+  flusher_.add_logged(size);
+  if (size >= large_entry && entry == proposer_.pending())
+    proposer_.add(shard::time_command{});
+  count(here().numbers().shard_entries);
+  applier_.add_committed(index, entry);
   apply_next();
 }
 
-/// Rows that an entry needs are read while it is written.
-bool shard_actor::has_rows(const shard::entry_ptr& entry) {
-  // Its time is the leader's when it is committed, and more is due by then.
-  if (has_rows_ == entry
-      && (rows_at_ == entry->at || !lets_time_pass(entry->commands)))
-    return true;
-  prefetch_messages(*entry);
-  shard::row_wants wants;
-  wants.token = for_entry;
-  for (const auto& x : entry->commands)
-    state_->want(x, entry->at, wants);
-  if (wants.empty()) {
-    has_rows_ = entry;
-    rows_at_ = entry->at;
-    return true;
+void shard_actor::apply_next() {
+  while (!installer_.is_active()) {
+    const auto entry = applier_.take_ready();
+    if (entry == nullptr)
+      return;
+    if (!applier_.begin(entry)) {
+      arm();
+      serve_readers();
+      propose();
+      continue;
+    }
+    if (entry->commands.empty()) // it begins a term, perhaps of this node
+      led_ = false;
+    apply_some(false);
   }
-  asked_for_entry_ = true;
-  ask_disk(std::move(wants));
-  return false;
 }
 
-void shard_actor::ask_disk(shard::disk_wants&& what) {
-  ++questions_;
-  storage_->read(shard_, std::move(what));
+void shard_actor::apply_some(bool whole) {
+  if (const auto entry = applier_.run(whole)) {
+    finish_entry(*entry);
+    return;
+  }
+  here().go_on_later([this, alive = caf::strong_actor_ptr{ctrl()}] {
+    if (ended())
+      return;
+    if (applier_.current() != nullptr) // `flush` may have finished it
+      apply_some(false);
+    apply_next();
+  });
 }
+
+void shard_actor::finish_entry(const shard::log_entry& entry) {
+  quota_.count_kept(applier_.is_own());
+  forwarder_.send_confirmations();
+  failures_.report_lost_owners(entry, applier_.is_own());
+  if (claims_.has_open_wills())
+    claims_.release_grants();
+  if (applier_.is_own())
+    proposer_.return_credit();
+  update_gauges();
+  flush_if_due();
+  release_rows_if_due();
+  proposer_.resume_reads();
+  if (readers_.index())
+    serve_readers();
+  arm();
+  propose();
+}
+
+// ---- the disk --------------------------------------------------------------
 
 void shard_actor::answered(shard::disk_finds&& found) {
-  --questions_;
+  replica_.read_finished();
   if (ended())
     return;
-  if (replaced_) { // the rows may be those of the old state
-    go_on_replacing();
+  if (installer_.is_active()) { // the rows may be those of the old state
+    installer_.advance();
     return;
   }
   const auto* rows = std::get_if<shard::row_finds>(&found);
-  const auto token = rows == nullptr ? for_others : rows->token;
-  std::optional<std::uint64_t> kept_bytes;
-  if (const auto* clean = std::get_if<shard::clean_finds>(&found);
-      clean != nullptr && clean->swept) {
-    // A tenth of a reader's time at most.
-    sweep_at_ =
-      std::max(sweep_at_, here().now() + 10 * (here().now() - sweep_began_));
-    kept_bytes = clean->kept_bytes;
-  }
-  state_->answer(std::move(found), shard_time());
-  if (kept_bytes && storage_->space() != storage::space_level::enough)
-    update_shares({state_->pins(), *kept_bytes});
-  if (token == for_entry) {
-    asked_for_entry_ = false;
+  const auto token = rows == nullptr ? row_token::state_machine : rows->token;
+  const auto kept_bytes = sweeper_.note_answer(found);
+  replica_.state().answer(std::move(found), replica_.time());
+  if (kept_bytes)
+    sweeper_.finish(*kept_bytes);
+  if (token == row_token::entry) {
+    applier_.rows_arrived();
     apply_next();
-  } else if (token == for_claims) {
-    asked_for_claims_ = false;
-    for (auto& x : std::exchange(unsure_, {}))
-      admit(std::move(x));
-    ask_for_claims();
+  } else if (token == row_token::claims) {
+    claims_.rows_arrived();
     propose();
   } else {
     propose();
@@ -382,215 +248,180 @@ void shard_actor::answered(shard::disk_finds&& found) {
   }
 }
 
-void shard_actor::committed(shard::log_index index,
-                            const shard::entry_ptr& entry) {
-  if (replaced_) // the new state has it, or it is reported again
-    return;
-  const auto size = log_->take_size();
-  unflushed_bytes_ += size;
-  if (size >= large_entry && entry == next_)
-    gathered_.emplace_back(shard::time_command{});
-  count(here().numbers().shard_entries);
-  committed_.emplace_back(index, entry);
-  apply_next();
+void shard_actor::flush_if_due() {
+  if (applier_.current() == nullptr && !installer_.is_active())
+    flusher_.flush_if_due();
 }
 
-/// Committed entries in their order, then one that needs no log; as far as
-/// there are the rows that they need.
-void shard_actor::apply_next() {
-  while (!asked_for_entry_ && applying_ == nullptr && !replaced_) {
-    const auto entry = committed_.empty() ? next_ : committed_.front().second;
-    if (entry == nullptr || !has_rows(entry))
-      return;
-    if (!committed_.empty()) {
-      applied_ = committed_.front().first;
-      committed_.pop_front();
-    } else if (next_is_logged_) {
-      return;
-    }
-    apply(entry);
-  }
+void shard_actor::flush() {
+  while (applier_.current() != nullptr) // no half of an entry is written
+    apply_some(true);
+  if (!installer_.is_active())
+    flusher_.flush();
 }
 
-void shard_actor::apply(const shard::entry_ptr& entry) {
-  has_rows_ = nullptr;
-  applies_own_ = entry == next_;
-  keep_time(*entry);
-  const bool counts = state_->begin_entry(*entry);
-  const bool over = !counts && state_->is_over(here().shared().options.life);
-  if (over)
-    here().shared().given_up();
-  if (!counts && !over && applies_own_) { // behind a `fence_command`
-    log_->refused();
-    drop(entry->commands, &shard_actor::is_late);
-    lost(entry);
-    serve_readers();
-    propose();
+void shard_actor::stored(shard::log_index index) {
+  if (installer_.is_active()) {
+    flusher_.set_stored(index);
+    installer_.advance();
     return;
   }
-  applying_ = entry;
-  applied_commands_ = 0;
-  if (applies_own_) {
-    next_ = nullptr;
-    note_commits(*entry, next_is_logged_);
-  }
-  if (entry->commands.empty()) // it begins somebody's term, perhaps our own
-    led_ = false;
-  if (!counts)
-    applied_commands_ = entry->commands.size(); // it counted before
-  apply_some(false);
+  flusher_.note_stored(index);
+  if (!ended())
+    release_rows_if_due();
 }
 
-void shard_actor::apply_some(bool whole) {
-  const auto entry = applying_;
-  auto& slice = here().slice();
-  for (; applied_commands_ < entry->commands.size(); ++applied_commands_) {
-    if (!whole && (slice.over() || here().router().is_congested())) {
-      here().go_on_later([this, alive = caf::strong_actor_ptr{ctrl()}] {
-        if (ended())
-          return;
-        if (applying_ != nullptr) // `flush` may have finished it meanwhile
-          apply_some(false);
-        apply_next();
-      });
-      return;
-    }
-    state_->apply(entry->commands[applied_commands_], entry->at);
-    slice.did(1);
-  }
-  applying_ = nullptr;
-  count_kept(applies_own_);
-  count(here().numbers().shard_commands,
-        static_cast<std::uint64_t>(entry->commands.size()));
-  for (const auto& x : std::exchange(to_confirm_, {}))
-    here().outboxes().to_shard(x.shard,
-                               shard::forwarded_command{shard_, x.sequence});
-  if (!lost_owners_.empty())
-    report_lost_owners(*entry);
-  if (barrier_.has_wills())
-    release_grants();
-  if (applies_own_)
-    give_credit_back();
-  update_gauges();
-  flush_if_due();
-  give_memory_back();
-  take_early();
-  if (readers_.index())
-    serve_readers();
+void shard_actor::release_rows_if_due() {
+  if (proposer_.pending() == nullptr && is_caught_up()
+      && flusher_.release_rows_if_due())
+    update_gauges();
+}
+
+void shard_actor::trim(shard::log_index up_to) {
+  if (!ended() && trims_)
+    trims_(up_to);
+}
+
+void shard_actor::sweep_soon() {
+  if (ended() || replica_.is_replaying())
+    return;
+  sweeper_.make_due();
   arm();
+}
+
+// ---- clusters --------------------------------------------------------------
+
+void shard_actor::replace(shard::log_index index,
+                          std::shared_ptr<std::vector<storage::row>> rows,
+                          std::function<void(std::uint64_t number)> taken) {
+  applier_.skip_committed();
+  flush();
+  installer_.begin(index, std::move(rows),
+                   [this, tell = std::move(taken)](std::uint64_t last_own) {
+                     led_ = false;
+                     applier_.forget_rows();
+                     forwarder_.drop_confirmations();
+                     failures_.forget_lost_owners();
+                     claims_.note_wills_in_outbox();
+                     proposer_.reconcile_with_snapshot(last_own);
+                     update_gauges();
+                     tell(last_own);
+                     proposer_.repeat_forgotten_entry();
+                     here().shared().end_clients(
+                       {.reason = protocol::reason_code::server_busy,
+                        .cause = "the node was behind the others"});
+                     claims_.release_grants();
+                     serve_readers();
+                     apply_next();
+                     propose();
+                     arm();
+                   });
+}
+
+void shard_actor::catch_up(client_ref who) {
+  readers_.add(who);
+  serve_readers();
+}
+
+void shard_actor::serve_readers() {
+  if (ended())
+    return;
+  if (const auto index = readers_.index();
+      index && !installer_.is_active() && applier_.is_done_with(*index))
+    for (const auto& who : readers_.release())
+      here().router().to_client(who, subscription_committed{});
+  // Without a majority this repeats, and the node's lease ends its clients.
+  if (readers_.begin_request())
+    replica_.log().read_index([this](std::optional<shard::log_index> index) {
+      readers_.answered(index);
+      serve_readers();
+    });
+}
+
+void shard_actor::serve_without(
+  const std::function<bool(shard::node_life)>& is_silent) {
+  if (!leads())
+    return;
+  failures_.serve_without(is_silent);
   propose();
 }
 
-std::int64_t shard_actor::weight_of(const shard::command& x) noexcept {
-  const auto* its = std::get_if<shard::publish_command>(&x);
-  return its == nullptr || !its->message
-           ? 0
-           : static_cast<std::int64_t>(its->message->memory());
+void shard_actor::settle_ended_lives() {
+  failures_.note_settled();
+  if (!leads())
+    return;
+  failures_.free_settled_messages();
+  propose();
 }
 
-void shard_actor::note_commits(const shard::log_entry& entry, bool logged) {
-  std::int64_t weight = 0;
-  std::optional<std::chrono::steady_clock::time_point> now;
-  for (const auto& x : entry.commands) {
-    weight += weight_of(x);
-    const auto* its = std::get_if<shard::publish_command>(&x);
-    if (its == nullptr || !its->message)
-      continue;
-    if (here().tracing())
-      here().trace_message(logged ? "committed" : "in its turn", *its->message,
-                           {shard_, 0});
-    if (!logged || !its->logged || !its->message->is_live())
-      continue;
-    if (!now)
-      now = here().exact_now();
-    here()
-      .numbers()
-      .of(hop::committed)
-      .record(*now - its->message->received_exactly());
-  }
-  if (weight != 0)
-    count(here().numbers().uncommitted_bytes, -weight);
+void shard_actor::retry_outbox() {
+  if (leads())
+    forwarder_.retry_stalled();
 }
 
-std::vector<shard_actor::credit_owed>
-shard_actor::take_owed(std::size_t commands) {
-  auto left = commands; // the shard's own ones among them do no harm
-  std::vector<credit_owed> taken;
-  auto at = owed_.begin();
-  for (; at != owed_.end() && left != 0; ++at) {
-    const auto part =
-      static_cast<std::uint32_t>(std::min<std::size_t>(at->count, left));
-    taken.push_back({at->from, part});
-    left -= part;
-    at->count -= part;
-    if (at->count != 0)
-      break;
-  }
-  owed_.erase(owed_.begin(), at);
-  return taken;
+void shard_actor::mark_slow_nodes(const std::vector<std::uint32_t>& numbers) {
+  if (!ended() && !installer_.is_active() && replica_.acts()
+      && failures_.mark_slow_nodes(numbers))
+    propose();
 }
 
-void shard_actor::give_credit_back() {
-  for (const auto& x : std::exchange(owed_in_log_, {})) {
-    if (here().shared().credits.to_shards(x.from).give_back(x.count))
-      here().shared().reactors[x.from]->wake();
-  }
+void shard_actor::pause_proposals(std::chrono::milliseconds limit) {
+  if (!ended())
+    here().wheel().arm(pause_, here().now() + limit);
 }
 
-void shard_actor::update_gauges() {
-  auto& numbers = here().numbers();
-  const std::array<std::int64_t, 6> now{
-    static_cast<std::int64_t>(state_->retained_count()),
-    static_cast<std::int64_t>(state_->delayed_count()),
-    static_cast<std::int64_t>(state_->stored_count()),
-    static_cast<std::int64_t>(state_->offline_count()),
-    static_cast<std::int64_t>(state_->backlog_bytes()),
-    static_cast<std::int64_t>(state_->resident_count())};
-  count(numbers.retained, now[0] - shown_[0]);
-  count(numbers.delayed, now[1] - shown_[1]);
-  count(numbers.stored, now[2] - shown_[2]);
-  count(numbers.offline_sessions, now[3] - shown_[3]);
-  count(numbers.backlog_bytes, now[4] - shown_[4]);
-  count(numbers.resident_rows, now[5] - shown_[5]);
-  shown_ = now;
+void shard_actor::resume_proposals() {
+  net::timing_wheel::disarm(pause_);
+  if (!ended())
+    propose();
 }
+
+std::optional<shard::log_index> shard_actor::flush_applied() {
+  if (ended() || installer_.is_active())
+    return std::nullopt;
+  if (replica_.applied() != flusher_.flushed())
+    flush();
+  return flusher_.flushed();
+}
+
+void shard_actor::read_index(const shard::replicated_log::read_done& reply) {
+  if (ended())
+    reply(std::nullopt);
+  else
+    replica_.log().read_index(reply);
+}
+
+// ---- timers ----------------------------------------------------------------
 
 void shard_actor::arm() {
   auto due = shard::never;
-  if (next_ == nullptr && leads()) { // else `apply` comes here again
-    const auto next = state_->next_due();
-    due = !gathered_.empty() ? here().now() + again_after
-          : next             ? clock_.node_time(*next)
-                             : shard::never;
+  // Otherwise `finish_entry` arms the timer again.
+  if (proposer_.pending() == nullptr && leads()) {
+    const auto next = replica_.state().next_due();
+    due = proposer_.has_commands() ? here().now() + again_after
+          : next                   ? replica_.clock().node_time(*next)
+                                   : shard::never;
   }
-  if (storage_ != nullptr) {
-    if (applied_ != flushed_ || state_->change_count() != 0)
-      due =
-        std::min(due, std::max(flush_at_ + storage_->options().flush_interval,
-                               here().now() + std::chrono::milliseconds{100}));
-    if (state_->resident_count() != resident_)
-      due = std::min(due, give_back_at_);
-    due = std::min(due, sweep_at_);
-  }
+  due = std::min({due, flusher_.next_due(), sweeper_.next_due()});
   if (due != shard::never)
     here().wheel().arm(*this, due);
 }
 
 void shard_actor::on_timer() {
-  if (ended() || replaced_)
+  if (ended() || installer_.is_active())
     return;
   const auto now = here().now();
-  if (next_ == nullptr && leads()) {
-    if (const auto due = state_->next_due();
-        due && clock_.node_time(*due) <= now)
-      gathered_.emplace_back(shard::time_command{});
-    if (!gathered_.empty())
+  if (proposer_.pending() == nullptr && leads()) {
+    if (const auto due = replica_.state().next_due();
+        due && replica_.clock().node_time(*due) <= now)
+      proposer_.add(shard::time_command{});
+    if (proposer_.has_commands())
       propose();
   }
   flush_if_due();
-  give_memory_back();
-  if (storage_ != nullptr && now >= sweep_at_)
-    sweep();
+  release_rows_if_due();
+  if (now >= sweeper_.next_due())
+    sweeper_.sweep();
   arm();
 }
 

@@ -1,23 +1,23 @@
-// How many messages a shard may keep, and how many it does.
+#include "actors/shards/shard_quota.hpp"
 
 #include "actors/shards/node_storage.hpp"
-#include "actors/shards/shard_actor.hpp"
 
-#include <caf/all.hpp>
+#include <utility>
 
 namespace troupe::actors {
 
-void shard_actor::put_limits(std::vector<shard::command>& next) {
-  const auto wanted = state_->room_for(next);
+void shard_quota::put_limits(std::vector<shard::command>& next) {
+  const auto wanted = replica_.state().room_for(next);
   std::vector<std::uint32_t> full;
-  if (storage_ != nullptr && (wanted.stores || wanted.limited)
-      && storage_->space() != storage::space_level::enough)
-    full = storage_->shares().full_in(shard_);
+  if (replica_.storage() != nullptr && (wanted.stores || wanted.limited)
+      && replica_.storage()->space() != storage::space_level::enough)
+    full = replica_.storage()->shares().full_in(replica_.number());
   // A log may be read again from any entry on, so each one tells it.
-  if (!wanted.limited && full.empty() && state_->full_filters().empty())
+  if (!wanted.limited && full.empty()
+      && replica_.state().full_filters().empty())
     return;
-  const auto& limits = here().mqtt();
-  auto& node = here().shared();
+  const auto& limits = reactor_.mqtt();
+  auto& node = reactor_.shared();
   shard::limits_command x;
   x.full_filters = std::move(full);
   x.retains = limits.retain_available && limits.retainer_enable;
@@ -33,21 +33,22 @@ void shard_actor::put_limits(std::vector<shard::command>& next) {
   };
   if (const auto most = limits.retainer_max_messages; most != 0)
     x.retained_max =
-      state_->retained_count()
+      replica_.state().retained_count()
       + room(node.retained_quota, wanted.retained, most, room_.retained);
   if (const auto most = limits.delayed_max_messages; most != 0)
     x.delayed_max =
-      state_->delayed_count()
+      replica_.state().delayed_count()
       + room(node.delayed_quota, wanted.delayed, most, room_.delayed);
   next.emplace(next.begin(), std::move(x));
 }
 
-void shard_actor::count_kept(bool gives_room_back) {
+void shard_quota::count_kept(bool gives_room_back) {
   const auto room =
     gives_room_back ? std::exchange(room_, {}) : kept_messages{};
-  const kept_messages now{static_cast<std::int64_t>(state_->retained_count()),
-                          static_cast<std::int64_t>(state_->delayed_count())};
-  auto& node = here().shared();
+  const kept_messages now{
+    static_cast<std::int64_t>(replica_.state().retained_count()),
+    static_cast<std::int64_t>(replica_.state().delayed_count())};
+  auto& node = reactor_.shared();
   node.retained_quota.add(now.retained - counted_.retained - room.retained);
   node.delayed_quota.add(now.delayed - counted_.delayed - room.delayed);
   counted_ = now;

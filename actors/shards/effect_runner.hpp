@@ -1,0 +1,95 @@
+#pragma once
+// Carries out the effects of a shard's state machine.
+
+#include "actors/shards/applier.hpp"
+#include "actors/shards/forwarder.hpp"
+#include "actors/shards/node_failures.hpp"
+#include "actors/shards/proposer.hpp"
+#include "actors/shards/session_claims.hpp"
+#include "actors/shards/shard_replica.hpp"
+#include "shard/state/effects.hpp"
+
+#include <string>
+
+namespace troupe::actors {
+
+/// Turns effects into deliveries and answers through the reactor's `router`,
+/// into changes of the subscription index, and into calls of the shard's other
+/// parts. Belongs to its reactor, but while a state is being loaded, another
+/// thread calls `filter_held`, `exclusive_held` and `retained_changed`.
+class effect_runner final : public shard::shard_effects {
+public:
+  effect_runner(shard_replica& replica, proposer& proposals,
+                const applier& entries, session_claims& claims,
+                forwarder& outbox, node_failures& failures)
+    : reactor_(replica.here()),
+      replica_(replica),
+      proposer_(proposals),
+      applier_(entries),
+      claims_(claims),
+      forwarder_(outbox),
+      failures_(failures) {}
+
+private:
+  void acknowledge(client_ref publisher, std::uint32_t token,
+                   protocol::reason_code reason) override;
+  void retained_changed(int by) override;
+  bool route(const message_ptr& message, shard_position position) override;
+  bool has_live_member(const std::string& share_name,
+                       const std::string& filter) override;
+  bool is_here(shard::node_life life) override;
+  bool leads_shard() override { return replica_.acts(); }
+  void group_lost(const std::string& share_name, const std::string& filter,
+                  std::uint64_t sequence) override;
+  void route_to_group(const std::string& share_name, const std::string& filter,
+                      const message_ptr& message,
+                      shard_position position) override;
+  void forward(std::uint16_t to, shard::forward_command&& what) override;
+  void forwarded(std::uint16_t from, std::uint64_t sequence) override;
+  void filter_held(const std::string& share_name, const std::string& filter,
+                   bool kept) override;
+  void exclusive_held(const std::string& client_id, const std::string& filter,
+                      bool kept) override;
+  void exclusive_decided(client_ref who, std::uint32_t token,
+                         const std::string& filter, bool has_it) override;
+  void granted(client_ref who, const std::string& client_id,
+               const shard::claim_granted& what) override;
+  void no_room_for(client_ref who, const std::string& client_id) override;
+  void not_granted(client_ref who, const std::string& client_id) override;
+  void evict(client_ref owner, bool discard) override;
+  void fenced(client_ref former) override;
+  void claim_again(client_ref who) override;
+  void superseded(client_ref who) override;
+  void owner_lost(const std::string& client_id, const shard::session_row& row,
+                  shard::time_point now) override;
+  void released(const std::string& client_id) override;
+  void session_ended(const std::string& client_id,
+                     const shard::session_record& record) override;
+  void subscribed(client_ref who, std::uint32_t token) override;
+  void held(client_ref who, std::uint32_t token, std::uint64_t start) override;
+  void inbound_begun(client_ref who, std::uint16_t identifier) override;
+  void inbound_ended(client_ref who, std::uint16_t identifier) override;
+  void group_taken(client_ref who, std::uint16_t identifier) override;
+  void outbound_noted(client_ref who) override;
+  void group_unclaimed(const shard::group_place& what) override;
+  void fetched(client_ref who, shard::fetched_page&& page) override;
+  void retained(client_ref who, shard::retained_page&& page) override;
+  void record_changed(const std::string& key,
+                      const shard::shared_record* now) override;
+  void record_put(std::uint32_t token, bool done,
+                  std::uint64_t revision) override;
+  void read(shard::disk_wants&& what) override;
+  void propose_next(shard::command&& what) override;
+  void not_kept(const message_ptr& message, shard::no_room why) override;
+  void dropped(protocol::drop_reason why, std::size_t count_of) override;
+
+  reactor& reactor_;
+  shard_replica& replica_;
+  proposer& proposer_;
+  const applier& applier_;
+  session_claims& claims_;
+  forwarder& forwarder_;
+  node_failures& failures_;
+};
+
+} // namespace troupe::actors

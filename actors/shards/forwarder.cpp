@@ -1,0 +1,105 @@
+#include "actors/shards/forwarder.hpp"
+
+#include <optional>
+#include <utility>
+
+namespace troupe::actors {
+
+void forwarder::forward(std::uint16_t to, shard::forward_command&& what) {
+  claims_.note_will(to, what);
+  if (!replica_.acts()) // `forward_again` sends it
+    return;
+  if (const auto* publish =
+        std::get_if<shard::publish_command>(&what.what->what);
+      publish != nullptr && publish->will != nullptr
+      && is_denied(*publish->will, *publish->message)) {
+    // In its place, for the sake of those behind it: a command without effect,
+    // as nothing has the sequence 0.
+    what.what = std::make_shared<shard::boxed_command>();
+    what.what->what = shard::forwarded_command{};
+  }
+  reactor_.outboxes().to_shard(to, std::move(what));
+}
+
+/// Whether a Will may not be published any more, though its CONNECT was let in.
+/// Rules that answer later are not waited for: then what CONNECT was told
+/// holds.
+bool forwarder::is_denied(const shard::publish_command::will_source& of,
+                          const protocol::message& message) {
+  const auto& access = reactor_.access();
+  if (access.authorization == nullptr)
+    return false;
+  auth::identity who;
+  who.client_id = of.client_id;
+  std::string_view topic = message.topic();
+  if (of.user != nullptr) {
+    if (!of.user->name.empty())
+      who.user_name = of.user->name;
+    if (topic.starts_with(of.user->mountpoint))
+      topic.remove_prefix(of.user->mountpoint.size());
+  }
+  const auto peer =
+    net::endpoint::parse(of.author->address.find(':') == std::string::npos
+                           ? of.author->address + ":0"
+                           : '[' + of.author->address + "]:0");
+  who.peer = peer ? &*peer : nullptr;
+  who.listener = of.author->listener;
+  const auth::certificate certificate{
+    of.author->certificate_subject, of.author->certificate_name, {}};
+  if (!certificate.subject.empty() || !certificate.common_name.empty())
+    who.tls = &certificate;
+  const auto said = access.authorization->authorize(
+    who, false, {auth::action::publish, topic, message.qos(), message.retain()},
+    [](const auto&) {});
+  if (said.what != auth::decision::deny)
+    return false;
+  count(reactor_.numbers().authorization_denied_publish);
+  reactor_.log(
+    {.level = log_level::info,
+     .cause = "will.denied",
+     .text = "the Will is not published: the client may not publish "
+             "to its topic any more",
+     .client = of.client_id,
+     .user = of.user ? std::string_view{of.user->name} : std::string_view{},
+     .topic = topic});
+  return true;
+}
+
+void forwarder::forward_again() {
+  replica_.state().for_each_forward(
+    [&](std::uint16_t to, const shard::forward_command& x) {
+      forward(to, shard::forward_command{x});
+    });
+}
+
+void forwarder::retry_stalled() {
+  const auto now = reactor_.now();
+  if (!retry_.is_check_due(now))
+    return;
+  std::optional<std::uint16_t> target;
+  bool stalled = false;
+  replica_.state().for_each_forward(
+    [&](std::uint16_t to, const shard::forward_command& x) {
+      if (std::exchange(target, to) != to) // the oldest one for this shard
+        stalled = retry_.is_stalled({to, x.sequence}, now);
+      if (stalled)
+        forward(to, shard::forward_command{x});
+    });
+}
+
+void forwarder::note_applied(std::uint16_t from, std::uint64_t sequence,
+                             bool in_own_entry) {
+  // In a cluster the sender confirms, since a shard may have no leader when the
+  // entry is applied. If the sender dies, the next leader of `from` sends
+  // again. The leader confirms too, because a sender of version 0.2.0 does not.
+  if (replica_.acts() || (replica_.clustered() && in_own_entry))
+    shard::sequence_of(to_confirm_, from) = sequence;
+}
+
+void forwarder::send_confirmations() {
+  for (const auto& x : std::exchange(to_confirm_, {}))
+    reactor_.outboxes().to_shard(
+      x.shard, shard::forwarded_command{replica_.number(), x.sequence});
+}
+
+} // namespace troupe::actors

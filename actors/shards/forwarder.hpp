@@ -1,0 +1,48 @@
+#pragma once
+// Carries the commands in a shard's outbox to other shards.
+
+#include "actors/shards/outbox_retry.hpp"
+#include "actors/shards/session_claims.hpp"
+#include "actors/shards/shard_replica.hpp"
+
+#include <cstdint>
+#include <vector>
+
+namespace troupe::actors {
+
+/// Sends forwarded commands, repeats unconfirmed ones, and confirms those that
+/// this shard has applied for others.
+class forwarder {
+public:
+  forwarder(shard_replica& replica, session_claims& claims)
+    : reactor_(replica.here()),
+      replica_(replica),
+      claims_(claims) {}
+
+  /// Sends the command if this node acts for the shard. A Will that the ACL
+  /// denies by now is replaced with a command without effect.
+  void forward(std::uint16_t to, shard::forward_command&& what);
+  /// Sends the whole outbox again, after a start or a change of leader.
+  void forward_again();
+  /// Sends the commands again that have stayed unconfirmed for too long.
+  void retry_stalled();
+
+  /// The commands of shard `from` up to `sequence` are applied.
+  /// @param in_own_entry  this node proposed the entry that has them.
+  void note_applied(std::uint16_t from, std::uint64_t sequence,
+                    bool in_own_entry);
+  void send_confirmations();
+  void drop_confirmations() noexcept { to_confirm_.clear(); }
+
+private:
+  bool is_denied(const shard::publish_command::will_source& of,
+                 const protocol::message& message);
+
+  reactor& reactor_;
+  shard_replica& replica_;
+  session_claims& claims_;
+  outbox_retry retry_;
+  std::vector<shard::cursor> to_confirm_;
+};
+
+} // namespace troupe::actors

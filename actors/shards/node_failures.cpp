@@ -1,0 +1,103 @@
+#include "actors/shards/node_failures.hpp"
+
+#include "actors/rules/event_reports.hpp"
+
+#include <algorithm>
+
+namespace troupe::actors {
+
+namespace {
+
+/// A claim waits so long at least for an owner on another node. With a round
+/// through the log the client is served within 300 ms.
+constexpr std::chrono::milliseconds owner_silence{150};
+
+} // namespace
+
+void node_failures::serve_without(
+  const std::function<bool(shard::node_life)>& is_silent) {
+  const auto now = replica_.time();
+  replica_.state().for_each_claimed(
+    [&](const std::string& client_id, const shard::session_row& row) {
+      const auto since = row.claim_due - row.claim->patience;
+      if (now - since >= owner_silence && is_silent(row.owner.life))
+        proposer_.add(shard::owner_silent_command{client_id, row.epoch});
+    });
+}
+
+bool node_failures::mark_slow_nodes(const std::vector<std::uint32_t>& numbers) {
+  bool changed = false;
+  for (const auto& x : replica_.state().proposers()) {
+    const bool slow =
+      std::find(numbers.begin(), numbers.end(), shard::node_of(x.life))
+      != numbers.end();
+    if (slow != x.slow) {
+      proposer_.add(shard::node_slow_command{x.life, slow});
+      changed = true;
+    }
+  }
+  return changed;
+}
+
+void node_failures::note_settled() {
+  const auto& state = replica_.state();
+  for (const auto& x : state.proposers()) {
+    auto& mark = marks_[shard::node_of(x.life)];
+    if (mark.life != x.life)
+      mark = {x.life, state.forwarded(), false};
+    if (!mark.is_confirmed && state.has_forwarded(mark.up_to)) {
+      mark.is_confirmed = true;
+      reactor_.shared().ended_lives.settled(replica_.number(), x.life);
+    }
+  }
+}
+
+void node_failures::free_settled_messages() {
+  const auto& node = reactor_.shared();
+  for (const auto life : replica_.state().ended_with_messages())
+    if (node.ended_lives.are_settled(node.shard_actors.size(), life))
+      proposer_.add(shard::node_ended_command{life, {}, true});
+}
+
+void node_failures::owner_lost(const std::string& client_id,
+                               const shard::session_row& row,
+                               shard::time_point now) {
+  const auto life = row.owner.life;
+  lost_owners_.add(life, row.epoch,
+                   {client_id, row.user, now, !replica_.state().is_over(life)});
+}
+
+/// All replicas find the same connections. The node that proposed the entry
+/// reports them, so each is reported once.
+void node_failures::report_lost_owners(const shard::log_entry& entry,
+                                       bool is_own) {
+  if (lost_owners_.empty())
+    return;
+  const auto ended = lost_owners_.take_ended(
+    [this](shard::node_life life) { return replica_.state().is_over(life); });
+  for (const auto& command : entry.commands)
+    if (const auto* release = std::get_if<shard::release_command>(&command))
+      lost_owners_.released(entry.from, release->epoch);
+  if (!is_own)
+    return;
+  for (const auto& [life, owners] : ended) {
+    const auto number = shard::node_of(life);
+    const auto node = node_name_ ? node_name_(number) : std::to_string(number);
+    const auto now_ms = reactor_.shared().options.world.wall_ms();
+    for (const auto& [epoch, owner] : owners) {
+      const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(
+        replica_.time() - owner.lost_at);
+      lost_client event{.node = node,
+                        .client_id = owner.client_id,
+                        .reason = owner.taken_over ? "takenover" : "node_down",
+                        .disconnected_ms = now_ms - age.count()};
+      if (owner.user != nullptr)
+        event.user_name = owner.user->name;
+      reactor_.shared().news.lost(reactor_, event);
+      if (reactor_.rules_want(rule_event::client_disconnected))
+        report_lost(reactor_, event);
+    }
+  }
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,68 @@
+#pragma once
+// What a shard does when other nodes are slow, silent or dead.
+
+#include "actors/shards/lost_owners.hpp"
+#include "actors/shards/proposer.hpp"
+#include "actors/shards/shard_replica.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace troupe::actors {
+
+/// Gathers the commands that free sessions and shared messages from failed
+/// nodes, and reports the connections that ended with them. The caller proposes
+/// the commands. A single node never needs it.
+class node_failures {
+public:
+  node_failures(shard_replica& replica, proposer& proposals)
+    : reactor_(replica.here()),
+      replica_(replica),
+      proposer_(proposals) {}
+
+  /// On the leader, ends the wait of claims whose owner's node is silent.
+  void serve_without(const std::function<bool(shard::node_life)>& is_silent);
+  /// On the leader, logs any change in which nodes shared groups should avoid.
+  /// @returns whether there was a change.
+  bool mark_slow_nodes(const std::vector<std::uint32_t>& numbers);
+  /// Tells `ended_lives` of each earlier incarnation whose forwarded commands
+  /// have all been confirmed.
+  void note_settled();
+  /// On the leader, frees the shared messages of incarnations that all shards
+  /// have settled.
+  void free_settled_messages();
+
+  /// @param name_of  returns the name of the node with that number.
+  void name_nodes_by(std::function<std::string(std::uint32_t)> name_of) {
+    node_name_ = std::move(name_of);
+  }
+  /// Carries out `shard::shard_effects::owner_lost`.
+  void owner_lost(const std::string& client_id, const shard::session_row& row,
+                  shard::time_point now);
+  /// Must be called after each applied entry.
+  /// @param is_own  this node proposed the entry.
+  void report_lost_owners(const shard::log_entry& entry, bool is_own);
+  /// The entries that a snapshot skipped may have released the lost owners.
+  void forget_lost_owners() { lost_owners_ = {}; }
+
+private:
+  /// The end of the outbox when the shard first saw a node's incarnation.
+  struct outbox_mark {
+    shard::node_life life = shard::node_life::alone;
+    std::vector<shard::cursor> up_to;
+    bool is_confirmed = false;
+  };
+
+  reactor& reactor_;
+  shard_replica& replica_;
+  proposer& proposer_;
+  std::map<std::uint32_t, outbox_mark> marks_; ///< by node
+  lost_owners lost_owners_;
+  std::function<std::string(std::uint32_t)> node_name_; ///< set in a cluster
+};
+
+} // namespace troupe::actors

@@ -1,0 +1,317 @@
+#include "actors/shards/proposer.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+
+namespace troupe::actors {
+
+namespace {
+
+/// Retained messages are read by so many pages for an entry.
+constexpr std::size_t most_pages = 64;
+/// An entry has so many commands: it is written, and its rows are looked for,
+/// in one go.
+constexpr std::size_t most_commands = 8'192;
+/// An entry with this many commands gains little from more.
+constexpr std::size_t paced_commands_max = 256;
+/// The connection of a fenced client ends within this time.
+constexpr std::chrono::seconds fence_duration{10};
+
+bool ends_node(const shard::command& x) {
+  return std::holds_alternative<shard::node_ended_command>(x);
+}
+
+/// What the client may have had of the shard, on whatever node: a replica that
+/// is not as new must not answer yet.
+std::uint64_t last_seen(const shard::fetch_read& x) {
+  return x.only.empty() ? x.after : x.only.back();
+}
+
+/// The rows for an entry are read before any of it is applied. So time passes
+/// once, and first: else it would meet timers that nobody has read rows for.
+/// Before that, clients of a node that has ended are looked for, which others
+/// would change.
+void put_time_first(std::vector<shard::command>& next) {
+  const auto found = std::erase_if(next, [](const shard::command& x) {
+    return std::holds_alternative<shard::time_command>(x);
+  });
+  if (found != 0)
+    next.emplace(next.begin(), shard::time_command{});
+  if (const auto end = std::find_if(next.begin(), next.end(), ends_node);
+      end != next.end())
+    std::rotate(next.begin(), end, end + 1);
+}
+
+std::uint64_t fence_key(const client_ref& x) noexcept {
+  return std::uint64_t{x.slot} << 32 | std::uint64_t{x.generation} << 16
+         | x.reactor;
+}
+
+bool is_client_publish(const shard::command& x) {
+  const auto* publish = std::get_if<shard::publish_command>(&x);
+  return publish != nullptr && publish->publisher;
+}
+
+} // namespace
+
+// ---- gathering -------------------------------------------------------------
+
+std::int64_t proposer::weight_of(const shard::command& x) noexcept {
+  const auto* its = std::get_if<shard::publish_command>(&x);
+  return its == nullptr || !its->message
+           ? 0
+           : static_cast<std::int64_t>(its->message->memory());
+}
+
+void proposer::count_uncommitted(std::int64_t weight) {
+  if (weight != 0)
+    count(reactor_.numbers().uncommitted_bytes, weight);
+}
+
+void proposer::begin_batch(const command_batch& in) {
+  credit_.add(in.from, in.commands.size());
+  if (!fenced_.empty())
+    std::erase_if(fenced_,
+                  [&](const auto& x) { return x.second <= reactor_.now(); });
+}
+
+void proposer::add(shard::command&& what) {
+  count_uncommitted(weight_of(what));
+  gathered_.push_back(std::move(what));
+}
+
+void proposer::add_first(shard::command&& what) {
+  gathered_.insert(gathered_.begin(), std::move(what));
+}
+
+bool proposer::defer_read(shard::command& x) {
+  auto* read = std::get_if<shard::fetch_read>(&x);
+  if (read == nullptr || !replica_.clustered()
+      || last_seen(*read) <= replica_.state().last_sequence())
+    return false;
+  deferred_reads_.push_back(std::move(*read));
+  return true;
+}
+
+void proposer::resume_reads() {
+  std::erase_if(deferred_reads_, [&](shard::fetch_read& x) {
+    if (last_seen(x) > replica_.state().last_sequence())
+      return false;
+    gathered_.emplace_back(std::move(x));
+    return true;
+  });
+}
+
+template <class Predicate>
+void proposer::drop(std::vector<shard::command>& from, Predicate which) {
+  std::int64_t weight = 0;
+  std::erase_if(from, [&](const shard::command& x) {
+    if (!which(x))
+      return false;
+    weight += weight_of(x);
+    count(reactor_.numbers().accepted_too_late);
+    return true;
+  });
+  count_uncommitted(-weight);
+}
+
+bool proposer::is_fenced(const shard::command& x) const {
+  const auto* its = std::get_if<shard::publish_command>(&x);
+  return its != nullptr && its->publisher
+         && fenced_.contains(fence_key(its->publisher));
+}
+
+void proposer::fence(client_ref former) {
+  fenced_[fence_key(former)] = reactor_.now() + fence_duration;
+  drop(gathered_, [this](const shard::command& x) { return is_fenced(x); });
+}
+
+void proposer::begin_term() {
+  add_first(shard::time_command{});
+  replica_.state().go_on_ending(gathered_);
+}
+
+void proposer::share_incarnations() {
+  for (const auto& x : replica_.state().proposers())
+    reactor_.shared().latest_lives.tell(x.life, lives_);
+}
+
+// ---- proposing -------------------------------------------------------------
+
+void proposer::end_incarnations_first() {
+  reactor_.shared().latest_lives.refresh(lives_);
+  for (const auto life : lives_.lives) {
+    if (replica_.state().is_over(shard::last_life(life)))
+      continue;
+    std::erase_if(gathered_, [&](const shard::command& x) {
+      const auto* end = std::get_if<shard::node_ended_command>(&x);
+      return end != nullptr && end->before == life;
+    });
+    gathered_.emplace(gathered_.begin(), shard::node_ended_command{life, {}});
+  }
+}
+
+bool proposer::holds_back(bool will_is_open) {
+  const auto& node = reactor_.shared();
+  if (node.stopping.load(std::memory_order_relaxed))
+    return false;
+  // Gathered commands use credit, and a reactor without credit stops reading.
+  const auto credit_share =
+    reactor_.dials().credit / (2 * reactor_.dials().shards);
+  const auto batch_max = std::min(paced_commands_max, credit_share);
+  proposal_waiters waiters{.will = will_is_open};
+  auto urgency = urgency_of(gathered_, waiters, batch_max);
+  if (urgency == proposal_urgency::deferrable
+      && replica_.state().has_claim_against(node.options.life)) {
+    waiters.claim = true;
+    urgency = urgency_of(gathered_, waiters, batch_max);
+  }
+  return !reactor_.pacer().may_propose(replica_.number(), urgency,
+                                       reactor_.now());
+}
+
+/// Only so many, and fewer reads of retained messages: their pages are in
+/// memory together. One end of a node, as each looks for clients of its own.
+/// What is behind them waits.
+std::vector<shard::command> proposer::take_gathered() {
+  auto end = gathered_.begin();
+  const auto last =
+    end
+    + static_cast<std::ptrdiff_t>(std::min(gathered_.size(), most_commands));
+  std::size_t ends = 0;
+  for (std::size_t pages = 0; end != last; ++end)
+    if ((std::holds_alternative<shard::retained_read>(*end)
+         && ++pages > most_pages)
+        || (ends_node(*end) && ++ends > 1))
+      break;
+  std::vector rest(std::make_move_iterator(end),
+                   std::make_move_iterator(gathered_.end()));
+  gathered_.erase(end, gathered_.end());
+  return std::exchange(gathered_, std::move(rest));
+}
+
+bool proposer::propose(bool will_is_open) {
+  if (gathered_.empty()) {
+    credit_.propose_all();
+    return_credit();
+    return false;
+  }
+  const bool clustered = replica_.clustered();
+  if (clustered && holds_back(will_is_open))
+    return false;
+  end_incarnations_first();
+  pending_ = std::make_shared<shard::log_entry>();
+  pending_->at = replica_.time();
+  auto& commands = pending_->commands;
+  commands = take_gathered();
+  put_time_first(commands);
+  replica_.state().log_what_is_held(commands);
+  quota_.put_limits(commands);
+  if (gathered_.empty())
+    credit_.propose_all();
+  else
+    credit_.propose(commands.size());
+  pending_is_logged_ =
+    std::any_of(commands.begin(), commands.end(), [&](const auto& x) {
+      // A retained message must not be older than one that another node has
+      // acknowledged: what is committed before this entry is here then.
+      return shard::needs_log(x)
+             || (clustered && std::holds_alternative<shard::retained_read>(x));
+    });
+  proposed_at_ = reactor_.now();
+  pending_->fences = replica_.state().fences_of(replica_.life());
+  if (clustered && pending_is_logged_)
+    reactor_.pacer().proposed(replica_.number(), proposed_at_);
+  if (pending_is_logged_)
+    replica_.log().propose(pending_);
+  else
+    count(reactor_.numbers().shard_unlogged,
+          static_cast<std::uint64_t>(commands.size()));
+  return true;
+}
+
+// ---- the outcome of the pending entry --------------------------------------
+
+void proposer::note_commits(const shard::log_entry& entry, bool logged) {
+  std::int64_t weight = 0;
+  std::optional<std::chrono::steady_clock::time_point> now;
+  for (const auto& x : entry.commands) {
+    weight += weight_of(x);
+    const auto* its = std::get_if<shard::publish_command>(&x);
+    if (its == nullptr || !its->message)
+      continue;
+    if (reactor_.tracing())
+      reactor_.trace_message(logged ? "committed" : "in its turn",
+                             *its->message, {replica_.number(), 0});
+    if (!logged || !its->logged || !its->message->is_live())
+      continue;
+    if (!now)
+      now = reactor_.exact_now();
+    reactor_.numbers()
+      .of(hop::committed)
+      .record(*now - its->message->received_exactly());
+  }
+  count_uncommitted(-weight);
+}
+
+void proposer::accepted() {
+  const auto entry = std::exchange(pending_, nullptr);
+  note_commits(*entry, pending_is_logged_);
+}
+
+void proposer::take_back() {
+  auto& commands = pending_->commands;
+  std::erase_if(commands, [](const shard::command& x) {
+    return std::holds_alternative<shard::limits_command>(x);
+  });
+  quota_.count_kept(true);
+  gathered_.insert(gathered_.begin(), std::make_move_iterator(commands.begin()),
+                   std::make_move_iterator(commands.end()));
+  credit_.take_back();
+  pending_ = nullptr;
+}
+
+void proposer::refused() {
+  replica_.log().refused();
+  drop(pending_->commands,
+       [this](const shard::command& x) { return is_fenced(x); });
+  take_back();
+}
+
+void proposer::reconcile_with_snapshot(std::uint64_t number) {
+  // Only the snapshot tells: a committed entry may have been refused by a
+  // fence.
+  const bool is_in_snapshot =
+    pending_ != nullptr && pending_is_logged_ && pending_->number <= number;
+  if (is_in_snapshot) { // it was applied elsewhere, and those who wait end now
+    note_commits(*pending_, false);
+    const auto published = std::count_if(
+      pending_->commands.begin(), pending_->commands.end(), is_client_publish);
+    count(reactor_.numbers().accepted_routed,
+          static_cast<std::uint64_t>(published));
+    pending_ = nullptr;
+    return_credit();
+  }
+  // All clients of this node end. Some of them may have gone on elsewhere, and
+  // what they published here must not come behind that. If an entry did not
+  // know of it, it was refused or will be.
+  drop(gathered_, is_client_publish);
+  const auto fences = replica_.state().fences_of(replica_.life());
+  if (pending_ != nullptr && pending_is_logged_
+      && std::exchange(pending_->fences, fences) != fences)
+    drop(pending_->commands, is_client_publish);
+  quota_.count_kept(is_in_snapshot);
+}
+
+void proposer::repeat_forgotten_entry() {
+  auto& log = replica_.log();
+  if (pending_ == nullptr || !pending_is_logged_ || log.outstanding() != 0)
+    return;
+  // The log reported the entry as committed and has forgotten it, but it had no
+  // effect. Its number is still the next one that the shard accepts.
+  log.refused();
+  log.propose(pending_);
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,118 @@
+#pragma once
+// Turns a shard's commands into log entries.
+
+#include "actors/shards/owed_credit.hpp"
+#include "actors/shards/shard_quota.hpp"
+#include "actors/shards/shard_replica.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace troupe::actors {
+
+/// Gathers commands while the previous entry is pending, and proposes them as
+/// one entry. At most one entry is pending: from `propose` until it is applied
+/// or taken back. Reads and other unlogged commands keep their place in it.
+class proposer {
+public:
+  proposer(shard_replica& replica, shard_quota& quota)
+    : reactor_(replica.here()),
+      replica_(replica),
+      quota_(quota) {}
+
+  /// Moves the commands out of a reactor's batch and gathers them, except for
+  /// those for which `intercept(shard::command&)` returns true.
+  template <class F>
+  void receive(command_batch& in, F&& intercept) {
+    begin_batch(in);
+    std::int64_t weight = 0;
+    for (auto& x : in.commands) {
+      if (!fenced_.empty() && is_fenced(x)) {
+        count(reactor_.numbers().accepted_too_late);
+        continue;
+      }
+      weight += weight_of(x);
+      if (!intercept(x) && !defer_read(x))
+        gathered_.push_back(std::move(x));
+    }
+    count_uncommitted(weight);
+  }
+  /// Gathers a command of the shard itself.
+  void add(shard::command&& what);
+  /// Puts a command that carries no message in front of all others.
+  void add_first(shard::command&& what);
+  /// Gathers the reads for which this replica was not new enough until now.
+  void resume_reads();
+  bool has_commands() const noexcept { return !gathered_.empty(); }
+
+  /// The client has moved to another node, so its publishes are dropped.
+  void fence(client_ref former);
+  /// This node has become leader. What fell due meanwhile comes first.
+  void begin_term();
+  /// Tells the node's other shards which node incarnations this one knows.
+  void share_incarnations();
+
+  /// Makes the pending entry of the gathered commands. None may be pending.
+  /// @param will_is_open  a CONNACK may wait for the confirmation of a Will.
+  /// @returns false if there are no commands, or the pacer holds them back.
+  bool propose(bool will_is_open);
+  /// Null if no entry is pending.
+  const shard::entry_ptr& pending() const noexcept { return pending_; }
+  /// Whether the pending entry needs a commit before it is applied.
+  bool pending_is_logged() const noexcept { return pending_is_logged_; }
+  std::chrono::steady_clock::time_point proposed_at() const noexcept {
+    return proposed_at_;
+  }
+
+  /// The pending entry is about to be applied, and is pending no longer.
+  void accepted();
+  /// The entry that was accepted last has been applied.
+  void return_credit() { credit_.repay(reactor_.shared()); }
+  /// The pending entry was lost. Its commands are gathered again.
+  void take_back();
+  /// The state machine refused the pending entry because of a fence. Its
+  /// commands are gathered again, without the fenced publishes.
+  void refused();
+
+  /// A snapshot has replaced the state, and all clients of this node will end.
+  /// @param number  of this node's last entry that the snapshot contains.
+  void reconcile_with_snapshot(std::uint64_t number);
+  /// After a snapshot, repeats a pending entry that the log has forgotten.
+  void repeat_forgotten_entry();
+
+private:
+  /// The bytes of the message that `x` publishes.
+  static std::int64_t weight_of(const shard::command& x) noexcept;
+  void count_uncommitted(std::int64_t weight);
+  void begin_batch(const command_batch& in);
+  /// Keeps `x` if it is a read for which this replica is not new enough.
+  bool defer_read(shard::command& x);
+  bool is_fenced(const shard::command& x) const;
+  /// Drops publishes whose clients have left this node, without an answer.
+  template <class Predicate>
+  void drop(std::vector<shard::command>& from, Predicate which);
+  /// Whether `gathered_` waits for more commands; see `proposal_pacer`.
+  bool holds_back(bool will_is_open);
+  /// Ends the incarnations that other shards know to be over, before all else.
+  void end_incarnations_first();
+  std::vector<shard::command> take_gathered();
+  void note_commits(const shard::log_entry& entry, bool logged);
+
+  reactor& reactor_;
+  shard_replica& replica_;
+  shard_quota& quota_;
+  std::vector<shard::command> gathered_;
+  std::vector<shard::fetch_read> deferred_reads_;
+  shard::entry_ptr pending_;
+  bool pending_is_logged_ = false;
+  std::chrono::steady_clock::time_point proposed_at_;
+  owed_credit credit_;
+  /// Fenced clients, each until its connection must have ended.
+  std::map<std::uint64_t, shard::time_point> fenced_;
+  latest_lives::view lives_;
+};
+
+} // namespace troupe::actors

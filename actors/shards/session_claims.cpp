@@ -1,0 +1,153 @@
+#include "actors/shards/session_claims.hpp"
+
+#include "protocol/hash.hpp"
+#include "shard/rules.hpp"
+
+#include <utility>
+
+namespace troupe::actors {
+
+bool session_claims::intercept(shard::command& x) {
+  auto* claim = std::get_if<shard::claim_command>(&x);
+  if (replica_.clustered()) { // the claim is decided where it is applied
+    if (claim != nullptr) {
+      const auto& node = reactor_.shared();
+      claim->only_resumes = node.disk_full.load(std::memory_order_relaxed);
+      if (claim->fresh_until != shard::never)
+        claim->fresh_until =
+          node.as_stored(replica_.clock().shard_time(claim->fresh_until));
+    }
+    return false;
+  }
+  if (claim != nullptr) {
+    registry_.claim(std::move(*claim));
+    return true;
+  }
+  const auto* release = std::get_if<shard::release_command>(&x);
+  if (release == nullptr)
+    return false;
+  if (!registry_.release(release->client_id, release->who))
+    return true;
+  if (release->epoch != 0)
+    return false;
+  registry_.released(release->client_id);
+  return true;
+}
+
+void session_claims::admit(shard::claim_command&& x) {
+  const auto kept = replica_.state().keeps_session(x.client_id);
+  if (!kept) {
+    awaiting_rows_.push_back(std::move(x));
+  } else if (!*kept && x.expiry_interval != 0
+             && reactor_.shared().disk_full.load(std::memory_order_relaxed)) {
+    reactor_.router().to_client(x.who, claim_refused{});
+    registry_.refused(x.client_id);
+  } else if (*kept || x.expiry_interval != 0 || x.will != nullptr) {
+    proposer_.add(std::move(x));
+  } else { // nothing of it outlives its connection
+    granted(x.who, x.client_id, {});
+  }
+}
+
+void session_claims::read_rows() {
+  if (awaiting_rows_.empty() || std::exchange(is_reading_, true))
+    return;
+  std::vector<std::string> client_ids;
+  client_ids.reserve(awaiting_rows_.size());
+  for (const auto& x : awaiting_rows_)
+    client_ids.push_back(x.client_id);
+  replica_.read(replica_.state().want_sessions(row_token::claims, client_ids));
+}
+
+void session_claims::rows_arrived() {
+  is_reading_ = false;
+  for (auto& x : std::exchange(awaiting_rows_, {}))
+    admit(std::move(x));
+  read_rows();
+}
+
+client_ref session_claims::owner_of(const std::string& client_id) const {
+  if (!replica_.clustered())
+    return registry_.owner_of(client_id);
+  const auto row = replica_.state().resident_session(client_id);
+  const bool is_here = row && *row != nullptr && (*row)->owned
+                       && (*row)->owner.life == replica_.life();
+  return is_here ? (*row)->owner : client_ref{};
+}
+
+// ---- answers ---------------------------------------------------------------
+
+void session_claims::granted(client_ref who, const std::string& client_id,
+                             const shard::claim_granted& what) {
+  if (replica_.is_replaying())
+    return;
+  if (who.life == replica_.life())
+    proposer_.share_incarnations();
+  send_grant(who, client_id,
+             std::make_shared<const shard::claim_granted>(what));
+  registry_.granted(client_id);
+}
+
+void session_claims::not_granted(client_ref who, const std::string& client_id) {
+  if (replica_.is_replaying())
+    return;
+  refuse(who);
+  registry_.refused(client_id);
+}
+
+void session_claims::refuse(client_ref who) {
+  reactor_.router().to_client(who, claim_refused{true});
+}
+
+void session_claims::released(const std::string& client_id) {
+  if (!replica_.is_replaying())
+    registry_.released(client_id);
+}
+
+void session_claims::superseded(client_ref who) {
+  reactor_.router().to_client(who, claim_superseded{});
+}
+
+void session_claims::evict(client_ref owner, bool discard) {
+  if (!barrier_.hold_eviction(owner, {discard}))
+    reactor_.router().to_client(owner, eviction{discard});
+}
+
+// ---- Wills -----------------------------------------------------------------
+
+void session_claims::note_will(std::uint16_t to,
+                               const shard::forward_command& x) {
+  const auto* will = std::get_if<shard::publish_command>(&x.what->what);
+  if (will != nullptr && replica_.clustered()
+      && shard::holds(shard::rule::wills_come_first))
+    barrier_.add_will(will->message->publisher(), {to, x.sequence});
+}
+
+void session_claims::note_wills_in_outbox() {
+  replica_.state().for_each_forward(
+    [&](std::uint16_t to, const shard::forward_command& x) {
+      note_will(to, x);
+    });
+}
+
+void session_claims::send_grant(client_ref who, const std::string& client_id,
+                                claim_granted_ptr grant) {
+  if (barrier_.has_wills() && who.life == replica_.life())
+    if (const auto client = protocol::hash64(client_id);
+        barrier_.has_will(client))
+      return barrier_.hold(client, who, std::move(grant));
+  reactor_.router().to_client(who, std::move(grant));
+}
+
+void session_claims::release_grants() {
+  const auto is_committed = [this](shard::cursor will) {
+    return replica_.state().has_forwarded({will});
+  };
+  for (auto& held : barrier_.release(is_committed)) {
+    reactor_.router().to_client(held.who, std::move(held.grant));
+    if (held.evicted)
+      reactor_.router().to_client(held.who, eviction{*held.evicted});
+  }
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,37 @@
+#pragma once
+// A shard's part in the node's limits on stored messages.
+
+#include "actors/shards/shard_replica.hpp"
+
+#include <cstdint>
+#include <vector>
+
+namespace troupe::actors {
+
+/// Reserves room for retained and delayed messages in the node's quotas, and
+/// logs the resulting limits with the entry that needs them.
+class shard_quota {
+public:
+  explicit shard_quota(shard_replica& replica)
+    : reactor_(replica.here()),
+      replica_(replica) {}
+
+  /// Puts a `limits_command` in front of `next` if a command there needs one.
+  void put_limits(std::vector<shard::command>& next);
+  /// Tells the node how many messages the shard keeps now.
+  /// @param gives_room_back  also ends the reservation of `put_limits`.
+  void count_kept(bool gives_room_back);
+
+private:
+  struct kept_messages {
+    std::int64_t retained = 0;
+    std::int64_t delayed = 0;
+  };
+
+  reactor& reactor_;
+  shard_replica& replica_;
+  kept_messages counted_; ///< as the node's quotas know them
+  kept_messages room_;    ///< reserved for the pending entry
+};
+
+} // namespace troupe::actors

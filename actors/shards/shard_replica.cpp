@@ -1,0 +1,114 @@
+#include "actors/shards/shard_replica.hpp"
+
+#include "actors/shards/node_storage.hpp"
+#include "shard/log/raft_records.hpp"
+#include "shard/log_codec.hpp"
+#include "shard/state/row_codec.hpp"
+
+#include <algorithm>
+
+namespace troupe::actors {
+
+namespace {
+
+shard::shard_options options_of(reactor& at, std::uint16_t shard) {
+  const auto& limits = at.mqtt();
+  const auto shards = at.dials().shards;
+  const auto share = [&](std::size_t whole) {
+    return whole == 0 ? 0 : std::max<std::size_t>(1, whole / shards);
+  };
+  shard::shard_options options;
+  options.shard = shard;
+  options.shards = shards;
+  options.in_cluster = at.shared().clustered();
+  // For entries that were written before they had their limits with them.
+  options.retain = limits.retain_available && limits.retainer_enable;
+  options.retained_payload_max = limits.retainer_max_payload_size;
+  options.has_disk = at.keeps_on_disk();
+  options.stored_bytes_max = limits.stored_bytes_max;
+  if (options.has_disk) {
+    options.stored_age_max = limits.stored_age_max;
+    options.tail_bytes = at.shared().options.storage->tail_bytes / shards;
+  } else {
+    options.stored_bytes_max = share(limits.stored_bytes_max);
+  }
+  options.exact_filters = &at.shared().index.exact_durable();
+  return options;
+}
+
+} // namespace
+
+std::unique_ptr<shard::shard_state_machine>
+shard_replica::make_state(shard::shard_effects& effects) const {
+  return std::make_unique<shard::shard_state_machine>(
+    options_of(reactor_, shard_), effects);
+}
+
+void shard_replica::set_state(std::unique_ptr<shard::shard_state_machine> to) {
+  state_ = std::move(to);
+  applied_ = state_->applied_index();
+}
+
+void shard_replica::publish_records() const {
+  if (shard_ == shard::shared_records::shard)
+    reactor_.shared().records.replace(state_->records());
+}
+
+void shard_replica::load(node_storage& from) {
+  storage_ = &from;
+  replaying_ = true;
+  const shard::stored_rows rows{from.state()};
+  shard::load_shard(rows, shard_, from.times(), *state_);
+  applied_ = state_->applied_index();
+}
+
+void shard_replica::replay_log() {
+  auto& from = *storage_;
+  const shard::stored_rows rows{from.state()};
+  if (rows.get(shard::row_family::applied, shard::start_key(shard_)))
+    throw storage::storage_error(
+      from.options().directory.string()
+      + " holds the data of a cluster member, which a single node cannot use: "
+        "set cluster.enable = true");
+  const auto first = from.log().first_index(shard_);
+  const auto last = from.log().last_index(shard_);
+  if (last == 0 ? applied_ != 0 : first > applied_ + 1 || last < applied_)
+    throw storage::storage_error(
+      "shard " + std::to_string(shard_) + ": its state is at entry "
+      + std::to_string(applied_) + ", but its log has entries "
+      + std::to_string(first) + " to " + std::to_string(last) + " in "
+      + from.options().directory.string()
+      + "; log.db and state.db come from different nodes or times: restore "
+        "both from one backup");
+  from.log().read(shard_, applied_ + 1,
+                  [&](std::uint64_t index, std::span<const std::uint8_t> in) {
+                    auto entry = shard::decode_entry(in, from.times());
+                    for (auto& x : entry.commands) {
+                      while (true) {
+                        shard::row_wants wants;
+                        state_->want(x, entry.at, wants);
+                        if (wants.empty())
+                          break;
+                        state_->answer(shard::find(rows, shard_, from.times(),
+                                                   std::move(wants)),
+                                       entry.at);
+                      }
+                      state_->apply(x, entry.at);
+                    }
+                    applied_ = index;
+                    return true;
+                  });
+}
+
+shard::time_point shard_replica::time() const {
+  const auto now =
+    std::max(clock_.shard_time(reactor_.now()), state_->last_time());
+  return storage_ == nullptr ? now : storage_->times().rounded(now);
+}
+
+void shard_replica::read(shard::disk_wants&& what) {
+  ++open_reads_;
+  storage_->read(shard_, std::move(what));
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,156 @@
+#include "actors/shards/snapshot_installer.hpp"
+
+#include "actors/shards/node_storage.hpp"
+#include "shard/state/row_codec.hpp"
+#include "storage/keys.hpp"
+#include "storage/row_files.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+namespace troupe::actors {
+
+/// What the old rows had the node's index know.
+struct snapshot_installer::told_filters final : shard::row_target {
+  std::vector<shard::filter_name> filters;
+  std::vector<std::pair<std::string, std::string>> exclusive;
+
+  void load_filter(shard::filter_name&& name,
+                   const shard::filter_row&) override {
+    if (!name.by_topic()) // of topics there is no count
+      filters.push_back(std::move(name));
+  }
+  void load_exclusive(const std::string& client_id,
+                      const std::string& filter) override {
+    exclusive.emplace_back(client_id, filter);
+  }
+};
+
+namespace {
+
+struct proposers final : shard::row_target {
+  std::vector<shard::applied_row::proposer> all;
+  void load(const shard::applied_row& x) override { all = x.proposers; }
+};
+
+std::uint64_t last_number(const shard::row_source& rows, std::uint16_t shard,
+                          const shard::time_base& times, shard::node_life of) {
+  const auto key = shard::applied_key(shard);
+  const auto value = rows.get(shard::row_family::applied, key);
+  proposers found;
+  if (value)
+    load_row(shard::row_family::applied, key, *value, shard, times, found);
+  for (const auto& x : found.all)
+    if (x.life == of)
+      return x.number;
+  return 0;
+}
+
+} // namespace
+
+void snapshot_installer::begin(shard::log_index index,
+                               std::shared_ptr<std::vector<storage::row>> rows,
+                               installed done) {
+  active_ = installation{};
+  active_->index = index;
+  active_->rows = std::move(rows);
+  active_->done = std::move(done);
+  replica_.storage()->state().sync_soon(); // its answer calls `advance`
+  advance();
+}
+
+/// Each step waits for the one before: the old rows are on the disk, and no
+/// question about them is open; the new ones are there; they are read.
+void snapshot_installer::advance() {
+  auto& x = *active_;
+  if (owner_.ended())
+    return;
+  if (x.rows != nullptr) {
+    if (flusher_.stored() >= flusher_.flushed() && !replica_.has_open_reads())
+      write_new_state();
+  } else if (flusher_.stored() >= x.index && !std::exchange(x.loads, true)) {
+    load_new_state();
+  }
+}
+
+/// As one write, so a crash leaves the old rows or the new ones.
+void snapshot_installer::write_new_state() {
+  active_->told = std::make_shared<told_filters>();
+  replica_.storage()->run_later(
+    [this, alive = caf::strong_actor_ptr{owner_.ctrl()}, index = active_->index,
+     told = active_->told, rows = std::exchange(active_->rows, nullptr)] {
+      try {
+        std::vector<storage::row> all;
+        const bool in_files = storage::row_files::are_in(*rows);
+        const auto prefix = storage::key_of(replica_.number());
+        constexpr std::uint8_t families = shard::row_family_names.size();
+        for (std::uint8_t i = 0; i < families; ++i)
+          replica_.storage()->state().scan(
+            i, prefix, [&](std::string_view key, std::string_view value) {
+              const auto family = static_cast<shard::row_family>(i);
+              if (family == shard::row_family::filter
+                  || family == shard::row_family::exclusive)
+                load_row(family, key, value, replica_.number(),
+                         replica_.storage()->times(), *told);
+              if (!in_files) // these delete what is there
+                all.push_back({i, std::string{key}, std::nullopt});
+              return true;
+            });
+        all.insert(all.end(), std::make_move_iterator(rows->begin()),
+                   std::make_move_iterator(rows->end()));
+        rows->clear();
+        replica_.storage()->state().write(replica_.number(), index,
+                                          std::move(all));
+        replica_.storage()->state().sync_soon();
+      } catch (const std::exception& e) {
+        replica_.storage()->fail("shard " + std::to_string(replica_.number())
+                                 + " cannot replace its rows: " + e.what());
+      }
+    });
+}
+
+/// What the new state says of filters is told from the thread that reads it.
+/// For a moment they are missing from the index, which nobody minds: what this
+/// node's clients publish is logged in any case, and they are about to end.
+void snapshot_installer::load_new_state() {
+  for (const auto& x : active_->told->filters)
+    effects_.filter_held(x.share_name, x.filter, false);
+  for (const auto& [client_id, filter] : active_->told->exclusive)
+    effects_.exclusive_held(client_id, filter, false);
+  effects_.retained_changed(
+    -static_cast<int>(replica_.state().retained_count()));
+  replica_.storage()->run_later(
+    [this, alive = caf::strong_actor_ptr{owner_.ctrl()}, life = replica_.life(),
+     made = std::make_shared<std::unique_ptr<shard::shard_state_machine>>(
+       replica_.make_state(effects_))] {
+      std::uint64_t number = 0;
+      try {
+        const shard::stored_rows rows{replica_.storage()->state()};
+        shard::load_shard(rows, replica_.number(), replica_.storage()->times(),
+                          **made);
+        number = last_number(rows, replica_.number(),
+                             replica_.storage()->times(), life);
+      } catch (const std::exception& e) {
+        replica_.storage()->fail(
+          "shard " + std::to_string(replica_.number())
+          + " cannot read the snapshot that another node sent: " + e.what());
+        return;
+      }
+      owner_.here().post([this, alive, made, number] {
+        if (!owner_.ended())
+          finish(std::move(*made), number);
+      });
+    });
+}
+
+void snapshot_installer::finish(
+  std::unique_ptr<shard::shard_state_machine> state, std::uint64_t number) {
+  replica_.set_state(std::move(state));
+  const auto done = std::move(active_->done);
+  active_.reset();
+  flusher_.state_loaded();
+  replica_.publish_records();
+  done(number);
+}
+
+} // namespace troupe::actors
