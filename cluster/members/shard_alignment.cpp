@@ -229,7 +229,7 @@ private:
   }
 
   /// The session's shard has a row by client and filter. The filter's shard has
-  /// one without a client, by filter and owner (see shard_exclusive.cpp).
+  /// one without a client, by filter and owner (see exclusive_table.hpp).
   void load_exclusive(const std::string& client_id,
                       const std::string& rest) override {
     const bool of_session = !client_id.empty();

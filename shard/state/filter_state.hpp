@@ -50,7 +50,7 @@ struct group_state {
   // Of the leader:
   bool drained = false; ///< nothing is behind `handed`; not in a cluster
   bool reading = false; ///< what is behind it, from the disk
-  bool waits = false;   ///< for `group_retries_`
+  bool waits = false;   ///< for `group_table::retry_at`
   void finish(std::uint64_t sequence) {
     failures.erase(sequence);
     if (sequence <= up_to)
@@ -84,6 +84,13 @@ struct filter_state {
   std::uint64_t cleaned = 0;          ///< no page has a lower one
   std::unique_ptr<group_state> group; ///< of a shared one
   bool shared() const noexcept { return name.shared(); }
+  /// Whether this is a group that has, or had, members in a cluster.
+  bool in_cluster() const noexcept {
+    return group != nullptr && group->nodes != nullptr;
+  }
+  bool has_members() const noexcept {
+    return in_cluster() && !group->nodes->members.empty();
+  }
 };
 
 } // namespace troupe::shard

@@ -22,7 +22,7 @@ struct holder_rows {
   struct one {
     std::uint32_t filter = 0;
     holder_row row;
-    std::uint32_t counted_in = 0; ///< see `shard_state_machine::count_cursor`
+    std::uint32_t counted_in = 0; ///< see `holder_table::count_cursor`
     bool dirty = false;
     bool gone = false; ///< while it is dirty
   };

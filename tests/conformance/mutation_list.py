@@ -134,10 +134,10 @@ MUTATIONS = [
           "             || fail(wrong->reason, wrong->cause);")]),
     Mutation(
         "mqtt311 4.5.0-1", "one matching filter of those away is enough",
-        [("shard/state/shard_state_machine.cpp",
-          "    if (kept)\n      store(*row, sequence, message);\n",
+        [("shard/state/publish_handler.cpp",
+          "    if (kept)\n      backlog_.store(*row, sequence, message);\n",
           "    if (kept && (row->shared() || !somebody))\n"
-          "      store(*row, sequence, message);\n")],
+          "      backlog_.store(*row, sequence, message);\n")],
         ["mqtt5 4.5.0-1"]),
     Mutation(
         "mqtt311 3.1.4-2", "the older connection stays open",

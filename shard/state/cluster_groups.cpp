@@ -1,10 +1,9 @@
-// Shared groups of a cluster: which nodes have members, and who has what. All
-// of it is decided by entries of the log, so a new leader asks nobody.
+#include "shard/state/cluster_groups.hpp"
 
 #include "protocol/hash.hpp"
-#include "shard/state/shard_state_machine.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::shard {
 
@@ -21,33 +20,41 @@ auto find_life(Members& all, node_life life) {
                       [&](const auto& x) { return x.life == life; });
 }
 
-/// The numbers of some filters, in an order that all replicas have alike.
-template <class Rows, class Wanted>
-std::vector<std::uint32_t> in_order(const Rows& by_id,
-                                    const Wanted& is_wanted) {
-  std::vector<std::uint32_t> made;
-  for (const auto& [id, row] : by_id)
-    if (is_wanted(*row))
-      made.push_back(id);
-  std::sort(made.begin(), made.end());
-  return made;
-}
-
 } // namespace
 
 // ---- members ---------------------------------------------------------------
 
-void shard_state_machine::on(group_member_command& x, time_point) {
-  auto* row = find_group(x.share_name, x.filter);
+std::vector<std::uint32_t> cluster_groups::in_order() const {
+  std::vector<std::uint32_t> made;
+  filters_.for_each_group([&](const filter_state& row) {
+    if (row.in_cluster())
+      made.push_back(row.row.id);
+  });
+  std::sort(made.begin(), made.end());
+  return made;
+}
+
+void cluster_groups::loaded(const filter_state& row) {
+  if (!row.in_cluster())
+    return;
+  const auto& group = *row.group;
+  if (!group.leased.empty())
+    bereft_groups_.insert(row.row.id); // perhaps
+  if (group.handed < group.nodes->last && row.has_members())
+    waiting_groups_.insert(row.row.id);
+}
+
+void cluster_groups::on(group_member_command& x, time_point) {
+  auto* row = filters_.find_group(x.share_name, x.filter);
   // Its node may have ended meanwhile, and nobody would tell that it is gone.
-  if (x.joins && !is_over(x.life)) {
+  if (x.joins && !nodes_.is_over(x.life)) {
     if (row == nullptr)
-      row = &make_filter({x.share_name, x.filter});
+      row = &groups_.make({x.share_name, x.filter});
     auto& group = *row->group;
     if (group.nodes == nullptr) {
       // From what all replicas have alike, whatever is in memory here.
       group.nodes = std::make_unique<group_nodes>();
-      group.nodes->last = applied_.sequence;
+      group.nodes->last = context_.applied.sequence;
       group.handed = group.open.empty() ? group.up_to : *group.open.begin() - 1;
     }
     auto& nodes = *group.nodes;
@@ -58,13 +65,13 @@ void shard_state_machine::on(group_member_command& x, time_point) {
     else
       nodes.members.push_back({x.life, 1});
     std::erase(nodes.full, x.life); // the new one has room
-    note(changed_groups_, row->row.id);
+    groups_.changed(*row);
     offer(*row);
-  } else if (!x.joins && row != nullptr && is_in_cluster(*row)) {
+  } else if (!x.joins && row != nullptr && row->in_cluster()) {
     auto& nodes = *row->group->nodes;
     if (const auto at = find_life(nodes.members, x.life);
         at != nodes.members.end()) {
-      note(changed_groups_, row->row.id);
+      groups_.changed(*row);
       if (--at->count == 0) {
         nodes.members.erase(at);
         ++nodes.revision;
@@ -72,49 +79,48 @@ void shard_state_machine::on(group_member_command& x, time_point) {
       remove_if_unused(*row);
     }
   }
-  effects_.subscribed(x.who, x.token);
+  context_.effects.subscribed(x.who, x.token);
 }
 
-void shard_state_machine::on(node_slow_command& x, time_point) {
-  if (const auto at = find_life(applied_.proposers, x.life);
-      at != applied_.proposers.end())
-    at->slow = x.slow;
+void cluster_groups::remove(filter_state& row) {
+  waiting_groups_.erase(row.row.id);
+  groups_.remove(row);
 }
 
-void shard_state_machine::remove_if_unused(filter_state& row) {
-  if (row.row.holders == 0 && !has_members(row))
-    remove_filter(row);
+void cluster_groups::remove_if_unused(filter_state& row) {
+  if (row.row.holders == 0 && !row.has_members())
+    remove(row);
   else
     offer(row);
 }
 
-void shard_state_machine::end_members() {
+void cluster_groups::end_members() {
   for (const auto id :
-       in_order(by_id_, [&](const auto& row) { return is_in_cluster(row); })) {
-    auto& row = *by_id_.at(id);
+       in_order()) {
+    auto& row = filters_.at(id);
     auto& group = *row.group;
     if (std::any_of(group.leased.begin(), group.leased.end(),
-                    [&](const auto& x) { return is_over(x.second); }))
+                    [&](const auto& x) { return nodes_.is_over(x.second); }))
       bereft_groups_.insert(id);
     if (std::erase_if(group.nodes->members,
-                      [&](const auto& x) { return is_over(x.life); })
+                      [&](const auto& x) { return nodes_.is_over(x.life); })
         == 0)
       continue;
     ++group.nodes->revision;
-    note(changed_groups_, id);
+    groups_.changed(row);
     remove_if_unused(row);
   }
 }
 
-std::vector<node_life> shard_state_machine::ended_with_messages() {
+std::vector<node_life> cluster_groups::ended_with_messages() {
   std::vector<node_life> made;
   std::erase_if(bereft_groups_, [&](std::uint32_t id) {
     bool any = false;
-    if (const auto row = by_id_.find(id); row != by_id_.end())
-      for (const auto& [sequence, life] : row->second->group->leased)
-        if (is_over(life)) {
+    if (const auto* row = filters_.with_id(id))
+      for (const auto& [sequence, life] : row->group->leased)
+        if (nodes_.is_over(life)) {
           any = true;
-          made.push_back(proposer_of(life).life);
+          made.push_back(nodes_.proposer_of(life).life);
         }
     return !any;
   });
@@ -123,10 +129,10 @@ std::vector<node_life> shard_state_machine::ended_with_messages() {
   return made;
 }
 
-void shard_state_machine::give_back(node_life before) {
+void cluster_groups::give_back(node_life before) {
   for (const auto id :
-       in_order(by_id_, [&](const auto& row) { return is_in_cluster(row); })) {
-    auto& row = *by_id_.at(id);
+       in_order()) {
+    auto& row = filters_.at(id);
     std::vector<std::uint64_t> had;
     for (const auto& [sequence, life] : row.group->leased)
       if (is_before(life, before))
@@ -138,24 +144,15 @@ void shard_state_machine::give_back(node_life before) {
   }
 }
 
-bool shard_state_machine::has_forwarded(
-  const std::vector<cursor>& up_to) const {
-  return std::none_of(up_to.begin(), up_to.end(), [&](const cursor& x) {
-    const auto first = outbox_.lower_bound({x.shard, 0});
-    return first != outbox_.end() && first->first.first == x.shard
-           && first->first.second <= x.sequence;
-  });
-}
-
-void shard_state_machine::take_back(filter_state& row, std::uint64_t sequence) {
+void cluster_groups::take_back(filter_state& row, std::uint64_t sequence) {
   auto& group = *row.group;
   group.leased.erase(sequence);
   group.handed = std::min(group.handed, sequence - 1);
   ++group.nodes->revision;
-  note(changed_groups_, row.row.id);
+  groups_.changed(row);
 }
 
-node_life shard_state_machine::choose(const group_nodes& of,
+node_life cluster_groups::choose(const group_nodes& of,
                                       const protocol::message& x,
                                       std::uint64_t turn, bool waited) const {
   const auto has_room = [&](const group_nodes_row::members_of& y) {
@@ -164,8 +161,7 @@ node_life shard_state_machine::choose(const group_nodes& of,
                 == of.full.end();
   };
   const auto is_fast = [&](const group_nodes_row::members_of& y) {
-    const auto at = find_life(applied_.proposers, y.life);
-    return has_room(y) && (at == applied_.proposers.end() || !at->slow);
+    return has_room(y) && !nodes_.is_slow(y.life);
   };
   // The hashing strategies promise to keep a publisher or topic on one member.
   const bool avoids_slow =
@@ -180,7 +176,7 @@ node_life shard_state_machine::choose(const group_nodes& of,
   if (members == 0)
     return node_life::alone;
   if (of.choice == share_choice::local && !waited)
-    if (const auto at = find_life(of.members, proposer_);
+    if (const auto at = find_life(of.members, context_.proposer);
         at != of.members.end() && may(*at))
       return at->life;
   if (of.choice == share_choice::publisher)
@@ -200,7 +196,7 @@ node_life shard_state_machine::choose(const group_nodes& of,
 
 // ---- what comes ------------------------------------------------------------
 
-bool shard_state_machine::publish_to_nodes(filter_state& row,
+bool cluster_groups::publish(filter_state& row,
                                            std::uint64_t sequence,
                                            const message_ptr& message,
                                            bool kept) {
@@ -209,10 +205,10 @@ bool shard_state_machine::publish_to_nodes(filter_state& row,
   const bool others_wait = group.handed < nodes.last;
   if (kept)
     nodes.last = sequence;
-  note(changed_groups_, row.row.id);
+  groups_.changed(row);
   if (nodes.members.empty())
     return false;
-  if (kept && (others_wait || group.leased.size() >= most_leased)) {
+  if (kept && (others_wait || group.leased.size() >= group_table::most_leased)) {
     offer(row);
     return true;
   }
@@ -226,30 +222,30 @@ bool shard_state_machine::publish_to_nodes(filter_state& row,
   return true;
 }
 
-void shard_state_machine::arrive(filter_state& row, std::uint64_t sequence,
+void cluster_groups::arrive(filter_state& row, std::uint64_t sequence,
                                  node_life to, const message_ptr& message,
                                  bool kept) {
-  if (!effects_.is_here(to))
+  if (!context_.effects.is_here(to))
     return;
   row.group->nodes->arriving.insert_or_assign(
     sequence, group_nodes::arrival{message, kept});
   pass_on(row);
 }
 
-void shard_state_machine::pass_on(filter_state& row) {
+void cluster_groups::pass_on(filter_state& row) {
   auto& all = row.group->nodes->arriving;
   while (!all.empty() && all.begin()->second.message) {
     const auto next = all.extract(all.begin());
     const auto& x = next.mapped();
     if (x.kept)
-      route_kept(row, next.key(), x.message);
+      groups_.route_kept(row, next.key(), x.message);
     else
-      effects_.route_to_group(row.name.share_name, row.name.filter, x.message,
+      context_.effects.route_to_group(row.name.share_name, row.name.filter, x.message,
                               {});
   }
 }
 
-void shard_state_machine::read_arriving(filter_state& row) {
+void cluster_groups::read_arriving(filter_state& row) {
   auto& nodes = *row.group->nodes;
   if (nodes.fetching)
     return;
@@ -262,17 +258,15 @@ void shard_state_machine::read_arriving(filter_state& row) {
   if (wants.only.empty())
     return;
   nodes.fetching = true;
-  wants.token = ++last_token_;
   wants.filters.push_back({row.row.id, wants.only.front() - 1});
   wants.up_to = wants.only.back();
   wants.limit = wants.only.size();
-  handing_out asked{row.row.id, floor_, wants.limit, wants.up_to};
+  handing_out asked{row.row.id, backlog_.floor(), wants.limit, wants.up_to};
   asked.arrives = true;
-  reading_.emplace(wants.token, asked);
-  effects_.read(std::move(wants));
+  groups_.read(std::move(wants), asked);
 }
 
-void shard_state_machine::arrived(filter_state& row, backlog_finds&& found) {
+void cluster_groups::arrived(filter_state& row, backlog_finds&& found) {
   auto& nodes = *row.group->nodes;
   nodes.fetching = false;
   for (auto& x : found.messages)
@@ -282,7 +276,7 @@ void shard_state_machine::arrived(filter_state& row, backlog_finds&& found) {
   std::erase_if(nodes.arriving, [&](const auto& x) {
     if (x.second.message || !x.second.asked)
       return false;
-    effects_.group_lost(row.name.share_name, row.name.filter, x.first);
+    context_.effects.group_lost(row.name.share_name, row.name.filter, x.first);
     return true;
   });
   pass_on(row);
@@ -291,7 +285,7 @@ void shard_state_machine::arrived(filter_state& row, backlog_finds&& found) {
 
 // ---- what waits ------------------------------------------------------------
 
-void shard_state_machine::offer(filter_state& row) {
+void cluster_groups::offer(filter_state& row) {
   auto& group = *row.group;
   auto& nodes = *group.nodes;
   if (nodes.members.empty() || group.handed >= nodes.last) {
@@ -299,8 +293,8 @@ void shard_state_machine::offer(filter_state& row) {
     return;
   }
   waiting_groups_.insert(row.row.id);
-  if (nodes.offered || group.reading || group.leased.size() >= most_leased
-      || !effects_.leads_shard())
+  if (nodes.offered || group.reading || group.leased.size() >= group_table::most_leased
+      || !context_.effects.leads_shard())
     return;
   if (std::all_of(
         nodes.members.begin(), nodes.members.end(), [&](const auto& x) {
@@ -308,20 +302,18 @@ void shard_state_machine::offer(filter_state& row) {
                  != nodes.full.end();
         })) {
     if (!std::exchange(group.waits, true))
-      group_retries_.emplace(applied_.now + full_for, row.row.id);
+      groups_.retry_at(context_.applied.now + full_for, row);
     return;
   }
-  const auto most = std::min(most_at_once, most_leased - group.leased.size());
-  if (group.handed < floor_) { // some of it may be on the disk alone
+  const auto most = std::min(most_at_once, group_table::most_leased - group.leased.size());
+  if (group.handed < backlog_.floor()) { // some of it may be on the disk alone
     backlog_wants wants;
-    wants.token = ++last_token_;
     wants.filters.push_back({row.row.id, group.handed});
-    wants.up_to = floor_;
+    wants.up_to = backlog_.floor();
     wants.limit = most;
     group.reading = true;
-    reading_.emplace(wants.token, handing_out{row.row.id, floor_, most,
+    groups_.read(std::move(wants), handing_out{row.row.id, backlog_.floor(), most,
                                               group.handed, nodes.revision});
-    effects_.read(std::move(wants));
     return;
   }
   group_hand_command x;
@@ -332,7 +324,7 @@ void shard_state_machine::offer(filter_state& row) {
     x.up_to = *at;
     if (!group.finished(*at) && !group.leased.contains(*at))
       x.leases.push_back(
-        {*at, choose(nodes, *messages_.find(*at)->value.message,
+        {*at, choose(nodes, **backlog_.find(*at),
                      nodes.turn + x.leases.size(), true)});
   }
   if (at == row.sequences.end())
@@ -340,13 +332,19 @@ void shard_state_machine::offer(filter_state& row) {
   propose_hand(row, std::move(x));
 }
 
-void shard_state_machine::offer_page(filter_state& row, backlog_finds&& found,
+void cluster_groups::offer_all() {
+  for (const auto id : std::vector<std::uint32_t>{waiting_groups_.begin(),
+                                                  waiting_groups_.end()})
+    offer(filters_.at(id));
+}
+
+void cluster_groups::offer_page(filter_state& row, backlog_finds&& found,
                                      const handing_out& asked) {
   auto& group = *row.group;
   auto& nodes = *group.nodes;
   group.reading = false;
   if (nodes.revision != asked.revision || nodes.members.empty()
-      || !effects_.leads_shard()) {
+      || !context_.effects.leads_shard()) {
     offer(row);
     return;
   }
@@ -360,7 +358,7 @@ void shard_state_machine::offer_page(filter_state& row, backlog_finds&& found,
   propose_hand(row, std::move(x));
 }
 
-void shard_state_machine::propose_hand(filter_state& row,
+void cluster_groups::propose_hand(filter_state& row,
                                        group_hand_command&& x) {
   auto& nodes = *row.group->nodes;
   if (std::any_of(x.leases.begin(), x.leases.end(), [](const auto& lease) {
@@ -373,12 +371,12 @@ void shard_state_machine::propose_hand(filter_state& row,
   x.filter = row.name.filter;
   x.revision = nodes.revision;
   nodes.offered = true;
-  effects_.propose_next(std::move(x));
+  context_.effects.propose_next(std::move(x));
 }
 
-void shard_state_machine::on(group_hand_command& x, time_point) {
-  auto* row = find_group(x.share_name, x.filter);
-  if (row == nullptr || !is_in_cluster(*row))
+void cluster_groups::on(group_hand_command& x, time_point) {
+  auto* row = filters_.find_group(x.share_name, x.filter);
+  if (row == nullptr || !row->in_cluster())
     return;
   auto& group = *row->group;
   auto& nodes = *group.nodes;
@@ -387,13 +385,13 @@ void shard_state_machine::on(group_hand_command& x, time_point) {
     ++nodes.revision;
     nodes.turn += x.leases.size();
     group.handed = x.up_to;
-    note(changed_groups_, row->row.id);
+    groups_.changed(*row);
     for (const auto& [sequence, life] : x.leases) {
       if (group.finished(sequence))
         continue; // a member that had it was slow to say so
       group.leased.emplace(sequence, life);
-      const auto* here = messages_.find(sequence);
-      arrive(*row, sequence, life, here ? here->value.message : message_ptr{},
+      const auto* here = backlog_.find(sequence);
+      arrive(*row, sequence, life, here != nullptr ? *here : message_ptr{},
              true);
     }
     read_arriving(*row);

@@ -1,11 +1,9 @@
-// What a shard keeps for the Client Identifiers that hash to it.
+#include "shard/state/session_store.hpp"
 
 #include "protocol/topic.hpp"
 #include "shard/rules.hpp"
-#include "shard/state/shard_state_machine.hpp"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 namespace troupe::shard {
@@ -57,42 +55,26 @@ void note_kept(session_record& of, const outbound_state& fresh) {
 
 } // namespace
 
-// ---- owners ----------------------------------------------------------------
+// ---- for the owners --------------------------------------------------------
 
-void shard_state_machine::on(release_command& x, time_point now) {
-  if (auto* row = owned_row(x.client_id, x.epoch)) {
-    auto next = take_claim(x.client_id, *row);
-    row->expiry_interval = x.expiry_interval;
-    if (x.will == release_command::will_fate::discard)
-      row->will.reset();
-    if (row->will != nullptr && x.will_hold_s != 0) {
-      // Without the hold, the Will would be due when its delay or the session
-      // ends.
-      const auto usual = std::min(
-        row->will->delay,
-        std::chrono::seconds{x.record == nullptr ? 0U : x.expiry_interval});
-      row->will_held = true;
-      arm(x.client_id, *row, &session_row::will_due,
-          now + std::max(usual, std::chrono::seconds{x.will_hold_s}));
-    }
-    if (x.left_publications)
-      note_former(x.client_id, *row, now);
-    if (x.record == nullptr) {
-      end_session(x.client_id, now);
-    } else {
-      // What was in flight is in the record now, below its cursors.
-      forget_open(*row->record, x.record->kept);
-      row->record->kept = std::move(x.record->kept);
-      row->record->next_packet_identifier = x.record->next_packet_identifier;
-      move_cursors(x.client_id, *row->record, x.record->cursors);
-      leave(x.client_id, *row, now);
-    }
-    give_to_waiting(std::move(next), now);
-  }
-  effects_.released(x.client_id);
+session_row* session_store::owned_row(const std::string& client_id,
+                                            std::uint64_t epoch) {
+  const auto* row = rows_.find(client_id);
+  if (row == nullptr || (row->epoch != epoch && holds(rule::epochs_end))
+      || !row->owned)
+    return nullptr;
+  return &rows_.change(client_id);
 }
 
-void shard_state_machine::arm(const std::string& client_id, session_row& row,
+void session_store::take_over(const std::string& client_id, session_row& row, session_record& from) {
+      // What was in flight is in the record now, below its cursors.
+      forget_open(*row.record, from.kept);
+      row.record->kept = std::move(from.kept);
+      row.record->next_packet_identifier = from.next_packet_identifier;
+      move_cursors(client_id, *row.record, from.cursors);
+}
+
+void session_store::arm(const std::string& client_id, session_row& row,
                               time_point session_row::*of, time_point due) {
   const auto kind = of == &session_row::expires    ? timer_kind::session
                     : of == &session_row::will_due ? timer_kind::will
@@ -100,14 +82,14 @@ void shard_state_machine::arm(const std::string& client_id, session_row& row,
   if (row.*of == due)
     return;
   if (row.*of != never)
-    timers_.remove({row.*of, kind, client_id});
+    context_.timers.remove({row.*of, kind, client_id});
   row.*of = due;
   if (due != never)
-    timers_.add({due, kind, client_id});
+    context_.timers.add({due, kind, client_id});
 }
 
 /// @param row  to be changed.
-void shard_state_machine::publish_will(const std::string& client_id,
+void session_store::publish_will(const std::string& client_id,
                                        session_row& row, time_point now) {
   arm(client_id, row, &session_row::will_due, never);
   const auto will = std::exchange(row.will, nullptr);
@@ -132,13 +114,13 @@ void shard_state_machine::publish_will(const std::string& client_id,
   if (will->author != nullptr)
     publish.will = std::make_shared<publish_command::will_source>(
       publish_command::will_source{client_id, row.user, will->author});
-  const auto to = shard_of(topic, options_.shards);
-  forward(to, std::move(publish));
+  const auto to = shard_of(topic, context_.options.shards);
+  outbox_.forward(to, std::move(publish));
 }
 
-void shard_state_machine::end_session(const std::string& client_id,
+void session_store::end(const std::string& client_id,
                                       time_point now) {
-  auto& row = sessions_.change(client_id);
+  auto& row = rows_.change(client_id);
   const bool has_ended = row.only_holds_will();
   const bool keeps_will = !has_ended && row.holds_will(now);
   const auto will_due = row.will_due;
@@ -148,26 +130,24 @@ void shard_state_machine::end_session(const std::string& client_id,
     publish_will(client_id, row, now);
   arm(client_id, row, &session_row::expires, never);
   if (row.record->published_qos2)
-    for (std::size_t i = 0; i < options_.shards; ++i)
-      forward(static_cast<std::uint16_t>(i),
+    for (std::size_t i = 0; i < context_.options.shards; ++i)
+      outbox_.forward(static_cast<std::uint16_t>(i),
               inbound_forget_command{client_id, row.incarnation});
   for (const auto& x : row.record->subscriptions) {
     if (x.held())
       forward_holds(client_id, x, false, {}, 0);
     if (x.exclusive)
-      keep_exclusive(client_id, x.filter, false);
+      exclusive_.keep(client_id, x.filter, false);
   }
-  give_exclusive_back(client_id, {});
-  --applied_.sessions;
-  if (row.owned) {
-    unindex_owner(client_id, row);
-  } else {
-    --applied_.offline;
+  exclusive_.give_back(client_id, {});
+  --context_.applied.sessions;
+  if (!row.owned) {
+    --context_.applied.offline;
     if (!has_ended)
-      effects_.session_ended(client_id, *row.record);
+      context_.effects.session_ended(client_id, *row.record);
   }
   if (!keeps_will) {
-    sessions_.erase(client_id);
+    rows_.erase(client_id);
     return;
   }
   // An empty session that nobody can resume publishes the Will when it expires.
@@ -176,25 +156,13 @@ void shard_state_machine::end_session(const std::string& client_id,
   row.owner = {};
   row.expiry_interval = 0;
   arm(client_id, row, &session_row::expires, will_due);
-  ++applied_.sessions;
-  ++applied_.offline;
-}
-
-void shard_state_machine::keep_exclusive(const std::string& client_id,
-                                         const std::string& filter, bool kept) {
-  if (proposer_ != node_life::alone)
-    return; // see `exclusive_command`
-  const auto key = client_id + '\0' + filter;
-  if (kept)
-    exclusive_.change(key);
-  else
-    exclusive_.erase(key);
-  effects_.exclusive_held(client_id, filter, kept);
+  ++context_.applied.sessions;
+  ++context_.applied.offline;
 }
 
 // ---- what an owner changes -------------------------------------------------
 
-void shard_state_machine::on(subscribe_command& x, time_point) {
+void session_store::on(subscribe_command& x, time_point) {
   auto* row = owned_row(x.client_id, x.epoch);
   if (row == nullptr)
     return; // nobody waits for it any more
@@ -205,7 +173,7 @@ void shard_state_machine::on(subscribe_command& x, time_point) {
   if (x.subscribes) {
     const bool was_exclusive = old != all.end() && old->exclusive;
     if (wanted.exclusive != was_exclusive)
-      keep_exclusive(x.client_id, wanted.filter, wanted.exclusive);
+      exclusive_.keep(x.client_id, wanted.filter, wanted.exclusive);
     if (old == all.end())
       places_.add(row->incarnation, all, wanted);
     else
@@ -214,40 +182,38 @@ void shard_state_machine::on(subscribe_command& x, time_point) {
       forward_holds(x.client_id, wanted, wanted.held(), x.who, x.token);
   } else if (old != all.end()) {
     if (old->exclusive)
-      keep_exclusive(x.client_id, old->filter, false);
+      exclusive_.keep(x.client_id, old->filter, false);
     places_.erase(row->incarnation, all, old);
     if (was_held)
       forward_holds(x.client_id, wanted, false, x.who, x.token);
   }
-  effects_.subscribed(x.who, x.token);
+  context_.effects.subscribed(x.who, x.token);
 }
 
-void shard_state_machine::forward_holds(const std::string& client_id,
+void session_store::forward_holds(const std::string& client_id,
                                         const subscription_record& what,
                                         bool holds, client_ref who,
                                         std::uint32_t token) {
-  for_each_shard_of(what.filter, options_.shards, [&](std::uint16_t shard) {
-    forward(shard, hold_command{client_id, what, holds, who, token});
+  for_each_shard_of(what.filter, context_.options.shards, [&](std::uint16_t shard) {
+    outbox_.forward(shard, hold_command{client_id, what, holds, who, token});
   });
 }
 
-session_row* shard_state_machine::owned_row(const std::string& client_id,
-                                            std::uint64_t epoch) {
-  const auto* row = sessions_.find(client_id);
-  if (row == nullptr || (row->epoch != epoch && holds(rule::epochs_end))
-      || !row->owned)
-    return nullptr;
-  return &sessions_.change(client_id);
+void session_store::on(exclusive_command& x, time_point) {
+  if (x.epoch == 0)
+    exclusive_.decide(x);
+  else if (owned_row(x.client_id, x.epoch) != nullptr) // else nobody waits
+    exclusive_.request(x);
 }
 
-void shard_state_machine::on(checkpoint_command& x, time_point) {
+void session_store::on(checkpoint_command& x, time_point) {
   if (auto* row = owned_row(x.client_id, x.epoch)) {
     row->record->kept = std::move(x.kept);
     move_cursors(x.client_id, *row->record, x.cursors);
   }
 }
 
-void shard_state_machine::move_cursors(const std::string& client_id,
+void session_store::move_cursors(const std::string& client_id,
                                        session_record& of,
                                        const std::vector<cursor>& to) {
   for (const auto& x : to) {
@@ -258,13 +224,13 @@ void shard_state_machine::move_cursors(const std::string& client_id,
     std::erase_if(of.outbound, [&](const outbound_state& y) {
       return y.position.shard == x.shard && y.position.sequence <= x.sequence;
     });
-    forward(x.shard, advance_command{client_id, x.sequence});
+    outbox_.forward(x.shard, advance_command{client_id, x.sequence});
   }
 }
 
 // ---- QoS 2 -----------------------------------------------------------------
 
-void shard_state_machine::on(inbound_command& x, time_point) {
+void session_store::on(inbound_command& x, time_point) {
   auto* row = owned_row(x.client_id, x.epoch);
   if (row == nullptr)
     return;
@@ -276,65 +242,28 @@ void shard_state_machine::on(inbound_command& x, time_point) {
     row->record->published_qos2 = true;
     if (at == open.end())
       open.push_back({x.packet_identifier, x.shard});
-    effects_.inbound_begun(x.who, x.packet_identifier);
+    context_.effects.inbound_begun(x.who, x.packet_identifier);
     return;
   }
   if (at == open.end()) {
-    effects_.inbound_ended(x.who, x.packet_identifier);
+    context_.effects.inbound_ended(x.who, x.packet_identifier);
     return;
   }
   const auto shard = at->shard;
   open.erase(at);
-  forward(shard,
+  outbox_.forward(shard,
           inbound_end_command{
             {x.client_id, row->incarnation, x.packet_identifier}, x.who});
 }
 
-void shard_state_machine::on(inbound_end_command& x, time_point) {
-  forget_inbound(x.what);
-  effects_.inbound_ended(x.who, x.what.packet_identifier);
-}
-
-void shard_state_machine::forget_inbound(const inbound_identity& x) {
-  const std::pair key{x.client_id, x.packet_identifier};
-  if (const auto at = inbound_.find(key);
-      at != inbound_.end() && at->second == x.incarnation) {
-    note(changed_inbound_, key);
-    inbound_.erase(at);
-  }
-}
-
-void shard_state_machine::on(inbound_forget_command& x, time_point) {
-  auto at = inbound_.lower_bound({x.client_id, 0});
-  while (at != inbound_.end() && at->first.first == x.client_id)
-    if (at->second <= x.incarnation) {
-      note(changed_inbound_, at->first);
-      at = inbound_.erase(at);
-    } else {
-      ++at;
-    }
-}
-
-bool shard_state_machine::seen_before(const inbound_identity& x) {
-  const std::pair key{x.client_id, x.packet_identifier};
-  auto& incarnation = inbound_[key];
-  if (incarnation == x.incarnation)
-    return true;
-  if (incarnation > x.incarnation)
-    return false; // late, of a life that has ended
-  incarnation = x.incarnation;
-  note(changed_inbound_, key);
-  return false;
-}
-
-void shard_state_machine::on(outbound_command& x, time_point) {
+void session_store::on(outbound_command& x, time_point) {
   auto* row = owned_row(x.client_id, x.epoch);
-  if (row == nullptr && proposer_ != node_life::alone) {
+  if (row == nullptr && context_.proposer != node_life::alone) {
     // A former owner must not send it, and its groups would wait for ever for
     // what they gave to its node.
-    if (effects_.is_here(proposer_))
+    if (context_.effects.is_here(context_.proposer))
       for (const auto& place : x.taken)
-        effects_.group_unclaimed(place);
+        context_.effects.group_unclaimed(place);
     return;
   }
   if (row != nullptr) {
@@ -355,11 +284,70 @@ void shard_state_machine::on(outbound_command& x, time_point) {
         note_kept(record, fresh);
     forget_open(record, x.kept);
     for (auto& place : x.taken)
-      forward(place.position.shard,
+      outbox_.forward(place.position.shard,
               group_done_command{place.share_name, place.filter,
                                  place.position.sequence});
   }
-  effects_.outbound_noted(x.who);
+  context_.effects.outbound_noted(x.who);
+}
+
+// ---- rows ------------------------------------------------------------------
+
+std::optional<bool>
+session_store::keeps(const std::string& client_id) {
+  if (context_.applied.sessions == 0)
+    return false;
+  if (!rows_.knows(client_id))
+    return std::nullopt;
+  return rows_.find(client_id) != nullptr;
+}
+
+std::optional<const session_row*>
+session_store::resident(const std::string& client_id) const {
+  if (context_.options.has_disk && !rows_.is_here(client_id))
+    return std::nullopt;
+  return rows_.peek(client_id);
+}
+
+row_wants
+session_store::want_all(std::uint64_t token,
+                                   const std::vector<std::string>& client_ids) {
+  row_wants wants;
+  wants.token = reading_ = token;
+  evicted_since_ = false;
+  for (const auto& id : client_ids)
+    want(id, wants);
+  return wants;
+}
+
+void session_store::want(const std::string& client_id,
+                                       row_wants& to) {
+  if (!rows_.knows(client_id))
+    to.sessions.push_back(client_id);
+}
+
+void session_store::supply(row_finds& found) {
+  if (found.token == reading_)
+    reading_ = 0;
+  for (auto& [key, row] : found.sessions)
+    rows_.supply(key, std::move(row));
+}
+
+void session_store::take_changes(std::uint64_t index, row_writer& to) {
+  rows_.take_changes(index, [&](const std::string& id, auto& row) {
+    to.session(id, row ? &*row : nullptr);
+  });
+}
+
+void session_store::evict(std::uint64_t stored) {
+  // What changed since `want_all` stays over one call: the disk may have
+  // been read before.
+  if (reading_ == 0 || !std::exchange(evicted_since_, true))
+    rows_.evict( // `for_each_claimed` reads no disk
+      stored,
+      [](const auto&, const auto& row) { return row.claim != nullptr; },
+      [](const auto&...) {});
+  places_.forget();
 }
 
 } // namespace troupe::shard

@@ -1,0 +1,84 @@
+#include "shard/state/backlog_cleaner.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::shard {
+
+using protocol::drop_reason;
+
+void backlog_cleaner::clean(filter_state& row, std::uint64_t up_to) {
+  if (row.cleaned >= row.pages_up_to || up_to <= row.cleaned)
+    return;
+  row.cleaned = up_to;
+  to_clean_[row.row.id] = up_to;
+}
+
+void backlog_cleaner::sweep(time_point now, bool whose) {
+  sweep_ = true;
+  sweep_whose_ = whose;
+  ask_to_clean(now);
+}
+
+void backlog_cleaner::ask_to_clean(time_point now) {
+  if (!context_.options.has_disk || cleaning_ != cleaning::idle
+      || (to_clean_.empty() && !sweep_))
+    return;
+  clean_wants wants;
+  wants.sweep = std::exchange(sweep_, false);
+  if (wants.sweep) {
+    wants.in_cluster = context_.options.in_cluster;
+    const bool decides = !wants.in_cluster || context_.effects.leads_shard();
+    if (decides && context_.options.stored_age_max.count() != 0)
+      wants.oldest = now - context_.options.stored_age_max;
+    wants.most_bytes = decides ? context_.options.stored_bytes_max : 0;
+    wants.owners_in = sweep_whose_ ? context_.options.shards : 0;
+  }
+  for (const auto& [id, up_to] : std::exchange(to_clean_, {}))
+    wants.filters.push_back({id, up_to});
+  cleaning_ = cleaning::asked;
+  context_.effects.read(std::move(wants));
+}
+
+void backlog_cleaner::answer(clean_finds&& found) {
+  if (found.swept)
+    pins_ = std::move(found.pins);
+  if (found.too_old != 0)
+    context_.effects.dropped(drop_reason::expired, found.too_old);
+  if (found.too_many != 0)
+    context_.effects.dropped(drop_reason::queue_full, found.too_many);
+  for (auto& x : found.excesses)
+    context_.effects.propose_next(
+      give_up_command{std::move(x.name.share_name), std::move(x.name.filter),
+                      x.up_to, x.too_old, x.too_many});
+  cleaned_ = std::move(found);
+  context_.applied.backlog -=
+    std::min<std::uint64_t>(context_.applied.backlog, cleaned_.count);
+  context_.applied.backlog_bytes -=
+    std::min<std::uint64_t>(context_.applied.backlog_bytes, cleaned_.bytes);
+  context_.applied.shared -=
+    std::min<std::uint64_t>(context_.applied.shared, cleaned_.messages.size());
+  cleaned_with_ = 0;
+  cleaning_ = cleaned_.pages.empty() && cleaned_.messages.empty()
+                ? cleaning::idle
+                : cleaning::answered;
+}
+
+void backlog_cleaner::take_changes(std::uint64_t index, row_writer& to) {
+  for (const auto& x : cleaned_.pages)
+    to.page(x.filter, x.last, nullptr);
+  for (const auto sequence : cleaned_.messages)
+    to.message(sequence, nullptr);
+  if (cleaning_ == cleaning::answered && cleaned_with_ == 0)
+    cleaned_with_ = index;
+  cleaned_ = {};
+}
+
+void backlog_cleaner::stored(std::uint64_t index, time_point now) {
+  if (cleaning_ == cleaning::answered && cleaned_with_ != 0
+      && cleaned_with_ <= index)
+    cleaning_ = cleaning::idle;
+  ask_to_clean(now);
+}
+
+} // namespace troupe::shard

@@ -1,0 +1,48 @@
+#pragma once
+// Deletes the stored messages that nobody needs any more.
+
+#include "shard/state/filter_state.hpp"
+#include "shard/state/row_writer.hpp"
+#include "shard/state/shard_context.hpp"
+
+#include <map>
+#include <vector>
+
+namespace troupe::shard {
+
+/// Asks the disk which pages and messages can go, one question at a time, and
+/// deletes them with the next changes.
+class backlog_cleaner {
+public:
+  explicit backlog_cleaner(shard_context& context) : context_(context) {}
+
+  /// Has the filter's pages up to a sequence deleted.
+  void clean(filter_state& row, std::uint64_t up_to);
+  /// See `shard_state_machine::sweep`.
+  void sweep(time_point now, bool whose);
+  void answer(clean_finds&& found);
+  const std::vector<clean_finds::pin>& pins() const noexcept { return pins_; }
+
+  void take_changes(std::uint64_t index, row_writer& to);
+  /// The disk has the changes up to `index`, so the next question may be asked.
+  void stored(std::uint64_t index, time_point now);
+  std::size_t change_count() const noexcept {
+    return cleaned_.pages.size() + cleaned_.messages.size();
+  }
+
+private:
+  enum class cleaning : std::uint8_t { idle, asked, answered };
+
+  void ask_to_clean(time_point now);
+
+  shard_context& context_;
+  std::map<std::uint32_t, std::uint64_t> to_clean_; ///< by filter, up to
+  clean_finds cleaned_;                             ///< to be deleted
+  std::vector<clean_finds::pin> pins_;
+  cleaning cleaning_ = cleaning::idle;
+  std::uint64_t cleaned_with_ = 0; ///< applied index; 0: not yet
+  bool sweep_ = false;
+  bool sweep_whose_ = false;
+};
+
+} // namespace troupe::shard

@@ -1,0 +1,189 @@
+#include "shard/state/backlog_reader.hpp"
+
+#include "protocol/hash.hpp"
+#include "shard/sink_names.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <memory_resource>
+#include <set>
+
+namespace troupe::shard {
+
+using protocol::drop_reason;
+
+namespace {
+
+/// A sink asks for many messages at once, whatever their size.
+constexpr std::size_t sink_read_bytes = std::size_t{512} << 10;
+
+/// Overlapping filters merge by sequence: one delivery with the highest QoS
+/// and all Subscription Identifiers [MQTT-3.3.4-2, -3].
+class page_maker {
+public:
+  page_maker(const fetch_read& asked, std::uint16_t shard, time_point now)
+    : asked_(asked),
+      self_(protocol::hash64(asked.client_id)),
+      shard_(shard),
+      now_(now) {}
+
+  /// @returns whether it is on the page.
+  bool add(std::uint64_t sequence, const message_ptr& message,
+           const holder_row& of) {
+    const bool only = !asked_.only.empty();
+    if (only
+        && !std::binary_search(asked_.only.begin(), asked_.only.end(),
+                               sequence))
+      return false;
+    // What a rule has matched reaches its target, however late.
+    if (!only && message->expired(now_) && !is_sink_holder(asked_.client_id)) {
+      expired_.insert(sequence);
+      return false;
+    }
+    if (of.options.no_local && message->publisher() == self_)
+      return false;
+    const auto granted = std::min(message->qos(), of.options.maximum_qos);
+    const bool retain = of.options.retain_as_published && message->retain();
+    // They ascend, unless filters overlap.
+    auto& out = merged_.try_emplace(merged_.end(), sequence)->second;
+    if (!out.message) {
+      out.message = message;
+      out.position = {shard_, sequence};
+      out.qos = granted;
+      out.subscription_identifier = of.identifier;
+      out.retain = retain;
+      return true;
+    }
+    out.qos = std::max(out.qos, granted);
+    out.retain |= retain;
+    if (of.identifier != 0 && out.subscription_identifier == 0) {
+      out.subscription_identifier = of.identifier;
+    } else if (of.identifier != 0) {
+      if (!out.more_identifiers)
+        out.more_identifiers = std::make_unique<std::vector<std::uint32_t>>();
+      out.more_identifiers->push_back(of.identifier);
+    }
+    return true;
+  }
+  /// @returns how many on it have expired.
+  std::size_t finish(fetched_page& page) {
+    if (merged_.size() > asked_.limit) {
+      const auto cut =
+        std::next(merged_.begin(), static_cast<std::ptrdiff_t>(asked_.limit));
+      merged_.erase(cut, merged_.end());
+      page.complete = false;
+      page.up_to = std::prev(merged_.end())->first;
+    }
+    page.messages.reserve(merged_.size());
+    for (auto& [sequence, out] : merged_)
+      page.messages.push_back(std::move(out));
+    // What lies behind this page is looked at again with the next one.
+    expired_.erase(expired_.upper_bound(page.up_to), expired_.end());
+    return expired_.size();
+  }
+
+private:
+  const fetch_read& asked_;
+  std::uint64_t self_;
+  std::uint16_t shard_;
+  time_point now_;
+  std::pmr::monotonic_buffer_resource memory_;
+  std::pmr::map<std::uint64_t, protocol::outbound> merged_{&memory_};
+  std::set<std::uint64_t> expired_;
+};
+
+} // namespace
+
+void backlog_reader::on(fetch_read& x, time_point now) {
+  fetched_page page;
+  page.shard = context_.options.shard;
+  page.complete = true;
+  page.only = !x.only.empty();
+  auto* held = holders_.find(x.client_id);
+  if (held == nullptr) {
+    page.up_to = context_.applied.sequence;
+    context_.effects.fetched(x.who, std::move(page));
+    return;
+  }
+  backlog_wants wants;
+  wants.up_to = backlog_.floor();
+  wants.limit = x.limit;
+  wants.only = x.only;
+  wants.most_bytes = is_sink_holder(x.client_id) ? sink_read_bytes : 0;
+  for (const auto& one : held->all) {
+    if (one.gone)
+      continue;
+    const auto* row = filters_.with_id(one.filter);
+    if (row != nullptr && row->shared())
+      continue;
+    if (const auto after = std::max(x.after, held->done(one));
+        after < backlog_.floor())
+      wants.filters.push_back({one.filter, after});
+  }
+  if (wants.filters.empty()) {
+    finish_fetch(x, std::move(page), {}, backlog_.floor(), now);
+    return;
+  }
+  wants.token = ++context_.last_read_token;
+  reading_.emplace(wants.token, fetching{x, backlog_.floor()});
+  holders_.pin(x.client_id);
+  context_.effects.read(std::move(wants));
+}
+
+void backlog_reader::answer(backlog_finds&& found, time_point now) {
+  const auto asked = reading_.extract(found.token);
+  const auto& x = asked.mapped();
+  holders_.unpin(x.what.client_id);
+  fetched_page page;
+  page.shard = context_.options.shard;
+  page.complete = true;
+  page.only = !x.what.only.empty();
+  finish_fetch(x.what, std::move(page), std::move(found), x.floor, now);
+}
+
+void backlog_reader::finish_fetch(const fetch_read& x, fetched_page&& page,
+                                  backlog_finds&& found, std::uint64_t floor,
+                                  time_point now) {
+  if (page.only
+      && backlog_.floor() > floor) { // what was here is on the disk alone now
+    auto again = x;
+    on(again, now);
+    return;
+  }
+  page.up_to = context_.applied.sequence;
+  page_maker made{x, context_.options.shard, now};
+  auto* held = holders_.find(x.client_id);
+  if (held == nullptr)
+    held = &nobody_;
+  for (const auto& one : found.messages)
+    for (const auto id : one.filters)
+      if (const auto* of = find_holder(*held, id);
+          of != nullptr && held->done(*of) < one.sequence)
+        made.add(one.sequence, one.message, of->row);
+  if (found.more) {
+    page.complete = false;
+    page.up_to = found.up_to;
+  } else if (backlog_.floor() > floor
+             && !page.only) { // the rest is there by now
+    page.complete = false;
+    page.up_to = floor;
+  } else {
+    for (const auto& one : held->all) {
+      const auto* row = filters_.with_id(one.filter);
+      if (one.gone || row == nullptr || row->shared())
+        continue;
+      const auto& listed = row->sequences;
+      const auto after = std::max({x.after, held->done(one), floor});
+      std::size_t taken = 0;
+      for (auto s = std::upper_bound(listed.begin(), listed.end(), after);
+           s != listed.end() && taken <= x.limit; ++s)
+        taken += made.add(*s, *backlog_.find(*s), one.row) ? 1 : 0;
+    }
+  }
+  if (const auto expired = made.finish(page); expired != 0)
+    context_.effects.dropped(drop_reason::expired, expired);
+  context_.effects.fetched(x.who, std::move(page));
+}
+
+} // namespace troupe::shard

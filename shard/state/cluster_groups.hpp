@@ -1,0 +1,80 @@
+#pragma once
+// Shared groups of a cluster: which nodes have members, and which messages.
+
+#include "shard/state/group_table.hpp"
+#include "shard/state/node_incarnations.hpp"
+
+#include <set>
+#include <vector>
+
+namespace troupe::shard {
+
+/// Keeps `group_state::nodes`. Entries of the log decide all of it, so a new
+/// leader asks nobody.
+class cluster_groups {
+public:
+  cluster_groups(shard_context& context, filter_table& filters,
+                 backlog_store& backlog, group_table& groups,
+                 node_incarnations& nodes)
+    : context_(context),
+      filters_(filters),
+      backlog_(backlog),
+      groups_(groups),
+      nodes_(nodes) {}
+
+  void on(group_member_command& x, time_point now);
+  void on(group_hand_command& x, time_point now);
+  /// Has each replica choose the same node for a message that has just come.
+  /// @returns whether there is a member.
+  bool publish(filter_state& row, std::uint64_t sequence,
+               const message_ptr& message, bool kept);
+  /// On the leader: decides which nodes get the waiting messages.
+  void offer(filter_state& row);
+  /// Calls `offer` for all groups with members and waiting messages.
+  void offer_all();
+  /// A message has no member any more.
+  void take_back(filter_state& row, std::uint64_t sequence);
+  void remove(filter_state& row);
+
+  /// Removes the members of node incarnations that are over.
+  void end_members();
+  /// See `shard_state_machine::ended_with_messages`.
+  std::vector<node_life> ended_with_messages();
+  /// Takes the messages of a node's earlier incarnations back.
+  void give_back(node_life before);
+
+  // Results of disk reads:
+  void offer_page(filter_state& row, backlog_finds&& found,
+                  const handing_out& asked);
+  void arrived(filter_state& row, backlog_finds&& found);
+  /// Call for each group that `group_table::load` has loaded.
+  void loaded(const filter_state& row);
+
+private:
+  /// The node whose turn it is.
+  /// @param waited  so the leader decides, who knows which nodes have room;
+  ///                else all replicas do, by what they have alike.
+  node_life choose(const group_nodes& of, const protocol::message& x,
+                   std::uint64_t turn, bool waited) const;
+  /// To a member on this node, if that is where `to` is; in its order.
+  void arrive(filter_state& row, std::uint64_t sequence, node_life to,
+              const message_ptr& message, bool kept);
+  void pass_on(filter_state& row);
+  void read_arriving(filter_state& row);
+  void propose_hand(filter_state& row, group_hand_command&& x);
+  /// What waits for no member any more goes with the last one.
+  void remove_if_unused(filter_state& row);
+  /// Returns the filter numbers of the groups, ascending as on all replicas.
+  std::vector<std::uint32_t> in_order() const;
+
+  shard_context& context_;
+  filter_table& filters_;
+  backlog_store& backlog_;
+  group_table& groups_;
+  node_incarnations& nodes_;
+  /// Members of incarnations that are over may have messages of these groups.
+  std::set<std::uint32_t> bereft_groups_;
+  std::set<std::uint32_t> waiting_groups_; ///< that have members
+};
+
+} // namespace troupe::shard

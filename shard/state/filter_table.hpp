@@ -1,0 +1,90 @@
+#pragma once
+// The durable filters of a shard, by name, by number and by topic.
+
+#include "shard/state/filter_set.hpp"
+#include "shard/state/filter_state.hpp"
+#include "shard/state/hashed_rows.hpp"
+#include "shard/state/row_writer.hpp"
+#include "shard/state/shard_context.hpp"
+
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+namespace troupe::shard {
+
+/// Owns the rows of family `filter`. The other parts keep what they know about
+/// a filter in its `filter_state`, which does not move while it is in memory.
+class filter_table {
+public:
+  explicit filter_table(shard_context& context)
+    : context_(context),
+      rows_(context.options.has_disk) {}
+
+  /// Null: the filter does not exist, or its row is not in memory.
+  filter_state* find(const filter_name& name);
+  filter_state* find_group(std::string_view share_name,
+                           std::string_view filter);
+  bool has_group(std::string_view share_name, std::string_view filter) const;
+  /// Null: no filter with this number is in memory.
+  filter_state* with_id(std::uint32_t id) const {
+    const auto found = by_id_.find(id);
+    return found == by_id_.end() ? nullptr : found->second;
+  }
+  /// Returns a filter that is in memory.
+  filter_state& at(std::uint32_t id) const { return *by_id_.at(id); }
+  /// Calls `f(filter_state&)` for each group, in an order that differs between
+  /// replicas.
+  template <class F>
+  void for_each_group(F&& f) const {
+    for (const auto& [id, row] : by_id_)
+      if (row->shared())
+        f(*row);
+  }
+
+  /// Returns the filters that match `topic`, valid until the next call.
+  const std::vector<filter_state*>& match(std::string_view topic);
+  /// Whether the last `match` found a filter.
+  bool has_matched() const noexcept { return !matched_.empty(); }
+  /// Whether a filter matches, or one on the disk may.
+  bool may_match(std::string_view topic);
+
+  filter_state& make(const filter_name& name);
+  /// Returns the stored part of `x`, to be changed.
+  filter_row& change(const filter_state& x);
+  void erase(filter_state& row);
+
+  /// Wants the filters that match `topic`.
+  void want_matching(std::string_view topic, row_wants& to);
+  void want(const filter_name& name, row_wants& to);
+  /// Takes this part's rows out of `found`.
+  void supply(row_finds& found);
+  void load(filter_name&& name, const filter_row& x);
+  void take_changes(std::uint64_t index, row_writer& to);
+  void evict(std::uint64_t stored);
+  std::size_t change_count() const noexcept { return rows_.change_count(); }
+  std::size_t resident_count() const noexcept { return rows_.size(); }
+
+private:
+  /// Those by topic have the topic, which has no U+0000, others two parts.
+  static std::string row_key(const filter_name& name);
+  /// Of one that no topic alone tells.
+  static std::string row_key(std::string_view share_name,
+                             std::string_view filter);
+  void remember(filter_state& x);
+  bool may_be_held(std::string_view topic) const {
+    const auto* known = context_.options.exact_filters;
+    return known == nullptr || known->may_have(topic);
+  }
+
+  shard_context& context_;
+  hashed_rows<filter_state> rows_; ///< by `row_key`
+  std::unordered_map<std::uint32_t, filter_state*> by_id_;
+  filter_set definitions_; ///< but those by topic
+  std::uint32_t last_serial_ = 0;
+  std::vector<filter_state*> matched_;
+  std::vector<std::uint32_t> matched_ids_; ///< scratch
+};
+
+} // namespace troupe::shard

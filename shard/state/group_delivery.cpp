@@ -1,0 +1,300 @@
+#include "shard/state/group_delivery.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::shard {
+
+using protocol::drop_reason;
+
+namespace {
+
+/// So many messages of a group are read of the disk at once, and so many are
+/// finished one by one until that is summed up.
+constexpr std::size_t group_page = 256;
+
+} // namespace
+
+bool group_delivery::publish(filter_state& row, std::uint64_t sequence,
+                             const message_ptr& message, bool kept) {
+  if (row.in_cluster())
+    return cluster_.publish(row, sequence, message, kept);
+  if (!kept)
+    return publish_unlogged(row, message);
+  if (!has_live_member(row))
+    return false;
+  if (!row.group->waits)
+    hand_out(row, group_table::most_leased);
+  return true;
+}
+
+bool group_delivery::publish_unlogged(const filter_state& row,
+                                      const message_ptr& message) {
+  if (!has_live_member(row))
+    return false;
+  context_.effects.route_to_group(row.name.share_name, row.name.filter, message,
+                                  {});
+  return true;
+}
+
+void group_delivery::set_declared(filter_state& row, bool declared) {
+  if (std::exchange(row.group->declared, declared) != declared)
+    groups_.changed(row);
+}
+
+void group_delivery::on(group_online_command& x, time_point) {
+  if (auto* row = filters_.find_group(x.share_name, x.filter);
+      row != nullptr && !row->in_cluster())
+    hand_out(*row, group_table::most_leased);
+}
+
+void group_delivery::lease(filter_state& row, std::uint64_t sequence,
+                           const message_ptr& message) {
+  row.group->leased.emplace(sequence, node_life::alone);
+  groups_.route_kept(row, sequence, message);
+}
+
+void group_delivery::on(group_failure_command& x, time_point) {
+  auto* row = filters_.find_group(x.share_name, x.filter);
+  if (row == nullptr || x.sequence > context_.applied.sequence
+      || row->group->finished(x.sequence))
+    return;
+  auto& count = row->group->failures[x.sequence];
+  count = std::min(count + 1, group_failure_command::count_max);
+  groups_.changed(*row);
+}
+
+/// Gives what waits to live members: `most`, and no more than may be with them
+/// at once.
+void group_delivery::hand_out(filter_state& row, std::size_t most) {
+  auto& group = *row.group;
+  if (group.reading || !has_live_member(row))
+    return;
+  most =
+    std::min(most, group_table::most_leased
+                     - std::min(group_table::most_leased, group.leased.size()));
+  if (group.handed < backlog_.floor()) { // some of it may be on the disk alone
+    group.drained = false;
+    if (most == 0)
+      return;
+    backlog_wants wants;
+    wants.filters.push_back({row.row.id, group.handed});
+    wants.up_to = backlog_.floor();
+    wants.limit = std::min(most, group_page);
+    group.reading = true;
+    groups_.read(std::move(wants),
+                 handing_out{row.row.id, backlog_.floor(), most, group.handed});
+    return;
+  }
+  auto at =
+    std::upper_bound(row.sequences.begin(), row.sequences.end(), group.handed);
+  for (; at != row.sequences.end() && most != 0; ++at) {
+    group.handed = *at;
+    if (group.finished(*at) || group.leased.contains(*at))
+      continue;
+    lease(row, *at, *backlog_.find(*at));
+    --most;
+  }
+  group.drained = at == row.sequences.end();
+  if (group.drained) // those behind it that are finished are not listed
+    group.handed = context_.applied.sequence;
+}
+
+void group_delivery::answer(backlog_finds&& found) {
+  const auto asked = groups_.take_read(found.token);
+  auto* row = filters_.with_id(asked.filter);
+  if (row == nullptr)
+    return;
+  if (asked.arrives)
+    cluster_.arrived(*row, std::move(found));
+  else if (row->in_cluster())
+    cluster_.offer_page(*row, std::move(found), asked);
+  else
+    hand_out_page(*row, std::move(found), asked);
+}
+
+void group_delivery::hand_out_page(filter_state& row, backlog_finds&& found,
+                                   const handing_out& asked) {
+  auto& group = *row.group;
+  group.reading = false;
+  if (!has_live_member(row))
+    return;
+  auto most = asked.most;
+  if (group.handed != asked.behind) { // older ones came back meanwhile
+    if (!group.waits)
+      hand_out(row, most);
+    return;
+  }
+  for (const auto& x : found.messages) {
+    if (most == 0)
+      return; // `drained` is false: it is read again
+    group.handed = x.sequence;
+    if (group.finished(x.sequence) || group.leased.contains(x.sequence))
+      continue;
+    lease(row, x.sequence, x.message);
+    --most;
+  }
+  group.handed = std::max(group.handed, found.more ? found.up_to : asked.floor);
+  hand_out(row, most);
+}
+
+/// A message is with its member for good.
+void group_delivery::finish(filter_state& row, std::uint64_t sequence) {
+  auto& group = *row.group;
+  if (group.leased.erase(sequence) != 0 && row.in_cluster())
+    groups_.changed(row);
+  if (group.finished(sequence) || sequence > context_.applied.sequence)
+    return;
+  group.finish(sequence);
+  groups_.changed(row);
+  backlog_.drop(row, sequence);
+}
+
+/// So that what is finished need not be remembered one by one.
+void group_delivery::sum_up(filter_state& row, std::size_t at_least) {
+  auto& group = *row.group;
+  if (group.done.size() < at_least || group.handed <= group.up_to)
+    return;
+  std::vector<std::uint64_t> open;
+  for (const auto& [x, life] : group.leased)
+    if (x <= group.handed && !group.finished(x))
+      open.push_back(x);
+  std::sort(open.begin(), open.end());
+  if (at_least == group_page && open.size() > group.done.size())
+    return; // it would not be shorter
+  context_.effects.propose_next(group_cursor_command{
+    row.name.share_name, row.name.filter, group.handed, std::move(open)});
+}
+
+void group_delivery::sum_up_all() {
+  filters_.for_each_group([&](filter_state& row) { sum_up(row, 1); });
+}
+
+void group_delivery::on(group_done_command& x, time_point) {
+  if (x.who)
+    context_.effects.group_taken(x.who, x.packet_identifier);
+  auto* row = filters_.find_group(x.share_name, x.filter);
+  if (row == nullptr)
+    return;
+  auto& group = *row->group;
+  if (row->in_cluster())
+    if (const auto at = group.leased.find(x.sequence);
+        at != group.leased.end()) // there is room again
+      std::erase(group.nodes->full, at->second);
+  const auto before = group.done.size();
+  finish(*row, x.sequence);
+  // Not at each one: until a cursor is committed, all that follow would propose
+  // the same again, and each has to look at all that are open.
+  if (group.done.size() > before && group.done.size() % group_page == 0)
+    sum_up(*row, group_page);
+  if (row->in_cluster()) {
+    cluster_.offer(*row);
+    return;
+  }
+  if (group.waits) // one has room again: so it is tried with one
+    hand_out(*row, 1);
+  else if (!group.drained
+           && group.leased.size() <= group_table::most_leased / 2)
+    hand_out(*row, group_table::most_leased);
+}
+
+void group_delivery::on(group_cursor_command& x, time_point) {
+  auto* row = filters_.find_group(x.share_name, x.filter);
+  if (row == nullptr || x.up_to <= row->group->up_to)
+    return;
+  auto& group = *row->group;
+  std::set<std::uint64_t> open;
+  for (const auto sequence : x.open)
+    if (!group.finished(sequence))
+      open.insert(sequence);
+  group.open = std::move(open);
+  group.up_to = x.up_to;
+  group.done.erase(group.done.begin(), group.done.upper_bound(x.up_to));
+  group.forget_finished_failures();
+  groups_.changed(*row);
+  cleaner_.clean(*row,
+                 group.open.empty() ? group.up_to : *group.open.begin() - 1);
+}
+
+void group_delivery::on(group_return_command& x, time_point now) {
+  auto* row = filters_.find_group(x.share_name, x.filter);
+  if (row == nullptr) {
+    context_.effects.dropped(drop_reason::session_ended, 1);
+    return;
+  }
+  auto& group = *row->group;
+  const bool is_kept = x.sequence != 0
+                       && x.sequence <= context_.applied.sequence
+                       && !group.finished(x.sequence);
+  if (row->in_cluster()) {
+    if (is_kept) {
+      if (const auto at = group.leased.find(x.sequence);
+          at != group.leased.end()) {
+        auto& full = group.nodes->full;
+        if (std::find(full.begin(), full.end(), at->second) == full.end())
+          full.push_back(at->second);
+      }
+      cluster_.take_back(*row, x.sequence);
+    } else if (x.sequence == 0) { // else a member is done with it
+      backlog_.store(*row, ++context_.applied.sequence, x.message);
+      group.nodes->last = context_.applied.sequence;
+      groups_.changed(*row);
+      backlog_.make_room();
+    }
+    cluster_.offer(*row);
+    return;
+  }
+  if (is_kept) {
+    group.leased.erase(x.sequence);
+    group.handed = std::min(group.handed, x.sequence - 1);
+    group.drained = false;
+  } else {
+    // A sequence of its own puts it behind what waits, as a redelivery is.
+    backlog_.store(*row, ++context_.applied.sequence, x.message);
+    backlog_.make_room();
+    group.drained = false;
+  }
+  // Live members may all be full: they are asked again, but not at once.
+  if (has_live_member(*row) && !std::exchange(group.waits, true))
+    groups_.retry_at(now + std::chrono::seconds{1}, *row);
+}
+
+void group_delivery::give_up(filter_state& row, std::uint64_t up_to) {
+  auto& group = *row.group;
+  std::set<std::uint64_t> with_members;
+  for (const auto& [sequence, life] : group.leased)
+    if (sequence <= up_to && !group.finished(sequence))
+      with_members.insert(sequence);
+  std::erase_if(group.open,
+                [&](std::uint64_t sequence) { return sequence <= up_to; });
+  group.open.merge(with_members);
+  if (group.up_to < up_to) {
+    group.up_to = up_to;
+    group.done.erase(group.done.begin(), group.done.upper_bound(up_to));
+  }
+  group.forget_finished_failures();
+  if (row.in_cluster() && group.handed < up_to) {
+    group.handed = up_to;
+    ++group.nodes->revision;
+  }
+  groups_.changed(row);
+}
+
+void group_delivery::retry(time_point now) {
+  while (const auto id = groups_.take_retry(now)) {
+    auto* row = filters_.with_id(*id);
+    if (row == nullptr || !row->shared())
+      continue;
+    row->group->waits = false;
+    if (row->in_cluster()) {
+      row->group->nodes->full.clear();
+      cluster_.offer(*row);
+    } else {
+      hand_out(*row, group_page);
+    }
+  }
+  // Who leads now may not be who was to decide about them.
+  cluster_.offer_all();
+}
+
+} // namespace troupe::shard

@@ -1,0 +1,113 @@
+#include "shard/state/group_table.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::shard {
+
+filter_state& group_table::make(const filter_name& name) {
+  auto& made = filters_.make(name);
+  made.group->up_to = made.group->handed = context_.applied.sequence;
+  made.group->drained = true;
+  changed(made);
+  return made;
+}
+
+void group_table::remove(filter_state& row) {
+  const auto waiting = static_cast<std::size_t>(std::count_if(
+    row.sequences.begin(), row.sequences.end(),
+    [&](std::uint64_t x) { return !row.group->leased.contains(x); }));
+  if (waiting != 0)
+    context_.effects.dropped(protocol::drop_reason::session_ended, waiting);
+  changed_.erase(row.row.id);
+  context_.note(removed_, row.row.id);
+  backlog_.remove_filter(row);
+}
+
+void group_table::route_kept(const filter_state& row, std::uint64_t sequence,
+                             const message_ptr& message) {
+  const auto& failures = row.group->failures;
+  const auto found = failures.find(sequence);
+  routed_failures_ = found == failures.end() ? 0 : found->second;
+  context_.effects.route_to_group(row.name.share_name, row.name.filter, message,
+                                  {context_.options.shard, sequence});
+  routed_failures_ = 0;
+}
+
+void group_table::read(backlog_wants&& wants, const handing_out& why) {
+  wants.token = ++context_.last_read_token;
+  reading_.emplace(wants.token, why);
+  context_.effects.read(std::move(wants));
+}
+
+handing_out group_table::take_read(std::uint64_t token) {
+  const auto why = reading_.at(token);
+  reading_.erase(token);
+  return why;
+}
+
+std::optional<std::uint32_t> group_table::take_retry(time_point now) {
+  if (retries_.empty() || retries_.begin()->first > now)
+    return std::nullopt;
+  const auto filter = retries_.begin()->second;
+  retries_.erase(retries_.begin());
+  return filter;
+}
+
+// ---- rows ------------------------------------------------------------------
+
+const filter_state& group_table::load(std::uint32_t filter, group_row&& x) {
+  auto& row = filters_.at(filter);
+  auto& group = *row.group;
+  group.declared = x.declared;
+  group.failures = std::move(x.failures);
+  group.up_to = x.up_to;
+  group.open.insert(x.open.begin(), x.open.end());
+  group.done.insert(x.done.begin(), x.done.end());
+  group.handed = x.open.empty() ? x.up_to : x.open.front() - 1;
+  if (!x.nodes)
+    return row;
+  group.nodes = std::make_unique<group_nodes>();
+  auto& nodes = *group.nodes;
+  nodes.members = std::move(x.nodes->members);
+  nodes.last = x.nodes->last;
+  nodes.revision = x.nodes->revision;
+  nodes.turn = x.nodes->turn;
+  nodes.choice = x.nodes->choice;
+  group.handed = x.nodes->handed;
+  for (const auto& lease : x.nodes->leases)
+    group.leased.emplace(lease.sequence, lease.life);
+  return row;
+}
+
+std::optional<group_nodes_row> group_table::row_of(const group_state& x) {
+  if (x.nodes == nullptr)
+    return std::nullopt;
+  group_nodes_row row{x.nodes->members,  {},
+                      x.handed,          x.nodes->last,
+                      x.nodes->revision, x.nodes->turn,
+                      x.nodes->choice};
+  for (const auto& [sequence, life] : x.leased)
+    row.leases.push_back({sequence, life});
+  std::sort(
+    row.leases.begin(), row.leases.end(),
+    [](const auto& a, const auto& b) { return a.sequence < b.sequence; });
+  return row;
+}
+
+void group_table::take_changes(row_writer& to) {
+  for (const auto id : std::exchange(removed_, {}))
+    to.group(id, nullptr);
+  for (const auto id : std::exchange(changed_, {})) {
+    const auto& group = *filters_.at(id).group;
+    const group_row row{group.up_to,
+                        {group.open.begin(), group.open.end()},
+                        {group.done.begin(), group.done.end()},
+                        group.declared,
+                        row_of(group),
+                        group.failures};
+    to.group(id, &row);
+  }
+}
+
+} // namespace troupe::shard

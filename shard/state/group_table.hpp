@@ -1,0 +1,82 @@
+#pragma once
+// The durable shared groups of a shard.
+
+#include "shard/state/backlog_store.hpp"
+
+#include <map>
+#include <optional>
+#include <set>
+#include <unordered_map>
+
+namespace troupe::shard {
+
+/// Why the messages of a group are being read from the disk.
+struct handing_out {
+  std::uint32_t filter;
+  std::uint64_t floor;
+  std::size_t most;
+  std::uint64_t behind;       ///< `handed` of the group when the disk was asked
+  std::uint64_t revision = 0; ///< likewise, in a cluster
+  bool arrives = false;       ///< it is for `group_nodes::arriving`
+};
+
+/// Owns the rows of family `group`, which are always in memory, and the open
+/// reads and retries of groups. `group_delivery` and `cluster_groups` decide
+/// which member gets a message.
+class group_table {
+public:
+  /// So many messages of a group are with its members at once.
+  static constexpr std::size_t most_leased = 10'000;
+
+  group_table(shard_context& context, filter_table& filters,
+              backlog_store& backlog)
+    : context_(context),
+      filters_(filters),
+      backlog_(backlog) {}
+
+  filter_state& make(const filter_name& name);
+  /// Removes the group, its filter and its messages.
+  void remove(filter_state& row);
+  /// Has the group's row written with the next changes.
+  void changed(const filter_state& row) { context_.note(changed_, row.row.id); }
+
+  /// Gives a stored message to a member on this node.
+  void route_kept(const filter_state& row, std::uint64_t sequence,
+                  const message_ptr& message);
+  /// Within `shard_effects::route_to_group`: the message's failed deliveries.
+  std::uint32_t routed_failures() const noexcept { return routed_failures_; }
+
+  /// Gives `wants` a token and asks the disk.
+  void read(backlog_wants&& wants, const handing_out& why);
+  /// Returns the reason for the read with this token, and forgets the read.
+  handing_out take_read(std::uint64_t token);
+
+  /// Has the group's members asked again at `due`.
+  void retry_at(time_point due, const filter_state& row) {
+    retries_.emplace(due, row.row.id);
+  }
+  time_point next_retry() const {
+    return retries_.empty() ? never : retries_.begin()->first;
+  }
+  /// Removes the first retry if it is due, and returns its filter number.
+  std::optional<std::uint32_t> take_retry(time_point now);
+
+  /// Call after the group's filter is loaded.
+  const filter_state& load(std::uint32_t filter, group_row&& x);
+  void take_changes(row_writer& to);
+  std::size_t change_count() const noexcept { return changed_.size(); }
+
+private:
+  static std::optional<group_nodes_row> row_of(const group_state& x);
+
+  shard_context& context_;
+  filter_table& filters_;
+  backlog_store& backlog_;
+  std::set<std::uint32_t> changed_;
+  std::set<std::uint32_t> removed_;
+  std::unordered_map<std::uint64_t, handing_out> reading_; ///< by token
+  std::multimap<time_point, std::uint32_t> retries_;       ///< of the leader
+  std::uint32_t routed_failures_ = 0;
+};
+
+} // namespace troupe::shard

@@ -1,0 +1,178 @@
+#include "shard/state/holder_table.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::shard {
+
+using protocol::drop_reason;
+
+namespace {
+
+void write_holders(const std::string& client_id,
+                   std::optional<holder_rows>& held, row_writer& to) {
+  for (auto& one : held->all)
+    if (std::exchange(one.dirty, false))
+      to.holder(client_id, one.filter, one.gone ? nullptr : &one.row);
+  std::erase_if(held->all, [](const auto& one) { return one.gone; });
+  if (held->all.empty()) {
+    to.holder_cursor(client_id, nullptr);
+    held.reset();
+  } else if (std::exchange(held->cursor_dirty, false)) {
+    to.holder_cursor(client_id, &held->cursor);
+  }
+}
+
+} // namespace
+
+holder_rows::one* find_holder(holder_rows& in, std::uint32_t filter) {
+  const auto at = std::lower_bound(
+    in.all.begin(), in.all.end(), filter,
+    [](const auto& x, std::uint32_t id) { return x.filter < id; });
+  return at == in.all.end() || at->filter != filter || at->gone ? nullptr
+                                                                : &*at;
+}
+
+void holder_table::count_cursor(filter_state& row, holder_rows::one& of,
+                                std::uint64_t before, std::uint64_t after) {
+  if (row.shared())
+    return;
+  if (of.counted_in == row.serial) {
+    if (const auto at = row.cursors.find(before); --at->second == 0)
+      row.cursors.erase(at);
+  } else {
+    of.counted_in = row.serial;
+    ++row.counted;
+  }
+  ++row.cursors[after];
+}
+
+void holder_table::uncount_cursor(const holder_rows& of,
+                                  const holder_rows::one& one) {
+  auto* row = filters_.with_id(one.filter);
+  if (row == nullptr || row->serial != one.counted_in)
+    return;
+  if (const auto c = row->cursors.find(of.done(one)); --c->second == 0)
+    row->cursors.erase(c);
+  --row->counted;
+}
+
+void holder_table::on(hold_command& x, time_point) {
+  const auto& wanted = x.subscription;
+  const filter_name name{wanted.share_name, wanted.filter};
+  auto* row = filters_.find(name);
+  if (!x.holds) {
+    if (row != nullptr)
+      remove_holder(x.client_id, *row);
+    context_.effects.held(x.who, x.token, context_.applied.sequence);
+    return;
+  }
+  if (row == nullptr)
+    row = name.shared() ? &groups_.make(name) : &filters_.make(name);
+  auto& held = rows_.change(x.client_id);
+  auto* one = find_holder(held, row->row.id);
+  if (one == nullptr) {
+    const auto at = std::lower_bound(
+      held.all.begin(), held.all.end(), row->row.id,
+      [](const auto& y, std::uint32_t id) { return y.filter < id; });
+    if (at != held.all.end() && at->filter == row->row.id)
+      *at = {row->row.id, {}, 0, false, false}; // it went and comes again
+    one = at != held.all.end() && at->filter == row->row.id
+            ? &*at
+            : &*held.all.insert(at, {row->row.id, {}, 0, false, false});
+    one->row.start = context_.applied.sequence;
+    ++filters_.change(*row).holders;
+    count_cursor(*row, *one, 0, held.done(*one));
+  }
+  if (x.client_id == declared_holder && row->shared())
+    groups_.set_declared(*row, true);
+  one->row.options = wanted.options;
+  one->row.identifier = wanted.identifier;
+  one->dirty = true;
+  context_.effects.held(x.who, x.token, context_.applied.sequence);
+}
+
+void holder_table::remove_holder(const std::string& client_id,
+                                 filter_state& row) {
+  auto* held = rows_.find(client_id);
+  auto* one = held == nullptr ? nullptr : find_holder(*held, row.row.id);
+  if (one == nullptr)
+    return;
+  rows_.change(client_id);
+  uncount_cursor(*held, *one);
+  one->counted_in = 0;
+  if (client_id == declared_holder && row.shared())
+    groups_.set_declared(row, false);
+  one->gone = one->dirty = true;
+  const bool is_unused =
+    --filters_.change(row).holders == 0 && !row.has_members();
+  if (is_unused && row.shared())
+    groups_.remove(row);
+  else if (is_unused)
+    backlog_.remove_filter(row);
+  else if (!row.shared())
+    backlog_.trim(row);
+}
+
+void holder_table::on(advance_command& x, time_point) {
+  auto* node = rows_.find_node(x.client_id);
+  const auto to = std::min(x.sequence, context_.applied.sequence);
+  if (node == nullptr || to <= node->second.row->cursor)
+    return;
+  rows_.changed(*node);
+  auto* held = &*node->second.row;
+  const auto from = std::exchange(held->cursor, to);
+  held->cursor_dirty = true;
+  for (auto& one : held->all) {
+    auto* row = filters_.with_id(one.filter);
+    if (one.gone || row == nullptr || row->shared())
+      continue;
+    count_cursor(*row, one, std::max(one.row.start, from), held->done(one));
+    backlog_.trim(*row);
+  }
+}
+
+void holder_table::on(give_up_command& x, time_point) {
+  auto* row = filters_.find({x.share_name, x.filter});
+  const auto up_to = std::min(x.up_to, context_.applied.sequence);
+  if (row == nullptr || up_to <= row->row.floor)
+    return;
+  filters_.change(*row).floor = up_to;
+  if (row->shared())
+    groups_.give_up(*row, up_to);
+  backlog_.give_up(*row, up_to);
+  if (x.too_old != 0)
+    context_.effects.dropped(drop_reason::expired, x.too_old);
+  if (x.too_many != 0)
+    context_.effects.dropped(drop_reason::queue_full, x.too_many);
+}
+
+// ---- rows ------------------------------------------------------------------
+
+void holder_table::want(const std::string& client_id, row_wants& to) {
+  if (!rows_.knows(client_id))
+    to.holders.push_back(client_id);
+}
+
+void holder_table::supply(row_finds& found) {
+  for (auto& [key, row] : found.holders)
+    rows_.supply(key, std::move(row));
+}
+
+void holder_table::take_changes(std::uint64_t index, row_writer& to) {
+  rows_.take_changes(index, [&](const std::string& id, auto& held) {
+    if (held)
+      write_holders(id, held, to);
+  });
+}
+
+void holder_table::evict(std::uint64_t stored) {
+  rows_.evict(
+    stored, [](const auto&, const auto&) { return false; },
+    [&](const std::string&, const holder_rows& held) {
+      for (const auto& one : held.all)
+        uncount_cursor(held, one);
+    });
+}
+
+} // namespace troupe::shard

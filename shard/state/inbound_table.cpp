@@ -1,0 +1,55 @@
+#include "shard/state/inbound_table.hpp"
+
+namespace troupe::shard {
+
+bool inbound_table::seen_before(const inbound_identity& x) {
+  const std::pair key{x.client_id, x.packet_identifier};
+  auto& incarnation = rows_[key];
+  if (incarnation == x.incarnation)
+    return true;
+  if (incarnation > x.incarnation)
+    return false; // late, of a life that has ended
+  incarnation = x.incarnation;
+  context_.note(changed_, key);
+  return false;
+}
+
+void inbound_table::forget(const inbound_identity& x) {
+  const std::pair key{x.client_id, x.packet_identifier};
+  if (const auto at = rows_.find(key);
+      at != rows_.end() && at->second == x.incarnation) {
+    context_.note(changed_, key);
+    rows_.erase(at);
+  }
+}
+
+void inbound_table::on(inbound_end_command& x, time_point) {
+  forget(x.what);
+  context_.effects.inbound_ended(x.who, x.what.packet_identifier);
+}
+
+void inbound_table::on(inbound_forget_command& x, time_point) {
+  auto at = rows_.lower_bound({x.client_id, 0});
+  while (at != rows_.end() && at->first.first == x.client_id)
+    if (at->second <= x.incarnation) {
+      context_.note(changed_, at->first);
+      at = rows_.erase(at);
+    } else {
+      ++at;
+    }
+}
+
+void inbound_table::load(const std::string& client_id, std::uint16_t identifier,
+                         std::uint64_t incarnation) {
+  rows_.insert_or_assign({client_id, identifier}, incarnation);
+}
+
+void inbound_table::take_changes(row_writer& to) {
+  for (const auto& key : std::exchange(changed_, {})) {
+    const auto at = rows_.find(key);
+    to.inbound(key.first, key.second,
+               at == rows_.end() ? nullptr : &at->second);
+  }
+}
+
+} // namespace troupe::shard

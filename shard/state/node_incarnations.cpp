@@ -1,0 +1,75 @@
+#include "shard/state/node_incarnations.hpp"
+
+#include "shard/rules.hpp"
+
+#include <algorithm>
+
+namespace troupe::shard {
+
+bool node_incarnations::admit(const log_entry& x) {
+  auto* const at = &proposer_of(x.from);
+  if (!holds(rule::proposals_count_once) && at->life == x.from
+      && x.number <= at->number)
+    return true;
+  if (at->life != x.from || x.number != at->number + 1
+      || x.fences != at->fences)
+    return false; // of a life that is over, or applied already, or to be mended
+  at->number = x.number;
+  return true;
+}
+
+void node_incarnations::on(fence_command& x, time_point) {
+  if (!is_live(x.former))
+    return;
+  ++proposer_of(x.former.life).fences;
+  if (context_.effects.is_here(x.former.life))
+    context_.effects.fenced(x.former);
+}
+
+void node_incarnations::on(node_slow_command& x, time_point) {
+  for (auto& proposer : context_.applied.proposers)
+    if (proposer.life == x.life)
+      proposer.slow = x.slow;
+}
+
+applied_row::proposer& node_incarnations::proposer_of(node_life life) {
+  auto& all = context_.applied.proposers;
+  const auto at = std::find_if(all.begin(), all.end(), [&](const auto& x) {
+    return node_of(x.life) == node_of(life);
+  });
+  if (at == all.end())
+    return all.emplace_back(applied_row::proposer{life});
+  if (is_before(at->life, life)) { // which ends that one, but not its `ending`
+    at->life = life;
+    at->number = 0;
+    at->fences = 0;
+    at->slow = false;
+    context_.applied.former.end_before(life);
+  }
+  return *at;
+}
+
+bool node_incarnations::is_over(node_life x) const {
+  const auto& all = context_.applied.proposers;
+  return std::any_of(all.begin(), all.end(),
+                     [&](const auto& y) { return is_before(x, y.life); });
+}
+
+bool node_incarnations::is_live(const client_ref& x) const {
+  return x.life != node_life::alone && !is_over(x.life);
+}
+
+bool node_incarnations::is_slow(node_life life) const {
+  const auto& all = context_.applied.proposers;
+  return std::any_of(all.begin(), all.end(),
+                     [&](const auto& x) { return x.life == life && x.slow; });
+}
+
+std::uint16_t node_incarnations::fences_of(node_life life) const {
+  for (const auto& x : context_.applied.proposers)
+    if (x.life == life)
+      return x.fences;
+  return 0;
+}
+
+} // namespace troupe::shard

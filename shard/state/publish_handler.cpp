@@ -1,0 +1,173 @@
+#include "shard/state/publish_handler.hpp"
+
+#include "shard/rules.hpp"
+
+#include <algorithm>
+
+namespace troupe::shard {
+
+using protocol::drop_reason;
+using protocol::qos;
+using protocol::reason_code;
+
+// ---- publications ----------------------------------------------------------
+
+void publish_handler::on(publish_command& x, time_point now) {
+  if (x.inbound && inbound_.seen_before(*x.inbound)) { // [MQTT-4.3.3-10]
+    context_.effects.acknowledge(x.publisher, x.token, reason_code::success);
+    return;
+  }
+  if (x.delay_seconds != 0) {
+    auto reason = reason_code::success;
+    if (context_.applied.delayed >= context_.limits.delayed_max) {
+      reason = reason_code::quota_exceeded;
+      context_.effects.not_kept(x.message, no_room::delayed_full);
+      if (x.inbound) // its PUBREC says no: the identifier is free
+        inbound_.forget(*x.inbound);
+    } else {
+      context_.timers.add(
+        delayed_key(now + std::chrono::seconds{x.delay_seconds},
+                    context_.applied.next_delayed++),
+        x.message);
+      ++context_.applied.delayed;
+    }
+    context_.effects.acknowledge(x.publisher, x.token, reason);
+    return;
+  }
+  if (x.logged && only_full(*x.message)) {
+    context_.effects.not_kept(x.message, no_room::over_share);
+    if (x.inbound)
+      inbound_.forget(*x.inbound);
+    context_.effects.acknowledge(x.publisher, x.token,
+                                 reason_code::quota_exceeded);
+    return;
+  }
+  const bool somebody =
+    x.logged ? publish_now(x.message, now) : publish_unlogged(x.message);
+  context_.effects.acknowledge(x.publisher, x.token,
+                               somebody ? reason_code::success
+                                        : reason_code::no_matching_subscribers);
+}
+
+bool publish_handler::publish_now(const message_ptr& message, time_point now) {
+  const auto sequence = ++context_.applied.sequence;
+  if (message->retain())
+    retained_.retain(message, sequence, now);
+  bool somebody = false;
+  for (auto* row : filters_.match(message->topic())) {
+    const bool kept = message->qos() != qos::at_most_once;
+    if (kept && is_full(*row)) { // others get it
+      context_.effects.dropped(drop_reason::over_share,
+                               row->shared() ? 1 : row->row.holders);
+      continue;
+    }
+    if (kept)
+      backlog_.store(*row, sequence, message);
+    if (row->shared())
+      somebody |= groups_.publish(*row, sequence, message, kept);
+    somebody |= kept;
+  }
+  backlog_.make_room();
+  return context_.effects.route(message, {context_.options.shard, sequence})
+         || somebody;
+}
+
+bool publish_handler::publish_unlogged(const message_ptr& message) {
+  bool somebody = false;
+  for (const auto* row : filters_.match(message->topic()))
+    if (row->shared())
+      somebody |= groups_.publish_unlogged(*row, message);
+  return context_.effects.route(message, {}) || somebody;
+}
+
+void publish_handler::publish_delayed(const message_ptr& message,
+                                      time_point now) {
+  --context_.applied.delayed;
+  publish_now(message, now);
+}
+
+void publish_handler::on(remove_delayed_command& x, time_point) {
+  if (const auto key = delayed_key(x.due, x.number);
+      context_.timers.contains(key)) {
+    context_.timers.remove(key);
+    --context_.applied.delayed;
+  }
+}
+
+void publish_handler::log_what_is_held(std::vector<command>& next) {
+  bool holds = false; // something before it, whatever the filter
+  for (auto& x : next) {
+    const auto* forwarded = std::get_if<forward_command>(&x);
+    const auto* hold = std::get_if<hold_command>(
+      forwarded != nullptr ? &forwarded->what->what : &x);
+    holds |= hold != nullptr && hold->holds;
+    if (auto* publish = std::get_if<publish_command>(&x);
+        publish != nullptr && !publish->logged
+        && publish->message->qos() != qos::at_most_once)
+      publish->logged = holds || filters_.may_match(publish->message->topic());
+  }
+}
+
+void publish_handler::want(const protocol::message& x, row_wants& to) {
+  filters_.want_matching(x.topic(), to);
+  if (x.retain())
+    retained_.want(x.topic(), to);
+}
+
+// ---- limits ----------------------------------------------------------------
+
+/// In a cluster each entry has the limits of the node that it comes from, if it
+/// needs any. Those of another one must not count: a replica that has started
+/// since does not know them.
+void publish_handler::forget_limits() {
+  if (!holds(rule::limits_are_logged))
+    return;
+  context_.limits = {};
+}
+
+void publish_handler::on(limits_command& x, time_point) {
+  if (!holds(rule::limits_are_logged))
+    return;
+  context_.limits = std::move(x);
+}
+
+bool publish_handler::is_full(const filter_state& x) const {
+  return std::binary_search(context_.limits.full_filters.begin(),
+                            context_.limits.full_filters.end(), x.row.id);
+}
+
+bool publish_handler::only_full(const protocol::message& x) {
+  if (context_.limits.full_filters.empty() || x.qos() == qos::at_most_once
+      || x.retain())
+    return false;
+  const auto& matched = filters_.match(x.topic());
+  return !matched.empty()
+         && std::all_of(matched.begin(), matched.end(),
+                        [&](const auto* row) { return is_full(*row); });
+}
+
+room_needed publish_handler::room_for(const std::vector<command>& next) const {
+  room_needed made;
+  for (const auto& x : next) {
+    const auto* forwarded = std::get_if<forward_command>(&x);
+    const auto& what = forwarded != nullptr ? forwarded->what->what : x;
+    if (const auto* publish = std::get_if<publish_command>(&what)) {
+      const auto& message = *publish->message;
+      made.limited |= message.retain() || publish->delay_seconds != 0;
+      made.stores |= publish->logged;
+      if (publish->delay_seconds != 0) {
+        ++made.delayed;
+      } else if (message.retain() && !message.payload().empty()) {
+        made.retained += retained_.has_resident(message.topic()) ? 0 : 1;
+      }
+    } else if (std::holds_alternative<time_command>(what)
+               && context_.applied.delayed != 0) {
+      made.limited = true; // some are due, and may have RETAIN
+      made.retained +=
+        std::min<std::uint64_t>(context_.applied.delayed, timer_window::batch);
+    }
+  }
+  return made;
+}
+
+} // namespace troupe::shard

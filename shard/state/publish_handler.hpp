@@ -1,0 +1,66 @@
+#pragma once
+// Applies publications, within the limits that the log sets.
+
+#include "shard/state/group_delivery.hpp"
+#include "shard/state/inbound_table.hpp"
+#include "shard/state/retained_store.hpp"
+
+#include <vector>
+
+namespace troupe::shard {
+
+/// For how many more messages some commands may need room, at most.
+struct room_needed {
+  std::uint64_t retained = 0;
+  std::uint64_t delayed = 0;
+  bool limited = false; ///< a `limits_command` has to come before them
+  bool stores = false;  ///< messages that filters are held for
+};
+
+/// Gives each message its sequence, and passes it to the parts that keep it.
+/// Owns the `$delayed` messages and `shard_context::limits`.
+class publish_handler {
+public:
+  publish_handler(shard_context& context, filter_table& filters,
+                  backlog_store& backlog, group_delivery& groups,
+                  retained_store& retained, inbound_table& inbound)
+    : context_(context),
+      filters_(filters),
+      backlog_(backlog),
+      groups_(groups),
+      retained_(retained),
+      inbound_(inbound) {}
+
+  void on(publish_command& x, time_point now);
+  void on(remove_delayed_command& x, time_point now);
+  void on(limits_command& x, time_point now);
+  /// Publishes a message that cannot be refused.
+  /// @returns whether it matched a subscription.
+  bool publish_now(const message_ptr& message, time_point now);
+  /// Publishes a `$delayed` message whose timer is due.
+  void publish_delayed(const message_ptr& message, time_point now);
+  void forget_limits();
+
+  // See the functions of the same name in `shard_state_machine`.
+  void log_what_is_held(std::vector<command>& next);
+  room_needed room_for(const std::vector<command>& next) const;
+
+  /// Wants the rows that publishing `x` needs.
+  void want(const protocol::message& x, row_wants& to);
+
+private:
+  /// Whether nothing is stored any more for the filter.
+  bool is_full(const filter_state& x) const;
+  /// Whether that holds for all filters that the message is to be stored for.
+  bool only_full(const protocol::message& x);
+  bool publish_unlogged(const message_ptr& message);
+
+  shard_context& context_;
+  filter_table& filters_;
+  backlog_store& backlog_;
+  group_delivery& groups_;
+  retained_store& retained_;
+  inbound_table& inbound_;
+};
+
+} // namespace troupe::shard

@@ -1,0 +1,89 @@
+#pragma once
+// The sessions whose Client Identifiers hash to a shard.
+
+#include "shard/state/exclusive_table.hpp"
+#include "shard/state/hashed_rows.hpp"
+#include "shard/state/shard_outbox.hpp"
+#include "shard/state/subscription_places.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace troupe::shard {
+
+/// Owns the rows of family `session` and their timers, and applies what the
+/// owner of a session changes. `session_owners` decides who that is.
+class session_store {
+public:
+  session_store(shard_context& context, shard_outbox& outbox,
+                exclusive_table& exclusive)
+    : context_(context),
+      outbox_(outbox),
+      exclusive_(exclusive),
+      rows_(context.options.has_disk) {}
+
+  void on(subscribe_command& x, time_point now);
+  void on(checkpoint_command& x, time_point now);
+  void on(inbound_command& x, time_point now);
+  void on(outbound_command& x, time_point now);
+  void on(exclusive_command& x, time_point now);
+
+  /// Null: the session does not exist, or its row is not in memory.
+  const session_row* find(const std::string& client_id) const {
+    return rows_.peek(client_id);
+  }
+  /// Returns the row to be changed, and makes it if there is none.
+  session_row& change(const std::string& client_id) {
+    return rows_.change(client_id);
+  }
+  /// Returns the row to be changed, if the owner of `epoch` still has it.
+  session_row* owned_row(const std::string& client_id, std::uint64_t epoch);
+  /// Stores the state that an owner hands over with its release.
+  void take_over(const std::string& client_id, session_row& row,
+                 session_record& from);
+  /// Moves one deadline of a session: `expires`, `will_due` or `claim_due`.
+  void arm(const std::string& client_id, session_row& row,
+           time_point session_row::*of, time_point due);
+  void publish_will(const std::string& client_id, session_row& row,
+                    time_point now);
+  /// Ends a session that is not in the `owner_index` any more.
+  void end(const std::string& client_id, time_point now);
+
+  // See the functions of the same purpose in `shard_state_machine`.
+  std::optional<bool> keeps(const std::string& client_id);
+  std::optional<const session_row*>
+  resident(const std::string& client_id) const;
+  template <class F>
+  void for_each_resident(F&& f) const {
+    for (const auto& [id, x] : rows_.rows())
+      f(id, x.row ? &*x.row : nullptr);
+  }
+  row_wants want_all(std::uint64_t token,
+                     const std::vector<std::string>& client_ids);
+
+  void want(const std::string& client_id, row_wants& to);
+  /// Takes this part's rows out of `found`.
+  void supply(row_finds& found);
+  void take_changes(std::uint64_t index, row_writer& to);
+  void evict(std::uint64_t stored);
+  std::size_t change_count() const noexcept { return rows_.change_count(); }
+  std::size_t resident_count() const noexcept { return rows_.size(); }
+
+private:
+  void move_cursors(const std::string& client_id, session_record& of,
+                    const std::vector<cursor>& to);
+  void forward_holds(const std::string& client_id,
+                     const subscription_record& what, bool holds,
+                     client_ref who, std::uint32_t token);
+
+  shard_context& context_;
+  shard_outbox& outbox_;
+  exclusive_table& exclusive_;
+  hashed_rows<session_row> rows_;
+  subscription_places places_;
+  std::uint64_t reading_ = 0;  ///< token of `want_all`
+  bool evicted_since_ = false; ///< since it was called
+};
+
+} // namespace troupe::shard

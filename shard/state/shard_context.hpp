@@ -1,0 +1,70 @@
+#pragma once
+// The options of a shard, and the state that all its parts share.
+
+#include "shard/state/approximate_set.hpp"
+#include "shard/state/effects.hpp"
+#include "shard/state/timer_window.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <vector>
+
+namespace troupe::shard {
+
+struct shard_options {
+  std::uint16_t shard = 0;
+  std::size_t shards = 16;
+  /// Whether other nodes have replicas, which have to keep the same.
+  bool in_cluster = false;
+  // Until the first `limits_command`:
+  bool retain = true;
+  std::uint64_t retained_max = limits_command::none; ///< messages
+  /// Payload of a retained message, in bytes: a larger one is only delivered.
+  std::uint64_t retained_payload_max = limits_command::none;
+  std::uint64_t delayed_max = limits_command::none; ///< messages
+  std::vector<std::uint32_t> full_filters{};        ///< ascending
+  /// Of stored messages, 0: no limit. With a disk, of each filter, in its
+  /// pages; without, of the whole shard.
+  std::size_t stored_bytes_max = 0;
+  std::chrono::seconds stored_age_max{0}; ///< likewise; with a disk only
+  /// Whether rows are kept there and read back; else all of them stay here.
+  bool has_disk = false;
+  /// Stored messages that stay in memory though the disk has them, in bytes.
+  std::size_t tail_bytes = std::size_t{1} << 20;
+  /// Of the node: topics that somebody may hold a filter of that text for. Null
+  /// says the same as one that has all topics.
+  approximate_set* exact_filters = nullptr;
+};
+
+/// Each part of a `shard_state_machine` refers to its context. A part changes
+/// only its own fields of `applied` and its own kinds of timer.
+struct shard_context {
+  shard_context(const shard_options& settings, shard_effects& results)
+    : options(settings),
+      effects(results),
+      limits{settings.retain, settings.retained_payload_max,
+             settings.retained_max, settings.delayed_max,
+             settings.full_filters},
+      timers(settings.has_disk) {}
+
+  const shard_options options;
+  shard_effects& effects;
+  applied_row applied;
+  /// The last sequence at the last `take_changes`. Later messages have no rows
+  /// yet, so a message that is finished before the next call never gets one.
+  std::uint64_t written_sequence = 0;
+  limits_command limits; ///< those in force
+  timer_window timers;
+  /// The node incarnation that proposed the entry that is being applied.
+  node_life proposer = node_life::alone;
+  std::uint64_t last_read_token = 0; ///< of `backlog_wants`
+
+  /// Adds `key` to a set of changed rows, if rows are written at all.
+  template <class Set, class Key>
+  void note(Set& changed, const Key& key) const {
+    if (options.has_disk)
+      changed.insert(key);
+  }
+};
+
+} // namespace troupe::shard

@@ -1,0 +1,51 @@
+#include "shard/state/shard_outbox.hpp"
+
+#include <algorithm>
+
+namespace troupe::shard {
+
+void shard_outbox::forward(std::uint16_t to, command&& what) {
+  forward_command x;
+  x.from = context_.options.shard;
+  x.sequence = ++sequence_of(context_.applied.forwarded, to);
+  x.what = std::make_shared<boxed_command>();
+  x.what->what = std::move(what);
+  rows_.emplace(std::pair{to, x.sequence}, x);
+  context_.effects.forward(to, std::move(x));
+}
+
+void shard_outbox::on(forwarded_command& x, time_point) {
+  auto at = rows_.lower_bound({x.to, 0});
+  while (at != rows_.end() && at->first.first == x.to
+         && at->first.second <= x.sequence) {
+    if (at->first.second <= sequence_of(written_, x.to))
+      context_.note(changed_, at->first);
+    at = rows_.erase(at);
+  }
+}
+
+bool shard_outbox::has_forwarded(const std::vector<cursor>& up_to) const {
+  return std::none_of(up_to.begin(), up_to.end(), [&](const cursor& x) {
+    const auto first = rows_.lower_bound({x.shard, 0});
+    return first != rows_.end() && first->first.first == x.shard
+           && first->first.second <= x.sequence;
+  });
+}
+
+void shard_outbox::load(std::uint16_t to, forward_command&& x) {
+  const auto sequence = x.sequence;
+  rows_.insert_or_assign({to, sequence}, std::move(x));
+}
+
+void shard_outbox::take_changes(row_writer& to) {
+  for (const auto& key : std::exchange(changed_, {})) {
+    const auto at = rows_.find(key);
+    to.outbox(key.first, key.second, at == rows_.end() ? nullptr : &at->second);
+  }
+  for (const auto& [key, x] : rows_)
+    if (key.second > sequence_of(written_, key.first))
+      to.outbox(key.first, key.second, &x);
+  written_ = context_.applied.forwarded;
+}
+
+} // namespace troupe::shard
