@@ -11,6 +11,7 @@ folder for them. `durable` runs the rows about
 what Troupe keeps on disk instead, `doors` those about TLS, WebSocket and access
 rules, `cluster` those about three nodes, `http` those about the HTTP API,
 `rules` those about rules and sinks, and each writes its section of the document.
+With --other, a broker that the user has built takes Mosquitto's place.
 """
 
 import argparse
@@ -35,9 +36,10 @@ from bench_cluster_rows import cluster_rows  # noqa: E402
 from bench_doors_rows import door_rows  # noqa: E402
 from bench_durable_rows import durable_rows  # noqa: E402
 from bench_http_rows import http_rows  # noqa: E402
+from bench_other import OTHER, other_broker, rows_beside_other  # noqa: E402
 from bench_page import write_document  # noqa: E402
 from bench_rabbitmq import installed, version  # noqa: E402
-from bench_report import kept_rows, summary  # noqa: E402
+from bench_report import comparison, kept_rows, summary  # noqa: E402
 from bench_rows import MOSQUITTO, TROUPE, Result, Row, rows  # noqa: E402
 from bench_rules_rows import rules_rows  # noqa: E402
 from bench_memory import measure_memory  # noqa: E402
@@ -68,6 +70,8 @@ def run_load(load: str, row: Row, programs: dict[str, typing.Any],
             command += times
         elif row.lasts:
             command += ["--duration", str(60 * programs["minutes"])]
+        if programs.get(OTHER):
+            command = programs[OTHER].pin_generator(command)
         history: contextlib.AbstractContextManager[MetricsHistory | None]
         history = contextlib.nullcontext()
         if http:
@@ -301,25 +305,41 @@ def main() -> int:
     parser.add_argument("--without", action="append", default=[],
                         choices=[TROUPE, MOSQUITTO, "rabbitmq"],
                         help="leave a broker out")
+    parser.add_argument("--other", metavar="COMMAND",
+                        help="the command line of another broker, to measure in place "
+                        "of Mosquitto; each broker is pinned to one core")
+    parser.add_argument("--other-port", type=int, metavar="PORT",
+                        help="the port of 127.0.0.1 on which that broker accepts MQTT")
     parser.add_argument("--bin", type=pathlib.Path, metavar="DIR",
                         default=ROOT / "build/release/bin",
                         help="where troupe and troupe-bench are")
     parser.add_argument("--output", type=pathlib.Path, metavar="DIR",
                         help="for benchmarks.md and benchmarks.json, instead "
-                        "of docs/reference/ and build/bench/")
+                        "of docs/reference/ and build/bench/; with --other, "
+                        "for comparison.json")
     args = parser.parse_args()
     known = {None: rows, "durable": durable_rows, "cluster": cluster_rows,
              "http": http_rows, "rules": rules_rows,
              "doors": lambda: door_rows(args.storm_paced, args.storm_resumed)
              }[args.what]()
+    other = None
+    if args.other is not None or args.other_port is not None:
+        if args.what:
+            parser.error(f"--other runs only the main rows; leave out `{args.what}`")
+        try:
+            other = other_broker(args.other, args.other_port)
+        except ValueError as error:
+            parser.error(str(error))
+        known = rows_beside_other(known)
     chosen = [row for row in known if is_asked_for(row, args.only)]
     if not chosen:
         parser.error(f"no row is called {args.only[0]}; there are "
                      + ", ".join(row.name for row in known))
     alone = args.what in ("durable", "cluster", "http", "rules")
-    without = args.without + ([MOSQUITTO] if alone else [])
+    without = args.without + ([MOSQUITTO] if alone or other else [])
 
     programs = find_programs(args.bin.resolve(), without, args.what)
+    programs[OTHER] = other
     programs["quick"] = args.quick
     programs["minutes"] = args.minutes or (
         0.1 if args.quick else 60 if args.what == "cluster" else 1)
@@ -330,7 +350,7 @@ def main() -> int:
               "times": shlex.join(times), "rows": {}}
     target = args.output or (None if args.quick or args.only else ROOT / "docs/reference")
     raw_folder = args.output or RAW_ROUNDS
-    if args.output and args.only:
+    if args.output and args.only and not other:
         stored["rows"] = kept_rows(args.output, args.what)
     if os.getloadavg()[0] > IDLE_LOAD:
         print(f"bench: the machine is busy (load {os.getloadavg()[0]:.1f}); "
@@ -350,9 +370,15 @@ def main() -> int:
                 failed = True
                 stored["rows"].pop(row.name, None)
                 print(f"bench: {row.name} failed: {error}", file=sys.stderr)
-    print("\n".join(summary(chosen, stored["rows"])))
-    if target:
-        write_document(target, stored, args.what, raw_folder)
+    if other:
+        print("\n".join(comparison(chosen, stored["rows"], other.name)))
+        stored["machine"]["other broker"] = shlex.join(other.command)
+        raw_folder.mkdir(parents=True, exist_ok=True)
+        (raw_folder / "comparison.json").write_text(json.dumps(stored, indent=1) + "\n")
+    else:
+        print("\n".join(summary(chosen, stored["rows"])))
+        if target:
+            write_document(target, stored, args.what, raw_folder)
     clean = all(result["ok"] for found in stored["rows"].values()
                 for results in found["rounds"].values() for result in results)
     return 0 if clean and not failed else 1

@@ -11,6 +11,7 @@ import tempfile
 import time
 import typing
 
+from bench_other import OTHER
 from bench_rows import MOSQUITTO, TROUPE, Row
 from scripts.free_ports import free_port
 
@@ -105,6 +106,7 @@ def wait_for_port(port: int, process: subprocess.Popen[bytes],
 def broker(which: str, row: Row, programs: dict[str, typing.Any],
            http: int | None = None):
     """A fresh broker; yields its ports and process id."""
+    other: typing.Any = programs.get(OTHER)
     with tempfile.TemporaryDirectory(prefix="troupe-bench-",
                                      dir=programs["folder"]) as name:
         folder = pathlib.Path(name)
@@ -115,16 +117,24 @@ def broker(which: str, row: Row, programs: dict[str, typing.Any],
                 programs[TROUPE], ports["tcp"], folder, http,
                 (*row.settings, *troupe_doors(ports, programs["certs"]),
                  *guard))
+        elif which == OTHER:
+            if problem := other.port_problem():
+                raise RunFailed(problem)
+            ports = {"tcp": other.port}
+            command = list(other.command)
         else:
             command = mosquitto_command(
                 programs[MOSQUITTO], ports["tcp"], folder,
                 [*guard, *mosquitto_doors(ports, programs["certs"])])
+        if other:
+            command = other.pin_broker(command)
         if row.realtime and programs["realtime"]:
             command = REALTIME + command
         log = folder / "log"
         with log.open("wb") as out:
             process = subprocess.Popen(command, stdout=out, stderr=out,
-                                       stdin=subprocess.DEVNULL, cwd=folder)
+                                       stdin=subprocess.DEVNULL,
+                                       cwd=None if which == OTHER else folder)
         try:
             for port in ports.values():
                 wait_for_port(port, process, log)

@@ -8,6 +8,7 @@ import math
 import pathlib
 import statistics
 
+from bench_other import OTHER
 from bench_rows import MOSQUITTO, TROUPE, Figure, Row
 
 SECTIONS = ("durable", "doors", "cluster", "http", "rules")  # beside the main one, which is None
@@ -67,6 +68,20 @@ def summary(chosen: list[Row], results: dict[str, dict]) -> list[str]:
                      *(absolute(figure, found, which) for which in columns),
                      figure.show(figure.must), figure.show(figure.aim),
                      figure.show(value), verdict]
+            lines.append("| " + " | ".join(cells) + " |")
+    return lines
+
+
+def comparison(chosen: list[Row], results: dict[str, dict], name: str) -> list[str]:
+    """The table for `--other`. It has no targets, because those are relative to Mosquitto."""
+    lines = [f"| load | figure | Troupe | {name} | Troupe / {name} |", "|---" * 5 + "|"]
+    for row in chosen:
+        for figure in row.figures:
+            found = medians(figure, results[row.name]) if row.name in results else {}
+            ours, theirs = found.get(TROUPE, math.nan), found.get(OTHER, math.nan)
+            ratio = ours / theirs if theirs else math.nan
+            cells = [row.title, figure.title + (f", {figure.unit}" if figure.unit else ""),
+                     number(ours), number(theirs), "-" if math.isnan(ratio) else f"{ratio:.2f}x"]
             lines.append("| " + " | ".join(cells) + " |")
     return lines
 
