@@ -70,7 +70,6 @@ private:
 /// Not thread-safe.
 class catch_up {
 public:
-  bool empty() const noexcept { return shards_.empty(); }
   /// Null if the shard stores nothing for the session.
   shard_progress* find(std::uint16_t shard) noexcept {
     for (auto& x : shards_)

@@ -41,11 +41,11 @@ shard::retained_read retained_reader::scan::next_read(shard::client_ref who,
   return {filter, who, token, after, limit};
 }
 
-retained_reader::scan& retained_reader::add(std::uint16_t shard,
+retained_reader::scan& retained_reader::add(std::uint32_t token,
+                                            std::uint16_t shard,
                                             std::string_view filter,
                                             packed_options options,
                                             std::uint32_t identifier) {
-  const auto token = next_token_++;
   auto& added = scans_[token];
   added.token = token;
   added.filter = filter;
@@ -55,26 +55,28 @@ retained_reader::scan& retained_reader::add(std::uint16_t shard,
   return added;
 }
 
-retained_reader::scan* retained_reader::begin(shard_counts counts,
+retained_reader::scan* retained_reader::begin(std::uint32_t token,
+                                              shard_counts counts,
                                               std::string_view filter,
                                               packed_options options,
                                               std::uint32_t identifier) {
   const auto first = first_retained_shard(counts, filter, 0);
   if (first == protocol::shard_position::none)
     return nullptr;
-  auto& added = add(first, filter, options, identifier);
+  auto& added = add(token, first, filter, options, identifier);
   added.in_order = true;
   return &added;
 }
 
-retained_reader::scan* retained_reader::begin_topic(std::uint16_t shard,
+retained_reader::scan* retained_reader::begin_topic(std::uint32_t token,
+                                                    std::uint16_t shard,
                                                     std::string_view topic,
                                                     packed_options options,
                                                     std::uint32_t identifier) {
   if (std::any_of(scans_.begin(), scans_.end(),
                   [&](const auto& x) { return x.second.filter == topic; }))
     return nullptr;
-  return &add(shard, topic, options, identifier);
+  return &add(token, shard, topic, options, identifier);
 }
 
 retained_reader::scan* retained_reader::find(std::uint32_t token) noexcept {

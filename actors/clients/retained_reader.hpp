@@ -45,13 +45,15 @@ public:
   // ---- scans ---------------------------------------------------------------
 
   std::size_t scan_count() const noexcept { return scans_.size(); }
+  /// @param token  greater than that of every earlier scan of the session.
   /// @returns null if no shard can have a retained message for `filter`.
-  scan* begin(shard_counts counts, std::string_view filter,
+  scan* begin(std::uint32_t token, shard_counts counts, std::string_view filter,
               packed_options options, std::uint32_t identifier);
   /// Begins a scan for one topic, for which no live message waits.
   /// @returns null if that topic is being read already.
-  scan* begin_topic(std::uint16_t shard, std::string_view topic,
-                    packed_options options, std::uint32_t identifier);
+  scan* begin_topic(std::uint32_t token, std::uint16_t shard,
+                    std::string_view topic, packed_options options,
+                    std::uint32_t identifier);
   /// Null if the scan has ended or was cancelled.
   scan* find(std::uint32_t token) noexcept;
   /// Moves a scan to the next shard that has retained messages.
@@ -102,7 +104,7 @@ public:
   }
 
 private:
-  scan& add(std::uint16_t shard, std::string_view filter,
+  scan& add(std::uint32_t token, std::uint16_t shard, std::string_view filter,
             packed_options options, std::uint32_t identifier);
   void append(protocol::outbound&& x);
   std::vector<protocol::outbound>
@@ -111,7 +113,6 @@ private:
   std::map<std::uint32_t, scan> scans_; ///< by token
   std::vector<protocol::outbound> held_;
   std::size_t held_bytes_ = 0;
-  std::uint32_t next_token_ = 1;
 };
 
 } // namespace troupe::actors

@@ -51,6 +51,17 @@ session::session(caf::actor_config& config, reactor& on, setup&& from)
     count(on.numbers().sessions, std::int64_t{1});
 }
 
+void session::release_unused_extras() noexcept {
+  // Only durable sessions use `backlog` and `journal`.
+  if (!extras_ || durable_ || reads_retained_)
+    return;
+  const auto& x = *extras_;
+  if (x.requests.empty() && x.retained.held().empty() && x.group_cursors.empty()
+      && x.outstanding.empty() && x.uncommitted_qos2.empty()
+      && x.unacknowledged_qos1 == 0 && x.former.empty())
+    extras_.reset();
+}
+
 void session::limits_changed() {
   rules_.change_limits(options_for(*connection_, here(), 65'535));
 }

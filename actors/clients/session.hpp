@@ -107,7 +107,10 @@ public:
   /// @param discard       the session ends, whatever its expiry.
   void on_connection_closed(bool discard_will, bool discard);
   /// Gives memory back, for a quiet client.
-  void shrink() noexcept { rules_.shrink(); }
+  void shrink() noexcept {
+    rules_.shrink();
+    release_unused_extras();
+  }
 
   // ---- from publishers and shards ------------------------------------------
 
@@ -199,6 +202,9 @@ private:
       extras_ = std::make_unique<extras>();
     return *extras_;
   }
+  /// Frees `extras_` of a transient session if nothing in it is needed. No
+  /// caller up the stack may hold a reference into it.
+  void release_unused_extras() noexcept;
 
   // session_trace.cpp; only while something is traced
   void trace_accepted(const protocol::message& what,
@@ -360,6 +366,9 @@ private:
   subscriptions subscriptions_;
   std::unique_ptr<extras> extras_;
   std::uint32_t expiry_interval_;
+  /// For requests and retained scans. It outlives `extras_`, so that a late
+  /// answer of a shard never matches a newer request.
+  std::uint32_t next_token_ = 1;
   protocol::protocol_version version_;
   /// Its shard keeps it: it outlives its connection, or has outlived one.
   bool durable_;

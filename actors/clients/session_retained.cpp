@@ -19,8 +19,9 @@ void session::begin_retained(std::string_view filter, packed_options options,
     return;
   // Live copies that come before the shard has read are remembered from here
   // on, so that a message does not come twice.
-  const auto* scan = more().retained.begin(here().shared().retained_in_shard,
-                                           filter, options, identifier);
+  const auto* scan =
+    more().retained.begin(next_token_++, here().shared().retained_in_shard,
+                          filter, options, identifier);
   if (scan == nullptr)
     return;
   reads_retained_ = true;
@@ -36,8 +37,8 @@ void session::read_retained(retained_reader::scan& x) {
 /// under way, and that looked for retained messages before it came.
 void session::read_retained_of(std::string_view topic, packed_options options,
                                std::uint32_t identifier) {
-  auto* scan = extras_->retained.begin_topic(here().shard_of(topic), topic,
-                                             options, identifier);
+  auto* scan = extras_->retained.begin_topic(
+    next_token_++, here().shard_of(topic), topic, options, identifier);
   if (scan == nullptr)
     return;
   reads_retained_ = true;

@@ -59,8 +59,8 @@ reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
       });
   if (no_local_shared)
     return reason_code::protocol_error;
-  auto& request =
-    more().requests.open(true, in.packet_identifier, in.filter_count);
+  auto& request = more().requests.open(next_token_++, true,
+                                       in.packet_identifier, in.filter_count);
   const auto first = request.reasons.size();
   std::size_t at = 0;
   bool goes_on = true;
@@ -87,6 +87,7 @@ reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
     });
   if (request.reasons.size() == in.filter_count)
     part_of_request_done(extras_->requests.close());
+  release_unused_extras();
   return reason_code::success;
 }
 
@@ -326,8 +327,8 @@ void session::finish(pending_request& request) {
 // ---- UNSUBSCRIBE -----------------------------------------------------------
 
 reason_code session::on_unsubscribe(const protocol::unsubscribe_packet& in) {
-  auto& request =
-    more().requests.open(false, in.packet_identifier, in.filter_count);
+  auto& request = more().requests.open(next_token_++, false,
+                                       in.packet_identifier, in.filter_count);
   const auto first = request.reasons.size();
   std::size_t at = 0;
   bool goes_on = true;
@@ -344,6 +345,7 @@ reason_code session::on_unsubscribe(const protocol::unsubscribe_packet& in) {
   });
   if (request.reasons.size() == in.filter_count)
     part_of_request_done(extras_->requests.close());
+  release_unused_extras();
   return reason_code::success;
 }
 
@@ -367,7 +369,8 @@ std::size_t session::drop_subscriptions(
       dropped.push_back(std::move(x));
   if (dropped.empty())
     return 0;
-  auto request = more().requests.make_internal();
+  pending_request request;
+  request.token = next_token_++;
   for (const auto& x : dropped) {
     using kind = subscription_filter::kind;
     subscription_filter what;

@@ -11,12 +11,13 @@ bool subscription_requests::any_forgets() const noexcept {
 }
 
 subscription_requests::request&
-subscription_requests::open(bool subscribe, std::uint16_t packet_identifier,
+subscription_requests::open(std::uint32_t token, bool subscribe,
+                            std::uint16_t packet_identifier,
                             std::size_t filters) {
   if (auto* found = open_ != 0 ? find(open_) : nullptr)
     return *found;
   auto& added = requests_.emplace_back();
-  added.token = open_ = next_token_++;
+  added.token = open_ = token;
   added.subscribe = subscribe;
   added.packet_identifier = packet_identifier;
   added.waiting = 1; // the pass over its filters
@@ -26,12 +27,6 @@ subscription_requests::open(bool subscribe, std::uint16_t packet_identifier,
 
 std::uint32_t subscription_requests::close() noexcept {
   return std::exchange(open_, 0);
-}
-
-subscription_requests::request subscription_requests::make_internal() noexcept {
-  request made;
-  made.token = next_token_++;
-  return made;
 }
 
 subscription_requests::request*

@@ -39,12 +39,12 @@ public:
   /// Whether some filters of the latest packet are still to be handled.
   bool has_open() const noexcept { return open_ != 0; }
   /// The open request, or else a new one with room for `filters` answers.
-  request& open(bool subscribe, std::uint16_t packet_identifier,
-                std::size_t filters);
+  /// @param token  not 0, and never used by this session before.
+  request& open(std::uint32_t token, bool subscribe,
+                std::uint16_t packet_identifier, std::size_t filters);
   /// Ends the pass over the filters. @returns the request's token.
   std::uint32_t close() noexcept;
-  /// A request of the broker itself, to `add` if it has to wait for shards.
-  request make_internal() noexcept;
+  /// Adds a request of the broker itself that has to wait for shards.
   void add(request&& x) { requests_.push_back(std::move(x)); }
   request* find(std::uint32_t token) noexcept;
   /// Removes and returns the request if this was its last part.
@@ -62,7 +62,6 @@ public:
 private:
   std::vector<request> requests_;
   std::vector<claim> claims_;
-  std::uint32_t next_token_ = 1;
   std::uint32_t open_ = 0; ///< a token, 0: none
 };
 
