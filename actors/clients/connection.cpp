@@ -51,6 +51,11 @@ void connection::begin(actor_handle self) {
     end(false, false, {"the socket cannot be watched"});
 }
 
+const client_account& connection::account() const noexcept {
+  static const client_account anonymous{};
+  return account_ ? *account_ : anonymous;
+}
+
 std::string connection::peer() const {
   return peer_.size() != 0 ? peer_.to_string() : std::string{};
 }
@@ -62,7 +67,7 @@ std::optional<client_info> connection::describe() const {
   x.client_id = session_->client_id();
   x.peer = peer();
   x.listener = scope_.id();
-  x.user_name = account_->user_name.value_or("");
+  x.user_name = account().user_name.value_or("");
   x.version = version_;
   x.clean_start = clean_start_;
   x.keep_alive = keep_alive_;
@@ -77,7 +82,7 @@ std::optional<client_info> connection::describe() const {
   x.bytes_sent = traffic_.bytes_sent;
   x.blocked_for = blocked_for();
   x.mountpoint = mount();
-  x.superuser = account_->superuser;
+  x.superuser = account().superuser;
   x.paced = paced();
   if (certificate_) {
     x.certificate_name = certificate_->common_name;

@@ -184,6 +184,9 @@ private:
   static constexpr std::string_view subscription_lost =
     "the ACL no longer allows one of its subscriptions";
 
+  /// The account of a connected client.
+  const client_account& account() const noexcept;
+
   void on_end() override;
   void on_ready(std::uint32_t events) override;
   void on_timer() override {
@@ -396,7 +399,8 @@ private:
   std::chrono::steady_clock::time_point last_heard_;
   std::chrono::steady_clock::time_point blocked_since_;
   std::chrono::steady_clock::time_point connected_at_;
-  std::unique_ptr<client_account> account_; ///< null until the session is there
+  /// Null until the session is there, and for an empty account.
+  std::unique_ptr<client_account> account_;
   std::unique_ptr<permissions> permissions_; ///< null: nothing was asked
   /// Whether the client may publish its Will; null: it has none, or no rules.
   std::unique_ptr<permissions::question> will_;

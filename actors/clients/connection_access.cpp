@@ -222,23 +222,23 @@ void connection::check_again(bool rules) {
   if (!rules)
     return;
   const auto& access = here().access();
-  if (scope_.options().authentication && account_->by
-      && account_->version != 0) {
+  if (scope_.options().authentication && account().by
+      && account().version != 0) {
     const auto& all = access.authenticators;
     const bool asked =
-      std::find(all.begin(), all.end(), account_->by) != all.end();
+      std::find(all.begin(), all.end(), account().by) != all.end();
     if (!asked
-        || account_->by->version_of(account_->user_name.value_or(""))
-             != account_->version) {
+        || account().by->version_of(account().user_name.value_or(""))
+             != account().version) {
       count(numbers.ended_account);
       close(reason_code::not_authorized, "its account was changed");
       return;
     }
   }
   // Without authenticators it was taken by a name that nobody has verified.
-  if (scope_.options().authentication && !account_->by
+  if (scope_.options().authentication && !account().by
       && (!login::takes_anonymous(access, scope_)
-          || (account_->user_name && !access.authenticators.empty()))) {
+          || (account().user_name && !access.authenticators.empty()))) {
     count(numbers.ended_account);
     close(reason_code::not_authorized, "authentication is now required");
     return;

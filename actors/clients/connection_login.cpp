@@ -223,6 +223,8 @@ void connection::handle(const claim_granted_ptr& grant) {
   const auto& said = over->said();
   account_ = over->take_account();
   mount_size_ = static_cast<std::uint16_t>(account_->mountpoint.size());
+  if (account_->empty())
+    account_.reset();
   keep_alive_ = said.keep_alive;
   clean_start_ = said.clean_start;
   outlives_connection_ = said.wants_to_stay;
@@ -245,7 +247,7 @@ void connection::handle(const claim_granted_ptr& grant) {
   setup.bridge = said.bridge;
   setup.has_will = said.will != nullptr;
   setup.has_user = limits().session_owner_check
-                   && (account_->user_name || !account_->mountpoint.empty());
+                   && (account().user_name || !account().mountpoint.empty());
   auto made =
     spawn_pinned<session>(here().shared().system, here(), std::move(setup));
   here().clients().set_session(self_, made.self, std::move(made.handle));
@@ -406,7 +408,7 @@ void connection::log_lock(auth::locked whom, const auth::identity& who) const {
 bool connection::on_auth(const protocol::frame& in) {
   using outcome = auth_exchange::answer::outcome;
   count(here().numbers().auth_received);
-  if (version_ != protocol_version::mqtt_5_0 || !account_->exchange)
+  if (version_ != protocol_version::mqtt_5_0 || !account().exchange)
     return fail(reason_code::protocol_error,
                 "AUTH without an Authentication Method"); // [MQTT-4.12.0-7]
   auto& exchange = *account_->exchange;

@@ -24,6 +24,12 @@ struct client_account {
   std::uint64_t version = 0; ///< of the account, as `auth::account`
   std::shared_ptr<const auth::authenticator> by; ///< null: nobody knew it
   std::unique_ptr<auth_exchange> exchange;       ///< null: no such method
+
+  /// Whether every member has its default, as for an anonymous client.
+  bool empty() const noexcept {
+    return !user_name && mountpoint.empty() && !superuser && version == 0 && !by
+           && !exchange;
+  }
 };
 
 /// What a login depends on, as it is now. Borrowed for one call.
