@@ -3,6 +3,7 @@
 #include "net/openssl.hpp"
 
 #include <openssl/bio.h>
+#include <openssl/evp.h>
 #include <openssl/x509.h>
 
 #include <algorithm>
@@ -31,6 +32,21 @@ constexpr std::size_t most_of_handshake = 256 * 1'024;
 void forget_errors() noexcept {
   if (ERR_peek_error() != 0)
     ERR_clear_error();
+}
+
+/// OpenSSL keeps both key shares of a TLS 1.3 handshake until the connection
+/// ends, although key updates and tickets derive from the handshake's secrets.
+/// With P-256 they take 3.5 KB. Giving a key a new type frees its contents.
+void clear_key_shares(SSL* tls) noexcept {
+  if (SSL_version(tls) != TLS1_3_VERSION)
+    return;
+  for (const int which : {SSL_CTRL_GET_TMP_KEY, SSL_CTRL_GET_PEER_TMP_KEY}) {
+    EVP_PKEY* key = nullptr;
+    if (SSL_ctrl(tls, which, 0, &key) != 1)
+      continue; // a pre-shared key can be used without a key exchange
+    EVP_PKEY_set_type(key, EVP_PKEY_EC);
+    EVP_PKEY_free(key);
+  }
 }
 
 /// What OpenSSL made on this thread and no socket has got yet. Empty between
@@ -182,6 +198,7 @@ bool tls_stream::handshake() {
     established_ = true;
     fruitless_ = 0;
     trouble_ = {};
+    clear_key_shares(tls_);
     return send_made() || errno == EAGAIN;
   }
   const auto answer = fail(result);
