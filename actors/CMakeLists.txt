@@ -16,6 +16,11 @@ if(TROUPE_WITHOUT_CAF)
   return()
 endif()
 troupe_library(actors DEPENDS troupe::actor_logic CAF::core)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  # GCC clears the structures of each message with `rep stos`, which is slow to start.
+  set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/session_deliver.batch.cpp
+    PROPERTIES COMPILE_OPTIONS -mmemset-strategy=unrolled_loop:256:noalign,libcall:-1:noalign)
+endif()
 troupe_batch(troupe_actors clients/client_checks.cpp clients/client_news.cpp
   clients/connection.cpp clients/connection_access.cpp clients/connection_login.cpp
   clients/connection_open.cpp clients/connection_packets.cpp clients/connection_time.cpp
