@@ -289,6 +289,17 @@ private:
   /// Retained messages were read: sends what waited for them.
   void retained_came();
   // session_deliver.cpp
+  /// `deliver` for every message that cannot go straight to the socket.
+  [[gnu::noinline]] void
+  deliver_with_state(const message_ptr& message, message_ptr* last,
+                     shard_position position, packed_options options,
+                     std::uint32_t identifier, shared_group* group,
+                     std::span<const std::uint32_t> more_identifiers);
+  /// Whether the subscription excludes `message` as this client's own.
+  bool is_local(const protocol::message& message,
+                packed_options options) const noexcept;
+  protocol::qos delivery_qos(const protocol::message& message,
+                             packed_options options) const noexcept;
   /// @param had_room  the queue had room for it when it was taken over: what a
   ///                  shard keeps for this session is not dropped any more.
   void send_or_queue(protocol::outbound&& x, bool had_room = false);

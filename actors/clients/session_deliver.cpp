@@ -24,16 +24,59 @@ bool session::takes_from(const shared_group& group) const noexcept {
   return !is_full() && subscriptions_.is_member(group); // [MQTT-3.10.4-2]
 }
 
-void session::deliver(const message_ptr& message, message_ptr* last,
-                      shard_position position, packed_options options,
-                      std::uint32_t identifier, shared_group* group,
-                      std::span<const std::uint32_t> more_identifiers) {
+bool session::is_local(const protocol::message& message,
+                       packed_options options) const noexcept {
+  return published(message)
+         && ((options & 4U) != 0
+             || (connection_->limits().ignore_loop_deliver
+                 && version_ != protocol::protocol_version::mqtt_5_0));
+}
+
+qos session::delivery_qos(const protocol::message& message,
+                          packed_options options) const noexcept {
+  const auto granted = static_cast<qos>(options & 3U);
+  return granted <= message.qos() || connection_->limits().upgrade_qos
+           ? granted
+           : message.qos();
+}
+
+// GCC takes the end of so many conditions for cold code unless it is told.
+[[gnu::hot]] void
+session::deliver(const message_ptr& message, message_ptr* last,
+                 shard_position position, packed_options options,
+                 std::uint32_t identifier, shared_group* group,
+                 std::span<const std::uint32_t> more_identifiers) {
+  if (delivery_qos(*message, options) != qos::at_most_once) {
+    deliver_with_state(message, last, position, options, identifier, group,
+                       more_identifiers);
+    return;
+  }
+  const bool direct =
+    identifier == 0 && more_identifiers.empty() && group == nullptr
+    && !reads_retained_ && !behind_notes() && rules_.queued() == 0
+    && !here().watchful() && connection_->writable() && !message->has_expiry()
+    && connection_->packet_limit() == protocol::no_packet_limit
+    && !is_local(*message, options);
+  if (!direct) [[unlikely]] {
+    deliver_with_state(message, last, position, options, identifier, group,
+                       more_identifiers);
+    return;
+  }
   auto& numbers = here().numbers();
-  const auto& limits = connection_->limits();
-  if (((options & 4U) != 0
-       || (limits.ignore_loop_deliver
-           && version_ != protocol::protocol_version::mqtt_5_0))
-      && published(*message)) {
+  count(numbers.routed);
+  count(numbers.messages_delivered);
+  count(numbers.qos0_sent);
+  protocol::delivery how;
+  how.retain = (options & 8U) != 0 && message->retain();
+  connection_->send(*message, how);
+}
+
+void session::deliver_with_state(
+  const message_ptr& message, message_ptr* last, shard_position position,
+  packed_options options, std::uint32_t identifier, shared_group* group,
+  std::span<const std::uint32_t> more_identifiers) {
+  auto& numbers = here().numbers();
+  if (is_local(*message, options)) {
     count(numbers.routed);
     count(numbers.drop_no_local);
     note_drop(message, drop_reason::no_local);
@@ -44,8 +87,7 @@ void session::deliver(const message_ptr& message, message_ptr* last,
     return;
   }
   outbound x;
-  const auto granted = static_cast<qos>(options & 3U);
-  x.qos = limits.upgrade_qos ? granted : std::min(message->qos(), granted);
+  x.qos = delivery_qos(*message, options);
   x.retain = (options & 8U) != 0 && message->retain();
   if (position && extras_) {
     if (durable_ && message->qos() != qos::at_most_once
@@ -77,19 +119,6 @@ void session::deliver(const message_ptr& message, message_ptr* last,
   }
   count(numbers.routed);
   here().may_fail("delivery", client_id_);
-  if (x.qos == qos::at_most_once && identifier == 0 && more_identifiers.empty()
-      && group == nullptr && !reads_retained_ && !behind_notes()
-      && rules_.queued() == 0 && !here().watchful() && connection_->writable()
-      && !message->has_expiry()
-      && connection_->packet_limit() == protocol::no_packet_limit) {
-    count(numbers.messages_delivered);
-    count(numbers.qos0_sent);
-    protocol::delivery how;
-    how.qos = x.qos;
-    how.retain = x.retain;
-    connection_->send(*message, how);
-    return;
-  }
   x.message = last != nullptr && message->source() == nullptr ? std::move(*last)
                                                               : message.kept();
   x.position = position;
