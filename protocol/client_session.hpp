@@ -123,6 +123,8 @@ public:
   /// @returns false if the queue is empty or its head has to wait for quota.
   bool take_queued(outbound& out);
   std::size_t queued() const noexcept { return queue_.size(); }
+  /// Whether `take_resend` or `take_queued` may have anything to give.
+  bool has_unsent() const noexcept { return waiting_ != 0 || !queue_.empty(); }
   std::size_t queued_bytes() const noexcept { return queue_bytes_; }
   /// @param more, more_bytes  messages elsewhere that are still to be queued.
   bool queue_full(std::size_t more = 0,

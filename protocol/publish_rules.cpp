@@ -51,7 +51,9 @@ publish_answer check_publish(const publish_packet& in,
         || answer.topic.starts_with("$delayed/"))
       return no(way::refuse, reason_code::not_authorized);
   }
-  if (level_count(answer.topic) > limits.topic_levels)
+  // A topic has at most one level more than it has bytes.
+  if (answer.topic.size() >= limits.topic_levels
+      && level_count(answer.topic) > limits.topic_levels)
     return no(way::refuse, reason_code::topic_name_invalid);
   return answer;
 }

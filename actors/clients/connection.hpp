@@ -276,7 +276,7 @@ private:
   std::chrono::steady_clock::time_point answer_deadline() const;
   /// Nobody answered in time: that is a no.
   void answer_overdue();
-  /// @returns false: the packet is held.
+  /// Only if `asks_rules()`. @returns false: the packet is held.
   bool may_publish(const protocol::publish_packet& in, verdict& answer);
   /// @returns how many subscriptions there were.
   std::size_t drop_what_is_not_allowed();

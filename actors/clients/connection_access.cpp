@@ -134,8 +134,6 @@ void connection::answer_overdue() {
 bool connection::may_publish(const protocol::publish_packet& in,
                              verdict& answer) {
   answer = verdict::yes;
-  if (!asks_rules())
-    return true;
   if (permissions_
       && permissions_->allowed_just_now(in, here().access().generation,
                                         here().now())

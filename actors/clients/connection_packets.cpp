@@ -155,7 +155,7 @@ bool connection::on_publish(const protocol::frame& in) {
       return fail(wrong->reason, wrong->cause);
   }
   auto allowed = verdict::yes;
-  if (!may_publish(packet, allowed))
+  if (asks_rules() && !may_publish(packet, allowed))
     return true; // it is held
   if (allowed == verdict::no && here().access().disconnects_denied) {
     close(reason_code::not_authorized, "a PUBLISH is not authorized");

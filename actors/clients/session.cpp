@@ -66,13 +66,6 @@ void session::limits_changed() {
   rules_.change_limits(options_for(*connection_, here(), 65'535));
 }
 
-std::string_view session::mounted(std::string_view topic,
-                                  std::string& room) const {
-  if (connection_->mount().empty() || topic.starts_with(reply_topics))
-    return topic;
-  return room.assign(connection_->mount()).append(topic);
-}
-
 void session::restore(const shard::session_record& from) {
   using in_flight = protocol::client_session::in_flight;
   auto& numbers = here().numbers();

@@ -1,6 +1,7 @@
 // What a client publishes and acknowledges.
 
 #include "actors/clients/connection.hpp"
+#include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
@@ -42,6 +43,13 @@ bool is_failure(reason_code x) noexcept {
 
 } // namespace
 
+std::string_view session::mounted(std::string_view topic,
+                                  std::string& room) const {
+  if (connection_->mount().empty() || topic.starts_with(reply_topics))
+    return topic;
+  return room.assign(connection_->mount()).append(topic);
+}
+
 reason_code session::on_publish(const protocol::publish_packet& in,
                                 const protocol::frame& as_read, bool allowed) {
   using way = protocol::publish_answer::way;
@@ -75,8 +83,11 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   made.properties = in.properties;
   made.qos = in.qos;
   made.retain = in.retain;
-  made.message_expiry_interval = protocol::expiry_of(
-    in.message_expiry_interval, limits.message_expiry_interval);
+  // Copying an optional that was just written in two parts stalls the CPU.
+  if (in.message_expiry_interval
+      || limits.message_expiry_interval != 0xFFFF'FFFF)
+    made.message_expiry_interval = protocol::expiry_of(
+      in.message_expiry_interval, limits.message_expiry_interval);
   const auto& received = here().received_now();
   made.received_at = received.at;
   made.received_part =
@@ -381,7 +392,8 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
     return reason_code::success;
   }
   }
-  pump();
+  if (extras_ || rules_.has_unsent())
+    pump();
   return reason_code::success;
 }
 

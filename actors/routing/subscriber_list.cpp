@@ -22,21 +22,6 @@ subscriber_list::~subscriber_list() {
     std::free(reinterpret_cast<block*>(bits_));
 }
 
-std::uint32_t subscriber_list::size() const noexcept {
-  if (bits_ == 0)
-    return 0;
-  return (bits_ & single) != 0 ? 1
-                               : reinterpret_cast<const block*>(bits_)->count;
-}
-
-subscriber_list::entry
-subscriber_list::at(std::uint32_t position) const noexcept {
-  if ((bits_ & single) != 0)
-    return {reinterpret_cast<session*>((bits_ << 16 >> 16) & ~single), 0,
-            static_cast<packed_options>(bits_ >> 48)};
-  return reinterpret_cast<const block*>(bits_)->entries()[position];
-}
-
 subscriber_list::block& subscriber_list::to_block(std::uint32_t room) {
   const bool was_single = (bits_ & single) != 0;
   auto* old = was_single ? nullptr : reinterpret_cast<block*>(bits_);

@@ -31,7 +31,12 @@ public:
   ~subscriber_list();
 
   bool empty() const noexcept { return bits_ == 0; }
-  std::uint32_t size() const noexcept;
+  std::uint32_t size() const noexcept {
+    if (bits_ == 0)
+      return 0;
+    return (bits_ & single) != 0 ? 1
+                                 : reinterpret_cast<const block*>(bits_)->count;
+  }
 
   /// Appends; `who` is not in it yet. @returns its position.
   std::uint32_t add(session* who, packed_options options,
@@ -42,7 +47,12 @@ public:
   /// Removes the entry at `position`; the last one takes its place.
   /// @returns the session that moved to `position`, or null.
   session* remove(std::uint32_t position);
-  entry at(std::uint32_t position) const noexcept;
+  entry at(std::uint32_t position) const noexcept {
+    if ((bits_ & single) != 0)
+      return {reinterpret_cast<session*>((bits_ << 16 >> 16) & ~single), 0,
+              static_cast<packed_options>(bits_ >> 48)};
+    return reinterpret_cast<const block*>(bits_)->entries()[position];
+  }
 
   /// Calls `f(const entry&)` for each; `f` must not change the list.
   template <class F>
