@@ -23,8 +23,8 @@ connection::connection(caf::actor_config& config, reactor& on, int fd,
                        const listener_state& of, const net::endpoint& peer)
   : typed_pinned_actor(config, on),
     fd_(fd),
-    login_(std::make_unique<login>()),
     scope_(of),
+    login_(std::make_unique<login>()),
     peer_(peer),
     last_heard_(on.now()),
     connected_at_(on.now()) {

@@ -356,6 +356,7 @@ private:
   void log(const auth::identity& who, log_level level, std::string_view cause,
            std::string_view text, std::string_view topic = {}) const;
 
+  // A delivery reads only the members up to `traffic_`, so they lie together.
   int fd_; ///< -1: closed, but a claim may still be under way
   protocol::protocol_version version_ = protocol::protocol_version::mqtt_5_0;
   bool write_blocked_ = false;
@@ -373,28 +374,36 @@ private:
   bool redirected_ = false;  ///< a drain has ended the connection
   bool problem_information_ = true;
   bool clean_start_ = true;
-  bool outlives_connection_ = false; ///< the session was to, by the CONNECT
+  bool outlives_connection_ = false;   ///< the session was to, by the CONNECT
+  std::uint16_t mount_size_ = 0;       ///< of `mount`
+  std::optional<eviction> giving_way_; ///< as soon as no packet is held
+  const listener_state& scope_;
+  std::unique_ptr<output> output_;         ///< null while nothing waits
+  std::unique_ptr<topic_aliases> aliases_; ///< null: there are none
+  std::size_t packet_limit_ = protocol::no_packet_limit;
+  struct {
+    std::uint64_t received = 0; ///< PUBLISH packets
+    std::uint64_t sent = 0;     ///< likewise
+    std::uint64_t bytes_received = 0;
+    std::uint64_t bytes_sent = 0;
+  } traffic_;
+
   /// Limits that hold as its CONNACK said; 0: it was told none.
   struct {
     std::uint16_t topic_alias_maximum = 0;
     std::uint32_t packet_max = 0;
   } told_;
-  std::optional<eviction> giving_way_; ///< as soon as no packet is held
-  std::size_t last_words_ = 0;         ///< bytes that it may still be read then
-  std::uint16_t keep_alive_ = 0;       ///< seconds, 0: off
-  std::uint16_t mount_size_ = 0;       ///< of `mount`
-  std::uint32_t unsent_ = 0;           ///< as counted
+  std::size_t last_words_ = 0;   ///< bytes to read while giving way
+  std::uint16_t keep_alive_ = 0; ///< seconds, 0: off
+  std::uint32_t unsent_ = 0;     ///< as counted
   client_ref self_;
   session* session_ = nullptr;   ///< null: not connected yet, or any more
   std::unique_ptr<login> login_; ///< null: it is over
-  const listener_state& scope_;
   net::endpoint peer_; ///< kept: a socket that was reset cannot tell it
-  protocol::byte_buffer input_;    ///< of an unfinished packet
-  std::unique_ptr<output> output_; ///< null while nothing waits
+  protocol::byte_buffer input_; ///< of an unfinished packet
   std::unique_ptr<opening> opening_;
   std::unique_ptr<net::transport> transport_; ///< null: the socket itself
   std::unique_ptr<net::peer_certificate> certificate_; ///< of a TLS client
-  std::size_t packet_limit_ = protocol::no_packet_limit;
   /// When a packet came last, or a good part of a large one.
   std::chrono::steady_clock::time_point last_heard_;
   std::chrono::steady_clock::time_point blocked_since_;
@@ -404,15 +413,8 @@ private:
   std::unique_ptr<permissions> permissions_; ///< null: nothing was asked
   /// Whether the client may publish its Will; null: it has none, or no rules.
   std::unique_ptr<permissions::question> will_;
-  std::unique_ptr<topic_aliases> aliases_; ///< null: there are none
   std::unique_ptr<catch_up> catch_up_;
   std::unique_ptr<pace> pace_; ///< null: as it likes
-  struct {
-    std::uint64_t received = 0; ///< PUBLISH packets
-    std::uint64_t sent = 0;     ///< likewise
-    std::uint64_t bytes_received = 0;
-    std::uint64_t bytes_sent = 0;
-  } traffic_;
 };
 
 } // namespace troupe::actors

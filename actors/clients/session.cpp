@@ -32,16 +32,16 @@ protocol::client_session_options options_for(const connection& link,
 session::session(caf::actor_config& config, reactor& on, setup&& from)
   : typed_pinned_actor(config, on),
     connection_(from.link),
-    client_id_(std::move(from.client_id)),
-    hash_(protocol::hash64(client_id_)),
-    epoch_(from.epoch),
-    self_(from.self),
-    expiry_interval_(from.expiry_interval),
+    hash_(protocol::hash64(from.client_id)),
     version_(from.version),
     durable_(from.expiry_interval != 0 || from.resumed),
     bridge_(from.bridge),
     has_will_(from.has_will),
-    has_user_(from.has_user) {
+    has_user_(from.has_user),
+    expiry_interval_(from.expiry_interval),
+    client_id_(std::move(from.client_id)),
+    epoch_(from.epoch),
+    self_(from.self) {
   rules_.configure(options_for(*connection_, on, from.receive_maximum));
   if (durable_)
     more().incarnation = from.incarnation;

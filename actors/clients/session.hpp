@@ -368,18 +368,10 @@ private:
   bool may_defer_release(bool ends) const;
   std::shared_ptr<shard::session_record> make_record();
 
-  protocol::client_session rules_;
+  // A delivery reads the members up to `rules_`, which share two cache lines.
   connection* connection_;
-  std::string client_id_;
-  std::uint64_t hash_;
-  std::uint64_t epoch_;
-  client_ref self_;
-  subscriptions subscriptions_;
   std::unique_ptr<extras> extras_;
-  std::uint32_t expiry_interval_;
-  /// For requests and retained scans. It outlives `extras_`, so that a late
-  /// answer of a shard never matches a newer request.
-  std::uint32_t next_token_ = 1;
+  std::uint64_t hash_;
   protocol::protocol_version version_;
   /// Its shard keeps it: it outlives its connection, or has outlived one.
   bool durable_;
@@ -389,6 +381,15 @@ private:
   bool has_user_ : 1;
   /// What waits in the queue may be older than the ACL.
   bool checks_queue_ : 1 = false;
+  std::uint32_t expiry_interval_;
+  protocol::client_session rules_;
+  std::string client_id_;
+  std::uint64_t epoch_;
+  client_ref self_;
+  subscriptions subscriptions_;
+  /// For requests and retained scans. It outlives `extras_`, so that a late
+  /// answer of a shard never matches a newer request.
+  std::uint32_t next_token_ = 1;
 };
 
 } // namespace troupe::actors
