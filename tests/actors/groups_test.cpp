@@ -298,4 +298,18 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(node.queued() == 5);
 }
 
+BOOST_AUTO_TEST_CASE(a_resumed_shared_subscription_is_counted_once) {
+  manual_node node{options_with(1)};
+  auto& first = node.connect(0, {.id = "c", .expiry = 100});
+  node.subscribe(first, "$share/g/t");
+  first.disconnect();
+  node.settle();
+  auto& second =
+    node.connect(0, {.id = "c", .clean_start = false, .expiry = 100});
+  BOOST_TEST(node.subscriptions() == 1);
+  second.disconnect();
+  node.settle();
+  BOOST_TEST(node.subscriptions() == 0);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -280,4 +280,20 @@ BOOST_AUTO_TEST_CASE(an_upgraded_qos_holds_for_retained_messages) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_late_page_of_a_removed_filter_answers_no_newer_filter) {
+  on_every_shape([](std::size_t reactors, auto delay) {
+    manual_node node{options_with(reactors, delay)};
+    auto& x = node.connect(reactors - 1, {.id = "c"});
+    x.publish("a", "of a", {.retain = true});
+    x.publish("b", "of b", {.retain = true});
+    node.settle();
+    // In one segment, so that the page for "a" arrives after the last packet.
+    x.subscribe("a");
+    x.unsubscribe("a");
+    x.subscribe("b");
+    node.settle();
+    BOOST_TEST(as_seen(x) == texts{"retained of b"}, each);
+  });
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -391,6 +391,28 @@ BOOST_AUTO_TEST_CASE(a_client_resumes_by_its_ticket) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(key_updates_and_tickets_work_without_the_key_shares) {
+  for (const auto* group : {"X25519", "P-256", "ffdhe2048"}) {
+    auto options = files().mutual();
+    options.groups = group;
+    const auto context = context_of(options);
+    auto how = only(TLS1_3_VERSION);
+    how.identity = &files().client;
+    tls_link link(context, how);
+    link.run();
+    BOOST_TEST_REQUIRE(SSL_key_update(link.client(), SSL_KEY_UPDATE_REQUESTED)
+                       == 1);
+    link.say("hello");
+    link.run();
+    link.answer("welcome");
+    link.run();
+    BOOST_TEST(link.heard() == "hello");
+    BOOST_TEST(link.was_told() == "welcome");
+    BOOST_REQUIRE(!link.tickets.empty());
+    BOOST_TEST(resumes(context, link.tickets.back().get(), TLS1_3_VERSION));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(it_does_so_after_a_reload_that_trusts_the_same) {
   const auto before = context_of(files().mutual());
   for (const int version : versions) {

@@ -1,0 +1,138 @@
+// The plain classes behind a session, without a reactor.
+
+#include "actors/clients/catch_up.hpp"
+#include "actors/clients/qos2_journal.hpp"
+#include "actors/clients/retained_reader.hpp"
+#include "actors/clients/subscription_requests.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+BOOST_AUTO_TEST_SUITE(session_parts_test)
+
+using namespace troupe;
+using namespace troupe::actors;
+
+namespace {
+
+using numbers = std::vector<std::uint64_t>;
+using qos2_state = shard::outbound_state::state;
+const auto in_order = boost::test_tools::per_element();
+
+protocol::outbound stored_at(std::uint64_t sequence,
+                             std::string_view topic = "t") {
+  protocol::outbound x;
+  x.message = protocol::message::make({.topic = topic});
+  x.position = {0, sequence};
+  x.qos = protocol::qos::at_least_once;
+  return x;
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(a_checkpoint_stays_before_unacknowledged_messages) {
+  catch_up backlog;
+  protocol::client_session delivery;
+  backlog.track(0).accept(9);
+  const auto identifier = delivery.start(stored_at(4));
+  delivery.enqueue_accepted(stored_at(7));
+  BOOST_TEST(backlog.release_cursors(delivery, {}).at(0).sequence == 6U);
+  BOOST_TEST(backlog.checkpoint_cursors(delivery, {}).at(0).sequence == 3U);
+  BOOST_TEST(backlog.checkpoint_cursors(delivery, {}).empty());
+  delivery.on_puback(identifier);
+  BOOST_TEST(backlog.checkpoint_cursors(delivery, {}).at(0).sequence == 6U);
+}
+
+BOOST_AUTO_TEST_CASE(a_failed_delivery_is_fetched_again_with_one_request) {
+  catch_up backlog;
+  auto& progress = backlog.track(3);
+  numbers asked;
+  const auto fetch = [&](std::uint16_t, std::uint64_t after) {
+    asked.push_back(after);
+  };
+  progress.accept(9);
+  BOOST_TEST(!progress.rewind(10));
+  backlog.begin_fetches(fetch);
+  BOOST_TEST(progress.rewind(5));
+  backlog.begin_fetches(fetch);
+  backlog.begin_fetches(fetch);
+  progress.end_fetch(true);
+  backlog.begin_fetches(fetch);
+  BOOST_TEST(asked == numbers{4}, in_order);
+}
+
+BOOST_AUTO_TEST_CASE(live_messages_wait_until_their_retained_scan_ends) {
+  std::vector<std::atomic<std::int64_t>> counts(1);
+  retained_reader reader;
+  BOOST_TEST(!reader.begin(1, counts, "a/+", 0, 0));
+  counts[0] = 1;
+  auto* scan = reader.begin(2, counts, "a/+", 0, 0);
+  BOOST_REQUIRE(scan != nullptr);
+  BOOST_TEST(!reader.must_wait(counts, stored_at(1, "b")));
+  for (const auto sequence : {2U, 8U})
+    BOOST_TEST(reader.hold(stored_at(sequence, "a/1")));
+  numbers sent;
+  const auto send = [&](protocol::outbound&& x) {
+    sent.push_back(x.position.sequence);
+  };
+  reader.release_older({0, 5}, "a/1", send);
+  reader.release(counts, send);
+  BOOST_TEST(sent == numbers{2}, in_order);
+  BOOST_TEST(!reader.next_shard(counts, *scan));
+  reader.release(counts, send);
+  BOOST_TEST(sent == (numbers{2, 8}), in_order);
+  BOOST_TEST(reader.held_bytes() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(packets_leave_in_order_after_their_states_are_committed) {
+  qos2_journal journal;
+  numbers sent;
+  const auto send = [&](qos2_journal::held_packet& x) {
+    sent.push_back(x.packet_identifier);
+  };
+  journal.record(1, {0, 1}, qos2_state::sent);
+  BOOST_TEST(journal.begin_commit().value().states.size() == 1U);
+  journal.hold_back(2, {});
+  journal.record(3, {0, 3}, qos2_state::sent);
+  BOOST_TEST(journal.begin_commit().has_value());
+  BOOST_TEST(!journal.end_commit(send));
+  BOOST_TEST(sent.empty());
+  BOOST_TEST(journal.end_commit(send));
+  BOOST_TEST(sent == (numbers{1, 2, 3}), in_order);
+  BOOST_TEST(!journal.holds_publishes());
+  BOOST_TEST(!journal.begin_commit().has_value());
+}
+
+BOOST_AUTO_TEST_CASE(recovery_keeps_the_order_across_an_identifier_wrap) {
+  qos2_journal journal;
+  protocol::client_session delivery;
+  const auto wanted = journal.begin_recovery(
+    delivery,
+    {{{0, 7}, 1, qos2_state::sent}, {{0, 6}, 65'535, qos2_state::sent}}, {});
+  BOOST_TEST(wanted.at(0) == (numbers{6, 7}), in_order);
+  std::vector<protocol::outbound> page;
+  page.push_back(stored_at(6)); // the shard no longer has message 7
+  BOOST_TEST(journal.add_page(page));
+  BOOST_TEST(journal.end_recovery(delivery) == 2U);
+  numbers restored;
+  delivery.for_each_in_flight(
+    [&](const auto& x) { restored.push_back(x.packet_identifier); });
+  BOOST_TEST(restored == (numbers{65'535, 1}), in_order);
+  BOOST_REQUIRE(delivery.take_resend() != nullptr);
+  BOOST_TEST(!delivery.take_resend());
+  BOOST_TEST(journal.delivered_before({0, 6}));
+  BOOST_TEST(!journal.delivered_before({0, 6}));
+}
+
+BOOST_AUTO_TEST_CASE(a_request_is_complete_when_its_last_part_is) {
+  subscription_requests requests;
+  requests.add_claim(requests.open(5, true, 77, 2), "f", {}, 0);
+  BOOST_TEST(requests.open(6, true, 77, 2).token == 5U);
+  BOOST_TEST(!requests.complete_part(requests.close()).has_value());
+  BOOST_TEST(requests.withdraw_claims("f"));
+  BOOST_TEST(!requests.withdraw_claims("f"));
+  BOOST_TEST(requests.take_claim(5, "f").value().withdrawn);
+  BOOST_TEST(requests.complete_part(5).value().packet_identifier == 77U);
+  BOOST_TEST(requests.empty());
+}
+
+BOOST_AUTO_TEST_SUITE_END()
