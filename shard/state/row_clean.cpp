@@ -7,6 +7,7 @@
 #include <deque>
 #include <functional>
 #include <unordered_map>
+#include <unordered_set>
 
 namespace troupe::shard {
 
@@ -35,13 +36,18 @@ struct waiting {
   }
 };
 
-/// Collects `waiting` out of the rows of holders and groups.
+/// Collects `waiting` out of the rows of holders and groups, for the filters
+/// that have pages. A shard may have millions of others.
 class waiting_target final : public row_target {
 public:
-  explicit waiting_target(bool counts) : counts_(counts) {}
+  waiting_target(std::unordered_set<std::uint32_t> filters, bool counts)
+    : filters_(std::move(filters)),
+      counts_(counts) {}
 
   void load_holder(const std::string& id, std::uint32_t filter,
                    const holder_row& x) override {
+    if (!filters_.contains(filter))
+      return;
     if (id != client_id_)
       load_holder_cursor(id, 0);
     const auto done = std::max(cursor_, x.start);
@@ -59,6 +65,8 @@ public:
     cursor_ = x;
   }
   void load_group(std::uint32_t filter, group_row&& x) override {
+    if (!filters_.contains(filter))
+      return;
     auto& of = found_[filter];
     of.done = x.open.empty() ? x.up_to : x.open.front() - 1;
     of.furthest = of.done;
@@ -72,6 +80,7 @@ public:
   }
 
 private:
+  std::unordered_set<std::uint32_t> filters_;
   bool counts_;
   std::unordered_map<std::uint32_t, waiting> found_;
   std::string client_id_;
@@ -116,20 +125,12 @@ public:
 
   void run() {
     const auto prefix = storage::key_of(in_.shard());
-    const auto pages = in_.source().open(row_family::backlog, prefix);
+    // A message is written with its pages. In this order, the pages of each
+    // message that is seen are seen too, unless they were deleted.
     const auto messages = in_.source().open(row_family::message, prefix);
+    const auto pages = in_.source().open(row_family::backlog, prefix);
     // Opened before the cursors are read: what has come since is not seen.
-    waiting_target all{what_.oldest || what_.most_bytes != 0};
-    // Groups last: their holders have no cursors.
-    for (const auto family : {row_family::holder, row_family::group})
-      in_.scan(family, prefix, prefix,
-               [&](std::string_view key, std::string_view value) {
-                 in_.decode(family, key, value, all);
-                 return true;
-               });
-    filters_ = all.take();
-    if (what_.in_cluster)
-      read_floors(prefix);
+    read_waiting(prefix, *pages);
     for (pages->seek(prefix); pages->valid();)
       look_at_filter(*pages);
     for (messages->seek(prefix); messages->valid(); messages->next())
@@ -143,6 +144,29 @@ public:
 private:
   using cursor = row_source::cursor;
   using pin = clean_finds::pin;
+
+  void read_waiting(const std::string& prefix, cursor& pages) {
+    std::unordered_set<std::uint32_t> with_pages;
+    for (pages.seek(prefix); pages.valid();) {
+      const auto id = storage::get<std::uint32_t>(pages.key(), 2);
+      with_pages.insert(id);
+      pages.seek(storage::end_of_prefix(storage::key_of(in_.shard(), id)));
+    }
+    if (with_pages.empty())
+      return;
+    waiting_target all{std::move(with_pages),
+                       what_.oldest || what_.most_bytes != 0};
+    // Groups last: their holders have no cursors.
+    for (const auto family : {row_family::holder, row_family::group})
+      in_.scan(family, prefix, prefix,
+               [&](std::string_view key, std::string_view value) {
+                 in_.decode(family, key, value, all);
+                 return true;
+               });
+    filters_ = all.take();
+    if (what_.in_cluster)
+      read_floors(prefix);
+  }
 
   void for_each_filter(
     const std::string& prefix,
