@@ -5,6 +5,8 @@
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/supervisor.hpp"
+#include "shard/state/row_codec.hpp"
+#include "storage/keys.hpp"
 
 #include <caf/all.hpp>
 
@@ -18,6 +20,27 @@ namespace {
 
 std::size_t cores() {
   return std::max(1U, std::thread::hardware_concurrency());
+}
+
+/// Estimates the rows of exact filters by their share of the family's bytes.
+/// Each wildcard filter has a row in every shard, so these may be far more.
+std::size_t estimated_exact_filters(const storage::state_store& state,
+                                    std::size_t shards) {
+  constexpr auto family = static_cast<std::uint8_t>(shard::row_family::filter);
+  const auto bytes = [&](bool exact) {
+    std::uint64_t sum = 0;
+    for (std::size_t i = 0; i < shards; ++i) {
+      const auto prefix =
+        shard::filter_prefix(static_cast<std::uint16_t>(i), exact);
+      sum +=
+        state.estimated_bytes(family, prefix, storage::end_of_prefix(prefix));
+    }
+    return static_cast<double>(sum);
+  };
+  const auto exact_bytes = bytes(true);
+  const auto share = exact_bytes / std::max(exact_bytes + bytes(false), 1.0);
+  return static_cast<std::size_t>(
+    share * static_cast<double>(state.estimated_rows(family)));
 }
 
 } // namespace
@@ -118,8 +141,8 @@ void node::end_without_threads() {
 void node::start() {
   if (storage_) {
     shared_->times = &storage_->times();
-    shared_->index.exact_durable().reserve(storage_->state().estimated_rows(
-      static_cast<std::uint8_t>(shard::row_family::filter)));
+    shared_->index.exact_durable().reserve(
+      estimated_exact_filters(storage_->state(), shared_->shard_actors.size()));
     for (auto* x : shared_->shard_actors)
       x->recover(*storage_);
     // Threads of the databases begin here, with this thread's file table.

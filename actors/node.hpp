@@ -161,6 +161,7 @@ public:
       std::uint64_t backlog_bytes = 0;
       std::uint64_t resident_rows = 0;
       std::uint64_t exact_filter_bytes = 0;
+      std::uint64_t wildcard_filter_bytes = 0;
       std::uint64_t cache_bytes = 0; ///< memtables, too
     } storage;
   };

@@ -88,6 +88,7 @@ node::numbers node::count_all() {
       .backlog_bytes = static_cast<std::uint64_t>(backlog_bytes),
       .resident_rows = static_cast<std::uint64_t>(resident_rows),
       .exact_filter_bytes = shared_->index.exact_durable().memory(),
+      .wildcard_filter_bytes = shared_->index.wildcard_durable().memory(),
       .cache_bytes = storage_->cache_bytes()};
   }
   return all;

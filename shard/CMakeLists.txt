@@ -6,6 +6,8 @@ troupe_batch(troupe_shard log/local_log.cpp log/members.cpp log/memory_log.cpp
   log/raft_records.cpp log_decode.cpp log_encode.cpp state/approximate_set.cpp
   state/filter_set.cpp state/retained_scan.cpp state/row_decode.cpp state/row_find.cpp
   state/session_registry.cpp state/row_clean.cpp state/row_encode.cpp wire_records.cpp)
+troupe_batch(troupe_shard state/wildcard_set.cpp state/filter_shape.cpp
+  state/fingerprint_counts.cpp)
 # The parts of the state machine share a batch, so calls between them are inlined.
 troupe_batch(troupe_shard state/shard_state_machine.cpp state/backlog_cleaner.cpp
   state/backlog_reader.cpp state/backlog_store.cpp state/cluster_groups.cpp

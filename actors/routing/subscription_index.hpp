@@ -7,6 +7,7 @@
 #include "protocol/topic.hpp"
 #include "shard/client_ref.hpp"
 #include "shard/state/approximate_set.hpp"
+#include "shard/state/wildcard_set.hpp"
 
 #include <memory>
 #include <mutex>
@@ -135,12 +136,14 @@ public:
 
   /// Marks that the reactor's list of `node` has, or has not, somebody.
   void set_reactor(filter_node& node, std::size_t reactor, bool somebody);
-  /// Counts durable holders of `node`, but those of a whole topic.
+  /// Counts durable holders of `node`, but those in the two sets below.
   void add_durable(filter_node& node, int by);
   /// Topics of which each is somebody's durable filter, and perhaps others.
-  /// Shards put them in, and say so with `exact_durable_added`.
+  /// Shards put them in, and say so with `durable_sets_changed`.
   shard::approximate_set& exact_durable() noexcept { return exact_durable_; }
-  void exact_durable_added() noexcept { changed(); }
+  /// The durable filters that have a `shard::filter_shape`, kept by shards too.
+  shard::wildcard_set& wildcard_durable() noexcept { return wildcard_durable_; }
+  void durable_sets_changed() noexcept { changed(); }
 
   /// Adds or replaces a live member. The caller holds one reference to the
   /// group from now on; `leave` only takes the member out, `forget` gives the
@@ -194,6 +197,7 @@ private:
   concurrent_table<shared_group> groups_;
   std::unique_ptr<level_node, void (*)(level_node*)> root_;
   shard::approximate_set exact_durable_;
+  shard::wildcard_set wildcard_durable_{seed_};
   std::atomic<std::size_t> wildcards_{0};
   std::atomic<std::size_t> size_{0};
   std::atomic<std::uint64_t> version_{1};

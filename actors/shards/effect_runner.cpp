@@ -181,7 +181,9 @@ void effect_runner::filter_held(const std::string& share_name,
       index.unhold(share_name, filter);
   } else if (!protocol::has_wildcard(filter)) {
     if (kept)
-      index.exact_durable_added();
+      index.durable_sets_changed();
+  } else if (shard::shape_of(filter)) {
+    index.durable_sets_changed();
   } else if (kept) {
     index.add_durable(index.acquire(filter), 1);
   } else if (auto* node = index.find(filter)) {

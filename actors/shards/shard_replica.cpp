@@ -33,6 +33,7 @@ shard::shard_options options_of(reactor& at, std::uint16_t shard) {
     options.stored_bytes_max = share(limits.stored_bytes_max);
   }
   options.exact_filters = &at.shared().index.exact_durable();
+  options.wildcard_filters = &at.shared().index.wildcard_durable();
   return options;
 }
 

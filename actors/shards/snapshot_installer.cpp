@@ -113,8 +113,11 @@ void snapshot_installer::write_new_state() {
 /// For a moment they are missing from the index, which nobody minds: what this
 /// node's clients publish is logged in any case, and they are about to end.
 void snapshot_installer::load_new_state() {
-  for (const auto& x : active_->told->filters)
+  for (const auto& x : std::exchange(active_->told->filters, {})) {
+    if (x.by_shape())
+      replica_.here().shared().index.wildcard_durable().remove(x.filter);
     effects_.filter_held(x.share_name, x.filter, false);
+  }
   for (const auto& [client_id, filter] : active_->told->exclusive)
     effects_.exclusive_held(client_id, filter, false);
   effects_.retained_changed(

@@ -439,6 +439,8 @@ void add_storage(metric_table& to) {
       "are not yet written");
   add("exact_filter_bytes", gauge, &of_storage::exact_filter_bytes,
       "Memory of the set of durable filters without wildcards");
+  add("wildcard_filter_bytes", gauge, &of_storage::wildcard_filter_bytes,
+      "Memory of the set of durable wildcard filters that are kept on disk");
   add("cache_bytes", gauge, &of_storage::cache_bytes,
       "Memory of the memtables and block caches of both databases");
   add("clock_jump_seconds", gauge, &of_storage::clock_jump_ms,

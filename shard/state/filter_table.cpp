@@ -1,5 +1,6 @@
 #include "shard/state/filter_table.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::shard {
@@ -31,10 +32,34 @@ bool filter_table::has_group(std::string_view share_name,
 
 // ---- matching --------------------------------------------------------------
 
+template <class F>
+void filter_table::for_each_candidate(std::string_view topic, F&& f) {
+  if (wildcards_.empty())
+    return;
+  for (const auto shape : wildcards_.match(topic)) {
+    candidate_.assign(1, '\0');
+    shape.append_filter(topic, candidate_);
+    f(std::string_view{candidate_});
+  }
+}
+
 const std::vector<filter_state*>& filter_table::match(std::string_view topic) {
   matched_.clear();
+  for_each_candidate(topic, [&](std::string_view key) {
+    if (auto* row = rows_.find(key))
+      matched_.push_back(row);
+  });
+  if (matched_.size() > 1) {
+    // The order of the shapes differs between replicas. Two shapes yield the
+    // same filter only for a topic that has a wildcard itself.
+    std::sort(
+      matched_.begin(), matched_.end(),
+      [](const auto* a, const auto* b) { return a->row.id < b->row.id; });
+    matched_.erase(std::unique(matched_.begin(), matched_.end()),
+                   matched_.end());
+  }
   if (auto* exact = rows_.find(topic))
-    matched_.push_back(exact);
+    matched_.insert(matched_.begin(), exact);
   if (definitions_.empty())
     return matched_;
   matched_ids_.clear();
@@ -47,6 +72,12 @@ const std::vector<filter_state*>& filter_table::match(std::string_view topic) {
 bool filter_table::may_match(std::string_view topic) {
   if (rows_.knows(topic) ? rows_.find(topic) != nullptr : may_be_held(topic))
     return true;
+  bool found = false;
+  for_each_candidate(topic, [&](std::string_view key) {
+    found = found || !rows_.knows(key) || rows_.find(key) != nullptr;
+  });
+  if (found)
+    return true;
   matched_ids_.clear();
   definitions_.match(topic, matched_ids_);
   return !matched_ids_.empty();
@@ -58,10 +89,28 @@ bool filter_table::may_match(std::string_view topic) {
 void filter_table::remember(filter_state& x) {
   x.serial = ++last_serial_;
   by_id_[x.row.id] = &x;
-  if (!x.name.by_topic())
+  if (x.name.by_shape())
+    ++resident_wildcards_;
+  else if (!x.name.by_topic())
     definitions_.add(x.name.filter, x.row.id);
   if (x.shared())
     x.group = std::make_unique<group_state>();
+}
+
+void filter_table::forget(const filter_state& x) {
+  by_id_.erase(x.row.id);
+  if (x.name.by_shape())
+    --resident_wildcards_;
+  else if (!x.name.by_topic())
+    definitions_.remove(x.name.filter, x.row.id);
+}
+
+void filter_table::announce(const filter_name& name) {
+  if (name.by_shape())
+    wildcards_.add(name.filter);
+  else if (name.by_topic() && context_.options.exact_filters != nullptr)
+    context_.options.exact_filters->add(name.filter);
+  context_.effects.filter_held(name.share_name, name.filter, true);
 }
 
 filter_state& filter_table::make(const filter_name& name) {
@@ -69,9 +118,7 @@ filter_state& filter_table::make(const filter_name& name) {
   made.name = name;
   made.row.id = context_.applied.next_filter++;
   remember(made);
-  if (name.by_topic() && context_.options.exact_filters != nullptr)
-    context_.options.exact_filters->add(name.filter);
-  context_.effects.filter_held(name.share_name, name.filter, true);
+  announce(name);
   return made;
 }
 
@@ -80,10 +127,9 @@ filter_row& filter_table::change(const filter_state& x) {
 }
 
 void filter_table::erase(filter_state& row) {
-  const auto id = row.row.id;
-  if (!row.name.by_topic())
-    definitions_.remove(row.name.filter, id);
-  by_id_.erase(id);
+  forget(row);
+  if (row.name.by_shape())
+    wildcards_.remove(row.name.filter);
   const auto name = std::move(row.name);
   rows_.erase(row_key(name));
   context_.effects.filter_held(name.share_name, name.filter, false);
@@ -94,46 +140,48 @@ void filter_table::erase(filter_state& row) {
 void filter_table::want_matching(std::string_view topic, row_wants& to) {
   if (!rows_.knows(topic) && may_be_held(topic))
     to.filters.emplace_back(topic);
+  for_each_candidate(topic, [&](std::string_view key) {
+    if (!rows_.knows(key))
+      to.filters.emplace_back(key.substr(1));
+  });
 }
 
 void filter_table::want(const filter_name& name, row_wants& to) {
-  if (name.by_topic())
-    want_matching(name.filter, to);
+  const bool is_exact = name.by_topic();
+  if ((!is_exact && !name.by_shape()) || rows_.knows(row_key(name)))
+    return;
+  if (is_exact ? may_be_held(name.filter) : wildcards_.may_have(name.filter))
+    to.filters.push_back(name.filter);
+}
+
+void filter_table::bring_in(filter_name&& name,
+                            const std::optional<filter_row>& row) {
+  const auto key = row_key(name);
+  if (rows_.is_here(key))
+    return;
+  std::optional<filter_state> state;
+  if (row) {
+    state.emplace();
+    state->name = std::move(name);
+    state->row = *row;
+    state->pages_up_to = context_.written_sequence;
+  }
+  rows_.supply(key, std::move(state));
+  if (auto* made = rows_.find(key))
+    remember(*made);
 }
 
 void filter_table::supply(row_finds& found) {
-  for (auto& [topic, row] : found.filters) {
-    std::optional<filter_state> state;
-    if (row) {
-      state.emplace();
-      state->name.filter = topic;
-      state->row = *row;
-      state->pages_up_to = context_.written_sequence;
-    }
-    if (rows_.is_here(topic))
-      continue;
-    rows_.supply(topic, std::move(state));
-    if (auto* made = rows_.find(topic))
-      remember(*made);
-  }
+  for (auto& [filter, row] : found.filters)
+    bring_in({{}, std::move(filter)}, row);
 }
 
 void filter_table::load(filter_name&& name, const filter_row& x) {
-  if (name.by_topic()) {
-    if (context_.options.exact_filters != nullptr)
-      context_.options.exact_filters->add(name.filter);
-    context_.effects.filter_held({}, name.filter, true);
-    return;
-  }
-  filter_state state;
-  state.row = x;
-  state.pages_up_to = context_.written_sequence;
-  state.name = std::move(name);
-  const auto key = row_key(state.name);
-  rows_.supply(key, std::move(state));
-  auto& made = *rows_.find(key);
-  remember(made);
-  context_.effects.filter_held(made.name.share_name, made.name.filter, true);
+  announce(name);
+  if (name.by_shape()
+        ? resident_wildcards_ < context_.options.resident_wildcards
+        : !name.by_topic())
+    bring_in(std::move(name), x);
 }
 
 void filter_table::take_changes(std::uint64_t index, row_writer& to) {
@@ -149,10 +197,14 @@ void filter_table::take_changes(std::uint64_t index, row_writer& to) {
 void filter_table::evict(std::uint64_t stored) {
   rows_.evict(
     stored,
-    [](const std::string&, const filter_state& x) {
-      return !x.name.by_topic() || !x.sequences.empty();
+    [&](const std::string&, const filter_state& x) {
+      if (!x.sequences.empty())
+        return true;
+      return x.name.by_shape()
+               ? resident_wildcards_ <= context_.options.resident_wildcards
+               : !x.name.by_topic();
     },
-    [&](const std::string&, const filter_state& x) { by_id_.erase(x.row.id); });
+    [&](const std::string&, const filter_state& x) { forget(x); });
 }
 
 } // namespace troupe::shard

@@ -7,6 +7,7 @@
 #include "shard/state/row_writer.hpp"
 #include "shard/state/shard_context.hpp"
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -16,11 +17,17 @@ namespace troupe::shard {
 
 /// Owns the rows of family `filter`. The other parts keep what they know about
 /// a filter in its `filter_state`, which does not move while it is in memory.
+///
+/// Exact filters and those with a `filter_shape` are read from the disk when a
+/// command needs them. Shared filters and the others are always in memory.
 class filter_table {
 public:
   explicit filter_table(shard_context& context)
     : context_(context),
-      rows_(context.options.has_disk) {}
+      rows_(context.options.has_disk),
+      wildcards_(context.options.wildcard_filters != nullptr
+                   ? *context.options.wildcard_filters
+                   : own_wildcards_) {}
 
   /// Null: the filter does not exist, or its row is not in memory.
   filter_state* find(const filter_name& name);
@@ -72,7 +79,16 @@ private:
   /// Of one that no topic alone tells.
   static std::string row_key(std::string_view share_name,
                              std::string_view filter);
+  /// Calls `f(key)` with the `row_key` of each filter with a shape that may
+  /// match `topic`.
+  template <class F>
+  void for_each_candidate(std::string_view topic, F&& f);
+  /// Adds a new or loaded filter to the node's sets, and reports it.
+  void announce(const filter_name& name);
+  /// Takes a row from the disk, unless a newer one is in memory.
+  void bring_in(filter_name&& name, const std::optional<filter_row>& row);
   void remember(filter_state& x);
+  void forget(const filter_state& x);
   bool may_be_held(std::string_view topic) const {
     const auto* known = context_.options.exact_filters;
     return known == nullptr || known->may_have(topic);
@@ -81,10 +97,14 @@ private:
   shard_context& context_;
   hashed_rows<filter_state> rows_; ///< by `row_key`
   std::unordered_map<std::uint32_t, filter_state*> by_id_;
-  filter_set definitions_; ///< but those by topic
+  filter_set definitions_; ///< those that are always in memory
+  wildcard_set own_wildcards_;
+  wildcard_set& wildcards_;
+  std::size_t resident_wildcards_ = 0; ///< filters with a shape in `by_id_`
   std::uint32_t last_serial_ = 0;
   std::vector<filter_state*> matched_;
   std::vector<std::uint32_t> matched_ids_; ///< scratch
+  std::string candidate_;                  ///< scratch
 };
 
 } // namespace troupe::shard

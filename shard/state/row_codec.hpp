@@ -30,7 +30,7 @@ std::string applied_key(std::uint16_t shard);
 std::string record_key(std::uint16_t shard, std::string_view key);
 std::string session_key(std::uint16_t shard, std::string_view client_id);
 std::string owned_key(std::uint16_t shard, std::string_view client_id);
-/// Those that are always in memory come first.
+/// Wildcard and shared filters come before exact ones.
 std::string filter_key(std::uint16_t shard, const filter_name& name);
 /// The beginning of a `filter_key`.
 std::string filter_prefix(std::uint16_t shard, bool by_topic);

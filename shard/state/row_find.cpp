@@ -105,10 +105,10 @@ disk_finds finder::operator()(const row_wants& what) const {
   }
   for (const auto& id : what.holders)
     found.holders.emplace_back(id, holders_of(id));
-  for (const auto& topic : what.filters) {
+  for (const auto& filter : what.filters) {
     last_row row;
-    get(row_family::filter, filter_key(shard(), {{}, topic}), row);
-    found.filters.emplace_back(topic, row.filter);
+    get(row_family::filter, filter_key(shard(), {{}, filter}), row);
+    found.filters.emplace_back(filter, row.filter);
   }
   for (const auto& key : what.retained) {
     last_row row;

@@ -57,7 +57,7 @@ struct row_wants {
   std::uint64_t token = 0;           ///< of the asking session
   std::vector<std::string> sessions; ///< Client Identifiers
   std::vector<std::string> holders;  ///< Client Identifiers
-  std::vector<std::string> filters;  ///< topics
+  std::vector<std::string> filters;  ///< without a Share Name
   std::vector<std::string> retained; ///< `retained_key`s
   std::vector<retained_wants> pages; ///< one for each read, equal ones too
   std::optional<timer_key> timers;   ///< those behind it

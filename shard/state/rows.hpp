@@ -3,6 +3,7 @@
 
 #include "protocol/topic.hpp"
 #include "shard/command.hpp"
+#include "shard/state/filter_shape.hpp"
 #include "shard/state/former_owners.hpp"
 
 #include <array>
@@ -121,10 +122,12 @@ struct filter_name {
 
   bool shared() const noexcept { return !share_name.empty(); }
   /// Whether a topic alone tells the row: then it is read when it is needed.
-  /// The others are always in memory.
   bool by_topic() const noexcept {
     return !shared() && !protocol::has_wildcard(filter);
   }
+  /// Whether a topic and a `filter_shape` tell the row, which is then read when
+  /// it is needed too. All other filters are always in memory.
+  bool by_shape() const noexcept { return !shared() && shape_of(filter); }
 };
 
 /// A filter that somebody holds.

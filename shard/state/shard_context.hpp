@@ -4,6 +4,7 @@
 #include "shard/state/approximate_set.hpp"
 #include "shard/state/effects.hpp"
 #include "shard/state/timer_window.hpp"
+#include "shard/state/wildcard_set.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -34,6 +35,13 @@ struct shard_options {
   /// Of the node: topics that somebody may hold a filter of that text for. Null
   /// says the same as one that has all topics.
   approximate_set* exact_filters = nullptr;
+  /// The node's set, to which the shard adds its `filter_name::by_shape`
+  /// filters. Whoever discards the shard's state removes them. Null: the shard
+  /// has a set of its own.
+  wildcard_set* wildcard_filters = nullptr;
+  /// So many of these filters stay in memory although the disk has them, so
+  /// that a node with few of them never waits for one.
+  std::size_t resident_wildcards = 256;
 };
 
 /// Each part of a `shard_state_machine` refers to its context. A part changes

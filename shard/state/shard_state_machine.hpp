@@ -131,7 +131,7 @@ public:
   void load_record(std::string&& key, shared_record&& x) {
     records_.load(std::move(key), std::move(x));
   }
-  /// @param x  of a `filter_name::by_topic` its name alone is noted.
+  /// @param x  is not kept if the row can be read when it is needed.
   void load_filter(filter_name&& name, const filter_row& x) {
     filters_.load(std::move(name), x);
   }

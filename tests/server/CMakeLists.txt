@@ -9,7 +9,8 @@ troupe_suites(drain drain_policy_test.cpp drain_progress_test.cpp)
 
 troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_news
   dials disk_full faults files limits listeners log long_work overload process proxy
-  service session_owner taken_addresses takeover tls trace websocket)
+  service session_owner taken_addresses takeover tls trace websocket
+  wildcard_filters)
 # Moves gigabytes.
 troupe_scripts(server TIER long LABELS server TIMEOUT 900 SCRIPTS access_scale large)
 # Limits of a listener, retained and live messages, locks: reactors share them.

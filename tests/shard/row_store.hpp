@@ -395,6 +395,8 @@ private:
     // What is on the disk is read from there, unless a test says otherwise.
     if (options.tail_bytes == shard::shard_options{}.tail_bytes)
       options.tail_bytes = 0;
+    if (options.resident_wildcards == shard::shard_options{}.resident_wildcards)
+      options.resident_wildcards = 0;
     return options;
   }
   shard::disk_finds find(const shard::disk_wants& what) const {

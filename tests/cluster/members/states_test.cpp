@@ -102,6 +102,21 @@ BOOST_AUTO_TEST_CASE(a_node_that_was_away_for_too_long_gets_the_state) {
   away_for_too_long(short_logs());
 }
 
+BOOST_AUTO_TEST_CASE(a_snapshot_counts_each_wildcard_filter_once) {
+  three_nodes all{short_logs()};
+  make_session(all, 3);
+  all.advance(20s); // node 3 has the filter in its rows
+  all.kill(3);
+  publish_much(all, 1, 0, 200);
+  all.start(3);
+  BOOST_TEST(all.got_state(3));
+  const auto& filters = all.running_node(3).shared().index.wildcard_durable();
+  BOOST_TEST(filters.may_match("kept/1"));
+  all.connect(1, {.id = "away"}); // Clean Start ends the session
+  all.advance(2s);
+  BOOST_TEST(filters.empty());
+}
+
 BOOST_AUTO_TEST_CASE(a_state_may_have_more_than_there_is_room_for_in_memory) {
   away_for_too_long(large_states());
 }
