@@ -82,7 +82,8 @@ void offline_worker::connected(client& c, const connack& answer) {
   if (c.receives == client::none)
     return;
   if (visiting_) {
-    append_subscribe(c.out, options_.version, 1, {topic(c.receives)},
+    append_subscribe(c.out, options_.version, 1,
+                     {topic(c.receives) + (options_.wildcard ? "/#" : "")},
                      options_.qos);
     loop_->queue(c);
     return;

@@ -61,6 +61,7 @@ struct options {
   unsigned messages = 100; ///< resume: per session; retained: all in all
   bool durable = false;    ///< connect; pairs: the subscribers' sessions
   bool check = true;       ///< durable, resume: the subscribers return
+  bool wildcard = false;   ///< sessions: the filters end with `/#`
   unsigned readers = 10;   ///< broadcast: sessions that return
 
   std::uint8_t qos = 0;

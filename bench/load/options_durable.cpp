@@ -28,6 +28,7 @@ void add_sessions(CLI::App& app, options& o) {
                       "N durable sessions with a subscription each that are "
                       "away: memory");
   add_count(*at, "-n,--sessions", o.connections, "Sessions");
+  at->add_flag("--wildcard", o.wildcard, "Each filter ends with /#");
   add_seconds(*at, "--settle", o.settle,
               "Seconds after the set-up before memory is read");
 }

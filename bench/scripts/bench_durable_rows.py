@@ -2,6 +2,7 @@
 them; what they are compared with is measured beside each."""
 
 from bench_rows import TROUPE, Figure, Result, Row, per_cpu
+from bench_wildcards import measure_wildcards
 
 NO_QUEUE_LIMIT = ("mqtt.max_mqueue_len=infinity",
                   "mqtt.max_mqueue_bytes=infinity")
@@ -129,6 +130,18 @@ def durable_rows() -> list[Row]:
                       lambda r: r["set_up"]["sessions_per_s"])),
             timed=False, once=True, counts=(100_000, 500_000),
             quick_counts=(10_000, 50_000)),
+        row("durable-wildcards",
+            "1,000,000 sessions away, a filter that ends with # each",
+            "sessions --wildcard --settle 0 --source 127.0.0.2-127.0.0.41 --sessions",
+            (absolute("bytes each, beyond caches", at_rest, 200, 70,
+                      higher_is_better=False, unit="B"),
+             multiple("CPU per other message, of that without them",
+                      lambda r: r["cpu_of_empty"], 1.1, 1.05,
+                      higher_is_better=False)),
+            # Without the cache, each message is looked up in the index.
+            settings=("actors.match_cache_entries=0",),
+            measure=measure_wildcards, once=True, on_demand=True,
+            counts=(0, 1_000_000), quick_counts=(0, 50_000)),
         row("durable-broadcast",
             "1 KiB to 100,000 sessions away, one filter",
             broadcast(100_000),
