@@ -138,7 +138,10 @@ void filter_table::erase(filter_state& row) {
 // ---- rows ------------------------------------------------------------------
 
 void filter_table::want_matching(std::string_view topic, row_wants& to) {
-  if (!rows_.knows(topic) && may_be_held(topic))
+  // With a wildcard, `supply` would store the row under another key, and the
+  // topic would be wanted forever.
+  if (!rows_.knows(topic) && may_be_held(topic)
+      && !protocol::has_wildcard(topic))
     to.filters.emplace_back(topic);
   for_each_candidate(topic, [&](std::string_view key) {
     if (!rows_.knows(key))

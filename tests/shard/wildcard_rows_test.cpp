@@ -118,6 +118,14 @@ BOOST_AUTO_TEST_CASE(a_filter_on_the_disk_keeps_its_number_holders_and_floor) {
   BOOST_TEST(shard.disk.size(row_family::backlog) == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(a_topic_with_a_wildcard_is_not_read_as_an_exact_filter) {
+  durable_shard shard{{.shard = 3}};
+  row_wants wants;
+  shard.state.want(publish_command{make_message("cmd/+", ""), {}}, shard.now,
+                   wants);
+  BOOST_TEST(wants.empty());
+}
+
 BOOST_AUTO_TEST_CASE(shards_that_share_a_set_keep_their_filters_apart) {
   wildcard_set of_node;
   durable_shard first{{.shard = 1, .wildcard_filters = &of_node}};
