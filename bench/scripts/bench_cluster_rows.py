@@ -9,6 +9,7 @@ from bench_cluster import (ACKS, LATENCY, measure_acks, measure_connects,
                            measure_steps, measure_stop)
 from bench_durable_rows import NO_QUEUE_LIMIT, absolute, multiple, per_second
 from bench_endurance import growth, measure_endurance
+from bench_maintenance import measure_backup, measure_drain
 from bench_rows import TROUPE, Figure, Result, Row, cpu_each
 
 
@@ -146,6 +147,24 @@ def cluster_rows() -> list[Row]:
              multiple("p99 of the others' messages meanwhile, of before",
                       p99_of_calm, 2, 1.3, higher_is_better=False)),
             once=True),
+        row("cluster-drain", "drain of 10,000 durable clients, 1,000/s, QoS 2",
+            "10000", measure_drain,
+            (less("s until the node is drained", lambda r: r["drain_s"],
+                  25, 17, digits=1),
+             less("s until all clients have reconnected",
+                  lambda r: r["reconnected_s"], digits=1),
+             less("messages lost", lambda r: r["lost"], 0, 0),
+             less("messages received twice without DUP",
+                  lambda r: r["duplicates"], 0, 0)),
+            quick="1000"),
+        row("cluster-backup", "backups of 20 MB, 48 publishers",
+            "20", measure_backup,
+            (less("ms of the pause, p50", lambda r: r["pause_ms"]["p50"]),
+             less("ms of the pause, greatest",
+                  lambda r: r["pause_ms"]["max"], 1000, 100),
+             less("ms to the next PUBACK, greatest",
+                  lambda r: r["longest_wait_ms"], 1000, 100)),
+            quick="2"),
         idle(16, 0.5, 0.2), idle(64, 1, 0.5),
         row("cluster-endurance", "clients that stay, and bursts of new ones",
             "pairs --pairs 50 --payload 1024 --qos 1 --durable --rate 100",

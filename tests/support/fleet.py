@@ -54,7 +54,7 @@ class Device(Observer):
             self.fleet.duplicates += 1
         self.fleet.violations.append(f"{self.client.client_id}: {invariant}: {text}")
 
-    async def run(self, port: int, first_logins: asyncio.Semaphore) -> None:
+    async def run(self, port: int, reconnect_port: int, first_logins: asyncio.Semaphore) -> None:
         async with first_logins:
             while not self.subscribed:
                 await self.connect(port)
@@ -64,7 +64,7 @@ class Device(Observer):
                     self.subscribed = granted == [2]
         while True:
             await asyncio.shield(self.client.ended)
-            await self.connect(port)
+            await self.connect(reconnect_port)
 
     async def connect(self, port: int) -> None:
         while self.client.link is None:
@@ -77,11 +77,13 @@ class Device(Observer):
 class Fleet:
     """Runs the clients on a thread of its own. The constructor waits until all have subscribed.
 
-    @param ports  are shared evenly among the clients; each client keeps its port
-    @param rate   messages per second, of all clients together
+    @param ports            are shared evenly among the clients
+    @param rate             messages per second, of all clients together
+    @param reconnect_ports  replace `ports` after a disconnect; by default, a client keeps its port
     """
 
-    def __init__(self, ports: Sequence[int], size: int, rate: int) -> None:
+    def __init__(self, ports: Sequence[int], size: int, rate: int,
+                 reconnect_ports: Sequence[int] = ()) -> None:
         _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
         self.sent = 0
@@ -99,8 +101,9 @@ class Fleet:
         self.thread.start()
         try:
             first_logins = asyncio.Semaphore(200)
-            for device, port in zip(self.devices, itertools.cycle(ports)):
-                self.spawn(device.run(port, first_logins))
+            for device, port, reconnect_port in zip(self.devices, itertools.cycle(ports),
+                                                    itertools.cycle(reconnect_ports or ports)):
+                self.spawn(device.run(port, reconnect_port, first_logins))
             wait_until(lambda: all(x.subscribed for x in self.devices),
                        "not all clients have subscribed", patience=300, interval=0.1)
             self.spawn(self.publish(rate))
