@@ -106,6 +106,9 @@ tls_link::tls_link(std::shared_ptr<const net::tls_context> context,
   SSL_CTX_set_max_proto_version(x, how.highest);
   SSL_CTX_set_session_cache_mode(x, SSL_SESS_CACHE_CLIENT
                                       | SSL_SESS_CACHE_NO_INTERNAL);
+  // The system's OpenSSL configuration may offer fewer groups.
+  demand(SSL_CTX_set1_groups_list(x, "X25519:P-256:P-384:P-521:ffdhe2048")
+         == 1);
   SSL_CTX_sess_set_new_cb(x, keep_ticket);
   if (how.identity != nullptr)
     use_identity(x, *how.identity);
