@@ -108,9 +108,19 @@ void somebody_subscribes(stage& on) {
   const auto granted = [&] {
     return of.members.front().subscriptions.front().granted != not_yet;
   };
-  part();
+  // A SUBSCRIBE first waits for the node to catch up with the topic's shard.
+  // A stalled log lets the link fail after that, but before the commit.
+  const bool has_caught_up = on.chance(70);
+  if (has_caught_up)
+    on.stall_log(here, 50ms);
+  else
+    part();
   reader.subscribe(on.chance(50) ? topic : "t/+", qos::at_least_once,
                    retain_handling::do_not_send);
+  if (has_caught_up) {
+    on.advance(milliseconds{on.one_of(40)});
+    part();
+  }
   if (!on.wait(milliseconds{1 + on.one_of(300)}, granted)) {
     on.heal();
     on.expect("SUBACK comes", granted);
