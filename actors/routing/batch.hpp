@@ -13,7 +13,7 @@ namespace troupe::actors {
 using shard::message_ptr;
 using shard::shard_position;
 
-/// For one client, by `reactor::to_client`.
+/// For one client, by `router::to_client`.
 struct addressed_event {
   client_ref who;
   client_event what;
