@@ -19,6 +19,10 @@ WILLS_ONCE = True
 # Seconds within which a server ends a connection that was taken over.
 TAKEOVER = 2.0
 
+# These faults break a node's links one at a time, so that it may go on leading
+# a shard while the node at the other end of a link cannot reach it.
+SINGLE_LINK_FAULTS = ("certificate", "corrupt", "link reset")
+
 # What a run with one address is to have of everything; with several, also:
 KINDS = ("publishes of QoS 1", "publishes of QoS 2", "deliveries of QoS 1",
          "deliveries of QoS 2", "deliveries to live clients", "group messages",
@@ -353,8 +357,13 @@ class Checker:
         if x.goodbye != FOREVER:
             self.judged["wills that were not"] += 1
             # A broker that is killed at once may not have noted it.
-            if x.came and not any(f.meets(x.address, x.goodbye, x.ended + 1)
-                                  for f in faults):
+            # Nor does a takeover wait for a node that the leader cannot reach.
+            is_taken_over = x.back < x.ended + 1
+            if x.came and not any(
+                    f.meets(x.address, x.goodbye, x.ended + 1)
+                    or (is_taken_over and f.what in SINGLE_LINK_FAULTS
+                        and f.began < x.ended + 1 and f.ended > x.goodbye)
+                    for f in faults):
                 violated("after DISCONNECT 0x00")
             return
         if x.ended == FOREVER:

@@ -257,6 +257,15 @@ class HistoryTest(unittest.TestCase):
         self.will(goodbye=True).will_came("w", 1)
         self.assertEqual({"I7": 1}, self.found())
 
+    def test_only_a_takeover_across_a_broken_link_excuses_it(self) -> None:
+        for fault, back, wanted in (("certificate", 0.1, {}), ("certificate", 5, {"I7": 1}),
+                                    ("hung fsync", 0.1, {"I7": 1})):
+            with self.subTest(fault=fault, back=back):
+                self.setUp()
+                self.history.fault(fault, ["another node"])
+                self.will(goodbye=True, back=back).will_came("w", 1)
+                self.assertEqual(wanted, self.found())
+
     def test_a_will_of_a_client_that_was_back_is_found(self) -> None:
         self.will(delay=2, back=0.1).will_came("w", 1)
         self.assertEqual({"I7": 1}, self.found())

@@ -465,7 +465,7 @@ class Reader(Role):
         self.seen.setdefault(message.topic, []).append(
             (number, message.retain))
 
-    async def read(self, patience: float = 8.0) -> bool:
+    async def read(self) -> bool:
         history = self.history
         self.seen = {}
         asked = history.now()
@@ -475,7 +475,8 @@ class Reader(Role):
         if not await self.come():
             await asyncio.sleep(0.05)
             return False
-        until = history.now() + patience
+        # A read waits for as long as its shard has no leader.
+        until = history.now() + max(8.0, self.world.patience)
         while self.client.connected and history.now() < until \
                 and not all(x in self.seen for x in expected):
             await asyncio.sleep(0.05)
