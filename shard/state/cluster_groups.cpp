@@ -95,8 +95,7 @@ void cluster_groups::remove_if_unused(filter_state& row) {
 }
 
 void cluster_groups::end_members() {
-  for (const auto id :
-       in_order()) {
+  for (const auto id : in_order()) {
     auto& row = filters_.at(id);
     auto& group = *row.group;
     if (std::any_of(group.leased.begin(), group.leased.end(),
@@ -130,8 +129,7 @@ std::vector<node_life> cluster_groups::ended_with_messages() {
 }
 
 void cluster_groups::give_back(node_life before) {
-  for (const auto id :
-       in_order()) {
+  for (const auto id : in_order()) {
     auto& row = filters_.at(id);
     std::vector<std::uint64_t> had;
     for (const auto& [sequence, life] : row.group->leased)
@@ -153,8 +151,8 @@ void cluster_groups::take_back(filter_state& row, std::uint64_t sequence) {
 }
 
 node_life cluster_groups::choose(const group_nodes& of,
-                                      const protocol::message& x,
-                                      std::uint64_t turn, bool waited) const {
+                                 const protocol::message& x, std::uint64_t turn,
+                                 bool waited) const {
   const auto has_room = [&](const group_nodes_row::members_of& y) {
     return !waited
            || std::find(of.full.begin(), of.full.end(), y.life)
@@ -196,10 +194,8 @@ node_life cluster_groups::choose(const group_nodes& of,
 
 // ---- what comes ------------------------------------------------------------
 
-bool cluster_groups::publish(filter_state& row,
-                                           std::uint64_t sequence,
-                                           const message_ptr& message,
-                                           bool kept) {
+bool cluster_groups::publish(filter_state& row, std::uint64_t sequence,
+                             const message_ptr& message, bool kept) {
   auto& group = *row.group;
   auto& nodes = *group.nodes;
   const bool others_wait = group.handed < nodes.last;
@@ -208,7 +204,8 @@ bool cluster_groups::publish(filter_state& row,
   groups_.changed(row);
   if (nodes.members.empty())
     return false;
-  if (kept && (others_wait || group.leased.size() >= group_table::most_leased)) {
+  if (kept
+      && (others_wait || group.leased.size() >= group_table::most_leased)) {
     offer(row);
     return true;
   }
@@ -223,8 +220,8 @@ bool cluster_groups::publish(filter_state& row,
 }
 
 void cluster_groups::arrive(filter_state& row, std::uint64_t sequence,
-                                 node_life to, const message_ptr& message,
-                                 bool kept) {
+                            node_life to, const message_ptr& message,
+                            bool kept) {
   if (!context_.effects.is_here(to))
     return;
   row.group->nodes->arriving.insert_or_assign(
@@ -240,8 +237,8 @@ void cluster_groups::pass_on(filter_state& row) {
     if (x.kept)
       groups_.route_kept(row, next.key(), x.message);
     else
-      context_.effects.route_to_group(row.name.share_name, row.name.filter, x.message,
-                              {});
+      context_.effects.route_to_group(row.name.share_name, row.name.filter,
+                                      x.message, {});
   }
 }
 
@@ -293,7 +290,8 @@ void cluster_groups::offer(filter_state& row) {
     return;
   }
   waiting_groups_.insert(row.row.id);
-  if (nodes.offered || group.reading || group.leased.size() >= group_table::most_leased
+  if (nodes.offered || group.reading
+      || group.leased.size() >= group_table::most_leased
       || !context_.effects.leads_shard())
     return;
   if (std::all_of(
@@ -305,15 +303,17 @@ void cluster_groups::offer(filter_state& row) {
       groups_.retry_at(context_.applied.now + full_for, row);
     return;
   }
-  const auto most = std::min(most_at_once, group_table::most_leased - group.leased.size());
+  const auto most =
+    std::min(most_at_once, group_table::most_leased - group.leased.size());
   if (group.handed < backlog_.floor()) { // some of it may be on the disk alone
     backlog_wants wants;
     wants.filters.push_back({row.row.id, group.handed});
     wants.up_to = backlog_.floor();
     wants.limit = most;
     group.reading = true;
-    groups_.read(std::move(wants), handing_out{row.row.id, backlog_.floor(), most,
-                                              group.handed, nodes.revision});
+    groups_.read(std::move(wants),
+                 handing_out{row.row.id, backlog_.floor(), most, group.handed,
+                             nodes.revision});
     return;
   }
   group_hand_command x;
@@ -323,9 +323,8 @@ void cluster_groups::offer(filter_state& row) {
   for (; at != row.sequences.end() && x.leases.size() < most; ++at) {
     x.up_to = *at;
     if (!group.finished(*at) && !group.leased.contains(*at))
-      x.leases.push_back(
-        {*at, choose(nodes, **backlog_.find(*at),
-                     nodes.turn + x.leases.size(), true)});
+      x.leases.push_back({*at, choose(nodes, **backlog_.find(*at),
+                                      nodes.turn + x.leases.size(), true)});
   }
   if (at == row.sequences.end())
     x.up_to = nodes.last;
@@ -339,7 +338,7 @@ void cluster_groups::offer_all() {
 }
 
 void cluster_groups::offer_page(filter_state& row, backlog_finds&& found,
-                                     const handing_out& asked) {
+                                const handing_out& asked) {
   auto& group = *row.group;
   auto& nodes = *group.nodes;
   group.reading = false;
@@ -358,8 +357,7 @@ void cluster_groups::offer_page(filter_state& row, backlog_finds&& found,
   propose_hand(row, std::move(x));
 }
 
-void cluster_groups::propose_hand(filter_state& row,
-                                       group_hand_command&& x) {
+void cluster_groups::propose_hand(filter_state& row, group_hand_command&& x) {
   auto& nodes = *row.group->nodes;
   if (std::any_of(x.leases.begin(), x.leases.end(), [](const auto& lease) {
         return lease.life == node_life::alone; // all became full meanwhile

@@ -58,7 +58,7 @@ void note_kept(session_record& of, const outbound_state& fresh) {
 // ---- for the owners --------------------------------------------------------
 
 session_row* session_store::owned_row(const std::string& client_id,
-                                            std::uint64_t epoch) {
+                                      std::uint64_t epoch) {
   const auto* row = rows_.find(client_id);
   if (row == nullptr || (row->epoch != epoch && holds(rule::epochs_end))
       || !row->owned)
@@ -66,16 +66,17 @@ session_row* session_store::owned_row(const std::string& client_id,
   return &rows_.change(client_id);
 }
 
-void session_store::take_over(const std::string& client_id, session_row& row, session_record& from) {
-      // What was in flight is in the record now, below its cursors.
-      forget_open(*row.record, from.kept);
-      row.record->kept = std::move(from.kept);
-      row.record->next_packet_identifier = from.next_packet_identifier;
-      move_cursors(client_id, *row.record, from.cursors);
+void session_store::take_over(const std::string& client_id, session_row& row,
+                              session_record& from) {
+  // What was in flight is in the record now, below its cursors.
+  forget_open(*row.record, from.kept);
+  row.record->kept = std::move(from.kept);
+  row.record->next_packet_identifier = from.next_packet_identifier;
+  move_cursors(client_id, *row.record, from.cursors);
 }
 
 void session_store::arm(const std::string& client_id, session_row& row,
-                              time_point session_row::*of, time_point due) {
+                        time_point session_row::*of, time_point due) {
   const auto kind = of == &session_row::expires    ? timer_kind::session
                     : of == &session_row::will_due ? timer_kind::will
                                                    : timer_kind::claim;
@@ -89,8 +90,8 @@ void session_store::arm(const std::string& client_id, session_row& row,
 }
 
 /// @param row  to be changed.
-void session_store::publish_will(const std::string& client_id,
-                                       session_row& row, time_point now) {
+void session_store::publish_will(const std::string& client_id, session_row& row,
+                                 time_point now) {
   arm(client_id, row, &session_row::will_due, never);
   const auto will = std::exchange(row.will, nullptr);
   if (will == nullptr)
@@ -118,8 +119,7 @@ void session_store::publish_will(const std::string& client_id,
   outbox_.forward(to, std::move(publish));
 }
 
-void session_store::end(const std::string& client_id,
-                                      time_point now) {
+void session_store::end(const std::string& client_id, time_point now) {
   auto& row = rows_.change(client_id);
   const bool has_ended = row.only_holds_will();
   const bool keeps_will = !has_ended && row.holds_will(now);
@@ -132,7 +132,7 @@ void session_store::end(const std::string& client_id,
   if (row.record->published_qos2)
     for (std::size_t i = 0; i < context_.options.shards; ++i)
       outbox_.forward(static_cast<std::uint16_t>(i),
-              inbound_forget_command{client_id, row.incarnation});
+                      inbound_forget_command{client_id, row.incarnation});
   for (const auto& x : row.record->subscriptions) {
     if (x.held())
       forward_holds(client_id, x, false, {}, 0);
@@ -191,12 +191,12 @@ void session_store::on(subscribe_command& x, time_point) {
 }
 
 void session_store::forward_holds(const std::string& client_id,
-                                        const subscription_record& what,
-                                        bool holds, client_ref who,
-                                        std::uint32_t token) {
-  for_each_shard_of(what.filter, context_.options.shards, [&](std::uint16_t shard) {
-    outbox_.forward(shard, hold_command{client_id, what, holds, who, token});
-  });
+                                  const subscription_record& what, bool holds,
+                                  client_ref who, std::uint32_t token) {
+  for_each_shard_of(
+    what.filter, context_.options.shards, [&](std::uint16_t shard) {
+      outbox_.forward(shard, hold_command{client_id, what, holds, who, token});
+    });
 }
 
 void session_store::on(exclusive_command& x, time_point) {
@@ -214,8 +214,8 @@ void session_store::on(checkpoint_command& x, time_point) {
 }
 
 void session_store::move_cursors(const std::string& client_id,
-                                       session_record& of,
-                                       const std::vector<cursor>& to) {
+                                 session_record& of,
+                                 const std::vector<cursor>& to) {
   for (const auto& x : to) {
     auto& known = sequence_of(of.cursors, x.shard);
     if (x.sequence <= known)
@@ -251,9 +251,9 @@ void session_store::on(inbound_command& x, time_point) {
   }
   const auto shard = at->shard;
   open.erase(at);
-  outbox_.forward(shard,
-          inbound_end_command{
-            {x.client_id, row->incarnation, x.packet_identifier}, x.who});
+  outbox_.forward(
+    shard, inbound_end_command{
+             {x.client_id, row->incarnation, x.packet_identifier}, x.who});
 }
 
 void session_store::on(outbound_command& x, time_point) {
@@ -285,16 +285,15 @@ void session_store::on(outbound_command& x, time_point) {
     forget_open(record, x.kept);
     for (auto& place : x.taken)
       outbox_.forward(place.position.shard,
-              group_done_command{place.share_name, place.filter,
-                                 place.position.sequence});
+                      group_done_command{place.share_name, place.filter,
+                                         place.position.sequence});
   }
   context_.effects.outbound_noted(x.who);
 }
 
 // ---- rows ------------------------------------------------------------------
 
-std::optional<bool>
-session_store::keeps(const std::string& client_id) {
+std::optional<bool> session_store::keeps(const std::string& client_id) {
   if (context_.applied.sessions == 0)
     return false;
   if (!rows_.knows(client_id))
@@ -309,9 +308,8 @@ session_store::resident(const std::string& client_id) const {
   return rows_.peek(client_id);
 }
 
-row_wants
-session_store::want_all(std::uint64_t token,
-                                   const std::vector<std::string>& client_ids) {
+row_wants session_store::want_all(std::uint64_t token,
+                                  const std::vector<std::string>& client_ids) {
   row_wants wants;
   wants.token = reading_ = token;
   evicted_since_ = false;
@@ -320,8 +318,7 @@ session_store::want_all(std::uint64_t token,
   return wants;
 }
 
-void session_store::want(const std::string& client_id,
-                                       row_wants& to) {
+void session_store::want(const std::string& client_id, row_wants& to) {
   if (!rows_.knows(client_id))
     to.sessions.push_back(client_id);
 }
@@ -344,8 +341,7 @@ void session_store::evict(std::uint64_t stored) {
   // been read before.
   if (reading_ == 0 || !std::exchange(evicted_since_, true))
     rows_.evict( // `for_each_claimed` reads no disk
-      stored,
-      [](const auto&, const auto& row) { return row.claim != nullptr; },
+      stored, [](const auto&, const auto& row) { return row.claim != nullptr; },
       [](const auto&...) {});
   places_.forget();
 }
