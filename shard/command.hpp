@@ -361,6 +361,10 @@ struct fetch_read {
   std::uint64_t after = 0;
   std::size_t limit = 100;
   std::vector<std::uint64_t> only{}; ///< if not empty: just these, ascending
+  /// If not empty: reads the messages `only` of this shared group instead, as
+  /// far as the group still has them.
+  std::string share_name{};
+  std::string filter{};
 };
 
 /// Reads retained messages that match `filter`, behind key `after`.

@@ -15,6 +15,10 @@ enum class rule : std::uint8_t {
   leases_end,           ///< a node that no majority answers serves nobody
   wills_come_first,     ///< CONNACK waits for the previous connection's Will
   backups_pause,        ///< until all shards are captured at one instant
+  effects_count_once,   ///< a new leader continues a feed where its node is
+  windows_have_copies,  ///< also for nodes that are not attached to the replica
+  gaps_end_clients,     ///< a node that has missed entries disconnects them
+  routes_keep_order,    ///< a route's removal never overtakes a later addition
 };
 
 // Whoever releases a program defines NDEBUG: nothing is left of it there.

@@ -17,9 +17,9 @@ using entry_ptr = std::shared_ptr<log_entry>;
 class replicated_log {
 public:
   /// Called with every committed entry, in order, on the shard's thread and
-  /// never from within `propose`: one that was proposed here as it was given,
-  /// another replica's as it was logged, with no client that waits for it. One
-  /// without commands is the log's own.
+  /// never from within `propose`: on a single node as it was given, and in a
+  /// cluster as a copy of what was logged. One without commands is the log's
+  /// own.
   using committed = std::function<void(log_index, const entry_ptr&)>;
   /// Called with an entry that was proposed here and will never be committed,
   /// on the shard's thread and never from within `propose`: it may be proposed
@@ -34,13 +34,14 @@ public:
   /// had committed before was reported. It begins to lead right before it
   /// reports an entry without commands.
   virtual bool leads() const noexcept { return true; }
-  /// Only the commands that need the log go there; the others of the entry are
-  /// applied with it.
+  /// Only the commands that need the log go there; on a single node, the
+  /// others of the entry are applied with it.
   /// @returns the index that the entry will have if it is committed.
   virtual log_index propose(entry_ptr entry) = 0;
-  /// The entry that was proposed and reported last did not count
-  /// (`shard_state_machine::begin_entry`): it will be proposed again, changed.
-  virtual void refused() noexcept {}
+  /// In a cluster: the feed has reported the entry that was proposed last.
+  /// @param counted  see `shard_state_machine::begin_entry`. If not, the next
+  ///                 entry gets the same number.
+  virtual void settle(bool /*counted*/) noexcept {}
   /// Entries proposed here that are neither committed nor lost yet.
   virtual std::size_t outstanding() const noexcept = 0;
   /// Bytes that went to the log's store since the last call.

@@ -95,7 +95,54 @@ private:
 
 } // namespace
 
+void backlog_reader::read_group(const fetch_read& x) {
+  std::vector<backlog_finds::one> resident;
+  backlog_wants wants;
+  const auto* row = filters_.find_group(x.share_name, x.filter);
+  for (const auto sequence : x.only) {
+    if (row == nullptr || row->group->finished(sequence))
+      continue;
+    if (const auto* message = backlog_.find(sequence))
+      resident.push_back({sequence, *message, {}});
+    else
+      wants.only.push_back(sequence);
+  }
+  if (row == nullptr || wants.only.empty()) {
+    finish_group(x, std::move(resident));
+    return;
+  }
+  wants.filters.push_back({row->row.id, wants.only.front() - 1});
+  wants.up_to = wants.only.back();
+  wants.limit = wants.only.size();
+  wants.token = ++context_.last_read_token;
+  reading_.emplace(wants.token,
+                   fetching{x, backlog_.floor(), std::move(resident)});
+  context_.effects.read(std::move(wants));
+}
+
+void backlog_reader::finish_group(const fetch_read& x,
+                                  std::vector<backlog_finds::one>&& messages) {
+  std::sort(messages.begin(), messages.end(), [](const auto& a, const auto& b) {
+    return a.sequence < b.sequence;
+  });
+  fetched_page page;
+  page.shard = context_.options.shard;
+  page.up_to = context_.applied.sequence;
+  page.complete = page.only = true;
+  page.messages.reserve(messages.size());
+  for (auto& one : messages) {
+    auto& out = page.messages.emplace_back();
+    out.message = std::move(one.message);
+    out.position = {page.shard, one.sequence};
+  }
+  context_.effects.fetched(x.who, std::move(page));
+}
+
 void backlog_reader::on(fetch_read& x, time_point now) {
+  if (!x.share_name.empty()) {
+    read_group(x);
+    return;
+  }
   fetched_page page;
   page.shard = context_.options.shard;
   page.complete = true;
@@ -132,8 +179,14 @@ void backlog_reader::on(fetch_read& x, time_point now) {
 }
 
 void backlog_reader::answer(backlog_finds&& found, time_point now) {
-  const auto asked = reading_.extract(found.token);
-  const auto& x = asked.mapped();
+  auto asked = reading_.extract(found.token);
+  auto& x = asked.mapped();
+  if (!x.what.share_name.empty()) {
+    std::move(found.messages.begin(), found.messages.end(),
+              std::back_inserter(x.resident));
+    finish_group(x.what, std::move(x.resident));
+    return;
+  }
   holders_.unpin(x.what.client_id);
   fetched_page page;
   page.shard = context_.options.shard;

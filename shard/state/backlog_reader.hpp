@@ -26,8 +26,13 @@ private:
   struct fetching {
     fetch_read what;
     std::uint64_t floor;
+    /// Of a group's read: the messages that were in memory when it began.
+    std::vector<backlog_finds::one> resident{};
   };
 
+  void read_group(const fetch_read& x);
+  void finish_group(const fetch_read& x,
+                    std::vector<backlog_finds::one>&& messages);
   void finish_fetch(const fetch_read& x, fetched_page&& page,
                     backlog_finds&& found, std::uint64_t floor, time_point now);
 

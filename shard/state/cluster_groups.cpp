@@ -218,69 +218,19 @@ bool cluster_groups::publish(filter_state& row,
     group.handed = sequence;
     group.leased.emplace(sequence, to);
   }
-  arrive(row, sequence, to, message, kept);
+  hand_to(to, row, kept ? sequence : 0, message);
   return true;
 }
 
-void cluster_groups::arrive(filter_state& row, std::uint64_t sequence,
-                                 node_life to, const message_ptr& message,
-                                 bool kept) {
-  if (!context_.effects.is_here(to))
-    return;
-  row.group->nodes->arriving.insert_or_assign(
-    sequence, group_nodes::arrival{message, kept});
-  pass_on(row);
-}
-
-void cluster_groups::pass_on(filter_state& row) {
-  auto& all = row.group->nodes->arriving;
-  while (!all.empty() && all.begin()->second.message) {
-    const auto next = all.extract(all.begin());
-    const auto& x = next.mapped();
-    if (x.kept)
-      groups_.route_kept(row, next.key(), x.message);
-    else
-      context_.effects.route_to_group(row.name.share_name, row.name.filter, x.message,
-                              {});
-  }
-}
-
-void cluster_groups::read_arriving(filter_state& row) {
-  auto& nodes = *row.group->nodes;
-  if (nodes.fetching)
-    return;
-  backlog_wants wants;
-  for (auto& [sequence, x] : nodes.arriving)
-    if (!x.message && wants.only.size() < most_at_once) {
-      x.asked = true;
-      wants.only.push_back(sequence);
-    }
-  if (wants.only.empty())
-    return;
-  nodes.fetching = true;
-  wants.filters.push_back({row.row.id, wants.only.front() - 1});
-  wants.up_to = wants.only.back();
-  wants.limit = wants.only.size();
-  handing_out asked{row.row.id, backlog_.floor(), wants.limit, wants.up_to};
-  asked.arrives = true;
-  groups_.read(std::move(wants), asked);
-}
-
-void cluster_groups::arrived(filter_state& row, backlog_finds&& found) {
-  auto& nodes = *row.group->nodes;
-  nodes.fetching = false;
-  for (auto& x : found.messages)
-    if (const auto at = nodes.arriving.find(x.sequence);
-        at != nodes.arriving.end())
-      at->second.message = std::move(x.message);
-  std::erase_if(nodes.arriving, [&](const auto& x) {
-    if (x.second.message || !x.second.asked)
-      return false;
-    context_.effects.group_lost(row.name.share_name, row.name.filter, x.first);
-    return true;
-  });
-  pass_on(row);
-  read_arriving(row);
+void cluster_groups::hand_to(node_life to, const filter_state& row,
+                             std::uint64_t sequence,
+                             const message_ptr& message) {
+  const auto position = sequence == 0
+                          ? shard_position{}
+                          : shard_position{context_.options.shard, sequence};
+  context_.effects.hand_to_node(to, row.name.share_name, row.name.filter,
+                                message, position,
+                                row.group->failures_of(sequence));
 }
 
 // ---- what waits ------------------------------------------------------------
@@ -391,10 +341,8 @@ void cluster_groups::on(group_hand_command& x, time_point) {
         continue; // a member that had it was slow to say so
       group.leased.emplace(sequence, life);
       const auto* here = backlog_.find(sequence);
-      arrive(*row, sequence, life, here != nullptr ? *here : message_ptr{},
-             true);
+      hand_to(life, *row, sequence, here != nullptr ? *here : message_ptr{});
     }
-    read_arriving(*row);
   }
   offer(*row);
 }

@@ -43,10 +43,9 @@ public:
   /// Takes the messages of a node's earlier incarnations back.
   void give_back(node_life before);
 
-  // Results of disk reads:
+  /// The result of a disk read.
   void offer_page(filter_state& row, backlog_finds&& found,
                   const handing_out& asked);
-  void arrived(filter_state& row, backlog_finds&& found);
   /// Call for each group that `group_table::load` has loaded.
   void loaded(const filter_state& row);
 
@@ -56,11 +55,9 @@ private:
   ///                else all replicas do, by what they have alike.
   node_life choose(const group_nodes& of, const protocol::message& x,
                    std::uint64_t turn, bool waited) const;
-  /// To a member on this node, if that is where `to` is; in its order.
-  void arrive(filter_state& row, std::uint64_t sequence, node_life to,
-              const message_ptr& message, bool kept);
-  void pass_on(filter_state& row);
-  void read_arriving(filter_state& row);
+  /// @param sequence  0 if the message is not stored.
+  void hand_to(node_life to, const filter_state& row, std::uint64_t sequence,
+               const message_ptr& message);
   void propose_hand(filter_state& row, group_hand_command&& x);
   /// What waits for no member any more goes with the last one.
   void remove_if_unused(filter_state& row);

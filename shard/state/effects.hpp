@@ -64,15 +64,16 @@ public:
   /// Whether a durable group has a live member.
   virtual bool has_live_member(const std::string& share_name,
                                const std::string& filter) = 0;
-  /// Whether `life` is of this node: its members of groups are served here.
-  virtual bool is_here(node_life life) = 0;
   /// Whether this node decides for the shard now: `propose_next` is heard.
   virtual bool leads_shard() = 0;
-  /// Members here were to have a message of a group that is gone from the disk.
-  virtual void group_lost(const std::string& share_name,
-                          const std::string& filter,
-                          std::uint64_t sequence) = 0;
-  /// To one live member of a durable group.
+  /// In a cluster: to one member of a group on the node incarnation `to`.
+  /// @param message   null if only the disk has it; see `fetch_read::share_name`.
+  /// @param failures  see `group_failure_command`.
+  virtual void hand_to_node(node_life to, const std::string& share_name,
+                            const std::string& filter,
+                            const message_ptr& message, shard_position position,
+                            std::uint32_t failures) = 0;
+  /// On a single node: to one live member of a durable group.
   virtual void route_to_group(const std::string& share_name,
                               const std::string& filter,
                               const message_ptr& message,
@@ -105,12 +106,12 @@ public:
   /// claimed it. In a cluster; else the shard's `session_registry` says so.
   virtual void evict(client_ref owner, bool discard) = 0;
   /// The client is gone, to another node: nothing more that it publishes here
-  /// counts. On that node only.
+  /// counts.
   virtual void fenced(client_ref former) = 0;
   /// The claim of `who` was committed late (`claim_command::fresh_until`). If
-  /// its client is still there, it has to claim again. On that node only.
+  /// its client is still there, it has to claim again.
   virtual void claim_again(client_ref who) = 0;
-  /// The claim of `who` lost against a later one. Likewise.
+  /// The claim of `who` lost against a later one.
   virtual void superseded(client_ref who) = 0;
   /// In a cluster: the owner in `row` loses the session without having
   /// released it, because its node is dead or does not answer.
@@ -135,8 +136,8 @@ public:
   /// The states of an `outbound_command` are committed.
   virtual void outbound_noted(client_ref who) = 0;
   /// In a cluster: it was for a session that another connection has by now. So
-  /// nobody has this message, which its group gave to a member here.
-  virtual void group_unclaimed(const group_place& what) = 0;
+  /// nobody has this message, which its group gave to a member on `at`.
+  virtual void group_unclaimed(node_life at, const group_place& what) = 0;
   virtual void fetched(client_ref who, fetched_page&& page) = 0;
   virtual void retained(client_ref who, retained_page&& page) = 0;
 

@@ -25,14 +25,6 @@ struct group_nodes {
   bool offered = false; ///< a `group_hand_command` is on its way
   /// Nodes whose members had no room, until they are asked again.
   std::vector<node_life> full;
-  /// What members here are to get, while a part of it is read from the disk.
-  struct arrival {
-    message_ptr message; ///< null: it is being read
-    bool kept = true;
-    bool asked = false; ///< the disk was
-  };
-  std::map<std::uint64_t, arrival> arriving; ///< by sequence
-  bool fetching = false;
 };
 
 /// What a durable group's leader has done, and what is finished.
@@ -62,6 +54,10 @@ struct group_state {
   void forget_finished_failures() {
     std::erase_if(failures,
                   [this](const auto& x) { return finished(x.first); });
+  }
+  std::uint32_t failures_of(std::uint64_t sequence) const {
+    const auto found = failures.find(sequence);
+    return found == failures.end() ? 0 : found->second;
   }
   bool finished(std::uint64_t sequence) const {
     return sequence <= up_to ? !open.contains(sequence)

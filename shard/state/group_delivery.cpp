@@ -105,9 +105,7 @@ void group_delivery::answer(backlog_finds&& found) {
   auto* row = filters_.with_id(asked.filter);
   if (row == nullptr)
     return;
-  if (asked.arrives)
-    cluster_.arrived(*row, std::move(found));
-  else if (row->in_cluster())
+  if (row->in_cluster())
     cluster_.offer_page(*row, std::move(found), asked);
   else
     hand_out_page(*row, std::move(found), asked);

@@ -26,9 +26,7 @@ void group_table::remove(filter_state& row) {
 
 void group_table::route_kept(const filter_state& row, std::uint64_t sequence,
                              const message_ptr& message) {
-  const auto& failures = row.group->failures;
-  const auto found = failures.find(sequence);
-  routed_failures_ = found == failures.end() ? 0 : found->second;
+  routed_failures_ = row.group->failures_of(sequence);
   context_.effects.route_to_group(row.name.share_name, row.name.filter, message,
                                   {context_.options.shard, sequence});
   routed_failures_ = 0;

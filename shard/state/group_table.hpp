@@ -17,7 +17,6 @@ struct handing_out {
   std::size_t most;
   std::uint64_t behind;       ///< `handed` of the group when the disk was asked
   std::uint64_t revision = 0; ///< likewise, in a cluster
-  bool arrives = false;       ///< it is for `group_nodes::arriving`
 };
 
 /// Owns the rows of family `group`, which are always in memory, and the open
@@ -40,7 +39,7 @@ public:
   /// Has the group's row written with the next changes.
   void changed(const filter_state& row) { context_.note(changed_, row.row.id); }
 
-  /// Gives a stored message to a member on this node.
+  /// On a single node, gives a stored message to a member.
   void route_kept(const filter_state& row, std::uint64_t sequence,
                   const message_ptr& message);
   /// Within `shard_effects::route_to_group`: the message's failed deliveries.

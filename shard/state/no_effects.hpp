@@ -14,10 +14,10 @@ public:
   bool has_live_member(const std::string&, const std::string&) override {
     return false;
   }
-  bool is_here(node_life) override { return false; }
   bool leads_shard() override { return false; }
-  void group_lost(const std::string&, const std::string&,
-                  std::uint64_t) override {}
+  void hand_to_node(node_life, const std::string&, const std::string&,
+                    const message_ptr&, shard_position,
+                    std::uint32_t) override {}
   void route_to_group(const std::string&, const std::string&,
                       const message_ptr&, shard_position) override {}
   void forward(std::uint16_t, forward_command&&) override {}
@@ -43,7 +43,7 @@ public:
   void inbound_ended(client_ref, std::uint16_t) override {}
   void group_taken(client_ref, std::uint16_t) override {}
   void outbound_noted(client_ref) override {}
-  void group_unclaimed(const group_place&) override {}
+  void group_unclaimed(node_life, const group_place&) override {}
   void fetched(client_ref, fetched_page&&) override {}
   void retained(client_ref, retained_page&&) override {}
   void record_changed(const std::string&, const shared_record*) override {}

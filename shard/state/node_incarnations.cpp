@@ -22,8 +22,7 @@ void node_incarnations::on(fence_command& x, time_point) {
   if (!is_live(x.former))
     return;
   ++proposer_of(x.former.life).fences;
-  if (context_.effects.is_here(x.former.life))
-    context_.effects.fenced(x.former);
+  context_.effects.fenced(x.former);
 }
 
 void node_incarnations::on(node_slow_command& x, time_point) {

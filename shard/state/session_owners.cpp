@@ -249,13 +249,6 @@ void session_owners::unindex_owner(const std::string& client_id,
   index_.set(std::exchange(row.index_node, 0), client_id, false);
 }
 
-bool session_owners::has_claim_against(node_life life) const {
-  return std::any_of(claimed_.begin(), claimed_.end(), [&](const auto& id) {
-    const auto* row = sessions_.find(id);
-    return row != nullptr && row->claim != nullptr && row->owner.life == life;
-  });
-}
-
 // ---- the end of a node -----------------------------------------------------
 
 void session_owners::on(restart_command& x, time_point now) {

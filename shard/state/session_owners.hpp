@@ -51,7 +51,6 @@ public:
       if (const auto* row = sessions_.find(id); row != nullptr && row->claim)
         f(id, *row);
   }
-  bool has_claim_against(node_life life) const;
 
   /// Wants a page of owned sessions, and their rows.
   void want(const owner_index::position& from, row_wants& to);

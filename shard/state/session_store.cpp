@@ -261,9 +261,8 @@ void session_store::on(outbound_command& x, time_point) {
   if (row == nullptr && context_.proposer != node_life::alone) {
     // A former owner must not send it, and its groups would wait for ever for
     // what they gave to its node.
-    if (context_.effects.is_here(context_.proposer))
-      for (const auto& place : x.taken)
-        context_.effects.group_unclaimed(place);
+    for (const auto& place : x.taken)
+      context_.effects.group_unclaimed(context_.proposer, place);
     return;
   }
   if (row != nullptr) {

@@ -73,10 +73,6 @@ public:
   void for_each_claimed(F&& f) const {
     owners_.for_each_claimed(f);
   }
-  /// Whether a claim waits for an owner of the node incarnation `life`.
-  bool has_claim_against(node_life life) const {
-    return owners_.has_claim_against(life);
-  }
   /// Applies one command at the shard's time `now`.
   void apply(command& x, time_point now);
   /// Has publications logged that go unlogged because nobody held a filter of

@@ -55,7 +55,8 @@ void shard_state_machine::want(const command& x, time_point now,
       of.holders_.want(c.client_id, to);
     }
     void operator()(const fetch_read& c) const {
-      of.holders_.want(c.client_id, to);
+      if (c.share_name.empty())
+        of.holders_.want(c.client_id, to);
     }
     void operator()(const retained_read& c) const { of.retained_.want(c, to); }
     void operator()(const remove_retained_command& c) const {

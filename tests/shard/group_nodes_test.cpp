@@ -103,6 +103,18 @@ public:
       set_up(i);
     }
   }
+  /// The page that a replica has for these messages of the group.
+  lines read(std::uint32_t node, std::vector<std::uint64_t> sequences) {
+    auto& replica = at(node);
+    auto page = replica(
+      fetch_read{{}, {1, 1, 0}, 0, 100, std::move(sequences), "g", "t"});
+    while (!replica.reads.empty()) {
+      replica.answer_next();
+      for (auto& line : replica.effects.take())
+        page.push_back(std::move(line));
+    }
+    return page;
+  }
   durable_shard& at(std::uint32_t node) { return *all_.at(node - 1); }
 
 private:
@@ -116,7 +128,7 @@ private:
     all_[i]->disk_is_slow = true; // `apply` answers, and tells what follows
   }
   void note(std::uint32_t i, const std::string& line) {
-    if (line.starts_with("group ") || line.starts_with("lost "))
+    if (line.starts_with("group "))
       seen_.push_back(text(i + 1, ' ', line));
   }
 
@@ -266,15 +278,35 @@ BOOST_AUTO_TEST_CASE(what_waits_without_members_is_given_to_the_first_one) {
   all.publish("b");
   all.start_again(); // they are on the disk alone
   all.publish("c");
-  BOOST_TEST(
-    all.join(2)
-      == (lines{"2 group g t a 1", "2 group g t b 2", "2 group g t c 3"}),
-    each);
+  BOOST_TEST(all.join(2)
+               == (lines{"2 group g t on disk 1", "2 group g t on disk 2",
+                         "2 group g t c 3"}),
+             each);
   all.leave(2);
   BOOST_TEST(all.publish("d").empty());
   for (const std::uint64_t i : {1, 2, 3})
     all(give_back("x", i));
   BOOST_TEST(all.join(3).size() == 4U);
+}
+
+BOOST_AUTO_TEST_CASE(any_replica_reads_the_messages_that_a_group_still_has) {
+  replicas all;
+  all(hold());
+  all.publish("a");
+  all.publish("b");
+  all.start_again();
+  all.publish("c");
+  all.join(2);
+  BOOST_TEST(all.read(1, {1, 2, 3})
+               == lines{"fetched 1 to 3 complete only 1:a 2:b 3:c"},
+             each);
+  all(done(2));
+  BOOST_TEST(all.read(3, {1, 2}) == lines{"fetched 1 to 3 complete only 1:a"},
+             each);
+  all.leave(2);
+  all(hold(false));
+  BOOST_TEST(all.read(1, {1, 3}) == lines{"fetched 1 to 3 complete only"},
+             each);
 }
 
 BOOST_AUTO_TEST_CASE(leases_outlive_the_processes) {
@@ -285,7 +317,7 @@ BOOST_AUTO_TEST_CASE(leases_outlive_the_processes) {
   all.publish("b");
   all.start_again();
   BOOST_TEST(all.wait(5s).empty()); // nobody gets what somebody has
-  BOOST_TEST(all.end(2) == lines{"3 group g t a 1"}, each);
+  BOOST_TEST(all.end(2) == lines{"3 group g t on disk 1"}, each);
 }
 
 BOOST_AUTO_TEST_CASE(what_one_node_has_no_room_for_goes_to_another) {

@@ -155,13 +155,19 @@ public:
                        const std::string& filter) override {
     return live_groups.contains(share_name + ' ' + filter);
   }
-  bool is_here(shard::node_life life) override {
+  bool is_here(shard::node_life life) const {
     return self == shard::node_life::alone || life == self;
   }
   bool leads_shard() override { return leads; }
-  void group_lost(const std::string& share_name, const std::string& filter,
-                  std::uint64_t sequence) override {
-    write("lost ", share_name, ' ', filter, ' ', sequence);
+  void hand_to_node(shard::node_life to, const std::string& share_name,
+                    const std::string& filter, const message_ptr& x,
+                    protocol::shard_position at, std::uint32_t) override {
+    if (!is_here(to))
+      return;
+    if (x)
+      route_to_group(share_name, filter, x, at);
+    else
+      write("group ", share_name, ' ', filter, " on disk ", at.sequence);
   }
   void route_to_group(const std::string& share_name, const std::string& filter,
                       const message_ptr& x,
@@ -218,7 +224,8 @@ public:
     write("evict ", who.slot, discard ? " discard" : "");
   }
   void fenced(shard::client_ref former) override {
-    write("fenced ", former.slot);
+    if (is_here(former.life))
+      write("fenced ", former.slot);
   }
   void claim_again(shard::client_ref who) override {
     write("again ", who.slot);
@@ -259,9 +266,11 @@ public:
     if (who)
       write("noted ", who.slot);
   }
-  void group_unclaimed(const shard::group_place& what) override {
-    write("unclaimed ", what.share_name, ' ', what.filter, ' ',
-          what.position.sequence);
+  void group_unclaimed(shard::node_life at,
+                       const shard::group_place& what) override {
+    if (is_here(at))
+      write("unclaimed ", what.share_name, ' ', what.filter, ' ',
+            what.position.sequence);
   }
   void fetched(shard::client_ref who, shard::fetched_page&& x) override {
     auto line = text("fetched ", who.slot, " to ", x.up_to,
