@@ -11,6 +11,13 @@ troupe_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cp
 troupe_batch(troupe_actor_logic shards/proposal_pacer.cpp)
 troupe_batch(troupe_actor_logic clients/catch_up.cpp clients/qos2_journal.cpp
   clients/retained_reader.cpp clients/subscription_requests.cpp)
+troupe_schemas(troupe_feed_messages feed/feed.capnp)
+target_link_libraries(troupe_feed_messages PUBLIC troupe_records)
+target_link_libraries(troupe_actor_logic PRIVATE troupe_feed_messages)
+troupe_batch(troupe_actor_logic feed/feed_client.cpp feed/feed_items.cpp
+  feed/feed_server.cpp feed/feed_stream.cpp feed/feed_window.cpp feed/frame_queue.cpp
+  feed/group_arrivals.cpp feed/routes.cpp feed/waiters.cpp)
+troupe_batch(troupe_actor_logic feed/feed_encode.cpp feed/feed_decode.cpp)
 
 if(TROUPE_WITHOUT_CAF)
   return()
@@ -49,4 +56,6 @@ troupe_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
   shards/effect_runner.cpp shards/flusher.cpp shards/forwarder.cpp
   shards/node_failures.cpp shards/proposer.cpp shards/session_claims.cpp
   shards/shard_quota.cpp shards/shard_replica.cpp shards/snapshot_installer.cpp
-  shards/sweeper.cpp)
+  shards/sweeper.cpp shards/local_delivery.cpp)
+troupe_batch(troupe_actors shards/shard_feed.cpp shards/feed_consumer.cpp
+  shards/feed_source.cpp)

@@ -17,7 +17,8 @@ foreach(target acl bans users)
 endforeach()
 troupe_fuzzer(fuzz_config DEPENDS troupe::config)
 troupe_fuzzer(fuzz_link DEPENDS troupe::links LABELS links codec)
-troupe_fuzzer(fuzz_peer_message DEPENDS troupe::peer_codecs LABELS members codec)
+troupe_fuzzer(fuzz_peer_message DEPENDS troupe::peer_codecs troupe::actor_logic
+  LABELS members codec)
 troupe_fuzzer(fuzz_sql DEPENDS troupe::sql LABELS sql rules)
 
 # `<program> tests/fuzz/corpus` writes the seeds that are in the repository: those of

@@ -2,6 +2,7 @@
 // the rest is aligned. A decoder refuses its input with a `record_error`, or
 // returns a value that survives being encoded and decoded again.
 
+#include "actors/feed/feed_codec.hpp"
 #include "cluster/members/cluster_clock.hpp"
 #include "cluster/members/notice.hpp"
 #include "cluster/members/questions.hpp"
@@ -31,6 +32,25 @@ void round_trip(links::bytes_view input, Decode decode) {
     return;
   }
   if (encode(decode(bytes_of(first))) != first)
+    std::abort();
+}
+
+/// Times saturate when they are read, so only a second round has to be equal.
+void take_feed_message(letter_kind kind, links::bytes_view input) {
+  using namespace troupe::actors;
+  const troupe::shard::time_base times{troupe::shard::time_point{}, 0};
+  const auto again = [&](links::bytes_view in) {
+    return kind == letter_kind::feed_request
+             ? encode_feed_request(decode_feed_request(in))
+             : encode_feed_frame(decode_feed_frame(in, times), times);
+  };
+  std::string first;
+  try {
+    first = again(input);
+  } catch (const troupe::shard::record_error&) {
+    return;
+  }
+  if (again(bytes_of(first)) != first)
     std::abort();
 }
 
@@ -97,6 +117,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data,
   case letter_kind::question:
   case letter_kind::reply:
     take_question_or_reply(kind, input);
+    break;
+  case letter_kind::feed_request:
+  case letter_kind::feed_frame:
+    take_feed_message(kind, input);
     break;
   default: // `fuzz_log_entry` covers proposals
     break;

@@ -1,0 +1,296 @@
+// Reading the peer messages of a feed. Each pointer is read once, because the
+// reader stops when it has read more than the message has.
+
+#include "actors/feed/feed.capnp.h"
+#include "actors/feed/feed_codec.hpp"
+#include "shard/wire_records.hpp"
+
+#include <utility>
+
+namespace troupe::actors {
+
+namespace {
+
+std::string feed_string(capnp::Data::Reader bytes) {
+  return std::string{shard::chars_of(bytes)};
+}
+
+shard::node_life read_feed_life(std::uint32_t from) {
+  const shard::node_life life{from};
+  if (shard::node_of(life) == 0)
+    throw shard::record_error{"a feed message names no node"};
+  return life;
+}
+
+feed_query read_query(feed_wire::Read::Reader from, const shard::source& in) {
+  switch (from.which()) {
+  case feed_wire::Read::BARRIER:
+    return barrier_read{from.getBarrier()};
+  case feed_wire::Read::BACKLOG: {
+    const auto at = from.getBacklog();
+    shard::fetch_read x;
+    x.client_id = feed_string(at.getClientId());
+    x.after = at.getAfter();
+    x.limit = at.getLimit();
+    x.only = shard::read_sequences(at.getOnly(), in);
+    x.share_name = feed_string(at.getShareName());
+    x.filter = feed_string(at.getFilter());
+    return x;
+  }
+  case feed_wire::Read::RETAINED: {
+    const auto at = from.getRetained();
+    shard::retained_read x;
+    x.filter = feed_string(at.getFilter());
+    x.token = at.getToken();
+    x.after = feed_string(at.getAfter());
+    x.limit = at.getLimit();
+    return x;
+  }
+  }
+  throw shard::record_error{"a feed request has a read of an unknown kind"};
+}
+
+fetched_page_ptr read_backlog_page(feed_wire::BacklogPage::Reader from,
+                                   const shard::source& in) {
+  auto page = std::make_shared<shard::fetched_page>();
+  page->shard = from.getShard();
+  auto messages = shard::read(from.getMessages(), in);
+  page->messages.reserve(messages.size());
+  for (auto& one : messages)
+    page->messages.push_back(std::move(one.what));
+  page->up_to = from.getUpTo();
+  page->complete = from.getComplete();
+  page->only = from.getOnly();
+  return page;
+}
+
+retained_page_ptr read_retained_page(feed_wire::RetainedPage::Reader from,
+                                     const shard::source& in) {
+  auto page = std::make_shared<shard::retained_page>();
+  page->shard = from.getShard();
+  page->token = from.getToken();
+  const auto rows = shard::checked(from.getRows(), in);
+  page->rows.reserve(rows.size());
+  for (const auto row : rows)
+    page->rows.push_back({shard::read_message_of(row, in), row.getSequence()});
+  page->next = feed_string(from.getNext());
+  return page;
+}
+
+client_event read_event(feed_wire::Event::Reader from,
+                        const shard::source& in) {
+  switch (from.which()) {
+  case feed_wire::Event::UNSET:
+    break;
+  case feed_wire::Event::CLAIM_SUPERSEDED:
+    return claim_superseded{};
+  case feed_wire::Event::CLAIM_LATE:
+    return claim_late{};
+  case feed_wire::Event::CLAIM_REFUSED:
+    return claim_refused{from.getClaimRefused()};
+  case feed_wire::Event::EVICTION:
+    return eviction{from.getEviction()};
+  case feed_wire::Event::PUBLISHED: {
+    const auto at = from.getPublished();
+    return publish_acked{at.getToken(),
+                         static_cast<protocol::reason_code>(at.getReason())};
+  }
+  case feed_wire::Event::SUBSCRIBED:
+    return subscription_committed{from.getSubscribed()};
+  case feed_wire::Event::HELD: {
+    const auto at = from.getHeld();
+    return hold_committed{at.getShard(), at.getToken(), at.getStart()};
+  }
+  case feed_wire::Event::INBOUND_NOTED: {
+    const auto at = from.getInboundNoted();
+    return inbound_noted{at.getPacketIdentifier(), at.getBegun()};
+  }
+  case feed_wire::Event::OUTBOUND_NOTED:
+    return outbound_noted{};
+  case feed_wire::Event::GROUP_TAKEN:
+    return group_taken{from.getGroupTaken()};
+  case feed_wire::Event::EXCLUSIVE: {
+    const auto at = from.getExclusive();
+    return exclusive_decided{at.getToken(), feed_string(at.getFilter()),
+                             at.getGranted()};
+  }
+  case feed_wire::Event::BACKLOG_PAGE:
+    return read_backlog_page(from.getBacklogPage(), in);
+  case feed_wire::Event::RETAINED_PAGE:
+    return read_retained_page(from.getRetainedPage(), in);
+  }
+  throw shard::record_error{"a feed frame has an event of an unknown kind"};
+}
+
+session_grant read_grant(feed_wire::Grant::Reader from,
+                         const shard::source& in) {
+  auto grant = std::make_shared<shard::claim_granted>();
+  grant->epoch = from.getEpoch();
+  grant->incarnation = from.getIncarnation();
+  grant->session_present = from.getSessionPresent();
+  if (from.hasRecord())
+    grant->record = shard::read(from.getRecord(), in);
+  const auto former = shard::checked(from.getFormer(), in);
+  grant->former.reserve(former.size());
+  for (const auto one : former)
+    grant->former.push_back(shard::read(one));
+  return {shard::read(from.getWho()), from.getClient(), std::move(grant)};
+}
+
+group_message read_group_message(feed_wire::GroupMessage::Reader from,
+                                 const shard::source& in) {
+  group_message x;
+  x.share_name = feed_string(from.getShareName());
+  x.filter = feed_string(from.getFilter());
+  x.position = {from.getShard(), from.getSequence()};
+  x.failures = from.getFailures();
+  if (from.hasMessage())
+    x.message = shard::read(from.getMessage(), in);
+  if (x.share_name.empty() || (!x.message && x.position.sequence == 0))
+    throw shard::record_error{"a feed frame names no message of a group"};
+  return x;
+}
+
+shard::shared_record read_metadata(feed_wire::MetadataRecord::Reader from) {
+  return {from.getRevision(), feed_string(from.getValue())};
+}
+
+metadata_snapshot
+read_metadata_snapshot(feed_wire::MetadataSnapshot::Reader from,
+                       const shard::source& in) {
+  auto records = std::make_shared<shard::shared_records::table>();
+  for (const auto one : shard::checked(from.getRecords(), in))
+    records->emplace(feed_string(one.getKey()), read_metadata(one));
+  return {from.getIndex(), std::move(records)};
+}
+
+metadata_change read_metadata_change(feed_wire::MetadataChange::Reader from) {
+  const auto record = from.getRecord();
+  metadata_change x;
+  x.index = from.getIndex();
+  x.number = from.getNumber();
+  x.key = feed_string(record.getKey());
+  if (record.getRevision() != 0)
+    x.record = read_metadata(record);
+  return x;
+}
+
+feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
+                    const shard::source& in) {
+  switch (from.which()) {
+  case feed_wire::Item::UNSET:
+    break;
+  case feed_wire::Item::COPY: {
+    const auto at = from.getCopy();
+    return message_copy{shard::read_message_of(at, in),
+                        {at.getShard(), at.getSequence()}};
+  }
+  case feed_wire::Item::ANSWER: {
+    const auto at = from.getAnswer();
+    return client_answer{
+      {at.getSlot(), at.getGeneration(), at.getReactor(), life},
+      read_event(at.getEvent(), in)};
+  }
+  case feed_wire::Item::READ_ANSWER: {
+    const auto at = from.getReadAnswer();
+    return read_answer{at.getId(), read_event(at.getEvent(), in)};
+  }
+  case feed_wire::Item::GRANT:
+    return read_grant(from.getGrant(), in);
+  case feed_wire::Item::GROUP_MESSAGE:
+    return read_group_message(from.getGroupMessage(), in);
+  case feed_wire::Item::UNCLAIMED: {
+    auto x = read_group_message(from.getUnclaimed(), in);
+    return unclaimed_message{
+      {std::move(x.share_name), std::move(x.filter), x.position}};
+  }
+  case feed_wire::Item::FENCED:
+    return client_fenced{shard::read(from.getFenced())};
+  case feed_wire::Item::METADATA_ANSWER: {
+    const auto at = from.getMetadataAnswer();
+    return metadata_answer{at.getCommand(), at.getDone(), at.getRevision()};
+  }
+  case feed_wire::Item::OUTCOME: {
+    const auto at = from.getOutcome();
+    return entry_outcome{at.getIndex(),  at.getNumber(),
+                         at.getFences(), at.getCounted(),
+                         at.getEnded(),  shard::read_past(at.getAt(), in.times)};
+  }
+  case feed_wire::Item::RESET: {
+    const auto at = from.getReset();
+    return feed_reset{at.getNumber(), at.getFences(), at.getGap(),
+                      at.getEnded()};
+  }
+  case feed_wire::Item::METADATA_SNAPSHOT:
+    return read_metadata_snapshot(from.getMetadataSnapshot(), in);
+  case feed_wire::Item::INCARNATION:
+    return incarnation_seen{read_feed_life(from.getIncarnation())};
+  case feed_wire::Item::HAS_RETAINED:
+    return retained_presence{from.getHasRetained()};
+  case feed_wire::Item::WILL_FORWARDED: {
+    const auto at = from.getWillForwarded();
+    return will_forwarded{at.getClient(), {at.getShard(), at.getSequence()}};
+  }
+  case feed_wire::Item::OUTBOX_CONFIRMED: {
+    const auto at = from.getOutboxConfirmed();
+    return outbox_confirmed{{at.getShard(), at.getSequence()}};
+  }
+  case feed_wire::Item::METADATA_CHANGE:
+    return read_metadata_change(from.getMetadataChange());
+  }
+  throw shard::record_error{"a feed frame has an item of an unknown kind"};
+}
+
+} // namespace
+
+feed_request decode_feed_request(std::span<const std::uint8_t> bytes) {
+  const shard::time_base no_times{shard::time_point{}, 0};
+  return shard::read_record<feed_wire::Request>(
+    bytes, no_times,
+    [](feed_wire::Request::Reader from, const shard::source& in) {
+      feed_request x;
+      x.life = read_feed_life(from.getLife());
+      x.stream = from.getStream();
+      x.number = from.getNumber();
+      if (from.getAttaches())
+        x.attach = feed_attach{from.getIsFirst(), from.getRouteSeed()};
+      x.position = from.getPosition();
+      x.delivered = from.getDelivered();
+      const auto routes = shard::checked(from.getRoutes(), in);
+      x.routes.reserve(routes.size());
+      for (const auto one : routes)
+        x.routes.push_back({one.getRoute(), one.getAdds()});
+      x.routes_complete = from.getRoutesComplete();
+      const auto reads = shard::checked(from.getReads(), in);
+      x.reads.reserve(reads.size());
+      for (const auto one : reads)
+        x.reads.push_back({one.getId(), read_query(one, in)});
+      x.wants_frame = from.getWantsFrame();
+      return x;
+    });
+}
+
+feed_frame decode_feed_frame(std::span<const std::uint8_t> bytes,
+                             const shard::time_base& times) {
+  return shard::read_record<feed_wire::Frame>(
+    bytes, times, [](feed_wire::Frame::Reader from, const shard::source& in) {
+      feed_frame x;
+      x.life = read_feed_life(from.getLife());
+      x.stream = from.getStream();
+      x.closed = from.getClosed();
+      x.number = from.getNumber();
+      x.previous = from.getPrevious();
+      x.requests = from.getRequests();
+      x.partial = from.getPartial();
+      x.wants_confirmation = from.getWantsConfirmation();
+      x.position = from.getPosition();
+      x.confirmed = from.getConfirmed();
+      const auto items = shard::checked(from.getItems(), in);
+      x.items.reserve(items.size());
+      for (const auto one : items)
+        x.items.push_back(read_item(one, x.life, in));
+      return x;
+    });
+}
+
+} // namespace troupe::actors

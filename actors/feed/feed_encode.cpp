@@ -1,0 +1,280 @@
+// Writing the peer messages of a feed.
+
+#include "actors/feed/feed.capnp.h"
+#include "actors/feed/feed_codec.hpp"
+#include "shard/wire_records.hpp"
+
+#include <cassert>
+
+namespace troupe::actors {
+
+namespace {
+
+using shard::size_of;
+
+capnp::Data::Reader feed_data(const std::string& bytes) {
+  return {reinterpret_cast<const capnp::byte*>(bytes.data()), bytes.size()};
+}
+
+struct query_writer {
+  feed_wire::Read::Builder to;
+
+  void operator()(const barrier_read& x) { to.setBarrier(x.catches_up); }
+  void operator()(const shard::fetch_read& x) {
+    auto at = to.initBacklog();
+    at.setClientId(feed_data(x.client_id));
+    at.setAfter(x.after);
+    at.setLimit(x.limit);
+    shard::write_sequences(x.only, [&](unsigned n) { return at.initOnly(n); });
+    at.setShareName(feed_data(x.share_name));
+    at.setFilter(feed_data(x.filter));
+  }
+  void operator()(const shard::retained_read& x) {
+    auto at = to.initRetained();
+    at.setFilter(feed_data(x.filter));
+    at.setToken(x.token);
+    at.setAfter(feed_data(x.after));
+    at.setLimit(x.limit);
+  }
+};
+
+struct event_writer {
+  feed_wire::Event::Builder to;
+  const shard::time_base& times;
+
+  void operator()(const claim_superseded&) { to.setClaimSuperseded(); }
+  void operator()(const claim_late&) { to.setClaimLate(); }
+  void operator()(const claim_refused& x) { to.setClaimRefused(x.other_user); }
+  void operator()(const eviction& x) { to.setEviction(x.discard); }
+  void operator()(const publish_acked& x) {
+    auto at = to.initPublished();
+    at.setToken(x.token);
+    at.setReason(static_cast<std::uint8_t>(x.reason));
+  }
+  void operator()(const subscription_committed& x) {
+    to.setSubscribed(x.token);
+  }
+  void operator()(const hold_committed& x) {
+    auto at = to.initHeld();
+    at.setToken(x.token);
+    at.setShard(x.shard);
+    at.setStart(x.start);
+  }
+  void operator()(const inbound_noted& x) {
+    auto at = to.initInboundNoted();
+    at.setPacketIdentifier(x.packet_identifier);
+    at.setBegun(x.begun);
+  }
+  void operator()(const outbound_noted&) { to.setOutboundNoted(); }
+  void operator()(const group_taken& x) {
+    to.setGroupTaken(x.packet_identifier);
+  }
+  void operator()(const exclusive_decided& x) {
+    auto at = to.initExclusive();
+    at.setToken(x.token);
+    at.setFilter(feed_data(x.filter));
+    at.setGranted(x.has_it);
+  }
+  void operator()(const fetched_page_ptr& page) {
+    auto at = to.initBacklogPage();
+    at.setShard(page->shard);
+    std::vector<shard::kept_message> messages;
+    messages.reserve(page->messages.size());
+    for (const auto& one : page->messages)
+      messages.emplace_back(shard::copy_of(one), std::uint16_t{0}, false);
+    shard::write(at.initMessages(size_of(messages)), messages, times);
+    at.setUpTo(page->up_to);
+    at.setComplete(page->complete);
+    at.setOnly(page->only);
+  }
+  void operator()(const retained_page_ptr& page) {
+    auto at = to.initRetainedPage();
+    at.setShard(page->shard);
+    at.setToken(page->token);
+    auto rows = at.initRows(size_of(page->rows));
+    for (unsigned i = 0; i < rows.size(); ++i) {
+      shard::write(rows[i].initMessage(), *page->rows[i].message, times);
+      rows[i].setSequence(page->rows[i].sequence);
+    }
+    at.setNext(feed_data(page->next));
+  }
+  // These have items of their own. The kind stays unset, which no reader takes.
+  void operator()(const claim_granted_ptr&) { assert(false); }
+  void operator()(const kick&) { assert(false); }
+};
+
+void write_metadata(feed_wire::MetadataRecord::Builder to,
+                    const std::string& key,
+                    const shard::shared_record* record) {
+  to.setKey(feed_data(key));
+  if (record == nullptr)
+    return;
+  to.setRevision(record->revision);
+  to.setValue(feed_data(record->value));
+}
+
+template <class Place>
+void write_group_place(feed_wire::GroupMessage::Builder to, const Place& x) {
+  to.setShareName(feed_data(x.share_name));
+  to.setFilter(feed_data(x.filter));
+  to.setShard(x.position.shard);
+  to.setSequence(x.position.sequence);
+}
+
+struct item_writer {
+  feed_wire::Item::Builder to;
+  const shard::time_base& times;
+
+  void operator()(const message_copy& x) {
+    auto at = to.initCopy();
+    shard::write(at.initMessage(), *x.message, times);
+    at.setShard(x.position.shard);
+    at.setSequence(x.position.sequence);
+  }
+  void operator()(const client_answer& x) {
+    auto at = to.initAnswer();
+    at.setSlot(x.who.slot);
+    at.setGeneration(x.who.generation);
+    at.setReactor(x.who.reactor);
+    std::visit(event_writer{at.initEvent(), times}, x.what);
+  }
+  void operator()(const read_answer& x) {
+    auto at = to.initReadAnswer();
+    at.setId(x.id);
+    std::visit(event_writer{at.initEvent(), times}, x.what);
+  }
+  void operator()(const session_grant& x) {
+    const auto& grant = *x.grant;
+    auto at = to.initGrant();
+    shard::write(at.initWho(), x.who);
+    at.setClient(x.client);
+    at.setEpoch(grant.epoch);
+    at.setIncarnation(grant.incarnation);
+    at.setSessionPresent(grant.session_present);
+    if (grant.record)
+      shard::write(at.initRecord(), *grant.record, times);
+    auto former = at.initFormer(size_of(grant.former));
+    for (unsigned i = 0; i < former.size(); ++i)
+      shard::write(former[i], grant.former[i]);
+  }
+  void operator()(const group_message& x) {
+    auto at = to.initGroupMessage();
+    write_group_place(at, x);
+    if (x.message)
+      shard::write(at.initMessage(), *x.message, times);
+    at.setFailures(x.failures);
+  }
+  void operator()(const unclaimed_message& x) {
+    write_group_place(to.initUnclaimed(), x.place);
+  }
+  void operator()(const client_fenced& x) {
+    shard::write(to.initFenced(), x.former);
+  }
+  void operator()(const metadata_answer& x) {
+    auto at = to.initMetadataAnswer();
+    at.setCommand(x.command);
+    at.setDone(x.done);
+    at.setRevision(x.revision);
+  }
+  void operator()(const entry_outcome& x) {
+    auto at = to.initOutcome();
+    at.setIndex(x.index);
+    at.setNumber(x.number);
+    at.setFences(x.fences);
+    at.setCounted(x.counted);
+    at.setEnded(x.is_over);
+    at.setAt(times.to_stored(x.at));
+  }
+  void operator()(const feed_reset& x) {
+    auto at = to.initReset();
+    at.setNumber(x.number);
+    at.setFences(x.fences);
+    at.setGap(x.is_gap);
+    at.setEnded(x.is_over);
+  }
+  void operator()(const metadata_snapshot& x) {
+    auto at = to.initMetadataSnapshot();
+    at.setIndex(x.index);
+    auto records = at.initRecords(size_of(*x.records));
+    unsigned next = 0;
+    for (const auto& record : *x.records)
+      write_metadata(records[next++], record.first, &record.second);
+  }
+  void operator()(const incarnation_seen& x) {
+    to.setIncarnation(static_cast<std::uint32_t>(x.life));
+  }
+  void operator()(const retained_presence& x) { to.setHasRetained(x.any); }
+  void operator()(const will_forwarded& x) {
+    auto at = to.initWillForwarded();
+    at.setShard(x.place.shard);
+    at.setSequence(x.place.sequence);
+    at.setClient(x.client);
+  }
+  void operator()(const outbox_confirmed& x) {
+    auto at = to.initOutboxConfirmed();
+    at.setShard(x.up_to.shard);
+    at.setSequence(x.up_to.sequence);
+  }
+  void operator()(const metadata_change& x) {
+    auto at = to.initMetadataChange();
+    at.setIndex(x.index);
+    at.setNumber(x.number);
+    write_metadata(at.initRecord(), x.key, x.record ? &*x.record : nullptr);
+  }
+};
+
+/// For the root and its lists. A larger message costs another allocation.
+constexpr std::size_t feed_spare_words = 16;
+
+} // namespace
+
+std::string encode_feed_request(const feed_request& request) {
+  shard::flat_builder built{feed_spare_words + 2 * request.routes.size()
+                            + 24 * request.reads.size()};
+  auto root = built.initRoot<feed_wire::Request>();
+  root.setLife(static_cast<std::uint32_t>(request.life));
+  root.setStream(request.stream);
+  root.setNumber(request.number);
+  if (request.attach) {
+    root.setAttaches(true);
+    root.setIsFirst(request.attach->is_first);
+    root.setRouteSeed(request.attach->route_seed);
+  }
+  root.setPosition(request.position);
+  root.setDelivered(request.delivered);
+  auto routes = root.initRoutes(size_of(request.routes));
+  for (unsigned i = 0; i < routes.size(); ++i) {
+    routes[i].setRoute(request.routes[i].route);
+    routes[i].setAdds(request.routes[i].adds);
+  }
+  root.setRoutesComplete(request.routes_complete);
+  auto reads = root.initReads(size_of(request.reads));
+  for (unsigned i = 0; i < reads.size(); ++i) {
+    reads[i].setId(request.reads[i].id);
+    std::visit(query_writer{reads[i]}, request.reads[i].query);
+  }
+  root.setWantsFrame(request.wants_frame);
+  return built.take();
+}
+
+std::string encode_feed_frame(const feed_frame& frame,
+                              const shard::time_base& times) {
+  shard::flat_builder built{feed_spare_words + shard::data_words(frame.bytes)};
+  auto root = built.initRoot<feed_wire::Frame>();
+  root.setLife(static_cast<std::uint32_t>(frame.life));
+  root.setStream(frame.stream);
+  root.setClosed(frame.closed);
+  root.setNumber(frame.number);
+  root.setPrevious(frame.previous);
+  root.setRequests(frame.requests);
+  root.setPartial(frame.partial);
+  root.setWantsConfirmation(frame.wants_confirmation);
+  root.setPosition(frame.position);
+  root.setConfirmed(frame.confirmed);
+  auto items = root.initItems(size_of(frame.items));
+  for (unsigned i = 0; i < items.size(); ++i)
+    std::visit(item_writer{items[i], times}, frame.items[i]);
+  return built.take();
+}
+
+} // namespace troupe::actors

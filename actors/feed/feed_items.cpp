@@ -1,0 +1,61 @@
+#include "actors/feed/feed_items.hpp"
+
+namespace troupe::actors {
+
+namespace {
+
+std::size_t message_bytes(const shard::message_ptr& message) {
+  return message ? sizeof(protocol::outbound) + message->memory() : 0;
+}
+
+/// The bytes that an item refers to.
+struct referenced_bytes {
+  std::size_t operator()(const message_copy& x) const {
+    return message_bytes(x.message);
+  }
+  std::size_t operator()(const group_message& x) const {
+    return x.share_name.size() + x.filter.size() + message_bytes(x.message);
+  }
+  std::size_t operator()(const session_grant& x) const {
+    std::size_t sum = sizeof(shard::claim_granted);
+    if (const auto& record = x.grant->record) {
+      for (const auto& kept : record->kept)
+        sum += message_bytes(kept.what.message);
+      for (const auto& subscription : record->subscriptions)
+        sum += sizeof subscription + subscription.filter.size();
+      sum += record->outbound.size() * sizeof(shard::outbound_state);
+    }
+    return sum;
+  }
+  std::size_t operator()(const read_answer& x) const {
+    std::size_t sum = 0;
+    if (const auto* page = std::get_if<fetched_page_ptr>(&x.what))
+      for (const auto& one : (*page)->messages)
+        sum += message_bytes(one.message);
+    if (const auto* page = std::get_if<retained_page_ptr>(&x.what))
+      for (const auto& row : (*page)->rows)
+        sum += message_bytes(row.message);
+    return sum;
+  }
+  std::size_t operator()(const metadata_change& x) const {
+    return x.key.size() + (x.record ? x.record->value.size() : 0);
+  }
+  std::size_t operator()(const metadata_snapshot& x) const {
+    std::size_t sum = 0;
+    for (const auto& record : *x.records)
+      sum += sizeof record + record.first.size() + record.second.value.size();
+    return sum;
+  }
+  template <class Item>
+  std::size_t operator()(const Item&) const {
+    return 0;
+  }
+};
+
+} // namespace
+
+std::size_t item_bytes(const feed_item& item) {
+  return sizeof item + std::visit(referenced_bytes{}, item);
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,122 @@
+#pragma once
+// What a shard's feed tells a node.
+
+#include "actors/messages.hpp"
+#include "shard/log/replicated_log.hpp"
+#include "shard/state/shared_records.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+
+namespace troupe::actors {
+
+// ---- for the nodes with a matching route -----------------------------------
+
+struct message_copy {
+  shard::message_ptr message;
+  shard::shard_position position;
+};
+
+// ---- for one node ----------------------------------------------------------
+
+/// Any event but a grant, a kick or a page. `who` may stand for the waiter of a
+/// command; see `name_waiters`.
+struct client_answer {
+  client_ref who;
+  client_event what;
+};
+struct session_grant {
+  client_ref who;
+  std::uint64_t client = 0; ///< `hash64` of the Client Identifier
+  claim_granted_ptr grant;
+};
+/// A page, or `subscription_committed` for a `barrier_read`.
+struct read_answer {
+  std::uint32_t id = 0;
+  client_event what;
+};
+/// For one of the node's members of a shared group.
+struct group_message {
+  std::string share_name;
+  std::string filter;
+  shard::message_ptr message;     ///< null: the node has to read it
+  shard::shard_position position; ///< nowhere at QoS 0
+  std::uint32_t failures = 0;
+};
+/// See `shard::shard_effects::group_unclaimed`.
+struct unclaimed_message {
+  shard::group_place place;
+};
+/// See `shard::fence_command`.
+struct client_fenced {
+  client_ref former;
+};
+/// The result of a `shard::put_record_command` in the node's pending entry.
+struct metadata_answer {
+  std::uint32_t command = 0; ///< its index in the entry
+  bool done = false;
+  std::uint64_t revision = 0;
+};
+/// The last item of each entry that the node has proposed.
+struct entry_outcome {
+  shard::log_index index = 0;
+  std::uint64_t number = 0;
+  std::uint16_t fences = 0;
+  bool counted = false; ///< see `shard::shard_state_machine::begin_entry`
+  bool is_over = false; ///< the node's incarnation has ended
+  shard::time_point at{};
+};
+/// Begins a summary, which replaces the entries up to its index. Items that
+/// describe the shard's state follow it.
+struct feed_reset {
+  std::uint64_t number = 0; ///< of the node's last entry that has counted
+  std::uint16_t fences = 0;
+  bool is_gap = false; ///< false: it is the first item of this incarnation
+  bool is_over = false;
+};
+struct metadata_snapshot {
+  shard::log_index index = 0;
+  std::shared_ptr<const shard::shared_records::table> records;
+};
+
+// ---- for all nodes ---------------------------------------------------------
+
+/// The earlier incarnations of that node are over in this shard.
+struct incarnation_seen {
+  shard::node_life life = shard::node_life::alone;
+};
+/// The shard has got its first retained message, or lost its last one.
+struct retained_presence {
+  bool any = false;
+};
+/// A Will has entered the shard's outbox; see `will_barrier`.
+struct will_forwarded {
+  std::uint64_t client = 0;
+  shard::cursor place;
+};
+/// Another shard has applied this shard's outbox up to there.
+struct outbox_confirmed {
+  shard::cursor up_to;
+};
+struct metadata_change {
+  shard::log_index index = 0;
+  std::uint32_t number = 0; ///< counts the changes of that entry
+  std::string key;
+  std::optional<shard::shared_record> record; ///< nullopt: erased
+};
+
+using feed_item =
+  std::variant<message_copy, client_answer, session_grant, read_answer,
+               group_message, unclaimed_message, client_fenced, metadata_answer,
+               entry_outcome, feed_reset, metadata_snapshot, incarnation_seen,
+               retained_presence, will_forwarded, outbox_confirmed,
+               metadata_change>;
+
+/// About as many bytes as the item takes in memory or in a frame.
+std::size_t item_bytes(const feed_item& item);
+
+} // namespace troupe::actors

@@ -1,0 +1,68 @@
+#pragma once
+// The two peer messages of a feed.
+
+#include "actors/feed/feed_items.hpp"
+#include "actors/feed/routes.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <variant>
+#include <vector>
+
+namespace troupe::actors {
+
+/// Its answer follows the node's earlier route changes.
+struct barrier_read {
+  /// The answer also follows every entry that is committed by now.
+  bool catches_up = true;
+};
+/// The `who` of a page read does not leave its node.
+using feed_query =
+  std::variant<barrier_read, shard::fetch_read, shard::retained_read>;
+struct feed_read {
+  std::uint32_t id = 0;
+  feed_query query;
+};
+
+struct feed_attach {
+  /// The incarnation has had no frame yet, so it needs a summary in any case.
+  bool is_first = false;
+  std::uint64_t route_seed = 0;
+};
+
+/// From a node to a shard's leader. Its parts take effect in this order.
+struct feed_request {
+  shard::node_life life = shard::node_life::alone; ///< of the sender
+  std::uint64_t stream = 0; ///< counts the attachments of that incarnation
+  std::uint64_t number = 0; ///< from 1 in each stream
+  std::optional<feed_attach> attach{}; ///< in the first one
+  shard::log_index position = 0; ///< the node has all entries up to this one
+  std::uint64_t delivered = 0;   ///< the last frame that it has delivered
+  std::vector<route_change> routes{};
+  bool routes_complete = false; ///< the leader may filter from here on
+  std::vector<feed_read> reads{};
+  bool wants_frame = false; ///< even an empty one
+};
+
+/// From a shard's leader to a node.
+struct feed_frame {
+  shard::node_life life = shard::node_life::alone; ///< of the receiver
+  std::uint64_t stream = 0;
+  bool closed = false;      ///< the sender has no such stream; nothing follows
+  std::uint64_t number = 0; ///< from 1 in each stream
+  /// The last frame on the same channel. If it is missing, it was lost.
+  std::uint64_t previous = 0;
+  std::uint64_t requests = 0; ///< the last request that has arrived
+  /// The items count only with the next frame that is not partial.
+  bool partial = false;
+  bool wants_confirmation = false; ///< as soon as it is delivered
+  shard::log_index position = 0;   ///< of the node, after this frame
+  shard::log_index confirmed = 0;  ///< all nodes have the entries up to here
+  std::vector<feed_item> items{};
+  // For the sender only:
+  bool is_bulk = false;  ///< it takes the bulk channel
+  std::size_t bytes = 0; ///< see `item_bytes`
+};
+
+} // namespace troupe::actors

@@ -1,0 +1,118 @@
+#include "actors/feed/feed_server.hpp"
+
+#include <algorithm>
+
+namespace troupe::actors {
+
+void feed_server::set_serving(bool serves) {
+  is_serving_ = serves;
+  if (!serves)
+    close_streams();
+}
+
+feed_stream* feed_server::stream_of(shard::node_life life) {
+  const auto found = streams_.find(shard::node_of(life));
+  return found != streams_.end() && found->second.life() == life
+           ? &found->second
+           : nullptr;
+}
+
+void feed_server::refuse(const feed_request& request) {
+  frames_.push_back(
+    {.life = request.life, .stream = request.stream, .closed = true});
+}
+
+void feed_server::receive(feed_request&& request, shard::time_point now) {
+  const auto node = shard::node_of(request.life);
+  if (const auto found = streams_.find(node); found != streams_.end()) {
+    const auto& known = found->second;
+    if (shard::is_before(request.life, known.life())
+        || (request.life == known.life() && request.stream < known.id()))
+      return; // a later attachment has overtaken it
+    if (request.life != known.life() || request.stream != known.id())
+      streams_.erase(found);
+  }
+  if (request.attach && is_serving_)
+    streams_.try_emplace(node, request, request.life == self_, window_,
+                         frames_);
+  auto* const stream = stream_of(request.life);
+  const feed_request sender{.life = request.life, .stream = request.stream};
+  if (stream == nullptr || !stream->receive(std::move(request), now)) {
+    streams_.erase(node);
+    refuse(sender);
+  }
+}
+
+bool feed_server::has_reads() const {
+  return std::any_of(streams_.begin(), streams_.end(), [](const auto& stream) {
+    return stream.second.has_reads();
+  });
+}
+
+std::vector<node_read> feed_server::take_reads() {
+  std::vector<node_read> reads;
+  for (auto& stream : streams_)
+    for (auto& read : stream.second.take_reads())
+      reads.push_back({stream.second.life(), std::move(read)});
+  return reads;
+}
+
+void feed_server::answer(shard::node_life to, feed_place place,
+                         read_answer&& what) {
+  if (auto* stream = stream_of(to))
+    stream->answer(place, std::move(what));
+}
+
+bool feed_server::needs_summary() const {
+  return std::any_of(streams_.begin(), streams_.end(), [](const auto& stream) {
+    return stream.second.needs_summary();
+  });
+}
+
+void feed_server::send(shard::time_point now) {
+  for (auto& stream : streams_)
+    stream.second.send(summarize_, now);
+}
+
+void feed_server::probe(std::uint32_t node, shard::time_point now) {
+  if (const auto found = streams_.find(node); found != streams_.end())
+    found->second.probe(now);
+}
+
+void feed_server::tick(std::span<const shard::applied_row::proposer> nodes,
+                       shard::time_point now) {
+  if (is_serving_)
+    confirm(nodes, now);
+  send(now); // before the window can overflow
+  window_.trim(now);
+  for (auto& stream : streams_)
+    stream.second.tick(now);
+}
+
+void feed_server::confirm(std::span<const shard::applied_row::proposer> nodes,
+                          shard::time_point now) {
+  const auto is_over = [&](shard::node_life life) {
+    return std::any_of(nodes.begin(), nodes.end(), [&](const auto& x) {
+      return shard::is_before(life, x.life);
+    });
+  };
+  std::erase_if(streams_, [&](const auto& stream) {
+    return is_over(stream.second.life())
+           && now - stream.second.heard_at() >= ended_stream_timeout;
+  });
+  // A running node that has not attached yet may be anywhere in the window.
+  for (const auto& node : nodes)
+    if (node.number != 0 && stream_of(node.life) == nullptr)
+      return;
+  auto lowest = window_.last();
+  for (const auto& stream : streams_)
+    if (!is_over(stream.second.life()))
+      lowest = std::min(lowest, stream.second.confirmed());
+  if (lowest <= window_.confirmed())
+    return;
+  window_.confirm(lowest);
+  for (auto& stream : streams_) // the followers trim their windows too
+    stream.second.owe_frame();
+}
+
+} // namespace troupe::actors

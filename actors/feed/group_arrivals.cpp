@@ -1,0 +1,64 @@
+#include "actors/feed/group_arrivals.hpp"
+
+#include <algorithm>
+
+namespace troupe::actors {
+
+group_arrivals::progress group_arrivals::add(group_message&& what) {
+  const auto at = groups_.try_emplace({what.share_name, what.filter}).first;
+  at->second.waiting.push_back({std::move(what), false});
+  return advance(at);
+}
+
+group_arrivals::progress
+group_arrivals::supply(const shard::fetch_read& read,
+                       const shard::fetched_page& page) {
+  const auto at = groups_.find({read.share_name, read.filter});
+  if (at == groups_.end())
+    return {};
+  at->second.is_reading = false;
+  for (auto& x : at->second.waiting) {
+    const auto sequence = x.what.position.sequence;
+    if (x.what.message
+        || !std::binary_search(read.only.begin(), read.only.end(), sequence))
+      continue;
+    const auto found = std::find_if(
+      page.messages.begin(), page.messages.end(),
+      [&](const auto& one) { return one.position.sequence == sequence; });
+    if (found != page.messages.end())
+      x.what.message = found->message;
+    else
+      x.is_gone = true;
+  }
+  return advance(at);
+}
+
+group_arrivals::progress group_arrivals::advance(group_map::iterator at) {
+  progress next;
+  auto& waiting = at->second.waiting;
+  for (; !waiting.empty()
+         && (waiting.front().what.message || waiting.front().is_gone);
+       waiting.pop_front())
+    next.ready.push_back(std::move(waiting.front().what));
+  if (waiting.empty()) {
+    groups_.erase(at);
+    return next;
+  }
+  if (std::exchange(at->second.is_reading, true))
+    return next;
+  shard::fetch_read read;
+  read.share_name = at->first.first;
+  read.filter = at->first.second;
+  auto& only = read.only;
+  for (auto x = waiting.begin(); x != waiting.end() && only.size() < read_max;
+       ++x)
+    if (!x->what.message && !x->is_gone)
+      only.push_back(x->what.position.sequence);
+  std::sort(only.begin(), only.end());
+  only.erase(std::unique(only.begin(), only.end()), only.end());
+  read.limit = only.size();
+  next.read = std::move(read);
+  return next;
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,50 @@
+#pragma once
+// Messages of shared groups that wait on a node until it has read them.
+
+#include "actors/feed/feed_items.hpp"
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace troupe::actors {
+
+/// The feed only names a group's message if the leader does not have it in
+/// memory. The node then reads it, and the group's later messages wait behind
+/// it. Not thread-safe.
+class group_arrivals {
+public:
+  static constexpr std::size_t read_max = 256; ///< messages
+
+  struct progress {
+    /// To be delivered in this order. Null messages are gone from the shard.
+    std::vector<group_message> ready;
+    std::optional<shard::fetch_read> read; ///< its answer goes to `supply`
+  };
+
+  bool empty() const noexcept { return groups_.empty(); }
+  progress add(group_message&& what);
+  progress supply(const shard::fetch_read& read,
+                  const shard::fetched_page& page);
+
+private:
+  struct arrival {
+    group_message what;
+    bool is_gone = false;
+  };
+  struct group {
+    std::deque<arrival> waiting;
+    bool is_reading = false;
+  };
+  /// By share name and filter.
+  using group_map = std::map<std::pair<std::string, std::string>, group>;
+
+  progress advance(group_map::iterator at);
+
+  group_map groups_;
+};
+
+} // namespace troupe::actors

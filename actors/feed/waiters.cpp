@@ -1,0 +1,75 @@
+#include "actors/feed/waiters.hpp"
+
+namespace troupe::actors {
+
+namespace {
+
+/// No node has a reactor with this index.
+constexpr std::uint16_t command_reactor = 0xFFFF;
+
+/// Tells an entry from its neighbours. A generation must not be 0.
+std::uint16_t generation_of(const shard::log_entry& entry) noexcept {
+  return static_cast<std::uint16_t>(entry.number % 0xFFFF + 1);
+}
+
+/// Null if the command has no waiter, or the log has it.
+template <class Command>
+auto* unlogged_waiter(Command& command) {
+  if (auto* x = std::get_if<shard::publish_command>(&command))
+    return &x->publisher;
+  if (auto* x = std::get_if<shard::outbound_command>(&command))
+    return &x->who;
+  if (auto* x = std::get_if<shard::group_done_command>(&command))
+    return &x->who;
+  if (auto* x = std::get_if<shard::group_member_command>(&command))
+    return &x->who;
+  if (auto* x = std::get_if<shard::hold_command>(&command))
+    return &x->who;
+  auto* end = std::get_if<shard::inbound_end_command>(&command);
+  return end == nullptr ? nullptr : &end->who;
+}
+
+template <class Command, class Event>
+void restore_token(const shard::command& from, client_event& to) {
+  const auto* command = std::get_if<Command>(&from);
+  auto* event = std::get_if<Event>(&to);
+  if (command != nullptr && event != nullptr)
+    event->token = command->token;
+}
+
+} // namespace
+
+void name_waiters(shard::log_entry& entry) {
+  client_ref name{0, generation_of(entry), command_reactor, entry.from};
+  for (auto& command : entry.commands) {
+    if (auto* who = unlogged_waiter(command))
+      *who = name;
+    else if (auto* put = std::get_if<shard::put_record_command>(&command))
+      put->token = name.slot + 1;
+    ++name.slot;
+  }
+}
+
+bool names_command(client_ref who) noexcept {
+  return who.reactor == command_reactor;
+}
+
+bool resolve_waiter(const shard::log_entry& pending, client_answer& answer) {
+  if (answer.who.generation != generation_of(pending)
+      || answer.who.slot >= pending.commands.size())
+    return false;
+  const auto& command = pending.commands[answer.who.slot];
+  const auto* who = unlogged_waiter(command);
+  if (who == nullptr || !*who)
+    return false;
+  answer.who = *who;
+  restore_token<shard::publish_command, publish_acked>(command, answer.what);
+  restore_token<shard::hold_command, hold_committed>(command, answer.what);
+  restore_token<shard::group_member_command, subscription_committed>(
+    command, answer.what);
+  if (const auto* done = std::get_if<shard::group_done_command>(&command))
+    answer.what = group_taken{done->packet_identifier};
+  return true;
+}
+
+} // namespace troupe::actors
