@@ -294,10 +294,11 @@ private:
            || behind_others_ || paced()
            || (catch_up_ && catch_up_->pending != 0);
   }
-  /// Whether this SUBSCRIBE has to wait for the local replicas of its shards.
-  /// One that lags would deliver older messages to the new subscription.
-  bool waits_for_replicas(const protocol::frame& in);
-  void replica_caught_up();
+  /// Whether this SUBSCRIBE has to wait for the feeds of its shards. One that
+  /// lags would deliver older messages to the new subscription, and a leader
+  /// without its route would leave newer ones out.
+  bool waits_for_feeds(const protocol::frame& in);
+  void feed_caught_up();
   bool paced() const noexcept { return pace_ && pace_->waits(); }
   pace& its_pace();
   /// Goes on with what came meanwhile.

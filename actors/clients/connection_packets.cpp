@@ -42,7 +42,7 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
                            && session_->has_uncommitted();
     if (behind_publications_
         || (frame.value()->type() == packet_type::subscribe
-            && waits_for_replicas(*frame.value())))
+            && waits_for_feeds(*frame.value())))
       break;
     const bool was_held = permissions_ && permissions_->begin_packet();
     if (!was_held && !done_in_part_)

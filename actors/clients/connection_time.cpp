@@ -81,7 +81,7 @@ void connection::publications_committed() {
     });
 }
 
-bool connection::waits_for_replicas(const protocol::frame& in) {
+bool connection::waits_for_feeds(const protocol::frame& in) {
   if (!here().shared().clustered() || session_ == nullptr || giving_way_
       || looks_again())
     return false;
@@ -92,27 +92,42 @@ bool connection::waits_for_replicas(const protocol::frame& in) {
     catch_up_ = std::make_unique<catch_up>();
     catch_up_->asked.resize(here().dials().shards);
   }
-  const auto ask = [this](std::uint16_t shard) {
-    if (catch_up_->asked[shard])
-      return;
-    catch_up_->asked[shard] = true;
-    ++catch_up_->pending;
-    here().after_catch_up(shard, [on = &here(), self = self_] {
-      if (auto* x = on->clients().connection_of(self))
-        x->guarded([x] { x->replica_caught_up(); });
-    });
-  };
+  // A packet that has waited comes here again, and has its routes then.
+  const bool adds_routes = !session_->has_prepared_routes();
+  std::vector<bool> needed(here().dials().shards);
   std::string room;
   protocol::for_each_subscription(
     packet.value(), [&](const protocol::subscription_request& x) {
-      if (const auto parsed = protocol::parse_subscription_filter(x.filter))
-        here().for_each_shard_of(session_->mounted(parsed.value().filter, room),
-                                 ask);
+      const auto parsed = protocol::parse_subscription_filter(x.filter);
+      if (!parsed)
+        return;
+      const auto filter = session_->mounted(parsed.value().filter, room);
+      const bool adds =
+        adds_routes
+        && parsed.value().what != protocol::subscription_filter::kind::shared;
+      if (adds)
+        session_->prepare_route(filter);
+      here().for_each_feed_of(filter, [&](std::uint16_t shard) {
+        if (adds || !catch_up_->asked[shard])
+          needed[shard] = true;
+      });
     });
+  const auto go_on = [on = &here(), self = self_] {
+    if (auto* x = on->clients().connection_of(self))
+      x->guarded([x] { x->feed_caught_up(); });
+  };
+  for (std::size_t shard = 0; shard < needed.size(); ++shard)
+    if (needed[shard]) {
+      const bool is_current = catch_up_->asked[shard];
+      catch_up_->asked[shard] = true;
+      ++catch_up_->pending;
+      here().after_catch_up(static_cast<std::uint16_t>(shard), go_on,
+                            is_current);
+    }
   return catch_up_->pending != 0;
 }
 
-void connection::replica_caught_up() {
+void connection::feed_caught_up() {
   if (!catch_up_) // `give_way` did not wait for it
     return;
   --catch_up_->pending;

@@ -58,7 +58,8 @@ void session::release_unused_extras() noexcept {
   const auto& x = *extras_;
   if (x.requests.empty() && x.retained.held().empty() && x.group_cursors.empty()
       && x.outstanding.empty() && x.uncommitted_qos2.empty()
-      && x.unacknowledged_qos1 == 0 && x.former.empty())
+      && x.unacknowledged_qos1 == 0 && x.former.empty()
+      && x.prepared_routes.empty())
     extras_.reset();
 }
 

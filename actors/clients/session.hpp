@@ -87,6 +87,12 @@ public:
                                    const protocol::frame& as_read,
                                    bool allowed = true);
   protocol::reason_code on_ack(const protocol::ack_packet& in);
+  /// In a cluster: adds the route of a filter of the client's next SUBSCRIBE,
+  /// and keeps it until that packet is answered.
+  void prepare_route(std::string_view filter);
+  bool has_prepared_routes() const noexcept {
+    return extras_ && !extras_->prepared_routes.empty();
+  }
   protocol::reason_code on_subscribe(const protocol::subscribe_packet& in);
   /// Takes subscriptions away that the client may not have any more.
   /// @param which  of a filter as it is here, and its QoS.
@@ -182,6 +188,7 @@ private:
   /// What only some sessions need.
   struct extras {
     subscription_requests requests;
+    std::vector<std::string> prepared_routes;
     retained_reader retained;
     catch_up backlog;
     qos2_journal journal;
@@ -276,6 +283,7 @@ private:
                      std::size_t first);
   void part_of_request_done(std::uint32_t token);
   void finish(pending_request& request);
+  void release_routes(std::vector<std::string>& filters);
   // session_retained.cpp
   void begin_retained(std::string_view filter, packed_options options,
                       std::uint32_t identifier, pending_request& request);

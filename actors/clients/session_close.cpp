@@ -69,6 +69,11 @@ void session::on_connection_closed(bool discard_will, bool discard) {
     count(discard ? numbers.session_discarded : numbers.session_terminated);
   }
   subscriptions_.clear(here());
+  if (extras_) {
+    release_routes(extras_->prepared_routes);
+    extras_->requests.for_each(
+      [this](pending_request& x) { release_routes(x.routes); });
+  }
   if (!is_inside(connection_->scope()))
     count(numbers.sessions, std::int64_t{-1});
   const auto shard = here().shard_of(client_id_);

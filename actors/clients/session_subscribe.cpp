@@ -6,6 +6,7 @@
 #include "shard/rules.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::actors {
 
@@ -48,6 +49,16 @@ bool session::answer_filter(pending_request& request, reason_code answer,
   return !slice.over() || all.size() - first < all.capacity() / most_parts;
 }
 
+void session::prepare_route(std::string_view filter) {
+  more().prepared_routes.emplace_back(filter);
+  here().add_route(filter);
+}
+
+void session::release_routes(std::vector<std::string>& filters) {
+  for (const auto& filter : std::exchange(filters, {}))
+    here().remove_route(filter);
+}
+
 reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
   // [MQTT-3.8.3-4]: checked for all before any takes effect.
   bool no_local_shared = false;
@@ -61,6 +72,9 @@ reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
     return reason_code::protocol_error;
   auto& request = more().requests.open(next_token_++, true,
                                        in.packet_identifier, in.filter_count);
+  // An operator's request has no Packet Identifier, and prepares nothing.
+  if (in.packet_identifier != 0 && request.routes.empty())
+    request.routes.swap(extras_->prepared_routes);
   const auto first = request.reasons.size();
   std::size_t at = 0;
   bool goes_on = true;
@@ -304,6 +318,7 @@ void session::part_of_request_done(std::uint32_t token) {
 }
 
 void session::finish(pending_request& request) {
+  release_routes(request.routes);
   if (!request.subscribe && request.packet_identifier == 0)
     return; // nobody asked for it
   if (!request.subscribe) {

@@ -23,6 +23,7 @@ public:
     std::vector<protocol::reason_code> reasons;
     std::vector<std::uint32_t> reads; ///< retained scans to start after SUBACK
     bool forgets = false; ///< shards will store less for this session
+    std::vector<std::string> routes{}; ///< see `session::prepare_route`
   };
   /// An `$exclusive/` filter that the cluster has to decide about.
   struct claim {
@@ -47,6 +48,11 @@ public:
   /// Adds a request of the broker itself that has to wait for shards.
   void add(request&& x) { requests_.push_back(std::move(x)); }
   request* find(std::uint32_t token) noexcept;
+  template <class F>
+  void for_each(F&& f) {
+    for (auto& x : requests_)
+      f(x);
+  }
   /// Removes and returns the request if this was its last part.
   std::optional<request> complete_part(std::uint32_t token);
 

@@ -104,8 +104,10 @@ subscriptions::replaced subscriptions::subscribe(reactor& on, session& owner,
   const auto slot = list.add(&owner, options, identifier);
   plain_.push_back({&node, slot, options, exclusive});
   // This also invalidates cached matches if the reactor's bit is already set.
-  if (first)
+  if (first) {
     index.set_reactor(node, on.index(), true);
+    on.add_route(filter);
+  }
   count(on.numbers().subscriptions, std::int64_t{1});
   return {};
 }
@@ -119,8 +121,10 @@ void subscriptions::remove_from_index(reactor& on, const plain& x) {
   auto& list = x.node->list(on.index());
   if (auto* other = list.remove(x.slot))
     other->subscription_moved(*x.node, x.slot);
-  if (list.empty())
+  if (list.empty()) {
     on.shared().index.set_reactor(*x.node, on.index(), false);
+    on.remove_route(x.node->text());
+  }
   on.shared().index.release(*x.node);
   count(on.numbers().subscriptions, std::int64_t{-1});
 }

@@ -3,6 +3,7 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/node.hpp"
+#include "actors/operations/shard_barrier.hpp"
 #include "actors/shards/shard_actor.hpp"
 
 #include <future>
@@ -28,6 +29,7 @@ void run_on(reactor& on, const std::function<void()>& f) {
 
 shard::client_ref find_client(shared_state& of, const std::string& client_id) {
   const auto shard = shard::shard_of(client_id, of.options.actors.shards);
+  await_local_rows(of, shard);
   shard::client_ref who;
   run_on(*of.reactors[shard % of.reactors.size()],
          [&] { who = of.shard_actors[shard]->owner_of(client_id); });

@@ -3,6 +3,7 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/operations/operations.hpp"
+#include "actors/operations/shard_barrier.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "shard/state/row_codec.hpp"
@@ -92,6 +93,7 @@ operations::offline(const std::string& client_id) {
   const auto look = [&]() -> std::optional<offline_session> {
     const auto shard =
       shard::shard_of(client_id, shared_.options.actors.shards);
+    await_local_rows(shared_, shard);
     std::optional<offline_session> found;
     bool known = false;
     on_all([&](reactor& on) {
@@ -132,6 +134,7 @@ void operations::for_each_offline(
   for (auto i = first; i < shards; ++i) {
     const auto shard = static_cast<std::uint16_t>(i);
     const auto behind = i == first ? after : std::string{};
+    await_local_rows(shared_, shard);
     std::vector<offline_session> here;
     std::unordered_set<std::string> known;
     on_all([&](reactor& on) {

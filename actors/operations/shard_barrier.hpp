@@ -12,6 +12,11 @@
 namespace troupe::actors {
 
 class node;
+struct shared_state;
+
+/// Waits briefly until the local rows of the shard show what this node's
+/// clients have been told. Not on a reactor.
+void await_local_rows(shared_state& of, std::uint16_t index);
 
 /// Calls `then` on a reactor when this node has applied everything that was
 /// committed to the topic's shard before. Without a quorum it is not called.

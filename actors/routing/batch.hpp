@@ -1,6 +1,7 @@
 #pragma once
 // The batches that reactors send each other: one per pair and turn.
 
+#include "actors/feed/route_id.hpp"
 #include "actors/messages.hpp"
 #include "actors/routing/subscription_index.hpp"
 
@@ -49,10 +50,19 @@ struct batch {
   std::vector<filter_node*> nodes;
 };
 
+/// See `reactor::after_catch_up`.
+struct feed_barrier {
+  client_ref who;
+  bool catches_up = true;
+};
+
 /// For a topic shard: commands of one reactor and turn.
 struct command_batch {
   std::uint16_t from = 0;
   std::vector<shard::command> commands;
+  // In a cluster. They take effect in this order, and wait for no command.
+  std::vector<route_change> routes;
+  std::vector<feed_barrier> barriers;
 };
 
 } // namespace troupe::actors

@@ -31,14 +31,18 @@ batch& outboxes::for_reactor(std::size_t to) {
   return *box;
 }
 
-void outboxes::to_shard(std::uint16_t shard, shard::command&& what) {
+command_batch& outboxes::for_shard(std::uint16_t shard) {
   auto& box = commands_[shard];
   if (!box) {
     box = std::make_shared<command_batch>();
     box->from = index_;
     shards_to_send_.push_back(shard);
   }
-  box->commands.push_back(std::move(what));
+  return *box;
+}
+
+void outboxes::to_shard(std::uint16_t shard, shard::command&& what) {
+  for_shard(shard).commands.push_back(std::move(what));
 }
 
 void outboxes::send() {

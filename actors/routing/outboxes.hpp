@@ -25,6 +25,8 @@ public:
 
   /// The batch for another reactor. The caller must add an item to it.
   batch& for_reactor(std::size_t to);
+  /// The batch for a shard. The caller must add something to it.
+  command_batch& for_shard(std::uint16_t shard);
   void to_shard(std::uint16_t shard, shard::command&& what);
   /// Sends all batches. It is called at the end of an iteration, and before an
   /// acknowledgement that leaves earlier.

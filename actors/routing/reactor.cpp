@@ -214,15 +214,22 @@ activity& reactor::watch_activity() {
   return *activity_;
 }
 
-void reactor::after_catch_up(std::uint16_t shard, std::function<void()> then) {
+void reactor::after_catch_up(std::uint16_t shard, std::function<void()> then,
+                             bool routes_only) {
   // The answer takes the path of deliveries, so it follows the earlier ones.
   const auto who = questions_.add(
     clients_.whose(), [this, run = std::move(then)](client_event&) {
       post(run); // the shard may be in the middle of applying entries
       return false;
     });
-  auto* const actor = shared_.shard_actors[shard];
-  actor->here().post([actor, who] { actor->catch_up(who); });
+  outboxes_.for_shard(shard).barriers.push_back({who, !routes_only});
+}
+
+void reactor::change_route(std::string_view filter, bool adds) {
+  const route_change change{route_of(filter, shared_.route_seed), adds};
+  for_each_feed_of(filter, [&](std::uint16_t shard) {
+    outboxes_.for_shard(shard).routes.push_back(change);
+  });
 }
 
 void reactor::propose_due_entries() {

@@ -115,7 +115,10 @@ public:
   operator_questions& questions() noexcept { return questions_; }
   /// In a cluster: calls `then` on this reactor when all messages that the
   /// shard has committed by now have reached its subscribers. It logs nothing.
-  void after_catch_up(std::uint16_t shard, std::function<void()> then);
+  /// By then the shard's leader also has the routes that were added before.
+  /// @param routes_only  waits only for those, which needs no quorum.
+  void after_catch_up(std::uint16_t shard, std::function<void()> then,
+                      bool routes_only = false);
   /// Null while nobody looks.
   activity* watched() noexcept { return activity_.get(); }
   /// Somebody looks now.
@@ -204,6 +207,27 @@ public:
     shard::for_each_shard_of(filter, dials().shards, std::forward<F>(f));
   }
 
+  /// The shards whose feeds may have messages for a filter. The events of a
+  /// client come from the shard of its session, whatever their topic.
+  template <class F>
+  void for_each_feed_of(std::string_view filter, F&& f) const {
+    const bool is_client_event =
+      filter.starts_with("$SYS/brokers/")
+      && filter.find("/clients/") != std::string_view::npos;
+    for_each_shard_of(is_client_event ? std::string_view{"#"} : filter,
+                      std::forward<F>(f));
+  }
+  /// In a cluster: asks the leaders of those shards for the filter's messages.
+  /// Each call needs one `remove_route` on the same reactor.
+  void add_route(std::string_view filter) {
+    if (shared_.clustered())
+      change_route(filter, true);
+  }
+  void remove_route(std::string_view filter) {
+    if (shared_.clustered())
+      change_route(filter, false);
+  }
+
   /// For tests: one turn at a time of their own, without a thread.
   using net::reactor::turn;
 
@@ -221,6 +245,7 @@ private:
     watchful_ = tracing_ || notes_slow_ || sheds_qos0_;
   }
 
+  void change_route(std::string_view filter, bool adds);
   void wake_others();
   void run_openings();
   void run_unfinished();

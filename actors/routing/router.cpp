@@ -197,7 +197,9 @@ void router::redeliver(const message_ptr& message, shard_position position,
     return;
   // Nobody else: a durable group's shard keeps it; otherwise the one it came
   // from may be the only member, whose queue is full.
-  if (group.durable_members.load(std::memory_order_acquire) != 0
+  // A cluster stores every group, whatever the local replica knows yet.
+  if ((reactor_.shared().clustered()
+       || group.durable_members.load(std::memory_order_acquire) != 0)
       && (position || message->qos() != protocol::qos::at_most_once)) {
     shard::group_return_command back;
     back.share_name = group.share_name;

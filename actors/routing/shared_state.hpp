@@ -66,10 +66,11 @@ struct shared_state {
   std::vector<shard_actor*> shard_actors;
 
   credit_table credits;
+  std::uint64_t route_seed; ///< see `route_of`
 
   /// Retained messages by shard, so that nobody asks those without any. Raised
   /// before a message is routed; a subscriber reads it after it joined the
-  /// index, so either of the two sees the other.
+  /// index, so either of the two sees the other. In a cluster it is 0 or 1.
   std::vector<std::atomic<std::int64_t>> retained_in_shard;
   node_quota retained_quota;
   node_quota delayed_quota;

@@ -1,6 +1,7 @@
 #include "actors/shards/applier.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::actors {
 
@@ -45,50 +46,45 @@ bool applier::has_rows(const shard::entry_ptr& entry) {
   return false;
 }
 
+void applier::add_reads(std::vector<shard::command>&& reads) {
+  auto entry = std::make_shared<shard::log_entry>();
+  entry->at = replica_.time();
+  entry->commands = std::move(reads);
+  queue_.push_back({0, std::move(entry)});
+}
+
 shard::entry_ptr applier::take_ready() {
-  if (awaits_rows_ || current_ != nullptr)
+  if (awaits_rows_ || current_ != nullptr
+      || (queue_.empty() && replica_.clustered()))
     return nullptr;
-  auto entry =
-    committed_.empty() ? proposer_.pending() : committed_.front().second;
+  auto entry = queue_.empty() ? proposer_.pending() : queue_.front().entry;
   if (entry == nullptr || !has_rows(entry))
     return nullptr;
-  if (!committed_.empty()) {
-    replica_.set_applied(committed_.front().first);
-    committed_.pop_front();
+  if (!queue_.empty()) {
+    is_reads_ = queue_.front().index == 0;
+    if (!is_reads_)
+      replica_.set_applied(queue_.front().index);
+    queue_.pop_front();
   } else if (proposer_.pending_is_logged()) {
     return nullptr;
   }
   return entry;
 }
 
-void applier::keep_time(const shard::log_entry& entry) {
-  if (entry.from == shard::node_life::alone)
-    return;
-  if (is_own_)
-    replica_.clock().take_own(entry.at, proposer_.proposed_at(),
-                              reactor_.now());
-  else
-    replica_.clock().take(entry.at, reactor_.now());
-}
-
-bool applier::begin(const shard::entry_ptr& entry) {
+void applier::begin(const shard::entry_ptr& entry) {
   has_rows_ = nullptr;
-  is_own_ = entry == proposer_.pending();
-  keep_time(*entry);
-  const bool counts = replica_.state().begin_entry(*entry);
-  const bool over = !counts && replica_.state().is_over(replica_.life());
-  if (over)
-    reactor_.shared().given_up();
-  if (!counts && !over && is_own_) { // behind a `fence_command`
-    proposer_.refused();
-    return false;
-  }
+  const bool clustered = replica_.clustered();
+  is_own_ =
+    clustered ? entry->from == replica_.life() : entry == proposer_.pending();
+  if (entry->from != shard::node_life::alone)
+    replica_.clock().take(entry->at, reactor_.now());
+  counts_ = is_reads_ || replica_.state().begin_entry(*entry);
   current_ = entry;
-  // An entry that does not count was applied before, or its node is dead.
-  applied_commands_ = counts ? 0 : entry->commands.size();
-  if (is_own_)
+  // An entry that does not count was applied before, is behind a fence, or
+  // comes from a dead node.
+  applied_commands_ = counts_ ? 0 : entry->commands.size();
+  if (is_own_ && !clustered) // else the feed tells the proposer
     proposer_.accepted();
-  return true;
 }
 
 shard::entry_ptr applier::run(bool whole) {

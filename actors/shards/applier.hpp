@@ -5,7 +5,7 @@
 #include "actors/shards/shard_replica.hpp"
 
 #include <deque>
-#include <utility>
+#include <vector>
 
 namespace troupe::actors {
 
@@ -19,18 +19,20 @@ public:
       proposer_(proposals) {}
 
   void add_committed(shard::log_index index, const shard::entry_ptr& entry) {
-    committed_.emplace_back(index, entry);
+    queue_.push_back({index, entry});
   }
-  /// Takes the next committed entry, or else a pending one that needs no log.
-  /// Returns null if there is none, its rows are being read, or another entry
-  /// is being applied. The rows of a logged pending entry are read in advance.
+  /// In a cluster, queues reads behind the entries that are committed by now.
+  void add_reads(std::vector<shard::command>&& reads);
+  /// Takes the next queued entry. Returns null if there is none, its rows are
+  /// being read, or another entry is being applied. A single node also takes a
+  /// pending entry that needs no log, and reads the rows of a logged one in
+  /// advance.
   shard::entry_ptr take_ready();
   /// The disk has answered the read with `row_token::entry`.
   void rows_arrived() noexcept { awaits_rows_ = false; }
 
   /// Makes the result of `take_ready` the current entry.
-  /// @returns false if a fence refused it, and the proposer has taken it back.
-  bool begin(const shard::entry_ptr& entry);
+  void begin(const shard::entry_ptr& entry);
   /// Applies commands of the current entry.
   /// @param whole  does not stop to let other work run.
   /// @returns the entry if it is finished, and else null.
@@ -38,19 +40,20 @@ public:
 
   /// The entry that is being applied; null if there is none.
   const shard::entry_ptr& current() const noexcept { return current_; }
-  /// Whether the entry that was begun last is the one that was pending here.
+  // Of the entry that was begun last:
+  /// Whether this incarnation of the node has proposed it.
   bool is_own() const noexcept { return is_own_; }
+  /// Whether it comes from `add_reads`, and not from the log.
+  bool is_reads() const noexcept { return is_reads_; }
+  /// See `shard::shard_state_machine::begin_entry`.
+  bool counts() const noexcept { return counts_; }
+
   bool is_idle() const noexcept {
-    return current_ == nullptr && committed_.empty();
-  }
-  /// Whether no entry is being applied, and none up to `index` is queued.
-  bool is_done_with(shard::log_index index) const noexcept {
-    return current_ == nullptr
-           && (committed_.empty() || committed_.front().first > index);
+    return current_ == nullptr && queue_.empty();
   }
 
   /// A snapshot contains the queued entries.
-  void skip_committed() noexcept { committed_.clear(); }
+  void skip_committed() noexcept { queue_.clear(); }
   /// A snapshot has replaced the state for which rows were read.
   void forget_rows() noexcept {
     awaits_rows_ = false;
@@ -58,18 +61,23 @@ public:
   }
 
 private:
+  struct queued_entry {
+    shard::log_index index; ///< 0: reads
+    shard::entry_ptr entry;
+  };
+
   /// Whether the rows that `entry` needs are in memory. If not, they are read.
   bool has_rows(const shard::entry_ptr& entry);
-  /// In a cluster, learns the shard's time from an entry.
-  void keep_time(const shard::log_entry& entry);
 
   reactor& reactor_;
   shard_replica& replica_;
   proposer& proposer_;
-  std::deque<std::pair<shard::log_index, shard::entry_ptr>> committed_;
+  std::deque<queued_entry> queue_;
   shard::entry_ptr current_;
   std::size_t applied_commands_ = 0; ///< of `current_`
   bool is_own_ = false;
+  bool is_reads_ = false;
+  bool counts_ = true;
   bool awaits_rows_ = false;
   shard::entry_ptr has_rows_;   ///< the entry whose rows are in memory
   shard::time_point rows_at_{}; ///< its time when they were read

@@ -1,6 +1,7 @@
 #include "actors/shards/effect_runner.hpp"
 
 #include "actors/rules/rule_taps.hpp"
+#include "actors/shards/local_delivery.hpp"
 #include "protocol/hash.hpp"
 
 #include <memory>
@@ -8,49 +9,64 @@
 
 namespace troupe::actors {
 
+void effect_runner::answer(client_ref who, client_event&& what) {
+  if (!replica_.clustered())
+    reactor_.router().to_client(who, std::move(what));
+  else if (who)
+    feed_.add(who.life, client_answer{who, std::move(what)});
+}
+
+void effect_runner::answer_read(client_ref who, client_event&& page) {
+  if (replica_.clustered())
+    feed_.answer_read(who, std::move(page));
+  else
+    reactor_.router().to_client(who, std::move(page));
+}
+
 // ---- publications ----------------------------------------------------------
 
 void effect_runner::acknowledge(client_ref publisher, std::uint32_t token,
                                 protocol::reason_code reason) {
   if (!publisher)
     return; // a will, or what the node itself publishes
-  // Whether somebody on another node has subscribed is not known here.
-  if (reason == protocol::reason_code::no_matching_subscribers
-      && replica_.clustered())
+  if (!replica_.clustered()) {
+    acknowledge_publish(reactor_, publisher, {token, reason});
+    return;
+  }
+  // Only the leader has routes, and all replicas must give the same answer.
+  if (reason == protocol::reason_code::no_matching_subscribers)
     reason = protocol::reason_code::success;
-  // Here and not in the session, which may have ended meanwhile.
-  auto& numbers = reactor_.numbers();
-  if (reason == protocol::reason_code::success)
-    count(numbers.accepted_routed);
-  else
-    count(static_cast<unsigned>(reason) >= 0x80 ? numbers.accepted_refused
-                                                : numbers.accepted_unrouted);
-  reactor_.router().to_client(publisher, publish_acked{token, reason});
+  answer(publisher, publish_acked{token, reason});
 }
 
 void effect_runner::retained_changed(int by) {
-  reactor_.shared().retained_in_shard[replica_.number()].fetch_add(by);
+  if (replica_.clustered())
+    feed_.retained_changed(by);
+  else
+    reactor_.shared().retained_in_shard[replica_.number()].fetch_add(by);
 }
 
 bool effect_runner::route(const message_ptr& message, shard_position position) {
+  const bool clustered = replica_.clustered();
+  if (clustered)
+    feed_.add_copy(message, position);
   if (replica_.is_replaying())
     return false;
   if (reactor_.tracing())
     reactor_.trace_message("routed", *message, position);
+  if (!replica_.acts())
+    return true;
   const auto& to = reactor_.router().match(message->topic());
   // Whether somebody on another node has subscribed is not known here.
-  if (to.ruled && replica_.acts())
+  if (to.ruled)
     reactor_.rules().published(reactor_, message, to, replica_.number(),
                                to.reactors != 0 || !to.groups.empty()
                                  || replica_.state().routes_what_is_held()
-                                 || replica_.clustered());
+                                 || clustered);
+  if (clustered)
+    return true;
   if (to.groups.empty() && to.durable_groups.empty())
     return reactor_.router().route(message, position, to, nullptr);
-  if (replica_.clustered()) { // the state knows where members are
-    auto others = to;
-    others.groups.clear();
-    return reactor_.router().route(message, position, others, nullptr);
-  }
   // While a group becomes durable, or ceases to be, index and shard differ for
   // a moment: it is served here if and only if no row of the shard serves it.
   auto others = to;
@@ -72,14 +88,18 @@ void effect_runner::read(shard::disk_wants&& what) {
 
 void effect_runner::record_changed(const std::string& key,
                                    const shard::shared_record* now) {
-  reactor_.shared().records.changed(key, now);
+  if (replica_.clustered())
+    consumer_.apply_metadata(feed_.add_metadata_change(key, now));
+  else
+    reactor_.shared().records.changed(key, now);
 }
 
 void effect_runner::record_put(std::uint32_t token, bool changed,
                                std::uint64_t revision) {
-  using outcome = record_board::outcome;
-  reactor_.shared().records.put_applied(
-    token, {changed ? outcome::done : outcome::other_revision, revision});
+  if (replica_.clustered()) // see `name_waiters`
+    feed_.add_for_proposer(metadata_answer{token - 1, changed, revision});
+  else
+    answer_metadata_put(reactor_, token, changed, revision);
 }
 
 void effect_runner::propose_next(shard::command&& what) {
@@ -96,35 +116,21 @@ bool effect_runner::has_live_member(const std::string& share_name,
          && !group->members.load(std::memory_order_acquire)->empty();
 }
 
-bool effect_runner::is_here(shard::node_life life) {
-  return !replica_.is_replaying() && life == replica_.life();
-}
-
-void effect_runner::group_lost(const std::string& share_name,
-                               const std::string& filter,
-                               std::uint64_t sequence) {
-  reactor_.outboxes().to_shard(
-    replica_.number(), shard::group_done_command{share_name, filter, sequence});
+void effect_runner::hand_to_node(shard::node_life to,
+                                 const std::string& share_name,
+                                 const std::string& filter,
+                                 const message_ptr& message,
+                                 shard_position position,
+                                 std::uint32_t failures) {
+  feed_.add(to, group_message{share_name, filter, message, position, failures});
 }
 
 void effect_runner::route_to_group(const std::string& share_name,
                                    const std::string& filter,
                                    const message_ptr& message,
                                    shard_position position) {
-  if (auto* group = reactor_.shared().index.find_group(share_name, filter);
-      group != nullptr
-      && reactor_.router().route_to_group(message, position, *group, nullptr,
-                                          {}, 0,
-                                          replica_.state().routed_failures()))
-    return;
-  // Its last live member just went: the shard hears of it later.
-  if (message->qos() == protocol::qos::at_most_once) {
-    dropped(protocol::drop_reason::session_ended, 1);
-    return;
-  }
-  reactor_.outboxes().to_shard(
-    replica_.number(), shard::group_return_command{share_name, filter, message,
-                                                   position.sequence});
+  deliver_to_group(reactor_, replica_.number(), share_name, filter, message,
+                   position, replica_.state().routed_failures());
 }
 
 void effect_runner::not_kept(const message_ptr& message, shard::no_room why) {
@@ -164,6 +170,8 @@ void effect_runner::dropped(protocol::drop_reason why, std::size_t count_of) {
 // ---- other shards and the index --------------------------------------------
 
 void effect_runner::forward(std::uint16_t to, shard::forward_command&& what) {
+  if (replica_.clustered())
+    feed_.note_forward(to, what);
   forwarder_.forward(to, std::move(what));
 }
 
@@ -203,44 +211,48 @@ void effect_runner::exclusive_held(const std::string& client_id,
 
 void effect_runner::exclusive_decided(client_ref who, std::uint32_t token,
                                       const std::string& filter, bool has_it) {
-  reactor_.router().to_client(who,
-                              actors::exclusive_decided{token, filter, has_it});
+  answer(who, actors::exclusive_decided{token, filter, has_it});
 }
 
 // ---- owners of sessions ----------------------------------------------------
 
 void effect_runner::granted(client_ref who, const std::string& client_id,
                             const shard::claim_granted& what) {
-  claims_.granted(who, client_id, what);
+  if (replica_.clustered())
+    feed_.add_grant(who, client_id, what);
+  else
+    claims_.granted(who, client_id, what);
 }
 
 void effect_runner::not_granted(client_ref who, const std::string& client_id) {
-  claims_.not_granted(who, client_id);
+  if (replica_.clustered())
+    answer(who, claim_refused{true});
+  else
+    claims_.not_granted(who, client_id);
 }
 
 void effect_runner::released(const std::string& client_id) {
   claims_.released(client_id);
 }
 
-void effect_runner::superseded(client_ref who) { claims_.superseded(who); }
+void effect_runner::superseded(client_ref who) {
+  answer(who, claim_superseded{});
+}
 
 void effect_runner::evict(client_ref owner, bool discard) {
-  claims_.evict(owner, discard);
+  answer(owner, eviction{discard});
 }
 
 void effect_runner::no_room_for(client_ref who, const std::string& /*client*/) {
-  reactor_.router().to_client(who, claim_refused{});
+  answer(who, claim_refused{});
 }
 
 void effect_runner::claim_again(client_ref who) {
-  reactor_.router().to_client(who, claim_late{});
+  answer(who, claim_late{});
 }
 
 void effect_runner::fenced(client_ref former) {
-  proposer_.fence(former);
-  reactor_.router().to_client(former,
-                              kick{protocol::reason_code::session_taken_over,
-                                   false, "taken over on another node"});
+  feed_.add(former.life, client_fenced{former});
 }
 
 void effect_runner::owner_lost(const std::string& client_id,
@@ -262,48 +274,41 @@ void effect_runner::session_ended(const std::string&,
 // ---- answers to sessions ---------------------------------------------------
 
 void effect_runner::subscribed(client_ref who, std::uint32_t token) {
-  reactor_.router().to_client(who, subscription_committed{token});
+  answer(who, subscription_committed{token});
 }
 
 void effect_runner::held(client_ref who, std::uint32_t token,
                          std::uint64_t start) {
-  reactor_.router().to_client(who,
-                              hold_committed{replica_.number(), token, start});
+  answer(who, hold_committed{replica_.number(), token, start});
 }
 
 void effect_runner::inbound_begun(client_ref who, std::uint16_t identifier) {
-  reactor_.router().to_client(who, inbound_noted{identifier, true});
+  answer(who, inbound_noted{identifier, true});
 }
 
 void effect_runner::inbound_ended(client_ref who, std::uint16_t identifier) {
-  reactor_.router().to_client(who, inbound_noted{identifier, false});
+  answer(who, inbound_noted{identifier, false});
 }
 
 void effect_runner::group_taken(client_ref who, std::uint16_t identifier) {
-  reactor_.router().to_client(who, actors::group_taken{identifier});
+  answer(who, actors::group_taken{identifier});
 }
 
 void effect_runner::outbound_noted(client_ref who) {
-  reactor_.router().to_client(who, actors::outbound_noted{});
+  answer(who, actors::outbound_noted{});
 }
 
-void effect_runner::group_unclaimed(const shard::group_place& what) {
-  // Its shard has the message itself, and takes only its place from here.
-  reactor_.outboxes().to_shard(
-    what.position.shard,
-    shard::group_return_command{what.share_name, what.filter,
-                                protocol::message::make({.topic = "-"}),
-                                what.position.sequence});
+void effect_runner::group_unclaimed(shard::node_life at,
+                                    const shard::group_place& what) {
+  feed_.add(at, unclaimed_message{what});
 }
 
 void effect_runner::fetched(client_ref who, shard::fetched_page&& page) {
-  reactor_.router().to_client(
-    who, std::make_shared<shard::fetched_page>(std::move(page)));
+  answer_read(who, std::make_shared<shard::fetched_page>(std::move(page)));
 }
 
 void effect_runner::retained(client_ref who, shard::retained_page&& page) {
-  reactor_.router().to_client(
-    who, std::make_shared<shard::retained_page>(std::move(page)));
+  answer_read(who, std::make_shared<shard::retained_page>(std::move(page)));
 }
 
 } // namespace troupe::actors

@@ -2,6 +2,8 @@
 // Carries out the effects of a shard's state machine.
 
 #include "actors/shards/applier.hpp"
+#include "actors/shards/feed_consumer.hpp"
+#include "actors/shards/feed_source.hpp"
 #include "actors/shards/forwarder.hpp"
 #include "actors/shards/node_failures.hpp"
 #include "actors/shards/proposer.hpp"
@@ -13,34 +15,41 @@
 
 namespace troupe::actors {
 
-/// Turns effects into deliveries and answers through the reactor's `router`,
-/// into changes of the subscription index, and into calls of the shard's other
-/// parts. Belongs to its reactor, but while a state is being loaded, another
-/// thread calls `filter_held`, `exclusive_held` and `retained_changed`.
+/// Turns effects into deliveries and answers, into changes of the subscription
+/// index, and into calls of the shard's other parts. A single node delivers at
+/// once, and a cluster through the feed. Belongs to its reactor, but while a
+/// state is being loaded, another thread calls `filter_held`, `exclusive_held`
+/// and `retained_changed`.
 class effect_runner final : public shard::shard_effects {
 public:
   effect_runner(shard_replica& replica, proposer& proposals,
                 const applier& entries, session_claims& claims,
-                forwarder& outbox, node_failures& failures)
+                forwarder& outbox, node_failures& failures, feed_source& feed,
+                feed_consumer& consumer)
     : reactor_(replica.here()),
       replica_(replica),
       proposer_(proposals),
       applier_(entries),
       claims_(claims),
       forwarder_(outbox),
-      failures_(failures) {}
+      failures_(failures),
+      feed_(feed),
+      consumer_(consumer) {}
 
 private:
+  void answer(client_ref who, client_event&& what);
+  void answer_read(client_ref who, client_event&& page);
+
   void acknowledge(client_ref publisher, std::uint32_t token,
                    protocol::reason_code reason) override;
   void retained_changed(int by) override;
   bool route(const message_ptr& message, shard_position position) override;
   bool has_live_member(const std::string& share_name,
                        const std::string& filter) override;
-  bool is_here(shard::node_life life) override;
   bool leads_shard() override { return replica_.acts(); }
-  void group_lost(const std::string& share_name, const std::string& filter,
-                  std::uint64_t sequence) override;
+  void hand_to_node(shard::node_life to, const std::string& share_name,
+                    const std::string& filter, const message_ptr& message,
+                    shard_position position, std::uint32_t failures) override;
   void route_to_group(const std::string& share_name, const std::string& filter,
                       const message_ptr& message,
                       shard_position position) override;
@@ -71,7 +80,8 @@ private:
   void inbound_ended(client_ref who, std::uint16_t identifier) override;
   void group_taken(client_ref who, std::uint16_t identifier) override;
   void outbound_noted(client_ref who) override;
-  void group_unclaimed(const shard::group_place& what) override;
+  void group_unclaimed(shard::node_life at,
+                       const shard::group_place& what) override;
   void fetched(client_ref who, shard::fetched_page&& page) override;
   void retained(client_ref who, shard::retained_page&& page) override;
   void record_changed(const std::string& key,
@@ -90,6 +100,8 @@ private:
   session_claims& claims_;
   forwarder& forwarder_;
   node_failures& failures_;
+  feed_source& feed_;
+  feed_consumer& consumer_;
 };
 
 } // namespace troupe::actors

@@ -6,7 +6,6 @@
 namespace troupe::actors {
 
 void forwarder::forward(std::uint16_t to, shard::forward_command&& what) {
-  claims_.note_will(to, what);
   if (!replica_.acts()) // `forward_again` sends it
     return;
   if (const auto* publish =

@@ -2,7 +2,6 @@
 // Carries the commands in a shard's outbox to other shards.
 
 #include "actors/shards/outbox_retry.hpp"
-#include "actors/shards/session_claims.hpp"
 #include "actors/shards/shard_replica.hpp"
 
 #include <cstdint>
@@ -14,10 +13,9 @@ namespace troupe::actors {
 /// this shard has applied for others.
 class forwarder {
 public:
-  forwarder(shard_replica& replica, session_claims& claims)
+  explicit forwarder(shard_replica& replica)
     : reactor_(replica.here()),
-      replica_(replica),
-      claims_(claims) {}
+      replica_(replica) {}
 
   /// Sends the command if this node acts for the shard. A Will that the ACL
   /// denies by now is replaced with a command without effect.
@@ -40,7 +38,6 @@ private:
 
   reactor& reactor_;
   shard_replica& replica_;
-  session_claims& claims_;
   outbox_retry retry_;
   std::vector<shard::cursor> to_confirm_;
 };

@@ -17,15 +17,12 @@ constexpr std::size_t most_commands = 8'192;
 constexpr std::size_t paced_commands_max = 256;
 /// The connection of a fenced client ends within this time.
 constexpr std::chrono::seconds fence_duration{10};
+/// An evicted client releases its session within this time, or the claim does
+/// not wait for a timer of the pacer anyway.
+constexpr std::chrono::milliseconds eviction_duration{300};
 
 bool ends_node(const shard::command& x) {
   return std::holds_alternative<shard::node_ended_command>(x);
-}
-
-/// What the client may have had of the shard, on whatever node: a replica that
-/// is not as new must not answer yet.
-std::uint64_t last_seen(const shard::fetch_read& x) {
-  return x.only.empty() ? x.after : x.only.back();
 }
 
 /// The rows for an entry are read before any of it is applied. So time passes
@@ -85,24 +82,6 @@ void proposer::add_first(shard::command&& what) {
   gathered_.insert(gathered_.begin(), std::move(what));
 }
 
-bool proposer::defer_read(shard::command& x) {
-  auto* read = std::get_if<shard::fetch_read>(&x);
-  if (read == nullptr || !replica_.clustered()
-      || last_seen(*read) <= replica_.state().last_sequence())
-    return false;
-  deferred_reads_.push_back(std::move(*read));
-  return true;
-}
-
-void proposer::resume_reads() {
-  std::erase_if(deferred_reads_, [&](shard::fetch_read& x) {
-    if (last_seen(x) > replica_.state().last_sequence())
-      return false;
-    gathered_.emplace_back(std::move(x));
-    return true;
-  });
-}
-
 template <class Predicate>
 void proposer::drop(std::vector<shard::command>& from, Predicate which) {
   std::int64_t weight = 0;
@@ -123,8 +102,20 @@ bool proposer::is_fenced(const shard::command& x) const {
 }
 
 void proposer::fence(client_ref former) {
+  ++fences_;
   fenced_[fence_key(former)] = reactor_.now() + fence_duration;
   drop(gathered_, [this](const shard::command& x) { return is_fenced(x); });
+}
+
+void proposer::note_eviction() {
+  claim_waits_until_ = reactor_.now() + eviction_duration;
+}
+
+void proposer::note_incarnation(shard::node_life life) {
+  std::erase_if(shard_lives_, [life](shard::node_life known) {
+    return shard::node_of(known) == shard::node_of(life);
+  });
+  shard_lives_.push_back(life);
 }
 
 void proposer::begin_term() {
@@ -133,8 +124,8 @@ void proposer::begin_term() {
 }
 
 void proposer::share_incarnations() {
-  for (const auto& x : replica_.state().proposers())
-    reactor_.shared().latest_lives.tell(x.life, lives_);
+  for (const auto life : shard_lives_)
+    reactor_.shared().latest_lives.tell(life, lives_);
 }
 
 // ---- proposing -------------------------------------------------------------
@@ -142,7 +133,9 @@ void proposer::share_incarnations() {
 void proposer::end_incarnations_first() {
   reactor_.shared().latest_lives.refresh(lives_);
   for (const auto life : lives_.lives) {
-    if (replica_.state().is_over(shard::last_life(life)))
+    if (std::any_of(shard_lives_.begin(), shard_lives_.end(), [&](auto known) {
+          return shard::is_before(shard::last_life(life), known);
+        }))
       continue;
     std::erase_if(gathered_, [&](const shard::command& x) {
       const auto* end = std::get_if<shard::node_ended_command>(&x);
@@ -160,13 +153,9 @@ bool proposer::holds_back(bool will_is_open) {
   const auto credit_share =
     reactor_.dials().credit / (2 * reactor_.dials().shards);
   const auto batch_max = std::min(paced_commands_max, credit_share);
-  proposal_waiters waiters{.will = will_is_open};
-  auto urgency = urgency_of(gathered_, waiters, batch_max);
-  if (urgency == proposal_urgency::deferrable
-      && replica_.state().has_claim_against(node.options.life)) {
-    waiters.claim = true;
-    urgency = urgency_of(gathered_, waiters, batch_max);
-  }
+  const proposal_waiters waiters{.claim = reactor_.now() < claim_waits_until_,
+                                 .will = will_is_open};
+  const auto urgency = urgency_of(gathered_, waiters, batch_max);
   return !reactor_.pacer().may_propose(replica_.number(), urgency,
                                        reactor_.now());
 }
@@ -206,21 +195,19 @@ bool proposer::propose(bool will_is_open) {
   auto& commands = pending_->commands;
   commands = take_gathered();
   put_time_first(commands);
-  replica_.state().log_what_is_held(commands);
+  if (clustered) // answers name a command by its index in the log
+    std::stable_partition(commands.begin(), commands.end(), shard::needs_log);
+  else
+    replica_.state().log_what_is_held(commands);
   quota_.put_limits(commands);
   if (gathered_.empty())
     credit_.propose_all();
   else
     credit_.propose(commands.size());
   pending_is_logged_ =
-    std::any_of(commands.begin(), commands.end(), [&](const auto& x) {
-      // A retained message must not be older than one that another node has
-      // acknowledged: what is committed before this entry is here then.
-      return shard::needs_log(x)
-             || (clustered && std::holds_alternative<shard::retained_read>(x));
-    });
+    std::any_of(commands.begin(), commands.end(), shard::needs_log);
   proposed_at_ = reactor_.now();
-  pending_->fences = replica_.state().fences_of(replica_.life());
+  pending_->fences = fences_;
   if (clustered && pending_is_logged_)
     reactor_.pacer().proposed(replica_.number(), proposed_at_);
   if (pending_is_logged_)
@@ -255,9 +242,12 @@ void proposer::note_commits(const shard::log_entry& entry, bool logged) {
   count_uncommitted(-weight);
 }
 
-void proposer::accepted() {
-  const auto entry = std::exchange(pending_, nullptr);
+shard::entry_ptr proposer::accepted() {
+  auto entry = std::exchange(pending_, nullptr);
+  if (pending_is_logged_)
+    replica_.log().settle(true);
   note_commits(*entry, pending_is_logged_);
+  return entry;
 }
 
 void proposer::take_back() {
@@ -273,45 +263,19 @@ void proposer::take_back() {
 }
 
 void proposer::refused() {
-  replica_.log().refused();
+  replica_.log().settle(false);
   drop(pending_->commands,
        [this](const shard::command& x) { return is_fenced(x); });
   take_back();
 }
 
-void proposer::reconcile_with_snapshot(std::uint64_t number) {
-  // Only the snapshot tells: a committed entry may have been refused by a
-  // fence.
-  const bool is_in_snapshot =
-    pending_ != nullptr && pending_is_logged_ && pending_->number <= number;
-  if (is_in_snapshot) { // it was applied elsewhere, and those who wait end now
-    note_commits(*pending_, false);
-    const auto published = std::count_if(
-      pending_->commands.begin(), pending_->commands.end(), is_client_publish);
-    count(reactor_.numbers().accepted_routed,
-          static_cast<std::uint64_t>(published));
-    pending_ = nullptr;
-    return_credit();
-  }
-  // All clients of this node end. Some of them may have gone on elsewhere, and
-  // what they published here must not come behind that. If an entry did not
-  // know of it, it was refused or will be.
+void proposer::reconcile_with_gap(std::uint16_t fences) {
+  fences_ = fences;
+  if (pending_ != nullptr && pending_->fences != fences)
+    refused(); // it was, or it will be
+  // Some of the clients may have gone on elsewhere, and what they published
+  // here must not come behind that.
   drop(gathered_, is_client_publish);
-  const auto fences = replica_.state().fences_of(replica_.life());
-  if (pending_ != nullptr && pending_is_logged_
-      && std::exchange(pending_->fences, fences) != fences)
-    drop(pending_->commands, is_client_publish);
-  quota_.count_kept(is_in_snapshot);
-}
-
-void proposer::repeat_forgotten_entry() {
-  auto& log = replica_.log();
-  if (pending_ == nullptr || !pending_is_logged_ || log.outstanding() != 0)
-    return;
-  // The log reported the entry as committed and has forgotten it, but it had no
-  // effect. Its number is still the next one that the shard accepts.
-  log.refused();
-  log.propose(pending_);
 }
 
 } // namespace troupe::actors

@@ -15,7 +15,9 @@ namespace troupe::actors {
 
 /// Gathers commands while the previous entry is pending, and proposes them as
 /// one entry. At most one entry is pending: from `propose` until it is applied
-/// or taken back. Reads and other unlogged commands keep their place in it.
+/// or taken back. On a single node, reads and other unlogged commands keep their
+/// place in it. In a cluster they follow its logged commands, and the feed tells
+/// what has become of it.
 class proposer {
 public:
   proposer(shard_replica& replica, shard_quota& quota)
@@ -35,7 +37,7 @@ public:
         continue;
       }
       weight += weight_of(x);
-      if (!intercept(x) && !defer_read(x))
+      if (!intercept(x))
         gathered_.push_back(std::move(x));
     }
     count_uncommitted(weight);
@@ -44,12 +46,14 @@ public:
   void add(shard::command&& what);
   /// Puts a command that carries no message in front of all others.
   void add_first(shard::command&& what);
-  /// Gathers the reads for which this replica was not new enough until now.
-  void resume_reads();
   bool has_commands() const noexcept { return !gathered_.empty(); }
 
   /// The client has moved to another node, so its publishes are dropped.
   void fence(client_ref former);
+  /// A claim waits for a client of this node, so no release may be deferred.
+  void note_eviction();
+  /// The earlier incarnations of that node are over in this shard.
+  void note_incarnation(shard::node_life life);
   /// This node has become leader. What fell due meanwhile comes first.
   void begin_term();
   /// Tells the node's other shards which node incarnations this one knows.
@@ -67,8 +71,8 @@ public:
     return proposed_at_;
   }
 
-  /// The pending entry is about to be applied, and is pending no longer.
-  void accepted();
+  /// The pending entry counts, and is pending no longer. @returns that entry.
+  shard::entry_ptr accepted();
   /// The entry that was accepted last has been applied.
   void return_credit() { credit_.repay(reactor_.shared()); }
   /// The pending entry was lost. Its commands are gathered again.
@@ -77,19 +81,16 @@ public:
   /// commands are gathered again, without the fenced publishes.
   void refused();
 
-  /// A snapshot has replaced the state, and all clients of this node will end.
-  /// @param number  of this node's last entry that the snapshot contains.
-  void reconcile_with_snapshot(std::uint64_t number);
-  /// After a snapshot, repeats a pending entry that the log has forgotten.
-  void repeat_forgotten_entry();
+  /// The feed has skipped entries, and all clients of this node will end. A
+  /// pending entry that was among them must have been `accepted`.
+  /// @param fences  about this node's clients, as the shard has counted them.
+  void reconcile_with_gap(std::uint16_t fences);
 
 private:
   /// The bytes of the message that `x` publishes.
   static std::int64_t weight_of(const shard::command& x) noexcept;
   void count_uncommitted(std::int64_t weight);
   void begin_batch(const command_batch& in);
-  /// Keeps `x` if it is a read for which this replica is not new enough.
-  bool defer_read(shard::command& x);
   bool is_fenced(const shard::command& x) const;
   /// Drops publishes whose clients have left this node, without an answer.
   template <class Predicate>
@@ -105,13 +106,15 @@ private:
   shard_replica& replica_;
   shard_quota& quota_;
   std::vector<shard::command> gathered_;
-  std::vector<shard::fetch_read> deferred_reads_;
   shard::entry_ptr pending_;
   bool pending_is_logged_ = false;
   std::chrono::steady_clock::time_point proposed_at_;
   owed_credit credit_;
   /// Fenced clients, each until its connection must have ended.
   std::map<std::uint64_t, shard::time_point> fenced_;
+  std::uint16_t fences_ = 0; ///< see `shard::log_entry::fences`
+  shard::time_point claim_waits_until_ = shard::time_point::min();
+  std::vector<shard::node_life> shard_lives_; ///< the latest of each node
   latest_lives::view lives_;
 };
 

@@ -1,10 +1,9 @@
 #pragma once
-// Clients that wait until this node's replica of a shard has caught up.
+// Reads that wait on a shard's leader until it has proved that it is current.
 
-#include "shard/client_ref.hpp"
-#include "shard/log/replicated_log.hpp"
+#include "actors/feed/feed_server.hpp"
 
-#include <optional>
+#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -14,7 +13,7 @@ namespace troupe::actors {
 /// a request is open needs the next one, because the answer may be too old.
 class read_barrier {
 public:
-  void add(shard::client_ref who) { next_.push_back(who); }
+  void add(node_read&& read) { next_.push_back(std::move(read)); }
   /// @returns whether the caller has to send a read index request now.
   bool begin_request() {
     if (!current_.empty() || next_.empty())
@@ -22,26 +21,20 @@ public:
     current_.swap(next_);
     return true;
   }
-  /// @param index  nullopt if the request failed and must be repeated.
-  void answered(std::optional<shard::log_index> index) {
-    index_ = index;
-    if (index)
-      return;
-    next_.insert(next_.begin(), current_.begin(), current_.end());
+  /// The request has failed, so its waiters need the next one.
+  void repeat() {
+    next_.insert(next_.begin(), std::make_move_iterator(current_.begin()),
+                 std::make_move_iterator(current_.end()));
     current_.clear();
   }
-  /// The entry that has to be applied before `release`, once it is known.
-  std::optional<shard::log_index> index() const noexcept { return index_; }
   /// @returns the waiters of the answered request, in the order of arrival.
-  std::vector<shard::client_ref> release() {
-    index_.reset();
-    return std::exchange(current_, {});
-  }
+  std::vector<node_read> release() { return std::exchange(current_, {}); }
+  /// Forgets the waiters that no request is open for.
+  void drop_waiting() noexcept { next_.clear(); }
 
 private:
-  std::vector<shard::client_ref> current_;
-  std::vector<shard::client_ref> next_;
-  std::optional<shard::log_index> index_;
+  std::vector<node_read> current_;
+  std::vector<node_read> next_;
 };
 
 } // namespace troupe::actors

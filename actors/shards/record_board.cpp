@@ -92,12 +92,12 @@ record_board::put_and_wait(std::string key, std::optional<std::string> value,
 
 // ---- on the reactor of shard 0 ----------------------------------------------
 
-void record_board::replace(const shared_records& by) {
+void record_board::replace(const shared_records::table& by) {
   const auto before = all();
   for (const auto& [key, x] : before)
-    if (by.find(key) == nullptr)
+    if (!by.contains(key))
       changed(key, nullptr);
-  for (const auto& [key, x] : by.all())
+  for (const auto& [key, x] : by)
     if (const auto old = find(key); !old || old->revision != x.revision)
       changed(key, &x);
 }

@@ -18,8 +18,8 @@ namespace troupe::actors {
 
 struct shared_state;
 
-/// As this node's replica of shard 0 has them, so other nodes may have newer
-/// ones. Works alike on a node that is alone. Thread-safe unless said
+/// As this node's feed or replica of shard 0 has them, so other nodes may have
+/// newer ones. Works alike on a node that is alone. Thread-safe unless said
 /// otherwise.
 class record_board {
 public:
@@ -70,7 +70,7 @@ public:
 
   /// Its state was read from the disk, or came from another node. Before the
   /// reactors run any thread may call it.
-  void replace(const shard::shared_records& by);
+  void replace(const shard::shared_records::table& by);
   void changed(const std::string& key, const record* now);
   void put_applied(std::uint32_t token, answer what);
   /// The reactors have ended, and are about to go.

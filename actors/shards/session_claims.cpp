@@ -1,8 +1,5 @@
 #include "actors/shards/session_claims.hpp"
 
-#include "protocol/hash.hpp"
-#include "shard/rules.hpp"
-
 #include <utility>
 
 namespace troupe::actors {
@@ -81,10 +78,8 @@ void session_claims::granted(client_ref who, const std::string& client_id,
                              const shard::claim_granted& what) {
   if (replica_.is_replaying())
     return;
-  if (who.life == replica_.life())
-    proposer_.share_incarnations();
-  send_grant(who, client_id,
-             std::make_shared<const shard::claim_granted>(what));
+  reactor_.router().to_client(
+    who, std::make_shared<const shard::claim_granted>(what));
   registry_.granted(client_id);
 }
 
@@ -109,45 +104,7 @@ void session_claims::superseded(client_ref who) {
 }
 
 void session_claims::evict(client_ref owner, bool discard) {
-  if (!barrier_.hold_eviction(owner, {discard}))
-    reactor_.router().to_client(owner, eviction{discard});
-}
-
-// ---- Wills -----------------------------------------------------------------
-
-void session_claims::note_will(std::uint16_t to,
-                               const shard::forward_command& x) {
-  const auto* will = std::get_if<shard::publish_command>(&x.what->what);
-  if (will != nullptr && replica_.clustered()
-      && shard::holds(shard::rule::wills_come_first))
-    barrier_.add_will(will->message->publisher(), {to, x.sequence});
-}
-
-void session_claims::note_wills_in_outbox() {
-  replica_.state().for_each_forward(
-    [&](std::uint16_t to, const shard::forward_command& x) {
-      note_will(to, x);
-    });
-}
-
-void session_claims::send_grant(client_ref who, const std::string& client_id,
-                                claim_granted_ptr grant) {
-  if (barrier_.has_wills() && who.life == replica_.life())
-    if (const auto client = protocol::hash64(client_id);
-        barrier_.has_will(client))
-      return barrier_.hold(client, who, std::move(grant));
-  reactor_.router().to_client(who, std::move(grant));
-}
-
-void session_claims::release_grants() {
-  const auto is_committed = [this](shard::cursor will) {
-    return replica_.state().has_forwarded({will});
-  };
-  for (auto& held : barrier_.release(is_committed)) {
-    reactor_.router().to_client(held.who, std::move(held.grant));
-    if (held.evicted)
-      reactor_.router().to_client(held.who, eviction{*held.evicted});
-  }
+  reactor_.router().to_client(owner, eviction{discard});
 }
 
 } // namespace troupe::actors

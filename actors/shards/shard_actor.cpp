@@ -66,7 +66,6 @@ void shard_actor::recover(node_storage& from) {
   led_ = false;
   replica_.load(from);
   flusher_.state_loaded();
-  claims_.note_wills_in_outbox();
   auto on_committed = [this](shard::log_index index,
                              const shard::entry_ptr& entry) {
     committed(index, entry);
@@ -85,7 +84,10 @@ void shard_actor::recover(node_storage& from) {
       number(), from.log(), from.times(), replica_.applied(),
       std::move(on_committed)));
   }
-  replica_.publish_records();
+  if (replica_.clustered())
+    feed_.state_loaded();
+  else if (number() == shard::shared_records::shard)
+    here().shared().records.replace(state().records().all());
   quota_.count_kept(false);
   update_gauges();
 }
@@ -114,17 +116,26 @@ void shard_actor::handle(const command_batch_ptr& in) {
   proposer_.receive(*in,
                     [this](shard::command& x) { return claims_.intercept(x); });
   claims_.read_rows();
-  propose();
+  if (in->routes.empty() && in->barriers.empty()) {
+    propose();
+    return;
+  }
+  consumer_.receive(*in);
+  feed_.run(); // it proposes too
 }
 
 void shard_actor::propose() {
   if (proposer_.pending() != nullptr)
     return;
-  if (replica_.clustered())
+  const bool clustered = replica_.clustered();
+  if (clustered)
     here().pacer().finished(number());
-  // In a cluster every node proposes, and the log finds the leader.
+  // In a cluster every node proposes, and the log finds the leader. Only a
+  // leader and a node that starts wait for their own replica.
   const bool may_propose =
-    replica_.clustered() ? is_caught_up() && !pause_.armed() : leads();
+    clustered ? !pause_.armed()
+                  && (is_caught_up() || !(is_led_here() || to_begin_))
+              : leads();
   if (!may_propose || (replica_.is_replaying() && !to_begin_))
     return;
   if (leads() && !std::exchange(led_, true)) {
@@ -134,8 +145,12 @@ void shard_actor::propose() {
   }
   if (to_begin_)
     begin_now();
-  if (proposer_.propose(claims_.has_open_wills()))
-    apply_next();
+  if (!clustered) {
+    if (proposer_.propose(false))
+      apply_next();
+  } else if (consumer_.propose()) {
+    feed_.run();
+  }
 }
 
 void shard_actor::propose_held_commands() {
@@ -163,7 +178,7 @@ void shard_actor::committed(shard::log_index index,
     return;
   const auto size = replica_.log().take_size();
   flusher_.add_logged(size);
-  if (size >= large_entry && entry == proposer_.pending())
+  if (size >= large_entry && entry->from == replica_.life())
     proposer_.add(shard::time_command{});
   count(here().numbers().shard_entries);
   applier_.add_committed(index, entry);
@@ -171,16 +186,26 @@ void shard_actor::committed(shard::log_index index,
 }
 
 void shard_actor::apply_next() {
+  apply_ready();
+  if (replica_.clustered())
+    feed_.run();
+}
+
+void shard_actor::feed_advanced() {
+  if (consumer_.take_settled()) // the timer did not run for the pending entry
+    arm();
+  apply_ready();
+  propose();
+}
+
+void shard_actor::apply_ready() {
   while (!installer_.is_active()) {
     const auto entry = applier_.take_ready();
     if (entry == nullptr)
       return;
-    if (!applier_.begin(entry)) {
-      arm();
-      serve_readers();
-      propose();
-      continue;
-    }
+    applier_.begin(entry);
+    if (replica_.clustered() && !applier_.is_reads())
+      source_.begin_entry(*entry);
     if (entry->commands.empty()) // it begins a term, perhaps of this node
       led_ = false;
     apply_some(false);
@@ -202,19 +227,18 @@ void shard_actor::apply_some(bool whole) {
 }
 
 void shard_actor::finish_entry(const shard::log_entry& entry) {
+  if (replica_.clustered() && !applier_.is_reads()) {
+    source_.end_entry(entry);
+    consumer_.replica_reached(replica_.applied());
+  }
   quota_.count_kept(applier_.is_own());
   forwarder_.send_confirmations();
   failures_.report_lost_owners(entry, applier_.is_own());
-  if (claims_.has_open_wills())
-    claims_.release_grants();
-  if (applier_.is_own())
+  if (applier_.is_own() && !replica_.clustered())
     proposer_.return_credit();
   update_gauges();
   flush_if_due();
   release_rows_if_due();
-  proposer_.resume_reads();
-  if (readers_.index())
-    serve_readers();
   arm();
   propose();
 }
@@ -243,6 +267,8 @@ void shard_actor::answered(shard::disk_finds&& found) {
     propose();
   } else {
     propose();
+    if (replica_.clustered()) // it may have completed a page
+      feed_.run();
     flush_if_due();
     arm();
   }
@@ -272,7 +298,8 @@ void shard_actor::stored(shard::log_index index) {
 }
 
 void shard_actor::release_rows_if_due() {
-  if (proposer_.pending() == nullptr && is_caught_up()
+  // A single node has read the rows of its pending entry in advance.
+  if ((replica_.clustered() || proposer_.pending() == nullptr) && is_caught_up()
       && flusher_.release_rows_if_due())
     update_gauges();
 }
@@ -293,49 +320,29 @@ void shard_actor::sweep_soon() {
 
 void shard_actor::replace(shard::log_index index,
                           std::shared_ptr<std::vector<storage::row>> rows,
-                          std::function<void(std::uint64_t number)> taken) {
+                          std::function<void()> taken) {
+  source_.close_streams();
   applier_.skip_committed();
   flush();
-  installer_.begin(index, std::move(rows),
-                   [this, tell = std::move(taken)](std::uint64_t last_own) {
-                     led_ = false;
-                     applier_.forget_rows();
-                     forwarder_.drop_confirmations();
-                     failures_.forget_lost_owners();
-                     claims_.note_wills_in_outbox();
-                     proposer_.reconcile_with_snapshot(last_own);
-                     update_gauges();
-                     tell(last_own);
-                     proposer_.repeat_forgotten_entry();
-                     here().shared().end_clients(
-                       {.reason = protocol::reason_code::server_busy,
-                        .cause = "the node was behind the others"});
-                     claims_.release_grants();
-                     serve_readers();
-                     apply_next();
-                     propose();
-                     arm();
-                   });
+  installer_.begin(index, std::move(rows), [this, tell = std::move(taken)] {
+    led_ = false;
+    applier_.forget_rows();
+    forwarder_.drop_confirmations();
+    failures_.forget_lost_owners();
+    quota_.count_kept(false);
+    update_gauges();
+    tell();
+    feed_.state_loaded();
+    apply_next();
+    arm();
+  });
 }
 
-void shard_actor::catch_up(client_ref who) {
-  readers_.add(who);
-  serve_readers();
-}
-
-void shard_actor::serve_readers() {
-  if (ended())
-    return;
-  if (const auto index = readers_.index();
-      index && !installer_.is_active() && applier_.is_done_with(*index))
-    for (const auto& who : readers_.release())
-      here().router().to_client(who, subscription_committed{});
-  // Without a majority this repeats, and the node's lease ends its clients.
-  if (readers_.begin_request())
-    replica_.log().read_index([this](std::optional<shard::log_index> index) {
-      readers_.answered(index);
-      serve_readers();
-    });
+void shard_actor::when_replica_is_level(std::function<void()> then) {
+  if (replica_.clustered())
+    consumer_.when_replica_is_level(std::move(then));
+  else
+    then();
 }
 
 void shard_actor::serve_without(

@@ -7,8 +7,8 @@
 #include "actors/shards/forwarder.hpp"
 #include "actors/shards/node_failures.hpp"
 #include "actors/shards/proposer.hpp"
-#include "actors/shards/read_barrier.hpp"
 #include "actors/shards/session_claims.hpp"
+#include "actors/shards/shard_feed.hpp"
 #include "actors/shards/shard_gauges.hpp"
 #include "actors/shards/shard_quota.hpp"
 #include "actors/shards/shard_replica.hpp"
@@ -59,6 +59,7 @@ public:
 
   // For a log that has other replicas (`environment::make_log`):
   node_storage& disk() const noexcept { return *replica_.storage(); }
+  shard_feed& feed() noexcept { return feed_; }
   bool is_led_here() const noexcept { return replica_.log().leads(); }
   /// Where it is led: claims that wait for an owner whose node is silent get
   /// what is committed.
@@ -79,15 +80,12 @@ public:
     trims_ = std::move(trims);
   }
   /// The shard's state as of `index` takes the place of what is here. Nothing
-  /// is applied meanwhile, and then what is behind `index`. Clients of this
-  /// node end, as messages to them may have been in what is skipped.
+  /// is applied meanwhile, and then what is behind `index`.
   /// @param rows  all of them; those of other keys are deleted.
-  /// @param taken  gets the number of the last entry of this node that the
-  /// state
-  ///              has, before anything else is done with it.
+  /// @param taken  is called before anything else is done with the new state.
   void replace(shard::log_index index,
                std::shared_ptr<std::vector<storage::row>> rows,
-               std::function<void(std::uint64_t number)> taken);
+               std::function<void()> taken);
 
   // For the backup of a cluster (`backup_cut`):
   /// Proposes no new entry until `resume_proposals`, or for `limit` at most.
@@ -98,14 +96,15 @@ public:
   std::optional<shard::log_index> flush_applied();
   void read_index(const shard::replicated_log::read_done& done);
 
-  /// Answers `who` when this replica has applied all that is committed by now.
-  void catch_up(client_ref who);
+  /// Calls `then` when `state` has every entry that this node's clients may have
+  /// heard of by now. In a cluster, the feed can be ahead of the replica.
+  void when_replica_is_level(std::function<void()> then);
 
   /// Whether commands wait to be committed or applied.
   bool busy() const noexcept {
     return proposer_.pending() != nullptr || proposer_.has_commands()
            || !applier_.is_idle() || claims_.has_waiting() || to_begin_
-           || installer_.is_active();
+           || installer_.is_active() || consumer_.is_busy();
   }
   /// Writes what changed to the state database.
   void flush();
@@ -139,12 +138,13 @@ private:
   void committed(shard::log_index index, const shard::entry_ptr& entry);
   void lost(const shard::entry_ptr& entry);
   void apply_next();
+  void apply_ready();
+  /// Goes on with what the feed has delivered or asked for.
+  void feed_advanced();
   /// Continues the current entry, in later iterations too if it is long.
   /// @param whole  finishes it now.
   void apply_some(bool whole);
   void finish_entry(const shard::log_entry& entry);
-  /// Answers the waiters of `catch_up` that are due, and asks for the others.
-  void serve_readers();
   void flush_if_due();
   void release_rows_if_due();
   void update_gauges() { gauges_.update(state(), here().numbers()); }
@@ -154,15 +154,18 @@ private:
   proposer proposer_{replica_, quota_};
   applier applier_{replica_, proposer_};
   session_claims claims_{replica_, proposer_};
-  forwarder forwarder_{replica_, claims_};
+  forwarder forwarder_{replica_};
   node_failures failures_{replica_, proposer_};
-  effect_runner effects_{replica_, proposer_,  applier_,
-                         claims_,  forwarder_, failures_};
+  feed_consumer consumer_{replica_, proposer_};
+  feed_source source_{replica_, applier_};
+  shard_feed feed_{*this, replica_, source_, consumer_,
+                   [this] { feed_advanced(); }};
+  effect_runner effects_{replica_,   proposer_, applier_, claims_,
+                         forwarder_, failures_, source_,  consumer_};
   flusher flusher_{replica_};
   sweeper sweeper_{replica_};
   snapshot_installer installer_{*this, replica_, flusher_, effects_};
   shard_gauges gauges_;
-  read_barrier readers_;
   pause_timer pause_{*this};
   std::function<void(shard::log_index)> trims_;
   bool to_begin_ = false; ///< `begin` was called, and waits for its chance

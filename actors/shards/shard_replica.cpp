@@ -50,11 +50,6 @@ void shard_replica::set_state(std::unique_ptr<shard::shard_state_machine> to) {
   applied_ = state_->applied_index();
 }
 
-void shard_replica::publish_records() const {
-  if (shard_ == shard::shared_records::shard)
-    reactor_.shared().records.replace(state_->records());
-}
-
 void shard_replica::load(node_storage& from) {
   storage_ = &from;
   replaying_ = true;

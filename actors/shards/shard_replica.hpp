@@ -43,8 +43,6 @@ public:
   std::unique_ptr<shard::shard_state_machine>
   make_state(shard::shard_effects& effects) const;
   void set_state(std::unique_ptr<shard::shard_state_machine> to);
-  /// Replaces the node's cluster metadata, if this shard stores it.
-  void publish_records() const;
 
   shard::replicated_log& log() const noexcept { return *log_; }
   void set_log(std::unique_ptr<shard::replicated_log> to) {

@@ -26,28 +26,6 @@ struct snapshot_installer::told_filters final : shard::row_target {
   }
 };
 
-namespace {
-
-struct proposers final : shard::row_target {
-  std::vector<shard::applied_row::proposer> all;
-  void load(const shard::applied_row& x) override { all = x.proposers; }
-};
-
-std::uint64_t last_number(const shard::row_source& rows, std::uint16_t shard,
-                          const shard::time_base& times, shard::node_life of) {
-  const auto key = shard::applied_key(shard);
-  const auto value = rows.get(shard::row_family::applied, key);
-  proposers found;
-  if (value)
-    load_row(shard::row_family::applied, key, *value, shard, times, found);
-  for (const auto& x : found.all)
-    if (x.life == of)
-      return x.number;
-  return 0;
-}
-
-} // namespace
-
 void snapshot_installer::begin(shard::log_index index,
                                std::shared_ptr<std::vector<storage::row>> rows,
                                installed done) {
@@ -111,7 +89,7 @@ void snapshot_installer::write_new_state() {
 
 /// What the new state says of filters is told from the thread that reads it.
 /// For a moment they are missing from the index, which nobody minds: what this
-/// node's clients publish is logged in any case, and they are about to end.
+/// node's clients publish is logged in any case.
 void snapshot_installer::load_new_state() {
   for (const auto& x : std::exchange(active_->told->filters, {})) {
     if (x.by_shape())
@@ -120,40 +98,34 @@ void snapshot_installer::load_new_state() {
   }
   for (const auto& [client_id, filter] : active_->told->exclusive)
     effects_.exclusive_held(client_id, filter, false);
-  effects_.retained_changed(
-    -static_cast<int>(replica_.state().retained_count()));
   replica_.storage()->run_later(
-    [this, alive = caf::strong_actor_ptr{owner_.ctrl()}, life = replica_.life(),
+    [this, alive = caf::strong_actor_ptr{owner_.ctrl()},
      made = std::make_shared<std::unique_ptr<shard::shard_state_machine>>(
        replica_.make_state(effects_))] {
-      std::uint64_t number = 0;
       try {
         const shard::stored_rows rows{replica_.storage()->state()};
         shard::load_shard(rows, replica_.number(), replica_.storage()->times(),
                           **made);
-        number = last_number(rows, replica_.number(),
-                             replica_.storage()->times(), life);
       } catch (const std::exception& e) {
         replica_.storage()->fail(
           "shard " + std::to_string(replica_.number())
           + " cannot read the snapshot that another node sent: " + e.what());
         return;
       }
-      owner_.here().post([this, alive, made, number] {
+      owner_.here().post([this, alive, made] {
         if (!owner_.ended())
-          finish(std::move(*made), number);
+          finish(std::move(*made));
       });
     });
 }
 
 void snapshot_installer::finish(
-  std::unique_ptr<shard::shard_state_machine> state, std::uint64_t number) {
+  std::unique_ptr<shard::shard_state_machine> state) {
   replica_.set_state(std::move(state));
   const auto done = std::move(active_->done);
   active_.reset();
   flusher_.state_loaded();
-  replica_.publish_records();
-  done(number);
+  done();
 }
 
 } // namespace troupe::actors

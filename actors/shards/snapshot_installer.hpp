@@ -19,8 +19,7 @@ namespace troupe::actors {
 /// loads a new state machine on another thread, and gives it to the replica.
 class snapshot_installer {
 public:
-  /// Gets the number of this node's last entry that the snapshot contains.
-  using installed = std::function<void(std::uint64_t number)>;
+  using installed = std::function<void()>;
 
   /// @param owner  contains the installer, and is kept alive while it works.
   snapshot_installer(pinned_actor& owner, shard_replica& replica, flusher& rows,
@@ -52,8 +51,7 @@ private:
 
   void write_new_state();
   void load_new_state();
-  void finish(std::unique_ptr<shard::shard_state_machine> state,
-              std::uint64_t number);
+  void finish(std::unique_ptr<shard::shard_state_machine> state);
 
   pinned_actor& owner_;
   shard_replica& replica_;

@@ -21,10 +21,13 @@ enum class letter_kind : std::uint8_t {
   report,    ///< for `reports::take`
   notice,    ///< `notice`
   heartbeat, ///< for `reachability_watch::receive`
+  // Of a shard:
+  feed_request, ///< `actors::feed_request`
+  feed_frame,   ///< `actors::feed_frame`
 };
 
 constexpr bool belongs_to_shard(letter_kind kind) noexcept {
-  return kind < letter_kind::time;
+  return kind < letter_kind::time || kind >= letter_kind::feed_request;
 }
 
 constexpr std::uint16_t shard_bits = 10; ///< as `actors.shards` allows

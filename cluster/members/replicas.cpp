@@ -96,6 +96,17 @@ public:
     actor_.name_nodes_by([node = &parts.on.shared()](std::uint32_t number) {
       return listed_name(node->records, number);
     });
+    actor_.feed().connect(
+      of_.options_.feed_bytes, [this](actors::feed_packet&& packet) {
+        of_.letters_.push_back(
+          {links::node_id{packet.to},
+           packet.is_bulk ? links::lane::bulk : links::lane::consensus,
+           channel_of(packet.is_request ? letter_kind::feed_request
+                                        : letter_kind::feed_frame,
+                      shard_),
+           std::move(packet.bytes)});
+        of_.schedule();
+      });
     of_.schedule();
   }
   ~log() override {
@@ -113,7 +124,7 @@ public:
     of_.schedule();
     return log_.propose(std::move(entry));
   }
-  void refused() noexcept override { log_.refused(); }
+  void settle(bool counted) noexcept override { log_.settle(counted); }
   std::size_t outstanding() const noexcept override {
     return log_.outstanding();
   }
@@ -133,6 +144,7 @@ public:
     of_.schedule();
   }
   cluster::member_log& its() noexcept { return log_; }
+  actors::shard_feed& feed() noexcept { return actor_.feed(); }
   state_sender& sender() noexcept { return sender_; }
   state_receiver& receiver() noexcept { return receiver_; }
   void replace_member(node_id x) noexcept { planner_.replace(x); }
@@ -166,6 +178,7 @@ public:
   /// @param avoided  the nodes that shared subscriptions should avoid.
   void tick(const std::vector<std::uint32_t>& avoided) {
     log_.retry();
+    actor_.feed().tick();
     actor_.mark_slow_nodes(avoided);
     change_members();
     end_lives();
@@ -248,7 +261,11 @@ private:
       sender_.begin(to, index);
     };
     made.blank = [this](node_id x) { replace_member(x); };
-    made.status_changed = [this] { count_status(); };
+    made.status_changed = [this] {
+      count_status();
+      actor_.feed().follow(static_cast<std::uint32_t>(log_.raft().leader()),
+                           log_.raft().term());
+    };
     return made;
   }
   void count_status() {
@@ -327,6 +344,7 @@ void replicas::link_came_up(node_id peer, links::lane in) {
           x->sender().lose(peer);
         if (x->its().raft().leader() == peer)
           x->its().hand_over_again();
+        x->feed().link_came_up(static_cast<std::uint32_t>(peer));
       }
     schedule();
   });
@@ -459,6 +477,10 @@ void replicas::hand_on(const received& x) {
       to->receiver().take(x.from, decode_part(x.bytes));
     else if (kind_in(x.channel) == letter_kind::answer)
       to->sender().take(x.from, decode_answer(x.bytes));
+    else if (kind_in(x.channel) == letter_kind::feed_request)
+      to->feed().receive_request(static_cast<std::uint32_t>(x.from), x.bytes);
+    else if (kind_in(x.channel) == letter_kind::feed_frame)
+      to->feed().receive_frame(x.bytes);
   } catch (const shard::record_error& e) {
     const auto text =
       "node " + std::to_string(static_cast<std::uint64_t>(x.from))

@@ -148,10 +148,9 @@ void state_receiver::install() {
   shard_.replace(
     now_->start.index,
     std::make_shared<std::vector<storage::row>>(std::move(now_->rows->few)),
-    [this](std::uint64_t number) {
+    [this] {
       ++at_.counted.states_received;
       log_.raft().install(now_->start);
-      log_.installed(number);
       answer(what::has, now_->start.index);
       end();
     });

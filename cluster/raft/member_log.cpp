@@ -16,6 +16,14 @@ std::span<const std::uint8_t> stored_bytes(const std::string& x) {
   return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
 }
 
+/// The commands that need the log. They share their messages with `from`.
+shard::log_entry logged_part(const shard::log_entry& from) {
+  auto copy = from;
+  std::erase_if(copy.commands,
+                [](const shard::command& x) { return !shard::needs_log(x); });
+  return copy;
+}
+
 } // namespace
 
 member_log::member_log(shard::node_life self, raft_options options,
@@ -29,10 +37,7 @@ member_log::member_log(shard::node_life self, raft_options options,
 
 raft_callbacks member_log::callbacks_of_raft() {
   raft_callbacks made;
-  made.committed = [this](shard::log_index index,
-                          const shard::entry_ptr& entry) {
-    committed(index, entry);
-  };
+  made.committed = callbacks_.committed;
   made.lost = [this](const shard::entry_ptr& entry) { lost(entry); };
   made.undecided = made.lost;
   made.send = callbacks_.send;
@@ -54,14 +59,9 @@ shard::log_index member_log::propose(shard::entry_ptr entry) {
   return 0; // nobody can tell
 }
 
-void member_log::installed(std::uint64_t number) {
-  if (waiting_ == nullptr)
-    return;
-  offered_ = nullptr;
-  bytes_.clear();
-  if (waiting_->number <= number)
-    waiting_ = nullptr;
-  hand_over_again();
+void member_log::settle(bool counted) noexcept {
+  waiting_ = offered_ = nullptr;
+  number_ -= counted ? 0 : 1;
 }
 
 void member_log::retry() {
@@ -77,10 +77,10 @@ void member_log::hand_over_again() {
   if (raft_.role() == raft_role::leader) {
     // What was offered before may be committed still, at its own time. Who
     // applies that takes from its commands, so a repetition shares nothing.
-    offered_ =
+    offered_ = std::make_shared<shard::log_entry>(
       offered_ == nullptr && bytes_.empty()
-        ? waiting_
-        : std::make_shared<shard::log_entry>(shard::decode_entry(
+        ? logged_part(*waiting_)
+        : shard::decode_entry(
           stored_bytes(shard::encode_entry(*waiting_, times_)), times_));
     offered_->at = callbacks_.now();
     raft_.propose(offered_);
@@ -116,21 +116,6 @@ void member_log::take(std::span<const std::uint8_t> entry) {
     raft_.propose(std::move(x), stored_bytes(bytes));
   else
     raft_.propose(std::move(x));
-}
-
-void member_log::committed(shard::log_index index,
-                           const shard::entry_ptr& entry) {
-  if (waiting_ == nullptr || entry->from != self_
-      || entry->number != waiting_->number
-      || entry->fences != waiting_->fences) {
-    callbacks_.committed(index, entry);
-    return;
-  }
-  // As it was given, with those who wait for it; but at the leader's time.
-  const auto own = std::exchange(waiting_, nullptr);
-  offered_ = nullptr;
-  own->at = entry->at;
-  callbacks_.committed(index, own);
 }
 
 /// The fate of an entry is not waited for when another node leads: that one

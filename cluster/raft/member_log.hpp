@@ -31,11 +31,11 @@ struct member_callbacks {
   std::function<void(shard::node_id member)> blank;
 };
 
-/// Has an entry that is proposed on any node logged by the shard's leader, and
-/// reports it here when it is committed here. Until then it is handed over
-/// again to whoever leads, so it may be in the log more than once: entries have
-/// the life of their node and a number, and count once
-/// (`shard_state_machine::begin_entry`).
+/// Has an entry that is proposed on any node logged by the shard's leader. Until
+/// `settle` it is handed over again to whoever leads, so it may be in the log
+/// more than once: entries have the life of their node and a number, and count
+/// once (`shard_state_machine::begin_entry`). The proposed object stays with
+/// its proposer and is never reported as committed.
 ///
 /// One entry at a time, which keeps their order whatever happens to leaders.
 class member_log final : public shard::replicated_log {
@@ -48,7 +48,7 @@ public:
   /// Here, while nothing that was proposed is outstanding.
   shard::log_index propose(shard::entry_ptr entry) override;
   bool leads() const noexcept override { return raft_.leads(); }
-  void refused() noexcept override { --number_; }
+  void settle(bool counted) noexcept override;
   std::size_t outstanding() const noexcept override {
     return waiting_ == nullptr ? 0 : 1;
   }
@@ -59,10 +59,6 @@ public:
   void take(std::span<const std::uint8_t> entry);
   /// The link to the leader has broken, and what was on its way may be lost.
   void hand_over_again();
-  /// After `raft_log::install`. @param number  of this node's last entry that
-  /// the state has: it is not reported any more. One that still waits may have
-  /// been changed.
-  void installed(std::uint64_t number);
   /// To be called about ten times a second, for what got lost otherwise.
   void retry();
 
@@ -71,7 +67,6 @@ public:
 
 private:
   raft_callbacks callbacks_of_raft();
-  void committed(shard::log_index index, const shard::entry_ptr& entry);
   void lost(const shard::entry_ptr& entry);
   void status_changed();
 
@@ -79,7 +74,7 @@ private:
   const shard::time_base& times_;
   member_callbacks callbacks_;
   std::uint64_t number_ = 0; ///< of the last entry proposed
-  shard::entry_ptr waiting_; ///< proposed and not committed here
+  shard::entry_ptr waiting_; ///< proposed and not settled
   shard::entry_ptr offered_; ///< `waiting_` as this node's log has it last
   std::string bytes_;        ///< of `waiting_`; empty: not made yet
   bool lost_ = false;        ///< this leader did not take it

@@ -314,17 +314,19 @@ node_port::put_records(std::vector<shard::put_record_command> writes,
 
 bool node_port::holds_are_in_force() {
   const auto said = std::make_shared<answers<bool>>(1);
+  const auto look = [said](const actors::shard_actor& its) {
+    bool open = false;
+    its.state().for_each_forward(
+      [&](std::uint16_t, const shard::forward_command& x) {
+        const auto* hold = std::get_if<shard::hold_command>(&x.what->what);
+        open |= hold != nullptr && shard::is_sink_holder(hold->client_id);
+      });
+    said->add(!open);
+  };
+  // The rule's record may have come through the feed, ahead of the replica.
   at_shard(node_, shard::shared_records::shard,
-           [said](reactor&, const actors::shard_actor& its) {
-             bool open = false;
-             its.state().for_each_forward(
-               [&](std::uint16_t, const shard::forward_command& x) {
-                 const auto* hold =
-                   std::get_if<shard::hold_command>(&x.what->what);
-                 open |=
-                   hold != nullptr && shard::is_sink_holder(hold->client_id);
-               });
-             said->add(!open);
+           [look](reactor&, actors::shard_actor& its) {
+             its.when_replica_is_level([look, &its] { look(its); });
            });
   return said->wait(answer_within) == std::vector{true};
 }

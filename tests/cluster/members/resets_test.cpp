@@ -46,7 +46,7 @@ void install_snapshot(three_nodes& all, std::uint32_t node) {
   auto& replica = *all.running_node(node).shared().shard_actors[0];
   replica.here().adopt_this_thread();
   replica.replace(source.shared().shard_actors[0]->state().applied_index(),
-                  rows, [](std::uint64_t) {});
+                  rows, [] {});
 }
 
 } // namespace

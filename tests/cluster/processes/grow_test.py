@@ -264,13 +264,14 @@ class Members(Running):
         self.assertEqual(answer.returncode, 1)
         self.assertIn("pass its configuration file with --config", answer.stderr)
         self.publisher.end()
-        # When node a delivers a later message of the topic, its replica has all earlier ones.
         with Client(self.a.port).connect("marker") as client:
             client.subscribe("count/p", 1)
             with Client(self.a.port).connect("writer") as writer:
                 self.assertEqual(writer.publish_acked("count/p", b"marker"), 0)
             while client.take(1) != [("count/p", b"marker")]:
                 pass
+        # An operator's read waits until the node's replica has all earlier messages.
+        self.assertEqual(self.ctl(self.a, "retained", "show", "count/p").returncode, 1)
         for x in (self.a, self.b, self.c):
             x.kill()
         words = ("--config", self.a.configuration, "cluster", "recover")

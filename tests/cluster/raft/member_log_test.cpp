@@ -49,9 +49,18 @@ BOOST_AUTO_TEST_CASE(an_entry_that_is_offered_again_keeps_its_first_time) {
   run(true);
   BOOST_REQUIRE_EQUAL(committed.size(), 2U);
   // The others have read the first one as it was sent.
-  BOOST_TEST(committed[0].first == given);
+  BOOST_TEST(committed[0].first != given);
   BOOST_CHECK(committed[0].second == start_time);
   BOOST_CHECK(committed[1].second == start_time + 1s);
+  // Only the feed ends the repetitions, and a refused entry keeps its number.
+  BOOST_TEST(log.outstanding() == 1U);
+  log.settle(false);
+  BOOST_TEST(log.outstanding() == 0U);
+  log.propose(given);
+  BOOST_TEST(given->number == 1U);
+  log.settle(true);
+  log.propose(given);
+  BOOST_TEST(given->number == 2U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

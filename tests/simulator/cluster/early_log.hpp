@@ -33,24 +33,17 @@ public:
   /// For the log that is behind this one.
   void commit(shard::log_index index, const shard::entry_ptr& entry) {
     tell(index, entry);
-    if (!queue_.empty() && log_->outstanding() == 0) {
-      log_->propose(std::move(queue_.front()));
-      queue_.pop_front();
-    }
   }
 
   bool leads() const noexcept override { return log_->leads(); }
-  void refused() noexcept override { log_->refused(); }
+  void settle(bool counted) noexcept override { log_->settle(counted); }
+  void read_index(const read_done& done) override { log_->read_index(done); }
   std::size_t outstanding() const noexcept override {
     return log_->outstanding();
   }
   std::size_t take_size() noexcept override { return log_->take_size(); }
   shard::log_index propose(shard::entry_ptr entry) override {
-    own_ = entry;
-    if (log_->outstanding() == 0)
-      return log_->propose(std::move(entry));
-    queue_.push_back(std::move(entry)); // the one before it was told too early
-    return 0;
+    return log_->propose(std::move(entry));
   }
   void appended(shard::log_index index) override {
     log_->appended(index);
@@ -72,13 +65,8 @@ private:
     const auto x = shard::decode_raft_entry(in);
     if (x.bytes.empty() || x.type == shard::entry_type::members)
       return std::make_shared<shard::log_entry>();
-    auto entry =
-      std::make_shared<shard::log_entry>(shard::decode_entry(x.bytes, times_));
-    if (own_ == nullptr || entry->from != own_->from
-        || entry->number != own_->number)
-      return entry;
-    own_->at = entry->at;
-    return own_;
+    return std::make_shared<shard::log_entry>(
+      shard::decode_entry(x.bytes, times_));
   }
   void tell(shard::log_index index, const shard::entry_ptr& entry) {
     if (index <= told_)
@@ -94,8 +82,6 @@ private:
   shard::replicated_log::committed next_;
   std::function<bool()> acts_;
   std::unique_ptr<shard::replicated_log> log_;
-  shard::entry_ptr own_; ///< proposed last
-  std::deque<shard::entry_ptr> queue_;
 };
 
 } // namespace troupe::simulator

@@ -1,0 +1,287 @@
+#include "actors/shards/feed_consumer.hpp"
+
+#include "actors/feed/waiters.hpp"
+#include "actors/shards/local_delivery.hpp"
+#include "shard/rules.hpp"
+
+namespace troupe::actors {
+
+feed_consumer::feed_consumer(shard_replica& replica, proposer& proposals)
+  : reactor_(replica.here()),
+    replica_(replica),
+    proposer_(proposals),
+    client_(replica.life(), reactor_.shared().route_seed) {}
+
+void feed_consumer::receive(const command_batch& in) {
+  for (const auto& change : in.routes)
+    client_.change_route(change);
+  for (const auto& barrier : in.barriers)
+    client_.read(barrier.who, barrier_read{barrier.catches_up});
+}
+
+bool feed_consumer::propose() {
+  // The first summary would skip the answers of an earlier entry.
+  if (!has_started_ || !proposer_.propose(wills_.has_wills())
+      || proposer_.pending_is_logged())
+    return false;
+  finish_pending();
+  return true;
+}
+
+void feed_consumer::finish_pending() {
+  const auto entry = proposer_.accepted();
+  proposer_.return_credit();
+  for (auto& command : entry->commands)
+    if (auto* fetch = std::get_if<shard::fetch_read>(&command)) {
+      const auto who = fetch->who;
+      client_.read(who, std::move(*fetch));
+    } else if (auto* scan = std::get_if<shard::retained_read>(&command)) {
+      const auto who = scan->who;
+      client_.read(who, std::move(*scan));
+    }
+}
+
+void feed_consumer::tick() {
+  client_.tick(proposer_.pending() != nullptr, reactor_.now());
+}
+
+bool feed_consumer::deliver() {
+  auto& slice = reactor_.slice();
+  while (client_.has_items()) {
+    if ((closing_ != nullptr && closing_->load() != 0) || slice.over()
+        || reactor_.router().is_congested())
+      return false;
+    if (auto item = client_.next_item())
+      std::visit([this](auto& x) { take(x); }, *item);
+    slice.did(1);
+  }
+  return true;
+}
+
+// ---- messages --------------------------------------------------------------
+
+void feed_consumer::take(message_copy& x) {
+  auto& routing = reactor_.router();
+  const auto& to = routing.match(x.message->topic());
+  if (to.groups.empty()) {
+    routing.route(std::move(x.message), x.position, to, nullptr);
+    return;
+  }
+  auto others = to; // the shard chooses the node for each group
+  others.groups.clear();
+  routing.route(std::move(x.message), x.position, others, nullptr);
+}
+
+void feed_consumer::take(group_message& x) {
+  if (x.message && groups_.empty())
+    deliver_to_group(reactor_, replica_.number(), x.share_name, x.filter,
+                     x.message, x.position, x.failures);
+  else
+    pass_on(groups_.add(std::move(x)));
+}
+
+void feed_consumer::pass_on(group_arrivals::progress&& next) {
+  for (const auto& x : next.ready)
+    if (x.message)
+      deliver_to_group(reactor_, replica_.number(), x.share_name, x.filter,
+                       x.message, x.position, x.failures);
+    else
+      reactor_.outboxes().to_shard(
+        replica_.number(),
+        shard::group_done_command{x.share_name, x.filter, x.position.sequence});
+  if (next.read)
+    client_.read({}, std::move(*next.read));
+}
+
+void feed_consumer::take(const unclaimed_message& x) {
+  // Its shard has the message itself, and takes only its place from here.
+  reactor_.outboxes().to_shard(
+    x.place.position.shard,
+    shard::group_return_command{x.place.share_name, x.place.filter,
+                                protocol::message::make({.topic = "-"}),
+                                x.place.position.sequence});
+}
+
+void feed_consumer::take(const retained_presence& x) {
+  reactor_.shared().retained_in_shard[replica_.number()].store(x.any ? 1 : 0);
+}
+
+// ---- answers ---------------------------------------------------------------
+
+void feed_consumer::take(client_answer& x) {
+  if (names_command(x.who)
+      && (proposer_.pending() == nullptr
+          || !resolve_waiter(*proposer_.pending(), x)))
+    return;
+  if (const auto* acked = std::get_if<publish_acked>(&x.what)) {
+    acknowledge_publish(reactor_, x.who, *acked);
+    return;
+  }
+  if (const auto* evicted = std::get_if<eviction>(&x.what)) {
+    proposer_.note_eviction();
+    if (wills_.hold_eviction(x.who, *evicted))
+      return;
+  }
+  reactor_.router().to_client(x.who, std::move(x.what));
+}
+
+void feed_consumer::take(read_answer& x) {
+  const auto asked = client_.finish_read(x.id);
+  if (!asked)
+    return;
+  const auto who = asked->who;
+  const auto* fetch = std::get_if<shard::fetch_read>(&asked->query);
+  if (fetch != nullptr && !fetch->share_name.empty())
+    pass_on(groups_.supply(*fetch, *std::get<fetched_page_ptr>(x.what)));
+  else if (operator_questions::is_one(who)
+           && std::holds_alternative<retained_page_ptr>(x.what))
+    // Operators use this read as a barrier before they look at local rows.
+    when_replica_is_level([this, who, page = std::move(x.what)] {
+      reactor_.router().to_client(who, client_event{page});
+    });
+  else
+    reactor_.router().to_client(who, std::move(x.what));
+}
+
+void feed_consumer::take(const metadata_answer& x) {
+  const auto& pending = proposer_.pending();
+  if (pending == nullptr || x.command >= pending->commands.size())
+    return;
+  if (const auto* put =
+        std::get_if<shard::put_record_command>(&pending->commands[x.command]))
+    answer_metadata_put(reactor_, put->token, x.done, x.revision);
+}
+
+// ---- owners of sessions ----------------------------------------------------
+
+void feed_consumer::take(session_grant& x) {
+  proposer_.share_incarnations();
+  if (wills_.has_will(x.client))
+    wills_.hold(x.client, x.who, std::move(x.grant));
+  else
+    reactor_.router().to_client(x.who, std::move(x.grant));
+}
+
+void feed_consumer::take(const will_forwarded& x) {
+  wills_.add_will(x.client, x.place);
+}
+
+void feed_consumer::take(const outbox_confirmed& x) {
+  if (!wills_.has_wills())
+    return;
+  const auto is_committed = [&x](shard::cursor will) {
+    return will.shard == x.up_to.shard && will.sequence <= x.up_to.sequence;
+  };
+  for (auto& held : wills_.release(is_committed)) {
+    reactor_.router().to_client(held.who, std::move(held.grant));
+    if (held.evicted)
+      reactor_.router().to_client(held.who, eviction{*held.evicted});
+  }
+}
+
+void feed_consumer::take(const client_fenced& x) {
+  proposer_.fence(x.former);
+  reactor_.router().to_client(x.former,
+                              kick{protocol::reason_code::session_taken_over,
+                                   false, "taken over on another node"});
+}
+
+void feed_consumer::take(const incarnation_seen& x) {
+  proposer_.note_incarnation(x.life);
+}
+
+// ---- this node's entries ---------------------------------------------------
+
+void feed_consumer::take(const entry_outcome& x) {
+  if (!x.counted && x.is_over)
+    reactor_.shared().given_up();
+  const auto& pending = proposer_.pending();
+  if (pending == nullptr || pending->number != x.number
+      || pending->fences != x.fences)
+    return; // the entry is in the log more than once
+  own_index_ = x.index;
+  has_settled_ = true;
+  replica_.clock().take_own(x.at, proposer_.proposed_at(), reactor_.now());
+  if (x.counted || x.is_over)
+    finish_pending();
+  else
+    proposer_.refused();
+}
+
+void feed_consumer::take(const feed_reset& x) {
+  has_started_ = has_settled_ = true;
+  if (!x.is_gap)
+    return;
+  if (x.is_over)
+    reactor_.shared().given_up();
+  if (const auto& pending = proposer_.pending();
+      pending != nullptr && (x.is_over || pending->number <= x.number)) {
+    for (const auto& command : pending->commands)
+      if (const auto* publish = std::get_if<shard::publish_command>(&command);
+          publish != nullptr && publish->publisher && !x.is_over)
+        count(reactor_.numbers().accepted_routed);
+    own_index_ = client_.position();
+    finish_pending();
+  }
+  proposer_.reconcile_with_gap(x.fences);
+  if (shard::holds(shard::rule::gaps_end_clients))
+    end_clients();
+}
+
+void feed_consumer::end_clients() {
+  const auto text = "this node has missed entries of shard "
+                    + std::to_string(replica_.number())
+                    + " that its leader no longer has in memory, so it "
+                      "disconnects its clients";
+  reactor_.log(
+    {.level = log_level::warning, .cause = "cluster.feed_gap", .text = text});
+  auto& node = reactor_.shared();
+  node.end_clients({.reason = protocol::reason_code::server_busy,
+                    .cause = "the node was behind the others"});
+  // A session that took a later message would move its cursor past the gap.
+  closing_ = std::make_shared<std::atomic<std::size_t>>(node.reactors.size());
+  for (const auto& x : node.reactors)
+    x->post([left = closing_] { --*left; });
+}
+
+// ---- the cluster metadata and the local replica ----------------------------
+
+void feed_consumer::take(const metadata_change& x) { apply_metadata(x); }
+
+void feed_consumer::take(const metadata_snapshot& x) {
+  replace_metadata(x.index, *x.records);
+}
+
+void feed_consumer::apply_metadata(const metadata_change& change) {
+  if (std::pair{change.index, change.number} < next_metadata_)
+    return;
+  next_metadata_ = {change.index, change.number + 1};
+  reactor_.shared().records.changed(change.key,
+                                    change.record ? &*change.record : nullptr);
+}
+
+void feed_consumer::replace_metadata(
+  shard::log_index index, const shard::shared_records::table& records) {
+  if (index < next_metadata_.first)
+    return;
+  next_metadata_ = {index + 1, 0};
+  reactor_.shared().records.replace(records);
+}
+
+void feed_consumer::replica_reached(shard::log_index index) {
+  replica_index_ = index;
+  while (!for_replica_.empty() && for_replica_.front().first <= index) {
+    const auto then = std::move(for_replica_.front().second);
+    for_replica_.pop_front();
+    then();
+  }
+}
+
+void feed_consumer::when_replica_is_level(std::function<void()> then) {
+  if (replica_index_ >= client_.position())
+    then();
+  else
+    for_replica_.emplace_back(client_.position(), std::move(then));
+}
+
+} // namespace troupe::actors

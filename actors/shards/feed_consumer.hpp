@@ -1,0 +1,95 @@
+#pragma once
+// Carries out a shard's feed on this node.
+
+#include "actors/feed/feed_client.hpp"
+#include "actors/feed/group_arrivals.hpp"
+#include "actors/shards/proposer.hpp"
+#include "actors/shards/shard_replica.hpp"
+#include "actors/shards/will_barrier.hpp"
+
+#include <atomic>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <utility>
+
+namespace troupe::actors {
+
+/// Delivers the feed's items to this node's clients, and tells the proposer
+/// what has become of its entries. It never reads the replica's state. A single
+/// node never uses it.
+class feed_consumer {
+public:
+  feed_consumer(shard_replica& replica, proposer& proposals);
+
+  feed_client& client() noexcept { return client_; }
+  /// Takes the routes and barriers of a reactor's batch.
+  void receive(const command_batch& in);
+  /// Has the proposer make its next entry. None may be pending.
+  /// @returns whether the entry had only reads, which wait to be sent now.
+  bool propose();
+  /// Delivers items until the reactor has to do something else.
+  /// @returns whether none is left.
+  bool deliver();
+  /// Whether a logged entry has stopped being pending since the last call.
+  bool take_settled() noexcept { return std::exchange(has_settled_, false); }
+  void tick();
+
+  /// Whether items or grants wait, or the replica lacks this node's entries.
+  bool is_busy() const noexcept {
+    return client_.has_items() || wills_.holds_grants()
+           || replica_index_ < own_index_;
+  }
+
+  // The feed and the local replica both report the cluster metadata. These
+  // ignore what is not newer than the node's.
+  void apply_metadata(const metadata_change& change);
+  void replace_metadata(shard::log_index index,
+                        const shard::shared_records::table& records);
+
+  /// The local replica has finished the entries up to `index`.
+  void replica_reached(shard::log_index index);
+  /// Calls `then` when the replica has reached the feed's present position.
+  void when_replica_is_level(std::function<void()> then);
+
+private:
+  void take(message_copy& x);
+  void take(client_answer& x);
+  void take(session_grant& x);
+  void take(read_answer& x);
+  void take(group_message& x);
+  void take(const unclaimed_message& x);
+  void take(const client_fenced& x);
+  void take(const metadata_answer& x);
+  void take(const entry_outcome& x);
+  void take(const feed_reset& x);
+  void take(const metadata_snapshot& x);
+  void take(const incarnation_seen& x);
+  void take(const retained_presence& x);
+  void take(const will_forwarded& x);
+  void take(const outbox_confirmed& x);
+  void take(const metadata_change& x);
+
+  /// Ends the pending entry, and asks for its reads.
+  void finish_pending();
+  void pass_on(group_arrivals::progress&& next);
+  void end_clients();
+
+  reactor& reactor_;
+  shard_replica& replica_;
+  proposer& proposer_;
+  feed_client client_;
+  will_barrier wills_;
+  group_arrivals groups_;
+  bool has_started_ = false; ///< the first summary has been delivered
+  bool has_settled_ = false;
+  /// After a gap: the reactors that have not closed their connections yet.
+  std::shared_ptr<std::atomic<std::size_t>> closing_;
+  /// The entry and number of the first change that the metadata lacks.
+  std::pair<shard::log_index, std::uint32_t> next_metadata_{0, 0};
+  shard::log_index own_index_ = 0; ///< of this node's last entry
+  shard::log_index replica_index_ = 0;
+  std::deque<std::pair<shard::log_index, std::function<void()>>> for_replica_;
+};
+
+} // namespace troupe::actors

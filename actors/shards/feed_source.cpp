@@ -1,0 +1,225 @@
+#include "actors/shards/feed_source.hpp"
+
+#include "actors/feed/waiters.hpp"
+#include "protocol/hash.hpp"
+#include "shard/rules.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace troupe::actors {
+
+namespace {
+
+/// The applier has the rows of so many reads in memory together.
+constexpr std::size_t reads_at_once = 64;
+
+std::optional<will_forwarded> will_in(std::uint16_t to,
+                                      const shard::forward_command& x) {
+  const auto* will = std::get_if<shard::publish_command>(&x.what->what);
+  if (will == nullptr || !shard::holds(shard::rule::wills_come_first))
+    return std::nullopt;
+  return will_forwarded{will->message->publisher(), {to, x.sequence}};
+}
+
+} // namespace
+
+feed_source::feed_source(shard_replica& replica, applier& entries)
+  : replica_(replica),
+    applier_(entries),
+    server_(replica.life(), [this](shard::node_life of, bool is_gap) {
+      return summarize(of, is_gap);
+    }) {}
+
+void feed_source::state_loaded() {
+  close_streams();
+  server_.window().restart(replica_.applied());
+  lives_.clear();
+  for (const auto& x : replica_.state().proposers())
+    lives_.push_back(x.life);
+}
+
+void feed_source::close_streams() {
+  server_.close_streams();
+  readers_.drop_waiting();
+}
+
+// ---- recording -------------------------------------------------------------
+
+void feed_source::begin_entry(shard::log_entry& entry) {
+  name_waiters(entry);
+  proposer_ = entry.from;
+  metadata_changes_ = 0;
+  server_.window().open(replica_.applied(), replica_.here().now());
+}
+
+void feed_source::end_entry(const shard::log_entry& entry) {
+  note_incarnations();
+  if (applier_.counts())
+    for (const auto& command : entry.commands)
+      if (const auto* x = std::get_if<shard::forwarded_command>(&command))
+        server_.window().add(feed_window::all_nodes,
+                             outbox_confirmed{{x->to, x->sequence}});
+  add_for_proposer(entry_outcome{
+    replica_.applied(), entry.number, entry.fences, applier_.counts(),
+    replica_.state().is_over(entry.from), entry.at});
+  server_.window().close();
+  if (server_.needs_summary()) // under load, the next entry begins at once
+    server_.send(replica_.here().now());
+}
+
+void feed_source::add(shard::node_life to, feed_item&& what) {
+  // The log's own entries have no proposer, and old ones may name no node.
+  if (to != shard::node_life::alone && server_.window().is_open())
+    server_.window().add(to, std::move(what));
+}
+
+void feed_source::add_for_proposer(feed_item&& what) {
+  add(proposer_, std::move(what));
+}
+
+void feed_source::add_copy(const message_ptr& message,
+                           shard_position position) {
+  if (server_.is_serving() || shard::holds(shard::rule::windows_have_copies))
+    server_.window().add(feed_window::all_nodes,
+                         message_copy{message, position});
+}
+
+void feed_source::add_grant(client_ref who, const std::string& client_id,
+                            const shard::claim_granted& what) {
+  note_incarnations(); // see `latest_lives`
+  add(who.life,
+      session_grant{who, protocol::hash64(client_id),
+                    std::make_shared<const shard::claim_granted>(what)});
+}
+
+metadata_change
+feed_source::add_metadata_change(const std::string& key,
+                                 const shard::shared_record* record) {
+  metadata_change change{replica_.applied(), metadata_changes_++, key, {}};
+  if (record != nullptr)
+    change.record = *record;
+  server_.window().add(feed_window::all_nodes, change);
+  return change;
+}
+
+void feed_source::note_forward(std::uint16_t to,
+                               const shard::forward_command& x) {
+  if (const auto will = will_in(to, x))
+    server_.window().add(feed_window::all_nodes, *will);
+}
+
+void feed_source::retained_changed(int by) {
+  if (!server_.window().is_open())
+    return;
+  if (const bool added = by > 0;
+      replica_.state().retained_count() == (added ? 1U : 0U))
+    server_.window().add(feed_window::all_nodes, retained_presence{added});
+}
+
+void feed_source::note_incarnations() {
+  // The state only appends to its list, or changes an incarnation in place.
+  const auto& known = replica_.state().proposers();
+  lives_.resize(known.size());
+  for (std::size_t i = 0; i < known.size(); ++i)
+    if (std::exchange(lives_[i], known[i].life) != known[i].life)
+      server_.window().add(feed_window::all_nodes,
+                           incarnation_seen{known[i].life});
+}
+
+std::vector<feed_item> feed_source::summarize(shard::node_life of,
+                                              bool is_gap) const {
+  const auto& state = replica_.state();
+  feed_reset reset{0, state.fences_of(of), is_gap, state.is_over(of)};
+  for (const auto& x : state.proposers())
+    if (x.life == of)
+      reset.number = x.number;
+  std::vector<feed_item> items;
+  items.emplace_back(reset);
+  for (const auto& x : state.proposers())
+    items.emplace_back(incarnation_seen{x.life});
+  items.emplace_back(retained_presence{state.retained_count() != 0});
+  auto confirmed = state.forwarded();
+  state.for_each_forward(
+    [&](std::uint16_t to, const shard::forward_command& x) {
+      auto& up_to = shard::sequence_of(confirmed, to);
+      up_to = std::min(up_to, x.sequence - 1);
+      if (const auto will = will_in(to, x))
+        items.emplace_back(*will);
+    });
+  for (const auto& up_to : confirmed)
+    items.emplace_back(outbox_confirmed{up_to});
+  if (replica_.number() == shard::shared_records::shard)
+    items.emplace_back(metadata_snapshot{
+      replica_.applied(), std::make_shared<const shard::shared_records::table>(
+                            state.records().all())});
+  return items;
+}
+
+// ---- reads -----------------------------------------------------------------
+
+bool feed_source::needs_read_index(const feed_query& query) const {
+  if (const auto* barrier = std::get_if<barrier_read>(&query))
+    return barrier->catches_up;
+  const auto* fetch = std::get_if<shard::fetch_read>(&query);
+  if (fetch == nullptr) // a retained message must not be an outdated one
+    return true;
+  // The client may have got further on a node that follows a later leader.
+  const auto seen = fetch->only.empty() ? fetch->after : fetch->only.back();
+  return seen > replica_.state().last_sequence();
+}
+
+void feed_source::begin_reads(const std::function<void()>& resume) {
+  std::vector<node_read> ready;
+  for (auto& one : server_.take_reads())
+    if (needs_read_index(one.read.query))
+      readers_.add(std::move(one));
+    else
+      ready.push_back(std::move(one));
+  serve(std::move(ready), 0);
+  if (!server_.is_serving())
+    readers_.drop_waiting();
+  // Without a majority this repeats until the replica stops leading.
+  if (readers_.begin_request())
+    replica_.log().read_index(
+      [this, resume](std::optional<shard::log_index> index) {
+        if (index)
+          serve(readers_.release(), *index);
+        else
+          readers_.repeat();
+        resume();
+      });
+}
+
+void feed_source::serve(std::vector<node_read>&& reads,
+                        shard::log_index index) {
+  auto place = server_.window().place();
+  if (const feed_place current{index + 1, 0}; current.is_after(place))
+    place = current;
+  std::vector<shard::command> pages;
+  for (auto& one : reads) {
+    const client_ref who{one.read.id, 1, 0, one.from};
+    if (auto* fetch = std::get_if<shard::fetch_read>(&one.read.query)) {
+      fetch->who = who;
+      pages.emplace_back(std::move(*fetch));
+    } else if (auto* scan =
+                 std::get_if<shard::retained_read>(&one.read.query)) {
+      scan->who = who;
+      pages.emplace_back(std::move(*scan));
+    } else {
+      server_.answer(one.from, place, {one.read.id, subscription_committed{}});
+    }
+    if (pages.size() == reads_at_once)
+      applier_.add_reads(std::exchange(pages, {}));
+  }
+  if (!pages.empty())
+    applier_.add_reads(std::move(pages));
+}
+
+void feed_source::answer_read(client_ref who, client_event&& page) {
+  server_.answer(who.life, server_.window().place(),
+                 {who.slot, std::move(page)});
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,68 @@
+#pragma once
+// A replica's end of its shard's feed.
+
+#include "actors/feed/feed_server.hpp"
+#include "actors/shards/applier.hpp"
+#include "actors/shards/read_barrier.hpp"
+#include "actors/shards/shard_replica.hpp"
+
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace troupe::actors {
+
+/// Records the effects of each entry in the window, and answers the reads of
+/// attached nodes. What it records depends on the log alone, so all replicas
+/// record the same. A single node never uses it.
+class feed_source {
+public:
+  feed_source(shard_replica& replica, applier& entries);
+
+  feed_server& server() noexcept { return server_; }
+  /// The replica has a state from its disk or from a snapshot.
+  void state_loaded();
+  /// Ends all attachments, so that the nodes repeat their reads.
+  void close_streams();
+
+  /// Call after `applier::begin`, for entries of the log.
+  void begin_entry(shard::log_entry& entry);
+  void end_entry(const shard::log_entry& entry);
+
+  // Between those two:
+  void add(shard::node_life to, feed_item&& what);
+  void add_for_proposer(feed_item&& what);
+  void add_copy(const message_ptr& message, shard_position position);
+  void add_grant(client_ref who, const std::string& client_id,
+                 const shard::claim_granted& what);
+  metadata_change add_metadata_change(const std::string& key,
+                                      const shard::shared_record* record);
+  void note_forward(std::uint16_t to, const shard::forward_command& x);
+  /// It ignores the calls that the loading of a state makes.
+  void retained_changed(int by);
+
+  /// Answers the new reads, queues them in the applier, or asks for a read
+  /// index first.
+  /// @param resume  is called when a read index has let reads go on.
+  void begin_reads(const std::function<void()>& resume);
+  /// @param who  as `begin_reads` has put it into the read.
+  void answer_read(client_ref who, client_event&& page);
+
+private:
+  std::vector<feed_item> summarize(shard::node_life of, bool is_gap) const;
+  void note_incarnations();
+  bool needs_read_index(const feed_query& query) const;
+  /// @param index  barriers are answered after this entry.
+  void serve(std::vector<node_read>&& reads, shard::log_index index);
+
+  shard_replica& replica_;
+  applier& applier_;
+  feed_server server_;
+  read_barrier readers_;
+  std::vector<shard::node_life> lives_; ///< as the window has reported them
+  // Of the open entry:
+  shard::node_life proposer_ = shard::node_life::alone;
+  std::uint32_t metadata_changes_ = 0;
+};
+
+} // namespace troupe::actors

@@ -1,0 +1,44 @@
+#include "actors/shards/local_delivery.hpp"
+
+namespace troupe::actors {
+
+void acknowledge_publish(reactor& on, client_ref publisher,
+                         publish_acked what) {
+  auto& numbers = on.numbers();
+  if (what.reason == protocol::reason_code::success)
+    count(numbers.accepted_routed);
+  else
+    count(static_cast<unsigned>(what.reason) >= 0x80
+            ? numbers.accepted_refused
+            : numbers.accepted_unrouted);
+  on.router().to_client(publisher, what);
+}
+
+void deliver_to_group(reactor& on, std::uint16_t shard,
+                      const std::string& share_name, const std::string& filter,
+                      const message_ptr& message, shard_position position,
+                      std::uint32_t failures) {
+  if (auto* group = on.shared().index.find_group(share_name, filter);
+      group != nullptr
+      && on.router().route_to_group(message, position, *group, nullptr, {}, 0,
+                                    failures))
+    return;
+  // Its last live member just went: the shard hears of it later.
+  if (message->qos() == protocol::qos::at_most_once) {
+    count(on.numbers().routed);
+    count_drop(on.numbers(), protocol::drop_reason::session_ended);
+    return;
+  }
+  on.outboxes().to_shard(shard,
+                         shard::group_return_command{
+                           share_name, filter, message, position.sequence});
+}
+
+void answer_metadata_put(reactor& on, std::uint32_t token, bool done,
+                         std::uint64_t revision) {
+  using outcome = record_board::outcome;
+  on.shared().records.put_applied(
+    token, {done ? outcome::done : outcome::other_revision, revision});
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,80 @@
+#pragma once
+// Moves the messages of one shard's feed on this node.
+
+#include "actors/shards/feed_consumer.hpp"
+#include "actors/shards/feed_source.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+#include <utility>
+
+namespace troupe::actors {
+
+/// An encoded request or frame. It may be lost, but it must not overtake an
+/// earlier one on its channel.
+struct feed_packet {
+  std::uint32_t to = 0; ///< node
+  bool is_request = false;
+  bool is_bulk = false;
+  std::string bytes;
+};
+
+/// Connects the `feed_source` and the `feed_consumer` of a shard with each
+/// other and with other nodes. The cluster supplies the transport and says who
+/// leads. Belongs to its reactor.
+class shard_feed {
+public:
+  /// @param owner    contains the feed, and is kept alive while it has work.
+  /// @param advance  lets the shard apply and propose what has become possible.
+  shard_feed(pinned_actor& owner, shard_replica& replica, feed_source& source,
+             feed_consumer& consumer, std::function<void()> advance)
+    : owner_(owner),
+      replica_(replica),
+      source_(source),
+      consumer_(consumer),
+      advance_(std::move(advance)) {}
+
+  // For the cluster:
+  /// Once, before the reactor runs.
+  void connect(std::size_t window_bytes,
+               std::function<void(feed_packet&&)> send);
+  /// @param leader  a node; 0 while none is known.
+  void follow(std::uint32_t leader, std::uint64_t term);
+  /// @throws shard::record_error  if the message is malformed.
+  void receive_request(std::uint32_t from, std::span<const std::uint8_t> bytes);
+  /// @throws shard::record_error  if the message is malformed.
+  void receive_frame(std::span<const std::uint8_t> bytes);
+  /// Messages to and from that node may have been lost.
+  void link_came_up(std::uint32_t node);
+  /// To be called several times a second.
+  void tick();
+
+  // For the shard's actor:
+  /// The replica has a state from its disk or from a snapshot.
+  void state_loaded();
+  /// Delivers, reads and sends what is due. It may be called from within.
+  void run();
+
+private:
+  std::uint32_t self() const noexcept {
+    return shard::node_of(replica_.life());
+  }
+  void run_later();
+  void send_requests();
+  void send_frames();
+
+  pinned_actor& owner_;
+  shard_replica& replica_;
+  feed_source& source_;
+  feed_consumer& consumer_;
+  std::function<void()> advance_;
+  std::function<void(feed_packet&&)> send_;
+  bool is_due_ = false;
+  bool is_running_ = false;
+  bool is_scheduled_ = false;
+};
+
+} // namespace troupe::actors
