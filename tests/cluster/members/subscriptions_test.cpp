@@ -1,4 +1,4 @@
-// Subscriptions on a node whose replica of a shard lags behind the others.
+// Subscriptions on a node whose feed of a shard lags behind the others.
 
 #include "tests/cluster/members/three_nodes.hpp"
 

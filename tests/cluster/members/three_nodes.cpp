@@ -27,6 +27,8 @@ struct three_nodes::member final : cluster::members::post {
     for (const auto& x : letters)
       ++all.sent_[cluster::members::kind_in(x.channel)];
     for (auto& x : letters) {
+      if (all.loses_ && all.loses_(number, x))
+        continue;
       const bool late = cluster::members::kind_in(x.channel)
                         == cluster::members::letter_kind::proposal;
       all.on_its_way_.push_back({static_cast<shard::node_id>(number),
@@ -114,6 +116,7 @@ struct three_nodes::member final : cluster::members::post {
   bool paused = false;
   bool is_cut = false;
   bool state_stalled = false;
+  bool log_stalled = false;
   bool given_up = false;
   std::chrono::milliseconds slow_by{0};
   temporary_directory directory;
@@ -227,7 +230,8 @@ bool three_nodes::take_turns() {
       worked |= on->turn(now_);
     }
     for (const auto which : node_storage::all_work)
-      if (which != node_storage::work::state || !x->state_stalled)
+      if ((which != node_storage::work::state || !x->state_stalled)
+          && (which != node_storage::work::log || !x->log_stalled))
         worked |= x->node->storage()->step(which);
   }
   for (auto left = on_its_way_.size(); left != 0; --left) {
@@ -356,6 +360,10 @@ void three_nodes::reject(std::uint32_t node) {
 
 void three_nodes::stall_state(std::uint32_t node, bool stalled) {
   members_.at(node - 1)->state_stalled = stalled;
+}
+
+void three_nodes::stall_log(std::uint32_t node, bool stalled) {
+  members_.at(node - 1)->log_stalled = stalled;
 }
 
 cluster::members::alignment_report

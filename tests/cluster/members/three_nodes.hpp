@@ -77,6 +77,8 @@ public:
   void reject(std::uint32_t node);
   /// Stops or resumes the writes of the node's state database.
   void stall_state(std::uint32_t node, bool stalled);
+  /// Stops or resumes the writes of the node's log.
+  void stall_log(std::uint32_t node, bool stalled);
   /// Kills all nodes, and starts this one as the only member of the cluster.
   /// @param sink_holds  the subscriptions that rules are supposed to have.
   cluster::members::alignment_report
@@ -110,6 +112,11 @@ public:
 
   /// Letters of shard 0 to that node wait until it is called with 0.
   void hold_back(std::uint32_t node);
+
+  /// From now on, peer messages are lost if `which` returns true for them.
+  using letter_filter =
+    std::function<bool(std::uint32_t from, const cluster::links::letter&)>;
+  void lose(letter_filter which) { loses_ = std::move(which); }
 
   /// A node that leads the shard.
   std::uint32_t leader(std::uint16_t shard = 0) const;
@@ -147,6 +154,7 @@ private:
   std::deque<letter> on_its_way_;
   std::uint32_t behind_ = 0; ///< see `hold_back`
   std::deque<letter> held_back_;
+  letter_filter loses_;
   std::array<std::unique_ptr<member>, count> members_;
 };
 

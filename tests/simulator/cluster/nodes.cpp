@@ -94,6 +94,7 @@ nodes::member::make_log(actors::log_parts&& parts) {
     for (std::uint32_t i = 0; i < count; ++i)
       how.voters.push_back(id_of(i));
     how.kept_bytes = all.kept_bytes_;
+    how.feed_bytes = 2 * all.kept_bytes_;
     how.state_part_bytes = 4'000;
     how.node_timeout = all.shape_.node_timeout;
     how.on_failure = [this](std::string_view what) {

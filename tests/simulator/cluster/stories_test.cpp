@@ -249,6 +249,97 @@ void devices_end_without_a_majority(stage& on) {
   expect_all_wills(on);
 }
 
+/// Three nodes in a random order. The first one leads the shard of "t", and the
+/// second one has a durable and a transient subscriber of that topic.
+struct feed_cast {
+  explicit feed_cast(stage& on)
+    : leader(on.one_of(nodes::count)),
+      follower((leader + 1 + on.one_of(2)) % nodes::count),
+      third(nodes::count - leader - follower),
+      durable(on.add({.id = "durable", .expiry = 3'600})),
+      transient(on.add({.id = "transient"})),
+      writer(on.add({.id = "writer"})) {
+    on.lead(leader, "t");
+    on.come(writer, third);
+    for (auto* reader : {&durable, &transient}) {
+      on.come(*reader, follower);
+      reader->subscribe("t", qos::exactly_once, retain_handling::do_not_send);
+    }
+    on.advance(milliseconds{1'000 + on.one_of(1'000)});
+  }
+  void publish(stage& on, std::size_t padding = 0) {
+    writer.publish("t", {.qos = qos::exactly_once, .padding = padding});
+    on.expect("the publication is acknowledged", [&] {
+      return on.seen().publications.back().accepted != not_yet;
+    });
+  }
+
+  std::uint32_t leader;
+  std::uint32_t follower;
+  std::uint32_t third;
+  client& durable;
+  client& transient;
+  client& writer;
+};
+
+/// The leader is killed or paused at some point between a PUBLISH and the
+/// confirmation of its frame.
+void a_leader_fails_within_a_feed(stage& on) {
+  feed_cast cast{on};
+  if (on.chance(60))
+    on.cut(cast.follower, cast.leader);
+  if (on.chance(50))
+    on.cut(cast.leader, cast.follower);
+  if (on.chance(30))
+    on.cut(cast.leader, cast.third);
+  for (auto left = 1 + on.one_of(3); left != 0; --left) {
+    cast.writer.publish("t", {.qos = qos::exactly_once});
+    on.advance(milliseconds{on.one_of(50)});
+  }
+  if (on.chance(60)) {
+    on.crash(cast.leader, on.chance(70));
+  } else {
+    on.pause(cast.leader, true);
+    on.advance(milliseconds{1 + on.one_of(6'000)});
+    on.pause(cast.leader, false);
+  }
+  on.heal();
+  cast.publish(on);
+  on.end(cast.third);
+}
+
+/// A node is cut off for longer than its leader's window reaches.
+void a_feed_overflows(stage& on) {
+  feed_cast cast{on};
+  for (const auto other : {cast.leader, cast.third}) {
+    on.cut(other, cast.follower);
+    on.cut(cast.follower, other);
+  }
+  for (int i = 0; i < 12; ++i)
+    cast.publish(on, 20'000);
+  on.advance(4s);
+  on.heal();
+  on.advance(milliseconds{1 + on.one_of(3'000)});
+  cast.publish(on);
+  on.end(cast.third);
+}
+
+/// The last subscribers of a filter on a node leave, and one of them returns
+/// while the route is about to be removed.
+void a_route_returns(stage& on) {
+  feed_cast cast{on};
+  cast.durable.unsubscribe("t");
+  cast.transient.unsubscribe("t");
+  on.advance(milliseconds{50 + on.one_of(2'500)});
+  cast.transient.subscribe("t", qos::exactly_once,
+                           retain_handling::do_not_send);
+  for (int i = 0; i < 3; ++i) {
+    on.advance(milliseconds{100 + on.one_of(1'500)});
+    cast.publish(on);
+  }
+  on.end(cast.third);
+}
+
 const nodes_shape with_leases{.node_timeout = 10s};
 
 } // namespace
@@ -284,6 +375,34 @@ BOOST_AUTO_TEST_CASE(a_delayed_will_outlasts_a_lost_majority_and_a_crash) {
 
 BOOST_AUTO_TEST_CASE(serving_without_a_lease_is_noticed) {
   notices(rule::leases_end, a_node_is_cut_off, "I7", with_leases);
+}
+
+BOOST_AUTO_TEST_CASE(the_next_leader_continues_a_feed) {
+  ends_well(a_leader_fails_within_a_feed);
+}
+
+BOOST_AUTO_TEST_CASE(a_repeated_effect_is_noticed) {
+  notices(rule::effects_count_once, a_leader_fails_within_a_feed, "I");
+}
+
+BOOST_AUTO_TEST_CASE(missing_copies_for_an_unattached_node_are_noticed) {
+  notices(rule::windows_have_copies, a_leader_fails_within_a_feed, "I");
+}
+
+BOOST_AUTO_TEST_CASE(a_gap_in_a_feed_loses_no_stored_message) {
+  ends_well(a_feed_overflows);
+}
+
+BOOST_AUTO_TEST_CASE(an_ignored_gap_is_noticed) {
+  notices(rule::gaps_end_clients, a_feed_overflows, "I1");
+}
+
+BOOST_AUTO_TEST_CASE(a_route_that_returns_stays_with_the_leader) {
+  ends_well(a_route_returns);
+}
+
+BOOST_AUTO_TEST_CASE(a_removal_that_overtakes_a_route_is_noticed) {
+  notices(rule::routes_keep_order, a_route_returns, "I6");
 }
 
 BOOST_AUTO_TEST_SUITE_END()
