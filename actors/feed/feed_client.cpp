@@ -94,7 +94,7 @@ feed_client::finish_read(std::uint32_t id) {
 // ---- requests --------------------------------------------------------------
 
 void feed_client::put_routes(feed_request& request) {
-  // All routes at once could overflow the link, so each part waits for the last.
+  // All routes at once could overflow the link, so a part waits for the last.
   const bool uploads = phase_ == phase::uploading;
   if (uploads && arrived_ < last_routes_)
     return;

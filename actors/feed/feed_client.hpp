@@ -42,8 +42,8 @@ public:
   shard::log_index position() const noexcept {
     return frames_.position().value_or(start_);
   }
-  /// Attaches to the leader if it or its term is new. With node 0, none is known,
-  /// and the present attachment stays.
+  /// Attaches to the leader if it or its term is new. With node 0, none is
+  /// known, and the present attachment stays.
   void follow(std::uint32_t leader, std::uint64_t term);
   /// The receiver of `take_requests`; 0 if no leader was ever known.
   std::uint32_t leader() const noexcept { return leader_; }

@@ -212,9 +212,9 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
   }
   case feed_wire::Item::OUTCOME: {
     const auto at = from.getOutcome();
-    return entry_outcome{at.getIndex(),  at.getNumber(),
-                         at.getFences(), at.getCounted(),
-                         at.getEnded(),  shard::read_past(at.getAt(), in.times)};
+    const auto when = shard::read_past(at.getAt(), in.times);
+    return entry_outcome{at.getIndex(),   at.getNumber(), at.getFences(),
+                         at.getCounted(), at.getEnded(),  when};
   }
   case feed_wire::Item::RESET: {
     const auto at = from.getReset();

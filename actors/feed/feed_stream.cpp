@@ -9,7 +9,7 @@ namespace troupe::actors {
 
 namespace {
 
-/// Frames without items count too, so that a silent node is not sent to forever.
+/// Frames without items count too, or a silent node would be sent to forever.
 constexpr std::size_t frame_header_bytes = 96;
 
 } // namespace

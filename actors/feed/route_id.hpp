@@ -10,7 +10,7 @@ namespace troupe::actors {
 /// matches every topic that the filter matches, and rarely another one.
 using route_id = std::uint64_t;
 
-/// @param seed  chosen by the subscriber's node, because clients choose filters.
+/// @param seed  chosen by the subscriber's node, as clients choose filters.
 route_id route_of(std::string_view filter, std::uint64_t seed) noexcept;
 
 struct route_change {

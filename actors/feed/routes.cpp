@@ -12,9 +12,9 @@ namespace troupe::actors {
 
 namespace {
 
-// The low bits of a route are its pattern: a bit for each level that is `+`, the
-// number of levels before a `#`, and whether a `#` follows. An exact filter has
-// the pattern 0.
+// The low bits of a route are its pattern: a bit for each level that is `+`,
+// the number of levels before a `#`, and whether a `#` follows. An exact filter
+// has the pattern 0.
 constexpr std::uint32_t route_levels_max = 16;
 constexpr std::uint32_t route_levels_shift = 16;
 constexpr std::uint32_t route_multi_level = 1U << 21;

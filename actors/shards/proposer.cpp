@@ -17,8 +17,8 @@ constexpr std::size_t most_commands = 8'192;
 constexpr std::size_t paced_commands_max = 256;
 /// The connection of a fenced client ends within this time.
 constexpr std::chrono::seconds fence_duration{10};
-/// An evicted client releases its session within this time, or the claim does
-/// not wait for a timer of the pacer anyway.
+/// For this long after an eviction no release is deferred. To a claim that has
+/// waited longer, the pacer's delay adds little.
 constexpr std::chrono::milliseconds eviction_duration{300};
 
 bool ends_node(const shard::command& x) {

@@ -15,9 +15,9 @@ namespace troupe::actors {
 
 /// Gathers commands while the previous entry is pending, and proposes them as
 /// one entry. At most one entry is pending: from `propose` until it is applied
-/// or taken back. On a single node, reads and other unlogged commands keep their
-/// place in it. In a cluster they follow its logged commands, and the feed tells
-/// what has become of it.
+/// or taken back. On a single node, reads and other unlogged commands keep
+/// their place in it. In a cluster they follow its logged commands, and the
+/// feed tells what has become of it.
 class proposer {
 public:
   proposer(shard_replica& replica, shard_quota& quota)

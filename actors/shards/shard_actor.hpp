@@ -96,8 +96,8 @@ public:
   std::optional<shard::log_index> flush_applied();
   void read_index(const shard::replicated_log::read_done& done);
 
-  /// Calls `then` when `state` has every entry that this node's clients may have
-  /// heard of by now. In a cluster, the feed can be ahead of the replica.
+  /// Calls `then` when `state` has every entry that this node's clients may
+  /// have heard of by now. In a cluster, the feed can be ahead of the replica.
   void when_replica_is_level(std::function<void()> then);
 
   /// Whether commands wait to be committed or applied.

@@ -31,11 +31,11 @@ struct member_callbacks {
   std::function<void(shard::node_id member)> blank;
 };
 
-/// Has an entry that is proposed on any node logged by the shard's leader. Until
-/// `settle` it is handed over again to whoever leads, so it may be in the log
-/// more than once: entries have the life of their node and a number, and count
-/// once (`shard_state_machine::begin_entry`). The proposed object stays with
-/// its proposer and is never reported as committed.
+/// Has an entry that is proposed on any node logged by the shard's leader.
+/// Until `settle` it is handed over again to whoever leads, so it may be in the
+/// log more than once: entries have the life of their node and a number, and
+/// count once (`shard_state_machine::begin_entry`). The proposed object stays
+/// with its proposer and is never reported as committed.
 ///
 /// One entry at a time, which keeps their order whatever happens to leaders.
 class member_log final : public shard::replicated_log {

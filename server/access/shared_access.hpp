@@ -25,8 +25,7 @@
 namespace troupe::server {
 
 /// A change is a record that all nodes share, and takes effect on each node as
-/// its replica applies it. On the thread that runs `control`, unless said
-/// otherwise.
+/// it hears of it. On the thread that runs `control`, unless said otherwise.
 class shared_access {
 public:
   using answer = actors::record_board::answer;

@@ -19,8 +19,8 @@
 namespace troupe::server {
 
 /// Keeps them in the records that all nodes share, in place of a file: a change
-/// goes there, and takes effect on each node as its replica applies it, on this
-/// one too. On the thread that runs `control`, unless said otherwise.
+/// goes there, and takes effect on each node as it hears of it, on this one
+/// too. On the thread that runs `control`, unless said otherwise.
 class shared_bans {
 public:
   /// Each parameter outlives this; `records` and `table` are of one node.

@@ -67,7 +67,7 @@ public:
   /// Whether this node decides for the shard now: `propose_next` is heard.
   virtual bool leads_shard() = 0;
   /// In a cluster: to one member of a group on the node incarnation `to`.
-  /// @param message   null if only the disk has it; see `fetch_read::share_name`.
+  /// @param message   null if only the disk has it (`fetch_read::share_name`).
   /// @param failures  see `group_failure_command`.
   virtual void hand_to_node(node_life to, const std::string& share_name,
                             const std::string& filter,

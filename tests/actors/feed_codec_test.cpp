@@ -81,7 +81,8 @@ feed_frame sample_frame() {
   items.emplace_back(retained_presence{true});
   items.emplace_back(will_forwarded{39, {1, 40}});
   items.emplace_back(outbox_confirmed{{1, 40}});
-  items.emplace_back(metadata_change{41, 0, "key", shard::shared_record{1, ""}});
+  items.emplace_back(
+    metadata_change{41, 0, "key", shard::shared_record{1, ""}});
   items.emplace_back(metadata_change{41, 1, "key", std::nullopt});
   return x;
 }

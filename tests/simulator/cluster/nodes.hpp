@@ -22,8 +22,8 @@ struct nodes_shape {
   /// Else each goes by its own wall clock, which breaks a rule.
   bool agree_on_time = true;
   bool settings_differ = true;
-  /// Who was away for a while gets the state in place of entries, and may have a
-  /// gap in its feed.
+  /// Who was away for a while gets the state in place of entries, and may have
+  /// a gap in its feed.
   bool short_logs = true;
   /// See `members::replica_options`. 0: nobody is given up, nor serves nobody.
   std::chrono::milliseconds node_timeout{0};
