@@ -1,6 +1,7 @@
 #pragma once
 // What a shard is told: commands change it, reads only look.
 
+#include "base/cluster_version.hpp"
 #include "shard/records.hpp"
 
 #include <chrono>
@@ -338,6 +339,16 @@ struct exclusive_command {
   std::uint32_t token = 0;
 };
 
+/// From here on the shard has this cluster version, unless it has a higher one.
+struct version_command {
+  base::cluster_version version = base::first_cluster_version;
+};
+
+/// Each replica calculates checksums of its rows as of the end of this entry.
+struct checksum_command {
+  std::uint64_t round = 0; ///< chosen by the node that compares the results
+};
+
 struct boxed_command;
 
 /// A command that another shard's state led to. It is sent until it is known
@@ -382,7 +393,8 @@ using command = std::variant<
   group_member_command, group_hand_command, put_record_command,
   owner_silent_command, give_up_command, exclusive_command, fence_command,
   settled_command, group_failure_command, remove_delayed_command,
-  node_slow_command, fetch_read, retained_read>;
+  node_slow_command, version_command, checksum_command, fetch_read,
+  retained_read>;
 
 struct boxed_command {
   command what;

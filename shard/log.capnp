@@ -2,7 +2,8 @@
 #
 # Stored, sent to other nodes and read by newer programs: fields are only added,
 # at the end, with a default that means what entries without them meant; a new
-# command is a new member of the union, proposed once every node knows it.
+# command is a new member of the union. Each addition takes the next cluster
+# version, and is not proposed before the shard has that version.
 # Nothing is removed, renumbered or given another type or meaning.
 #
 # Who waits for a command (reference and token) is not stored unless another
@@ -86,6 +87,8 @@ struct Command {
     groupFailure @32 :GroupFailure;
     removeDelayed @33 :RemoveDelayed;
     nodeSlow @34 :NodeSlow;
+    version @35 :Version;
+    checksum @36 :Checksum; # from cluster version 6 on
   }
 }
 
@@ -290,6 +293,16 @@ struct NodeSlow {
   # cluster.
   life @0 :UInt32; # as in ClientRef
   slow @1 :Bool;
+}
+
+struct Version {
+  # The shard has this cluster version from here on, unless it has a higher one.
+  version @0 :UInt16;
+}
+
+struct Checksum {
+  # Each replica calculates checksums of its rows as of the end of this entry.
+  round @0 :UInt64; # chosen by the node that compares the results
 }
 
 struct OwnerSilent {

@@ -189,6 +189,11 @@ command read_command(wire::Command::Reader from, const source& in,
     return owner_silent_command{read_client_id(at.getClientId()),
                                 at.getEpoch()};
   }
+  case wire::Command::VERSION:
+    return version_command{
+      read_cluster_version(from.getVersion().getVersion())};
+  case wire::Command::CHECKSUM:
+    return checksum_command{from.getChecksum().getRound()};
   case wire::Command::FENCE:
     return fence_command{read(from.getFence())};
   case wire::Command::SETTLED:

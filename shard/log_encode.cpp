@@ -112,6 +112,12 @@ struct command_words {
   std::size_t operator()(const owner_silent_command& x) const {
     return words_of<wire::OwnerSilent> + text(x.client_id);
   }
+  std::size_t operator()(const version_command&) const {
+    return words_of<wire::Version>;
+  }
+  std::size_t operator()(const checksum_command&) const {
+    return words_of<wire::Checksum>;
+  }
   std::size_t operator()(const fence_command&) const {
     return words_of<wire::ClientRef>;
   }
@@ -353,6 +359,12 @@ struct command_writer {
       at.initFullFilters(static_cast<unsigned>(x.full_filters.size()));
     for (unsigned i = 0; i < full.size(); ++i)
       full.set(i, x.full_filters[i]);
+  }
+  void operator()(const version_command& x) {
+    to.initVersion().setVersion(x.version);
+  }
+  void operator()(const checksum_command& x) {
+    to.initChecksum().setRound(x.round);
   }
   // What never is in the log. Its kind stays unset, which no reader takes.
   void operator()(const group_online_command&) { assert(false); }

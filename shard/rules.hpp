@@ -15,6 +15,8 @@ enum class rule : std::uint8_t {
   leases_end,           ///< a node that no majority answers serves nobody
   wills_come_first,     ///< CONNACK waits for the previous connection's Will
   backups_pause,        ///< until all shards are captured at one instant
+  /// A newer program writes no new field before the shard logs its version.
+  fields_wait_for_their_version,
 };
 
 // Whoever releases a program defines NDEBUG: nothing is left of it there.

@@ -35,6 +35,7 @@ struct AppliedRow {
   shared @15 :UInt64;         # rows of `message`
   proposers @16 :List(Proposer); # in a cluster, one of each node
   former @17 :List(FormerOwner); # in a cluster, the oldest first
+  clusterVersion @18 :UInt16;    # 0: the first one, which is 5
 }
 
 struct Proposer {

@@ -465,6 +465,16 @@ share_choice read(wire::ShareChoice from) {
   return static_cast<share_choice>(from);
 }
 
+base::cluster_version read_cluster_version(std::uint16_t from) {
+  if (from > base::newest_cluster_version)
+    throw record_error{
+      "the shard has cluster version " + std::to_string(from)
+      + ", but this program supports versions up to "
+      + std::to_string(base::newest_cluster_version)
+      + ": use the program that finalized the upgrade, or a newer one"};
+  return from;
+}
+
 node_life read_life(std::uint32_t from) {
   const node_life x{from};
   if (node_of(x) == 0)

@@ -260,6 +260,8 @@ std::vector<outbound_state> read(capnp::List<wire::OutboundState>::Reader from,
 std::vector<group_lease> read(capnp::List<wire::GroupLease>::Reader from,
                               const source& in);
 share_choice read(wire::ShareChoice from);
+/// @throws record_error  if it is newer than this program.
+base::cluster_version read_cluster_version(std::uint16_t from);
 /// Of a member of a cluster.
 node_life read_life(std::uint32_t from);
 client_ref read(wire::ClientRef::Reader from);

@@ -64,6 +64,18 @@ auto read_value(std::string_view value, const time_base& times, F&& f) {
   return read_record<Root>(as_bytes(value), times, std::forward<F>(f));
 }
 
+base::cluster_version read_shard_version(std::uint16_t stored) {
+  const auto version =
+    stored == 0 ? base::first_cluster_version : read_cluster_version(stored);
+  if (version < base::oldest_cluster_version)
+    throw record_error{
+      "the shard has cluster version " + std::to_string(version)
+      + ", but this program needs at least "
+      + std::to_string(base::oldest_cluster_version)
+      + ": run the previous release on this data first, and finalize it"};
+  return version;
+}
+
 applied_row read_applied(std::string_view value, const time_base& times) {
   return read_value<wire::AppliedRow>(
     value, times, [](wire::AppliedRow::Reader from, const source& in) {
@@ -99,6 +111,7 @@ applied_row read_applied(std::string_view value, const time_base& times) {
       x.backlog_bytes = from.getBacklogBytes();
       x.shared = from.getShared();
       x.indexes_owners = from.getFormat() >= 2;
+      x.version = read_shard_version(from.getClusterVersion());
       return x;
     });
 }

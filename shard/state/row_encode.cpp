@@ -157,6 +157,8 @@ std::string encode_row(const applied_row& x, const time_base& times) {
       to.setNextDelayed(x.next_delayed);
       to.setNextFilter(x.next_filter);
       to.setFormat(x.indexes_owners ? state_format : std::uint16_t{1});
+      if (x.version != base::first_cluster_version)
+        to.setClusterVersion(x.version);
       to.setSessions(x.sessions);
       to.setOffline(x.offline);
       to.setRetained(x.retained);

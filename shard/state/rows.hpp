@@ -79,6 +79,7 @@ struct applied_row {
   std::uint64_t shared = 0;        ///< messages in pages of several filters
   /// Whether new owners in a cluster are indexed by their node.
   bool indexes_owners = false;
+  base::cluster_version version = base::oldest_cluster_version;
 };
 
 /// A session that outlives its connection, or has a Will.

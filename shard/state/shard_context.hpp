@@ -42,6 +42,9 @@ struct shard_options {
   /// So many of these filters stay in memory although the disk has them, so
   /// that a node with few of them never waits for one.
   std::size_t resident_wildcards = 256;
+  /// The highest cluster version that this node offers. Replicas differ in it,
+  /// so no row may depend on it: see `rule::fields_wait_for_their_version`.
+  base::cluster_version max_version = base::newest_cluster_version;
 };
 
 /// Each part of a `shard_state_machine` refers to its context. A part changes
@@ -66,6 +69,12 @@ struct shard_context {
   /// The node incarnation that proposed the entry that is being applied.
   node_life proposer = node_life::alone;
   std::uint64_t last_read_token = 0; ///< of `backlog_wants`
+
+  /// Whether the shard has logged the feature's cluster version. Until then,
+  /// every command must have exactly the result that it had before.
+  bool has(const base::feature& feature) const noexcept {
+    return applied.version >= feature.since;
+  }
 
   /// Adds `key` to a set of changed rows, if rows are written at all.
   template <class Set, class Key>

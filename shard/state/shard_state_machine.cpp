@@ -52,7 +52,7 @@ template <class Command>
 void shard_state_machine::on(Command& x, time_point now) {
   apply_in_part(x, now, outbox_, nodes_, inbound_, retained_, sessions_,
                 owners_, cluster_groups_, group_delivery_, holders_, reader_,
-                publisher_);
+                publisher_, version_);
 }
 
 void shard_state_machine::apply(command& x, time_point now) {
@@ -69,6 +69,7 @@ bool shard_state_machine::begin_entry(const log_entry& x) {
   context_.proposer = x.from;
   if (x.from == node_life::alone)
     return true;
+  version_.begin_entry();
   publisher_.forget_limits();
   if (context_.applied.proposers.empty())
     exclusive_.announce_all();

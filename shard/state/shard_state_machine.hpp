@@ -4,6 +4,7 @@
 #include "shard/state/backlog_reader.hpp"
 #include "shard/state/publish_handler.hpp"
 #include "shard/state/session_owners.hpp"
+#include "shard/state/shard_version.hpp"
 #include "shard/state/shared_records.hpp"
 
 #include <optional>
@@ -88,6 +89,19 @@ public:
   }
   /// What `shard_effects::read` asked for.
   void answer(disk_finds&& found, time_point now);
+
+  base::cluster_version cluster_version() const noexcept {
+    return context_.applied.version;
+  }
+  /// See `shard_context::has`.
+  bool has(const base::feature& feature) const noexcept {
+    return context_.has(feature);
+  }
+  /// Returns the round of a `checksum_command` that was applied since the last
+  /// call.
+  std::optional<std::uint64_t> take_checksum_request() noexcept {
+    return version_.take_checksum_request();
+  }
 
   /// When the next timer is due; nullopt if none is set.
   std::optional<time_point> next_due() const;
@@ -258,6 +272,7 @@ private:
   shared_records records_;
   shard_outbox outbox_{context_};
   node_incarnations nodes_{context_};
+  shard_version version_{context_};
 
   // For the Client Identifiers that hash to the shard:
   exclusive_table exclusive_{context_, outbox_};

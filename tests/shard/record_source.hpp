@@ -178,7 +178,7 @@ public:
   }
 
   /// Kinds of commands that may be in the log.
-  static constexpr std::uint32_t kinds = 32;
+  static constexpr std::uint32_t kinds = 34;
   shard::command command(std::uint32_t kind) {
     using namespace shard;
     switch (kind) {
@@ -316,6 +316,11 @@ public:
       return remove_delayed_command{time(), number()};
     case 30:
       return node_slow_command{life(), coin()};
+    case 31:
+      return version_command{coin() ? base::oldest_cluster_version
+                                    : base::newest_cluster_version};
+    case 32:
+      return checksum_command{number()};
     default:
       return forward();
     }

@@ -125,6 +125,12 @@ public:
   record_text& operator<<(const shard::node_slow_command& x) {
     return *this << "node slow" << x.life << x.slow;
   }
+  record_text& operator<<(const shard::version_command& x) {
+    return *this << "version" << x.version;
+  }
+  record_text& operator<<(const shard::checksum_command& x) {
+    return *this << "checksum" << x.round;
+  }
   record_text& operator<<(const shard::session_user& x) {
     return *this << x.name << x.mountpoint;
   }

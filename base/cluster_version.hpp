@@ -1,0 +1,33 @@
+#pragma once
+// The cluster version, which decides what nodes write, send and apply (ADR 26).
+
+#include <cstdint>
+#include <string_view>
+
+namespace troupe::base {
+
+using cluster_version = std::uint16_t;
+
+/// The version of all data that was written before there were cluster versions.
+/// Lower numbers were versions of the link protocol only.
+inline constexpr cluster_version first_cluster_version = 5;
+/// The oldest version that this program can run: the newest one of the previous
+/// release. Code for earlier versions can be deleted.
+inline constexpr cluster_version oldest_cluster_version = 5;
+/// Each change that adds a peer message, a command or a field takes the next
+/// number, and so does each fix that changes the result of a command.
+inline constexpr cluster_version newest_cluster_version = 6;
+
+/// Something that must not be used before a cluster version.
+struct feature {
+  std::string_view name; ///< the subject of an error message
+  cluster_version since = 0;
+};
+
+/// Ask with `shard_context::has` inside a state machine, and with
+/// `actors::has_feature` or `actors::require_feature` everywhere else.
+namespace features {
+inline constexpr feature replica_checksums{"verifying replicas", 6};
+} // namespace features
+
+} // namespace troupe::base
