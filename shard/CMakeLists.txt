@@ -16,4 +16,6 @@ troupe_batch(troupe_shard state/shard_state_machine.cpp state/backlog_cleaner.cp
   state/node_incarnations.cpp state/owner_index.cpp state/publish_handler.cpp
   state/retained_store.cpp state/session_owners.cpp state/session_store.cpp
   state/shard_outbox.cpp state/shard_rows.cpp state/shard_wants.cpp
-  state/shared_records.cpp state/subscription_places.cpp state/timer_window.cpp)
+  state/shared_records.cpp state/subscription_places.cpp state/timer_window.cpp
+  state/shard_version.cpp)
+troupe_batch(troupe_shard state/checksum_scan.cpp version_record.cpp)

@@ -9,6 +9,7 @@ troupe_suites(shard registry_test.cpp resident_table_test.cpp retained_scan_test
   tables_test.cpp time_base_test.cpp timer_window_test.cpp)
 troupe_suites(shard owner_index_test.cpp)
 troupe_suites(shard held_wills_test.cpp)
+troupe_suites(shard checksum_test.cpp version_test.cpp)
 troupe_suites(shard wildcard_rows_test.cpp wildcard_set_test.cpp)
 # These take minutes under the sanitizers.
 set_tests_properties(shard_log_codec shard_random PROPERTIES TIMEOUT 900)

@@ -1,0 +1,185 @@
+#include "shard/state/checksum_scan.hpp"
+
+#include "protocol/hash.hpp"
+#include "shard/log/raft_records.hpp"
+#include "shard/state.capnp.h"
+#include "shard/wire_records.hpp"
+#include "storage/keys.hpp"
+
+#include <capnp/any.h>
+
+#include <algorithm>
+
+namespace troupe::shard {
+
+namespace {
+
+/// Rows are decoded and encoded with the same base, so any base will do.
+constexpr time_base checksum_times{time_point{}, 0};
+
+std::string canonical_bytes(capnp::AnyStruct::Reader root) {
+  const auto canonical = root.canonicalize();
+  const auto bytes = canonical.asBytes();
+  return {reinterpret_cast<const char*>(bytes.begin()), bytes.size()};
+}
+
+/// Unlike `read_record`, this lets `use` traverse the value several times.
+template <class Root, class Use>
+std::string traverse_value(std::string_view value, Use use) {
+  const aligned_bytes bytes{bytes_of(value)};
+  capnp::ReaderOptions limits;
+  limits.traversalLimitInWords = 4 * bytes.view().size();
+  try {
+    capnp::FlatArrayMessageReader reader{bytes.view(), limits};
+    return use(reader.getRoot<Root>());
+  } catch (const kj::Exception& e) {
+    throw record_error{std::string{"a row is damaged: "}
+                       + e.getDescription().cStr()};
+  }
+}
+
+std::string canonical_value(std::string_view value) {
+  return value.empty()
+           ? std::string{}
+           : traverse_value<capnp::AnyStruct>(value, canonical_bytes);
+}
+
+/// The counts of stored messages include those that wait to be swept.
+std::string canonical_applied_row(std::string_view value) {
+  return traverse_value<wire::AppliedRow>(
+    value, [](wire::AppliedRow::Reader stored) {
+      capnp::MallocMessageBuilder copy;
+      copy.setRoot(stored);
+      auto row = copy.getRoot<wire::AppliedRow>();
+      row.setBacklog(0);
+      row.setBacklogBytes(0);
+      row.setShared(0);
+      return canonical_bytes(copy.getRoot<capnp::AnyStruct>().asReader());
+    });
+}
+
+} // namespace
+
+bool checksum_scan::unfinished::contains(std::uint64_t sequence) const {
+  if (!group)
+    return sequence > floor && sequence > slowest_holder;
+  if (sequence <= group->up_to)
+    return std::binary_search(group->open.begin(), group->open.end(), sequence);
+  return !std::binary_search(group->done.begin(), group->done.end(), sequence);
+}
+
+checksum_scan::checksum_scan(const row_source& rows, std::uint16_t shard)
+  : shard_(shard) {
+  for (std::size_t i = 0; i < cursors_.size(); ++i)
+    cursors_[i] = rows.open(static_cast<row_family>(i), storage::key_of(shard));
+}
+
+bool checksum_scan::step(std::size_t bytes) {
+  // The rows that tell which messages are unfinished must be read first.
+  static_assert(row_family::filter < row_family::holder
+                && row_family::holder < row_family::group
+                && row_family::group < row_family::backlog);
+  bytes_read_ = 0;
+  for (; family_ < cursors_.size(); ++family_, is_positioned_ = false) {
+    if (static_cast<row_family>(family_) == row_family::message)
+      continue; // These rows count with the pages that refer to them.
+    auto& rows = *cursors_[family_];
+    if (!std::exchange(is_positioned_, true))
+      rows.seek(storage::key_of(shard_));
+    for (; rows.valid(); rows.next()) {
+      if (bytes_read_ >= bytes)
+        return false;
+      bytes_read_ += rows.key().size() + rows.value().size();
+      add_row(rows.key(), rows.value());
+    }
+  }
+  return true;
+}
+
+void checksum_scan::add(std::string_view bytes) {
+  auto& checksum = result_[row_family_names[family_]];
+  checksum = protocol::hash64(bytes, checksum);
+}
+
+void checksum_scan::add_row(std::string_view key, std::string_view value) {
+  const auto family = static_cast<row_family>(family_);
+  const bool is_applied = family == row_family::applied;
+  if (is_applied && key == start_key(shard_))
+    return; // It describes this replica's log.
+  if (family >= row_family::filter && family <= row_family::backlog)
+    load_row(family, key, value, shard_, checksum_times, *this);
+  if (family == row_family::backlog
+      || (family == row_family::holder
+          && key == holder_key(shard_, cursor_client_, 0)))
+    return; // `load_page` and `load_holder` add what these rows mean.
+  add(key);
+  add(is_applied && key == applied_key(shard_) ? canonical_applied_row(value)
+                                               : canonical_value(value));
+}
+
+void checksum_scan::load_filter(filter_name&&, const filter_row& x) {
+  auto& pages = cursor_of(row_family::backlog);
+  const auto prefix = storage::key_of(shard_, x.id);
+  pages.seek(prefix);
+  if (pages.valid() && pages.key().starts_with(prefix))
+    filters_[x.id].floor = x.floor;
+}
+
+void checksum_scan::load_holder_cursor(const std::string& client_id,
+                                       std::uint64_t sequence) {
+  cursor_client_ = client_id;
+  cursor_sequence_ = sequence;
+}
+
+/// A cursor before `start` has no effect, and whether it is kept depends on a
+/// flush between the end of one subscription and the next one.
+void checksum_scan::load_holder(const std::string& client_id,
+                                std::uint32_t filter, const holder_row& x) {
+  const auto position =
+    client_id == cursor_client_ ? std::max(x.start, cursor_sequence_) : x.start;
+  add(storage::key_of(position));
+  if (const auto at = filters_.find(filter); at != filters_.end())
+    at->second.slowest_holder = std::min(at->second.slowest_holder, position);
+}
+
+void checksum_scan::load_group(std::uint32_t filter, group_row&& x) {
+  if (const auto at = filters_.find(filter); at != filters_.end())
+    at->second.group = std::move(x);
+}
+
+void checksum_scan::load_page(std::uint32_t filter, std::uint64_t,
+                              page_row&& x) {
+  const auto at = filters_.find(filter);
+  if (at == filters_.end())
+    return;
+  for (const auto& entry : x.entries) {
+    if (!at->second.contains(entry.sequence))
+      continue;
+    add(storage::key_of(filter, entry.sequence));
+    // The row of a timer consists of a message and nothing else.
+    add(canonical_value(encode_timer(
+      entry.message ? entry.message : read_shared_message(entry.sequence),
+      checksum_times)));
+  }
+}
+
+message_ptr checksum_scan::read_shared_message(std::uint64_t sequence) {
+  struct message_target final : row_target {
+    message_ptr message;
+    void load_message(std::uint64_t, message_row&& x) override {
+      message = std::move(x.message);
+    }
+  } found;
+  auto& rows = cursor_of(row_family::message);
+  const auto key = message_key(shard_, sequence);
+  rows.seek(key);
+  if (!rows.valid() || rows.key() != key)
+    throw record_error{"the stored message " + std::to_string(sequence)
+                       + " is missing"};
+  bytes_read_ += rows.value().size();
+  load_row(row_family::message, key, rows.value(), shard_, checksum_times,
+           found);
+  return found.message;
+}
+
+} // namespace troupe::shard
