@@ -100,7 +100,17 @@ data_format data_format::read(const std::filesystem::path& directory) {
     throw storage_error(
       directory.string() + " has data of format " + std::to_string(version)
       + ", but this version reads formats up to " + std::to_string(newest)
-      + ": use the version that wrote it, or a newer one");
+      + ": use the version that wrote it, or a newer one. To go back after a "
+        "finalized upgrade, restore a backup from before it");
+  if (const auto found = data_format{static_cast<std::uint32_t>(version)};
+      found.cluster_version() < base::oldest_cluster_version)
+    throw storage_error(
+      directory.string() + " has data of cluster version "
+      + std::to_string(found.cluster_version())
+      + ", but this program needs at least "
+      + std::to_string(base::oldest_cluster_version)
+      + ": upgrade one release at a time, and in a cluster run troupe ctl "
+        "cluster finalize after each");
   if (!(in >> word >> shards) || word != "shards" || shards < 1
       || shards > std::numeric_limits<std::uint16_t>::max())
     throw storage_error(path.string()
@@ -146,7 +156,7 @@ void require_format(const std::filesystem::path& directory,
           directory.string() + " has a " + name
           + ", but no file named format: it is damaged, or a restore did not "
             "finish; restore it from a backup into an empty directory");
-    data_format{data_format::newest, shards}.write(directory);
+    data_format{data_format::initial, shards}.write(directory);
     return;
   }
   const auto found = data_format::read(directory);
@@ -165,6 +175,15 @@ void require_format(const std::filesystem::path& directory,
       + " shards, shards.count is " + std::to_string(shards)
       + ": the number cannot be changed later; set shards.count = "
       + std::to_string(found.shards));
+}
+
+void raise_format(const std::filesystem::path& directory,
+                  base::cluster_version version) {
+  auto format = data_format::read(directory);
+  if (format.cluster_version() >= version)
+    return;
+  format.version = version;
+  format.write(directory);
 }
 
 } // namespace troupe::storage

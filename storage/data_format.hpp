@@ -1,6 +1,8 @@
 #pragma once
 // The version of the data in a directory, and its number of shards.
 
+#include "base/cluster_version.hpp"
+
 #include <cstdint>
 #include <filesystem>
 #include <optional>
@@ -19,7 +21,15 @@ struct member_identity {
 
 /// The file `format` beside the databases.
 struct data_format {
-  static constexpr std::uint32_t newest = 1;
+  /// The format is the cluster version that a program must support to open the
+  /// directory. The first cluster version is written as 1, as it always was.
+  static constexpr std::uint32_t newest = base::newest_cluster_version;
+  /// The format of a new directory, whose node may join a cluster that has not
+  /// finalized its upgrade.
+  static constexpr std::uint32_t initial =
+    base::oldest_cluster_version == base::first_cluster_version
+      ? 1U
+      : std::uint32_t{base::oldest_cluster_version};
   /// The content of the file in a cluster's backup, so that no broker takes the
   /// backup for an empty data directory.
   static constexpr const char* backup_mark = "troupe-backup";
@@ -27,7 +37,12 @@ struct data_format {
   std::uint32_t shards = 0;                ///< that keys were made with
   std::optional<member_identity> member{}; ///< none: of a node that is alone
 
-  /// @throws storage_error  damaged, missing, or newer than `newest`
+  base::cluster_version cluster_version() const noexcept {
+    return version == 1 ? base::first_cluster_version
+                        : static_cast<base::cluster_version>(version);
+  }
+
+  /// @throws storage_error  damaged, missing, too old or too new
   /// @throws unavailable_error  no such directory, or not for this user
   static data_format read(const std::filesystem::path& directory);
   static bool exists(const std::filesystem::path& directory);
@@ -40,5 +55,11 @@ struct data_format {
 /// @throws storage_error
 void require_format(const std::filesystem::path& directory,
                     std::uint32_t shards);
+
+/// Makes programs that do not support `version` refuse the directory. It never
+/// lowers the format. Nothing else may write the file meanwhile.
+/// @throws storage_error
+void raise_format(const std::filesystem::path& directory,
+                  base::cluster_version version);
 
 } // namespace troupe::storage

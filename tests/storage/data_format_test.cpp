@@ -80,11 +80,41 @@ BOOST_AUTO_TEST_CASE(it_is_replaced_and_nothing_else_is_left) {
 }
 
 BOOST_AUTO_TEST_CASE(a_later_format_is_refused) {
-  put("troupe-data 2\nshards 16\n");
-  check_refusal(refusal(), {"format 2", "up to 1", "newer"});
+  const auto newest = "up to " + std::to_string(data_format::newest);
+  const auto next = std::to_string(data_format::newest + 1);
+  put("troupe-data " + next + "\nshards 16\n");
+  check_refusal(refusal(), {"format " + next, newest, "newer", "backup"});
   // Whatever else it may say.
-  put("troupe-data 7\nwhat nobody knows yet\n");
-  check_refusal(refusal(), {"format 7", "up to 1", "newer"});
+  put("troupe-data 70000\nwhat nobody knows yet\n");
+  check_refusal(refusal(), {"format 70000", newest, "newer"});
+}
+
+BOOST_AUTO_TEST_CASE(data_from_before_the_previous_release_is_refused) {
+  const auto old = std::to_string(troupe::base::oldest_cluster_version - 1);
+  put("troupe-data " + old + "\nshards 16\n");
+  check_refusal(refusal(),
+                {"cluster version " + old, "one release at a time"});
+}
+
+BOOST_AUTO_TEST_CASE(a_new_directory_stays_usable_for_the_previous_release) {
+  require_format(home.path(), 16);
+  BOOST_TEST(data_format::read(home.path()).cluster_version()
+             == troupe::base::oldest_cluster_version);
+}
+
+BOOST_AUTO_TEST_CASE(the_format_is_raised_and_never_lowered) {
+  using troupe::base::newest_cluster_version;
+  using troupe::base::oldest_cluster_version;
+  data_format{data_format::initial, 16, member_identity{"ab", "plant", 2, 7, 3}}
+    .write(home.path());
+  const auto before = text();
+  raise_format(home.path(), oldest_cluster_version);
+  BOOST_TEST(text() == before);
+  raise_format(home.path(), newest_cluster_version);
+  raise_format(home.path(), oldest_cluster_version);
+  BOOST_TEST(text()
+             == "troupe-data " + std::to_string(newest_cluster_version)
+                  + before.substr(before.find('\n')));
 }
 
 BOOST_AUTO_TEST_CASE(a_damaged_file_is_refused) {
@@ -143,9 +173,9 @@ BOOST_AUTO_TEST_CASE(another_number_of_shards_is_refused) {
 }
 
 BOOST_AUTO_TEST_CASE(a_later_format_is_refused_before_shards_are_counted) {
-  put("troupe-data 2\nshards 16\n");
+  put("troupe-data 999\nshards 16\n");
   check_refusal(refusal_of([this] { require_format(home.path(), 32); }),
-                {"format 2"});
+                {"format 999"});
 }
 
 BOOST_AUTO_TEST_CASE(a_directory_with_databases_and_no_format_is_refused) {
