@@ -50,3 +50,4 @@ troupe_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
   shards/node_failures.cpp shards/proposer.cpp shards/session_claims.cpp
   shards/shard_quota.cpp shards/shard_replica.cpp shards/snapshot_installer.cpp
   shards/sweeper.cpp)
+troupe_batch(troupe_actors operations/cluster_versions.cpp shards/replica_checksums.cpp)

@@ -7,6 +7,7 @@
 #include "actors/observation/overload_rules.hpp"
 #include "actors/observation/slow_subscriptions.hpp"
 #include "actors/routing/work_slice.hpp"
+#include "base/cluster_version.hpp"
 #include "shard/log/replicated_log.hpp"
 #include "shard/time_base.hpp"
 #include "storage/running.hpp"
@@ -160,6 +161,8 @@ struct node_options {
   /// Of this process, where the node is a member of a cluster: then `make_log`
   /// of `world` makes logs that all members propose to.
   shard::node_life life = shard::node_life::alone;
+  /// The highest cluster version that this node offers.
+  base::cluster_version max_version = base::newest_cluster_version;
   mqtt_options mqtt;
   actor_options actors;
   std::vector<listener_options> listeners;

@@ -4,6 +4,7 @@
 #include "actors/options.hpp"
 #include "actors/shards/backlog_shares.hpp"
 #include "actors/shards/early_flushes.hpp"
+#include "actors/shards/replica_checksums.hpp"
 #include "shard/log/local_log.hpp"
 #include "shard/state/row_reads.hpp"
 #include "shard/time_base.hpp"
@@ -57,6 +58,7 @@ public:
   /// Who has too much of a disk that is getting full.
   backlog_shares& shares() noexcept { return shares_; }
   early_flushes& early() noexcept { return early_; }
+  replica_checksums& checksums() noexcept { return checksums_; }
   /// Has `what` read on a thread of its own; the shard's actor gets the answer
   /// as `answered`, in the order of the questions but for those about cleaning.
   /// Any thread.
@@ -99,6 +101,7 @@ private:
   bool stepped_;
   bool trims_; ///< the log itself: nobody else needs it
   shared_state* shared_ = nullptr;
+  replica_checksums checksums_{*this}; ///< outlives the threads below
   storage::log_store log_;
   storage::state_store state_;
   shard::clock_at_start clock_;

@@ -210,6 +210,11 @@ void shard_actor::finish_entry(const shard::log_entry& entry) {
   if (applier_.is_own())
     proposer_.return_credit();
   update_gauges();
+  if (const auto round = replica_.state().take_checksum_request();
+      round && replica_.storage() != nullptr) {
+    flusher_.flush();
+    disk().checksums().begin(number(), *round, replica_.applied());
+  }
   flush_if_due();
   release_rows_if_due();
   proposer_.resume_reads();

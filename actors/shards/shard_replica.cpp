@@ -21,6 +21,7 @@ shard::shard_options options_of(reactor& at, std::uint16_t shard) {
   options.shard = shard;
   options.shards = shards;
   options.in_cluster = at.shared().clustered();
+  options.max_version = at.shared().options.max_version;
   // For entries that were written before they had their limits with them.
   options.retain = limits.retain_available && limits.retainer_enable;
   options.retained_payload_max = limits.retainer_max_payload_size;
