@@ -1,6 +1,8 @@
 #pragma once
 // Who is at the ends of a link, and why a link ends.
 
+#include "base/cluster_version.hpp"
+
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -22,10 +24,10 @@ enum class lane : std::uint8_t {
 inline constexpr std::size_t lanes = 2;
 std::string_view name_of(lane x) noexcept;
 
-/// Versions of the protocol that a build speaks.
+/// The cluster versions that a node can run.
 struct version_range {
-  std::uint16_t lowest = 4;
-  std::uint16_t highest = 4;
+  base::cluster_version lowest = base::oldest_cluster_version;
+  base::cluster_version highest = base::newest_cluster_version;
 };
 
 /// How a node introduces itself.

@@ -38,7 +38,7 @@ struct Frame {
 
 struct Hello {
   magic @0 :UInt64;          # 0x6b6e696c65707274, "trpelink"
-  lowestVersion @1 :UInt16;  # that the sender speaks
+  lowestVersion @1 :UInt16;  # the cluster versions that the sender can run
   highestVersion @2 :UInt16;
   lane @3 :UInt8;            # 0: consensus, 1: bulk
   clusterId @4 :Data;        # 16 bytes

@@ -4,6 +4,8 @@
 #include "cluster/links/setting_list.hpp"
 #include "protocol/safe_text.hpp"
 
+#include <algorithm>
+
 namespace troupe::cluster::links {
 
 namespace {
@@ -18,6 +20,23 @@ std::string versions_of(const hello& x) {
   const auto highest = std::to_string(x.versions.highest);
   return lowest == highest ? "version " + lowest
                            : "versions " + lowest + " to " + highest;
+}
+
+constexpr const char* upgrade_in_steps =
+  "upgrade one release at a time, and run troupe ctl cluster finalize after "
+  "each";
+
+ending without_common_version(const hello& own, const hello& theirs) {
+  const bool can_roll = std::min(own.versions.highest, theirs.versions.highest)
+                        >= base::first_cluster_version;
+  return {cause::no_common_version,
+          who(theirs) + " speaks " + versions_of(theirs)
+            + " of the cluster protocol, " + who(own) + ' ' + versions_of(own)
+            + ": "
+            + (can_roll ? upgrade_in_steps
+                        : "upgrade the older one. These builds cannot run in "
+                          "one cluster, so stop all nodes, upgrade them, and "
+                          "start them again")};
 }
 
 ending own_number(const hello& own, const hello& theirs) {
@@ -58,12 +77,7 @@ std::optional<ending> compare(const hello& own, const hello& theirs,
                       "other, or let one join with an empty data directory"};
   }
   if (!common_version(own, theirs))
-    return ending{
-      cause::no_common_version,
-      who(theirs) + " speaks " + versions_of(theirs)
-        + " of the cluster protocol, " + who(own) + ' ' + versions_of(own)
-        + ": upgrade the older one. These builds cannot run in one "
-          "cluster, so stop all nodes, upgrade them, and start them again"};
+    return without_common_version(own, theirs);
   if (own.node == theirs.node)
     return own_number(own, theirs);
   if (expected != node_id::none && theirs.node != expected)
@@ -85,6 +99,22 @@ std::optional<ending> compare(const hello& own, const hello& theirs,
                     + ". Give the node the values of the other nodes, and "
                       "restart it"};
   return std::nullopt;
+}
+
+std::optional<ending> check_version(const hello& own, const hello& theirs,
+                                    base::cluster_version version,
+                                    bool is_known) {
+  const bool is_old = theirs.versions.highest < version;
+  if (!is_old && (!is_known || theirs.versions.lowest <= version))
+    return std::nullopt;
+  return ending{cause::no_common_version,
+                who(theirs) + " speaks " + versions_of(theirs)
+                  + " of the cluster protocol, but the cluster has version "
+                  + std::to_string(version) + ", says " + who(own) + ": "
+                  + (is_old ? "a finalized upgrade cannot be rolled back, so "
+                              "upgrade that node, or remove its setting "
+                              "cluster.max_version"
+                            : upgrade_in_steps)};
 }
 
 ending not_a_member(const hello& own, const hello& theirs) {

@@ -15,6 +15,14 @@ namespace troupe::cluster::links {
 std::optional<ending> compare(const hello& own, const hello& theirs,
                               node_id expected);
 
+/// Refuses a peer that cannot run the cluster's version.
+/// @param version  the highest one that `own` knows to be finalized.
+/// @param is_known  false while `own` has no cluster metadata. The cluster may
+///                  then have a higher version, so no peer counts as too new.
+std::optional<ending> check_version(const hello& own, const hello& theirs,
+                                    base::cluster_version version,
+                                    bool is_known);
+
 /// The cluster does not know `theirs`.
 ending not_a_member(const hello& own, const hello& theirs);
 /// `theirs` was taken out of the cluster.

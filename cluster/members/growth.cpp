@@ -1,6 +1,7 @@
 #include "cluster/members/growth.hpp"
 
 #include "actors/node.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state/row_codec.hpp"
@@ -42,7 +43,12 @@ void begin_with_own_data(actors::node_options as, shard::node_id self) {
   { // Has all that is in its logs in its rows when it has stopped.
     actors::node alone{as, [](const actors::log_line&) {}};
     alone.start();
+    const bool raised = actors::raise_version_alone(alone, as.max_version);
     alone.stop();
+    if (!raised)
+      throw storage::storage_error{
+        "the cluster version was not written in time; check the disk, and "
+        "start the node again"};
   }
   actors::node_storage disk{*as.storage, as.world, shards};
   std::vector<storage::row> starts;

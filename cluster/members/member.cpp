@@ -1,5 +1,6 @@
 #include "cluster/members/member.hpp"
 
+#include "actors/operations/cluster_versions.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/links/refusals.hpp"
 #include "cluster/members/notice.hpp"
@@ -177,6 +178,13 @@ void member::let_lead(const known_node& x, bool leads) {
   roster_.set_resting(x.number, node == nullptr ? 0 : node->starts, !leads);
 }
 
+base::cluster_version member::required_version() const {
+  const auto stored = data_version_.load();
+  return has_logs_.load()
+           ? std::max(stored, actors::read_version_record(*node_).target)
+           : stored;
+}
+
 // ---- on the links' thread --------------------------------------------------
 
 std::optional<links::ending> member::admit(const links::hello& own,
@@ -185,6 +193,11 @@ std::optional<links::ending> member::admit(const links::hello& own,
   if (recovery_.is_superseded() && !links::has_data(theirs))
     return links::superseded(own);
   if (auto refused = roster_.refusal(own, theirs))
+    return refused;
+  const bool has_metadata =
+    has_logs_.load() && node_->records.find(node_list::key).has_value();
+  if (auto refused =
+        links::check_version(own, theirs, required_version(), has_metadata))
     return refused;
   // Links forget the peer's starts when this node restarts; the state does not.
   start_gate::knowledge known;

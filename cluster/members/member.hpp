@@ -58,6 +58,8 @@ struct member_options {
   /// Called once on the links' thread when the node `by` reports that a
   /// recovery has replaced this cluster. This node has stopped serving by then.
   std::function<void(const std::string& by)> on_superseded{};
+  /// The cluster version that the data directory requires.
+  base::cluster_version data_version = base::oldest_cluster_version;
 };
 
 /// Has the links with the other nodes, and the replicas of the shards here.
@@ -117,6 +119,13 @@ public:
   /// A node leads no shard from now on until it starts again, or `leads`.
   /// Likewise.
   void let_lead(const known_node& x, bool leads);
+  /// The cluster version that peers must support: that of the data directory,
+  /// or the target in the cluster metadata if it is higher.
+  base::cluster_version required_version() const;
+  /// The data directory has been raised to this version.
+  void set_data_version(base::cluster_version version) {
+    data_version_.store(version);
+  }
   /// For questions to other nodes.
   questions& asked() noexcept { return questions_; }
 
@@ -190,6 +199,7 @@ private:
   };
   std::map<links::node_id, peer_links> peers_; ///< hub's thread
   recovery_watch recovery_{options_.superseded_by};
+  std::atomic<base::cluster_version> data_version_{options_.data_version};
   std::size_t shards_ = 0;
   std::size_t logs_ = 0; ///< that were made
   /// By reactor and by shard; complete when `has_logs_` is set.

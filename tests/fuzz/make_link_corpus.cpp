@@ -60,7 +60,7 @@ int main(int argc, char** argv) {
   peer.cluster.fill(8);
   write(folder / "other_cluster", 254, {peer});
   peer.cluster.fill(7);
-  peer.versions = {5, 6};
+  peer.versions = {998, 999};
   write(folder / "later", 254, {peer});
   return 0;
 }

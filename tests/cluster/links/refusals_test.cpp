@@ -94,6 +94,36 @@ BOOST_AUTO_TEST_CASE(no_common_version) {
   check(reversed, cause::no_common_version, {"stop all nodes, upgrade them"});
 }
 
+BOOST_AUTO_TEST_CASE(a_build_two_releases_ahead_is_told_to_upgrade_in_steps) {
+  auto old = node(1, "a");
+  auto later = node(2, "b");
+  old.versions = {5, 6};
+  later.versions = {7, 8};
+  link_pair x{old, later};
+  check(x, cause::no_common_version,
+        {"versions 7 to 8", "one release at a time", "cluster finalize"});
+}
+
+BOOST_AUTO_TEST_CASE(a_peer_must_support_the_version_of_the_cluster) {
+  auto own = node(1, "a");
+  own.versions = {5, 6};
+  const auto refusal = [&](version_range offered, std::uint16_t version,
+                           bool is_known) {
+    auto peer = node(2, "b");
+    peer.versions = offered;
+    return check_version(own, peer, version, is_known).value_or(ending{}).text;
+  };
+  BOOST_TEST(refusal({5, 5}, 5, true).empty());
+  BOOST_TEST(refusal({6, 7}, 6, true).empty());
+  for (const bool is_known : {false, true})
+    BOOST_TEST(refusal({5, 5}, 6, is_known).find("cannot be rolled back")
+               != std::string::npos);
+  // Both programs have version 6, but the cluster has not finalized it.
+  BOOST_TEST(refusal({6, 7}, 5, true).find("one release at a time")
+             != std::string::npos);
+  BOOST_TEST(refusal({6, 7}, 5, false).empty());
+}
+
 BOOST_AUTO_TEST_CASE(the_highest_common_version_is_used) {
   auto a = node(1, "a");
   auto b = node(2, "b");
