@@ -117,6 +117,21 @@ inline const auto fields<cluster> = field_list{
         "disconnects it. The Will is published only if the client has not "
         "connected again by then. With 0s, Wills are published as the MQTT "
         "standard requires."},
+  field{&cluster::max_version,
+        "max_version",
+        {0, 65'535},
+        reload::cold,
+        "The highest cluster version that this node offers; 0 is the newest "
+        "one of the program. A single node and a new cluster take this version "
+        "at once, so set it to the previous version if you may want to go "
+        "back to the previous program."},
+  field{&cluster::verify_interval,
+        "verify_interval",
+        {0ms, 720h},
+        reload::hot,
+        "How often the replicas of each shard compare checksums of their data, "
+        "as with `troupe ctl cluster verify`. Each node then reads all its "
+        "data once. With 0, they compare only on request."},
   field{&cluster::election_timeout,
         "election_timeout",
         {200ms, 1min},

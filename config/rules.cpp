@@ -1,5 +1,6 @@
 #include "config/rules.hpp"
 
+#include "base/cluster_version.hpp"
 #include "config/cluster_nodes.hpp"
 #include "config/text.hpp"
 
@@ -294,6 +295,16 @@ void checker::https() {
 }
 
 void checker::cluster() {
+  if (const auto version = s_.cluster.max_version;
+      version != 0 && !is_wrong("cluster.max_version")
+      && (version < base::oldest_cluster_version
+          || version > base::newest_cluster_version))
+    problems_.push_back(about(
+      "cluster.max_version",
+      "is " + std::to_string(version) + ", but this program supports "
+        + std::to_string(base::oldest_cluster_version) + " to "
+        + std::to_string(base::newest_cluster_version)
+        + ": choose one of these versions, or remove the setting"));
   for (auto& [key, text] : cluster_problems(s_))
     if (!is_wrong(key))
       problems_.push_back(about(key, std::move(text)));

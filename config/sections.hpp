@@ -181,6 +181,8 @@ struct cluster {
   milliseconds drain_wait = 5s;
   milliseconds drain_will_hold = 0s;
   milliseconds slow_disk_threshold = 200ms; ///< 0: no disk counts as slow
+  std::uint32_t max_version = 0;            ///< 0: the newest one
+  milliseconds verify_interval = 24h;       ///< 0: only on request
 };
 
 /// `[durable]`: what is kept for sessions that are away.

@@ -11,6 +11,7 @@
 #include "server/settings/listeners.hpp"
 #include "server/settings/options.hpp"
 #include "server/settings/shared_settings.hpp"
+#include "server/upgrade/data_version.hpp"
 
 #include <boost/algorithm/string/join.hpp>
 #include <boost/asio/post.hpp>
@@ -186,6 +187,7 @@ void broker::start(operator_interfaces& operators) {
     // Not on `control_`, which may wait for this node's start.
     std::thread([this] { start_anew(); }).detach();
   };
+  check_max_version(settings_);
   if (settings_.cluster.enable)
     operators_->report_progress(start_wait_);
   membership_.emplace(
@@ -227,6 +229,8 @@ void broker::start(operator_interfaces& operators) {
   {
     const actors::node::closed_doors closed{*node_};
     node_->start();
+    if (!settings_.cluster.enable)
+      upgrade_single_node(*node_, log_);
     membership_->wait_for_place();
     shared_access_->begin();
     rules_ = std::make_shared<rules::sinks::rule_service>(*node_);

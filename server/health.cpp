@@ -1,5 +1,6 @@
 #include "server/health.hpp"
 
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "net/tls_context.hpp"
@@ -8,6 +9,7 @@
 #include "server/monitoring/process_figures.hpp"
 #include "server/settings/options.hpp"
 #include "server/text/table.hpp"
+#include "server/upgrade/upgrade_monitoring.hpp"
 
 #include <boost/json.hpp>
 
@@ -190,6 +192,8 @@ void health::look() {
     for (auto& x : cluster_rules_.look(*view, now.steady, clock_differs_))
       found.push_back(std::move(x));
     tell_brokers(*view, now.steady);
+    actors::advance_version(node_.shared());
+    found.push_back(verification_alarm(node_.shared()));
   }
   for (auto& x : found)
     if (x.active)

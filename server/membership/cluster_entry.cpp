@@ -81,6 +81,7 @@ cluster::links::hello introduce(const config::settings& from) {
 bool enter_cluster(const config::settings& from,
                    const actors::node_options& alone,
                    cluster::members::member_options& as, start_wait& wait) {
+  as.own.versions.highest = alone.max_version;
   const auto& directory = from.node.data_dir;
   const auto shards = from.shards.count;
   const auto number = static_cast<std::uint32_t>(as.own.node);
@@ -108,6 +109,7 @@ bool enter_cluster(const config::settings& from,
       as.own.cluster = found.cluster;
   }
   if (begins) {
+    storage::raise_format(directory, alone.max_version);
     cluster::members::begin_with_own_data(alone, shard::node_id{number});
     cluster::links::set_beginning(as.own.cluster, random_number());
     identity.voters = 1;
@@ -124,6 +126,7 @@ bool enter_cluster(const config::settings& from,
   if (!id)
     throw std::runtime_error(
       directory + "/format contains no cluster identifier: restore that file");
+  as.data_version = storage::data_format::read(directory).cluster_version();
   as.own.cluster = *id;
   as.own.incarnation = data.starts;
   as.voters = data.voters != 0 ? data.voters : as.nodes.size();

@@ -50,6 +50,7 @@ struct membership::state {
       timer(on),
       here(options.own.node),
       counted(options.voters),
+      data_version(options.data_version),
       its(std::move(options)) {}
 
   /// Ends questions in time, as long as there are any.
@@ -111,6 +112,7 @@ struct membership::state {
   boost::asio::steady_timer timer;
   cluster::links::node_id here;
   const std::size_t counted; ///< for majorities, when this node ran last
+  base::cluster_version data_version; ///< as the data directory has it
   cluster::members::member its;
   std::string directory;
   std::string settings; ///< see `settings_that_should_match`
@@ -227,6 +229,11 @@ void membership::look_around() {
     return;
   state_->its.look_around(state_->settings);
   state_->compare_settings();
+  try { // A node that joins after a finalization learns of it only now.
+    raise_data_version(state_->its.required_version());
+  } catch (const storage::storage_error& failure) {
+    state_->log.warning("version", failure.what()); // it is tried again
+  }
   const auto voters = state_->its.voters();
   // A node with a new disk leaves the shards for a moment and stays a member.
   // After a full stop, the lower count would let it take a used start number.
@@ -243,6 +250,22 @@ void membership::look_around() {
 
 std::optional<cluster::members::cluster_view> membership::view() const {
   return state_ ? std::optional{state_->its.view()} : std::nullopt;
+}
+
+base::cluster_version membership::data_version() const {
+  return state_ ? state_->data_version : base::cluster_version{0};
+}
+
+void membership::raise_data_version(base::cluster_version version) {
+  auto& member = its();
+  if (version <= state_->data_version)
+    return;
+  storage::raise_format(state_->directory, version);
+  state_->data_version = version;
+  member.set_data_version(version);
+  state_->log.info("version", "this node's data now needs a program that "
+                              "supports cluster version "
+                                + std::to_string(version));
 }
 
 std::vector<std::string> membership::others() const {

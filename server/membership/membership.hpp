@@ -76,6 +76,13 @@ public:
   void reloaded(const config::settings& configured);
   /// Nothing: the node is alone.
   std::optional<cluster::members::cluster_view> view() const;
+  /// The cluster version that a program must support to open this member's
+  /// data; 0 on a node that is alone.
+  base::cluster_version data_version() const;
+  /// From now on, programs without this version cannot open the data directory
+  /// and are refused as peers.
+  /// @throws std::runtime_error  the node is alone, or the write has failed.
+  void raise_data_version(base::cluster_version version);
   /// The names of all other nodes.
   std::vector<std::string> others() const;
   struct said {

@@ -42,6 +42,7 @@ void membership::reloaded(const config::settings& /*configured*/) {}
 std::optional<cluster::members::cluster_view> membership::view() const {
   return {};
 }
+base::cluster_version membership::data_version() const { return 0; }
 std::vector<std::string> membership::others() const { return {}; }
 void membership::ask(const std::vector<std::string>& /*nodes*/,
                      const std::string& /*question*/,
@@ -59,6 +60,9 @@ namespace {
 
 } // namespace
 
+void membership::raise_data_version(base::cluster_version /*version*/) {
+  refuse();
+}
 void membership::join_node(const config::cluster_node& /*x*/) { refuse(); }
 bool membership::remove_node(const std::string& /*name*/) { refuse(); }
 bool membership::let_lead(const std::string& /*name*/, bool /*leads*/) {

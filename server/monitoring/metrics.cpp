@@ -3,6 +3,7 @@
 #include "base/version.hpp"
 #include "server/backup/backup_metrics.hpp"
 #include "server/monitoring/rule_metrics.hpp"
+#include "server/upgrade/upgrade_monitoring.hpp"
 
 #include <fmt/format.h>
 
@@ -491,6 +492,7 @@ observation observe(actors::node& of) {
     x.alarms.push_back(one.name);
   x.draining = of.shared().drain.unready.load();
   x.drain_remaining = of.shared().drain.remaining.load();
+  observe_upgrade(of.shared(), x);
   return x;
 }
 
@@ -516,6 +518,7 @@ const std::vector<metric>& all_metrics() {
     add_waiting(all);
     add_storage(all);
     add_backup_metrics(all.rows);
+    add_upgrade_metrics(all.rows);
     add_cluster(all);
     add_rule_metrics(all.rows);
     add_process(all);

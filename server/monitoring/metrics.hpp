@@ -31,6 +31,13 @@ struct observation {
   backup_stats backups{};
   bool draining = false;             ///< or rebalancing
   std::uint64_t drain_remaining = 0; ///< clients
+  struct upgrade_stats {
+    std::uint64_t version = 0;
+    std::uint64_t max_version = 0;
+    std::uint64_t verified_s = 0; ///< Unix time; 0: never
+    std::uint64_t differing_shards = 0;
+  };
+  upgrade_stats upgrade{};
 };
 
 /// Asks the reactors and the system. Not on a reactor's thread: it waits.

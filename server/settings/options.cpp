@@ -114,6 +114,9 @@ node_options_of(const config::settings& from,
                 std::vector<actors::listener_options> listeners) {
   actors::node_options to;
   to.name = from.node.name;
+  if (from.cluster.max_version != 0)
+    to.max_version =
+      static_cast<base::cluster_version>(from.cluster.max_version);
   to.mqtt = mqtt_of(from);
   auto& dials = to.actors;
   dials.reactors = from.node.reactors;

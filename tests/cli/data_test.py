@@ -271,10 +271,11 @@ class ShowTest(InFolder):
                         broker.data_dir)
         self.ended(answer, 0)
         shown = json.loads(answer.stdout)
-        self.assertEqual(1, shown["format"])
+        self.assertIn(f"troupe-data {shown['format']}\n",
+                      (broker.data_dir / "format").read_text())
         self.assertEqual([0, 1], [x["shard"] for x in shown["shards"]])
         # The filter has a wildcard: both shards have it, and who holds it.
-        for name, count in (("retained", 7), ("session", 1), ("applied", 2),
+        for name, count in (("retained", 7), ("session", 1), ("applied", 3),
                             ("filter", 2), ("holder", 2), ("timer", 1),
                             ("owned", 0), ("message", 0), ("group", 0)):
             self.assertEqual(count, sum(x[name] for x in shown["shards"]),
@@ -557,12 +558,12 @@ class DamageTest(InFolder):
                 self.refused_by_all("from different nodes or times", "restore")
 
     def test_a_newer_format_is_left_alone(self):
-        (self.data / "format").write_text("troupe-data 2\nshards 2\n")
+        (self.data / "format").write_text("troupe-data 999\nshards 2\n")
         before = size_of(self.data)
-        self.serve_refuses(self.data, self.data, "format 2", "newer")
+        self.serve_refuses(self.data, self.data, "format 999", "newer")
         for word in ("check", "show"):
             self.ended(troupe("data", word, "--data-dir", self.data),
-                       EXIT_STORAGE, self.data, "format 2", "newer")
+                       EXIT_STORAGE, self.data, "format 999", "newer")
         # But for the lock's file, with the process in it.
         (self.data / "troupe.lock").write_text("")
         lock = (self.origin / "troupe.lock").stat().st_size

@@ -6,6 +6,8 @@ troupe_suites(server health_rules_test.cpp new_life_test.cpp options_test.cpp
   service_manager_test.cpp shared_rules_test.cpp ${optional})
 troupe_test_program(drain TIER quick LABELS server DEPENDS troupe::server)
 troupe_suites(drain drain_policy_test.cpp drain_progress_test.cpp)
+troupe_test_program(upgrade TIER quick LABELS server DEPENDS troupe::server)
+troupe_suites(upgrade upgrade_policy_test.cpp verification_report_test.cpp)
 
 troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_news
   dials disk_full faults files limits listeners log long_work overload process proxy
