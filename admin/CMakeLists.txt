@@ -62,3 +62,5 @@ troupe_batch(troupe_admin api/calls/calls_drain.cpp api/calls/calls_load_rebalan
   ctl/ctl_drain.cpp operations/drain.cpp operations/drain_service.cpp)
 troupe_batch(troupe_admin api/calls/calls_backups.cpp ctl/ctl_backups.cpp
   operations/backups.cpp)
+troupe_batch(troupe_admin api/calls/calls_upgrade.cpp ctl/ctl_upgrade.cpp
+  operations/upgrade.cpp operations/verification.cpp operations/verification_service.cpp)

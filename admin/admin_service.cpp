@@ -2,6 +2,7 @@
 
 #include "admin/http_service.hpp"
 #include "admin/operations/drain_service.hpp"
+#include "admin/operations/verification_service.hpp"
 #include "admin/start_desk.hpp"
 #include "server/broker.hpp"
 #include "server/settings/checked_settings.hpp"
@@ -13,6 +14,8 @@ admin_service::admin_service(server::broker& broker,
   : broker_(broker),
     services_(broker.settings().node.data_dir, broker.settings().node.name),
     runner_(broker, control, services_),
+    verification_(
+      std::make_unique<verification_service>(runner_, broker, control)),
     answers_(runner_, control),
     http_(std::make_unique<http_service>(
       broker.settings(), broker, runner_, control,
@@ -29,6 +32,7 @@ admin_service::admin_service(server::broker& broker,
            answers_.answer(request, user, reply);
          }) {
   services_.runner = &runner_;
+  services_.verification = verification_.get();
   services_.addresses = [this] { return addresses(); };
 }
 
@@ -72,6 +76,7 @@ void admin_service::start() {
   progress_.reset();
   drain_ = std::make_unique<drain_service>(runner_);
   services_.drain = drain_.get();
+  verification_->start();
   services_.audit.start(broker_.node().shared().records,
                         [&log = broker_.log()](const std::string& message) {
                           log.error("audit", message);
@@ -98,6 +103,7 @@ void admin_service::answer_peer(const std::string& request,
 
 void admin_service::join() {
   drain_->join();
+  verification_->join();
   http_->join();
   answers_.join();
   runner_.join();

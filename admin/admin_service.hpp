@@ -15,6 +15,7 @@ namespace troupe::admin {
 class drain_service;
 class http_service;
 class start_desk;
+class verification_service;
 
 /// Owns the operations, the HTTP service and the socket of `troupe ctl`. It
 /// belongs to the thread that runs `control`. The constructor's arguments
@@ -42,6 +43,7 @@ private:
   node_services services_;
   operation_runner runner_;
   std::unique_ptr<drain_service> drain_; ///< once the node has started
+  std::unique_ptr<verification_service> verification_;
   ctl_answers answers_;
   std::vector<api_key> next_file_keys_; ///< read, and not in force yet
   std::unique_ptr<http_service> http_;

@@ -19,6 +19,7 @@
 #include "admin/ctl/ctl_status.hpp"
 #include "admin/ctl/ctl_top.hpp"
 #include "admin/ctl/ctl_trace.hpp"
+#include "admin/ctl/ctl_upgrade.hpp"
 #include "admin/ctl/ctl_users.hpp"
 #include "admin/operations/backups.hpp"
 #include "admin/operations/clients.hpp"
@@ -31,6 +32,7 @@
 #include "admin/operations/node_reports.hpp"
 #include "admin/operations/rule_status.hpp"
 #include "admin/operations/subscriptions.hpp"
+#include "admin/operations/upgrade.hpp"
 #include "admin/operations/users.hpp"
 
 namespace troupe::admin {
@@ -54,6 +56,9 @@ constexpr ctl_argument node_place[] = {
 constexpr ctl_argument transfer_places[] = {
   {"NAME", "name", "A node of the cluster"},
   {"--back", "back", "Allow the node to lead shards again", flag},
+};
+constexpr ctl_argument verify_arguments[] = {
+  {"--last", "last", "Show the last result instead of verifying again", flag},
 };
 constexpr ctl_argument drain_arguments[] = {
   {"[NODE]", "name", "A node of the cluster; by default the one that is asked"},
@@ -257,6 +262,21 @@ constexpr ctl_command commands[] = {
    {},
    runs<ops::list_drains>,
    print_drain},
+  {"cluster version",
+   "Show the cluster version, and whether an upgrade can be finalized",
+   {},
+   runs<ops::show_version>,
+   print_cluster_version},
+  {"cluster finalize",
+   "Enable the new version once all nodes are upgraded; this cannot be undone",
+   {},
+   runs<ops::finalize_upgrade>,
+   print_cluster_change,
+   nullptr,
+   see_to_end},
+  {"cluster verify", "Check that all replicas of each shard have the same data",
+   verify_arguments, verify_handler, print_verification, nullptr,
+   follow_verification},
   {"clients list", "List the clients that are connected", list_clients,
    runs<ops::list_clients>, print_clients},
   {"clients show", "Show a client, connected or not, and its subscriptions",

@@ -1,5 +1,6 @@
 #include "admin/operations/cluster_nodes.hpp"
 
+#include "actors/operations/cluster_versions.hpp"
 #include "admin/operations/drain.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
@@ -9,6 +10,7 @@
 #include "server/broker.hpp"
 #include "server/monitoring/cluster_rules.hpp"
 #include "server/text/json_fields.hpp"
+#include "server/upgrade/upgrade_monitoring.hpp"
 
 #include <fmt/format.h>
 
@@ -190,6 +192,11 @@ operation_result cluster_status::run(const control_context& context) const {
   const auto& settings = context.broker.settings();
   auto status = describe(*now, base::wall_ms(), settings.alarms.clock_jump);
   status["cluster"] = settings.cluster.name;
+  const auto& shared = context.node.shared();
+  status["cluster_version"] = actors::read_version_record(shared).active;
+  if (const auto alarm = server::verification_alarm(shared); alarm.active)
+    status["problems"].as_array().push_back(
+      json::object{{"name", alarm.name}, {"message", alarm.message}});
   return json::value(std::move(status));
 }
 

@@ -18,6 +18,7 @@ namespace troupe::admin {
 
 class drain_service;
 class operation_runner;
+class verification_service;
 
 namespace ops {
 struct settle_leases;
@@ -32,6 +33,7 @@ struct node_services {
   /// only for a moment.
   operation_runner* runner = nullptr;
   drain_service* drain = nullptr; ///< set once the node has started
+  verification_service* verification = nullptr;
   audit_log audit;
   troubles troubled_clients;
   /// Empty on a node that does not serve HTTP.

@@ -18,7 +18,9 @@
 #include "admin/operations/rule_status.hpp"
 #include "admin/operations/subscriptions.hpp"
 #include "admin/operations/traces.hpp"
+#include "admin/operations/upgrade.hpp"
 #include "admin/operations/users.hpp"
+#include "admin/operations/verification.hpp"
 
 namespace troupe::admin {
 
@@ -72,6 +74,14 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::rebalance_clients>,
   entry_of<ops::cancel_rebalance>,
   entry_of<ops::shed_clients>,
+  entry_of<ops::show_version>,
+  entry_of<ops::finalize_upgrade>,
+  entry_of<ops::show_node_version>,
+  entry_of<ops::raise_data_version>,
+  entry_of<ops::start_verification>,
+  entry_of<ops::show_verification>,
+  entry_of<ops::show_verification_progress>,
+  entry_of<ops::read_checksum>,
   entry_of<ops::node_status>,
   entry_of<ops::list_metrics>,
   entry_of<ops::node_report>,

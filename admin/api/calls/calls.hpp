@@ -34,5 +34,6 @@ std::span<const api_call> setting_calls();
 std::span<const api_call> stream_calls();
 std::span<const api_call> subscription_calls();
 std::span<const api_call> trace_calls();
+std::span<const api_call> upgrade_calls();
 
 } // namespace troupe::admin
