@@ -110,6 +110,14 @@ class HealthyCluster(ClusterPages):
         self.assertNotIn("clients-a-0", self.browser.text())
         self.see("node/<img src=x>", "nodes.title", self.texts["node.unknown"])
 
+    def test_the_version_is_shown_and_the_replicas_are_verified(self) -> None:
+        self.open_cluster()
+        version = self.api.get("/cluster/version")["version"]
+        self.browser.wait_for_text(self.texts["upgrade.current"].format(version=version))
+        self.assertNotIn(self.texts["upgrade.finalize"], self.browser.text())
+        self.do("verify.start")
+        self.browser.wait_for_text(self.texts["verify.equal"])
+
     def test_both_pages_fit_a_phone_in_chinese(self) -> None:
         self.addCleanup(self.browser.resize, 1280, 800)
         self.addCleanup(self.browser.click, "English")

@@ -7,6 +7,7 @@ import { bytes, count, duration, t } from "../texts";
 import { Backups } from "./Backups";
 import { DrainProgress, Rebalance, StartDrain } from "./Drains";
 import { DiskSpace, Lag, leaderCount, Links, NodeState, Problems, toneOf } from "./Health";
+import { Verify, Version } from "./Upgrade";
 import { useCluster, type ClusterView, type NodeView } from "./useCluster";
 
 function Summary({ view: { status, nodes } }: { view: ClusterView }) {
@@ -59,6 +60,7 @@ export function ClusterPage() {
         <DrainProgress nodes={view.nodes} done={again} />
       </section>
       <Backups view={view} />
+      {view.status && <><Version /><Verify /></>}
     </>
   );
 }

@@ -87,3 +87,31 @@ export interface Backup {
   /** False for a directory that `troupe ctl backup` has chosen. Its name may be that of another backup. */
   deletable: boolean;
 }
+
+/** A node that has not answered has no versions. */
+export interface NodeVersion {
+  node: string;
+  answered: boolean;
+  program?: string;
+  max_version?: number;
+}
+
+export interface ClusterVersion {
+  version: number;
+  target: number;
+  state: "current" | "blocked" | "ready" | "finalizing";
+  can_roll_back: boolean;
+  nodes: NodeVersion[];
+}
+
+export interface VerificationResult {
+  finished_at: string;
+  result: "equal" | "differs" | "incomplete";
+  text: string;
+}
+
+export interface Verification {
+  running: { shards_done: number; shards: number } | null;
+  last: VerificationResult | null;
+  error: string | null;
+}
