@@ -109,6 +109,10 @@ BOOST_AUTO_TEST_CASE(limits_from_the_configuration_are_noticed) {
   finds(rule::limits_are_logged, {"replicas"});
 }
 
+BOOST_AUTO_TEST_CASE(a_new_field_before_its_version_is_noticed) {
+  finds(rule::fields_wait_for_their_version, {"replicas"});
+}
+
 BOOST_AUTO_TEST_CASE(the_time_of_a_new_leaders_clock_is_noticed) {
   finds(cluster_options{.nodes = {.agree_on_time = false}},
         {"I", "session", "live"});

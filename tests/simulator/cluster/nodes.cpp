@@ -2,6 +2,7 @@
 
 #include "actors/shards/shard_actor.hpp"
 #include "shard/log_codec.hpp"
+#include "shard/state/checksum_scan.hpp"
 #include "tests/simulator/cluster/early_log.hpp"
 #include "tests/simulator/stored_rows.hpp"
 
@@ -70,6 +71,8 @@ void nodes::member::configure(actors::node_options& made) {
   if (!all.shape_.settings_differ)
     return;
   made.storage->sweep_interval = 1s;
+  if (number == 0) // as in the middle of a rolling upgrade
+    made.max_version = base::oldest_cluster_version;
   if (number == 0)
     made.mqtt.retainer_max_payload_size = 100;
   else if (number == 1)
@@ -393,7 +396,15 @@ void nodes::compare() {
           rows.at.index != last && wrong_.empty())
         wrong_ = text("shard ", shard, ": node ", i + 1, " has applied ",
                       rows.at.index, " of ", last);
-      agreed_.rows(shard, rows.at.index, rows.dump());
+      // The checksums cover every field, and must raise no false alarm.
+      auto dump = rows.dump();
+      const shard::stored_rows disk{on.node().storage()->state()};
+      shard::checksum_scan scan{disk, shard};
+      while (!scan.step(4'096)) {
+      }
+      for (const auto& [family, checksum] : scan.result())
+        dump.push_back(text("checksum of ", family, ' ', checksum));
+      agreed_.rows(shard, rows.at.index, std::move(dump));
     }
   }
 }
