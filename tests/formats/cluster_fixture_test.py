@@ -34,6 +34,7 @@ class ClusterFixtureTest(unittest.TestCase):
                     cluster.start()
                     self.check_sessions(cluster, owed["wills"])
                     self.check_messages(cluster, owed["acknowledged"], owed["wills"])
+                    self.check_finalization(cluster)
                     self.check_data(cluster)
 
     def connect(self, port: int, client_id: str) -> Device:
@@ -82,6 +83,19 @@ class ClusterFixtureTest(unittest.TestCase):
             # One more message was in flight when the nodes were killed.
             self.assertIn(len(payloads[topic]), (count, count + 1))
             self.assertEqual([str(i) for i in range(len(payloads[topic]))], payloads[topic])
+
+    def check_finalization(self, cluster: Cluster) -> None:
+        """Replicas are equal, whichever program has applied the old entries."""
+        node = cluster.nodes[0]
+        self.assertEqual("troupe-data 1", (node.data_dir / "format").read_text().splitlines()[0])
+        eventually(lambda: node.ctl("cluster", "finalize").returncode == 0)
+
+        def is_verified() -> bool:
+            answer = node.ctl("cluster", "verify")
+            self.assertNotEqual(1, answer.returncode, answer.stdout + answer.stderr)
+            return bool(answer.returncode == 0)
+
+        eventually(is_verified)
 
     def check_data(self, cluster: Cluster) -> None:
         """The nodes are killed while they own sessions, so that these rows are checked too."""

@@ -26,6 +26,12 @@ troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 SCRIPTS
   maintenance rolling_restart)
 set_tests_properties(cluster_processes_rolling_restart PROPERTIES RUN_SERIAL TRUE
   SKIP_RETURN_CODE 77)
+add_executable(erase_retained_rows erase_retained_rows.cpp)
+target_link_libraries(erase_retained_rows PRIVATE troupe_options troupe::shard)
+troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900
+  ENVIRONMENT TROUPE_ERASE_RETAINED_ROWS=$<TARGET_FILE:erase_retained_rows>
+  SCRIPTS upgrade verify)
+also_with_long_cases(cluster_processes_upgrade cluster_processes_verify)
 # It runs with the shortest timeouts that are allowed.
 troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS cut_link)
 set_tests_properties(cluster_processes_cut_link PROPERTIES RUN_SERIAL TRUE)

@@ -1,0 +1,211 @@
+#!/usr/bin/env python3
+"""Rolling upgrade, roll-back and finalization with real processes.
+
+A node is old if cluster.max_version holds it at the previous cluster version. With
+TROUPE_PREVIOUS_PROGRAM, the upgrade under load runs that program on the old nodes instead.
+"""
+
+import os
+import pathlib
+import re
+import shutil
+import unittest
+from typing import Any
+from unittest import mock
+
+from tests.support import broker as broker_module
+from tests.support.api import Api, administrator
+from tests.support.broker import Broker
+from tests.support.client import Client
+from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
+from tests.support.fleet import Fleet
+from tests.support.paths import ROOT
+from tests.support.tiers import long_tier
+from tests.support.waiting import PATIENCE, eventually
+
+EXIT_CONFIGURATION, EXIT_STORAGE = 3, 5
+SETTINGS = ("shards.count=4", "allow_anonymous=true", "cluster.drain_wait=0s",
+            TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
+PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
+
+
+def declared_version(name: str) -> int:
+    header = (ROOT / "base" / "cluster_version.hpp").read_text()
+    found = re.search(rf"{name}_cluster_version = (\d+);", header)
+    assert found, name
+    return int(found[1])
+
+
+OLD, NEW = declared_version("oldest"), declared_version("newest")
+AS_OLD = f"cluster.max_version={OLD}"
+
+
+def format_of(data_dir: pathlib.Path) -> int:
+    return int((data_dir / "format").read_text().split()[1])
+
+
+class UpgradeCase(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(Cluster(*SETTINGS, http=True, start=False))
+        self.nodes = self.a, self.b, self.c = self.cluster.nodes
+        for node in self.nodes:
+            self.start_old(node)
+        for node in self.nodes:
+            node.wait_until_ready()
+
+    def start_old(self, node: Node) -> None:
+        node.start(AS_OLD)
+
+    def roll_back(self, node: Node) -> None:
+        node.end()
+        self.start_old(node)
+        node.wait_until_ready()
+
+    def wait_for_state(self, node: Node, state: str) -> Any:
+        """Returns the status once all nodes answer, and it has that state."""
+        def reached() -> Any:
+            status = node.ask("cluster", "version")
+            complete = all(x["answered"] for x in status["nodes"])
+            return complete and status["state"] == state and status
+        return eventually(reached, lambda: node.ask("cluster", "version"))
+
+    def finalize(self, node: Node) -> None:
+        """It is repeated, because a loaded machine may delay the reply of a node."""
+        eventually(lambda: node.ctl("cluster", "finalize").returncode == 0,
+                   lambda: node.ctl("cluster", "finalize").stderr)
+
+    def check_refusal(self, node: Node, words: str, *command: str) -> None:
+        def is_refused() -> bool:
+            answer = node.ctl("cluster", *command)
+            self.assertNotEqual(0, answer.returncode, answer.stdout)
+            return words in answer.stderr
+        eventually(is_refused, lambda: node.ctl("cluster", *command).stderr)
+
+
+class Finalization(UpgradeCase):
+    def test_nodes_go_back_until_all_are_new_and_the_upgrade_is_finalized(self) -> None:
+        with Client(self.a.port).connect("writer") as writer:
+            self.assertIn(writer.publish_acked("kept", b"old", retain=True), (0, 0x10))
+        original = format_of(self.a.data_dir)
+        self.a.restart()
+        self.b.restart()
+        self.assertTrue(self.wait_for_state(self.c, "blocked")["can_roll_back"])
+        self.check_refusal(self.a, f"node c offers only version {OLD}", "finalize")
+        self.roll_back(self.b)
+        self.check_refusal(self.a, f"node b offers only version {OLD}", "finalize")
+        self.b.restart()
+
+        api = self.enterContext(Api(self.a, administrator(self.a)))
+        self.assertIn("troupe ctl cluster finalize",
+                      api.post("/cluster/verify", None, 409)["message"])
+        self.c.end()
+        self.check_refusal(self.a, "node c does not answer", "finalize")
+        self.assertIn("node c does not answer",
+                      api.post("/cluster/finalize", None, 409)["message"])
+        self.assertEqual([original] * 3, [format_of(x.data_dir) for x in self.nodes])
+
+        self.c.restart()
+        self.assertEqual(NEW, self.wait_for_state(self.a, "ready")["target"])
+        self.finalize(self.b)
+        self.assertEqual([NEW] * 3, [format_of(x.data_dir) for x in self.nodes])
+        self.assertEqual(NEW, self.wait_for_state(self.a, "current")["version"])
+        self.assertEqual(NEW, api.get("/cluster/version")["version"])
+        self.assertEqual(NEW, self.a.metric("troupe_cluster_version"))
+        self.assertTrue(api.post("/cluster/finalize")["done"])
+        eventually(lambda: self.a.ctl("cluster", "verify").returncode == 0)
+        with Client(self.c.port).connect("reader") as reader:
+            reader.subscribe("kept")
+            self.assertEqual([("kept", b"old")], reader.take(1))
+
+        self.c.end()
+        self.start_old(self.c)
+        self.assertEqual(EXIT_STORAGE, self.c.process.wait(PATIENCE))
+        self.assertIn(f"has data of cluster version {NEW}", self.c.log())
+
+    @long_tier
+    def test_a_new_disk_gets_the_version_of_the_cluster(self) -> None:
+        def replace_disk() -> None:
+            eventually(lambda: "voters 3\n" in (self.a.data_dir / "format").read_text())
+            self.c.end()
+            shutil.rmtree(self.c.data_dir)
+
+        replace_disk()
+        self.c.restart()
+        self.assertEqual(format_of(self.a.data_dir), format_of(self.c.data_dir))
+        self.roll_back(self.c)
+        for node in self.nodes:
+            node.restart()
+        self.finalize(self.a)
+
+        replace_disk()
+        self.start_old(self.c)
+        eventually(lambda: "cannot be rolled back" in self.c.log(), self.c.log)
+        self.assertFalse(self.c.is_ready())
+        self.c.restart()
+        eventually(lambda: format_of(self.c.data_dir) == NEW)
+        eventually(lambda: self.c.ctl("cluster", "verify").returncode == 0)
+
+
+@long_tier
+class UnderLoad(UpgradeCase):
+    def start_old(self, node: Node) -> None:
+        if PREVIOUS_PROGRAM is None:
+            super().start_old(node)
+            return
+        with mock.patch.object(broker_module, "PROGRAM", PREVIOUS_PROGRAM):
+            node.start()
+
+    def drain(self, node: Node) -> None:
+        eventually(lambda: node.ctl("cluster", "drain", "--wait").returncode == 0)
+
+    def test_no_message_is_lost_in_an_upgrade_a_roll_back_and_a_finalization(self) -> None:
+        fleet = self.enterContext(Fleet([x.port for x in self.nodes], 60, 60))
+        for change in (Node.restart, self.roll_back, Node.restart):
+            for node in self.nodes:
+                self.drain(node)
+                change(node)
+                fleet.wait_until_connected()
+                accepted = len(fleet.accepted)
+                eventually(lambda: len(fleet.accepted) > accepted + 30)
+        self.finalize(self.c)
+
+        def is_verified() -> bool:
+            answer = self.b.ctl("cluster", "verify")
+            self.assertNotEqual(1, answer.returncode, answer.stdout + answer.stderr)
+            return bool(answer.returncode == 0)
+
+        eventually(is_verified)
+        fleet.finish()
+
+
+class SingleNode(unittest.TestCase):
+    def test_it_takes_the_newest_version_unless_it_is_held_back(self) -> None:
+        held = self.enterContext(Broker(AS_OLD))
+        self.assertEqual(OLD, held.ask("cluster", "version")["version"])
+        for command in ("finalize", "verify"):
+            self.assertIn("not in a cluster", held.ctl("cluster", command).stderr)
+        self.assertEqual(0, held.end())
+        self.assertLess(format_of(held.data_dir), NEW)
+        upgraded = self.enterContext(Broker(data_dir=held.data_dir))
+        self.assertEqual(NEW, upgraded.ask("cluster", "version")["version"])
+        self.assertEqual(NEW, format_of(held.data_dir))
+
+    def check_start_is_refused(self, broker: Broker, code: int, words: str) -> None:
+        self.enterContext(broker)
+        self.assertEqual(code, broker.process.wait(PATIENCE))
+        self.assertIn(words, broker.log())
+
+    def test_data_and_settings_of_unsupported_versions_are_refused(self) -> None:
+        stopped = self.enterContext(Broker("shards.count=1"))
+        stopped.end()
+        for version, words in ((NEW + 1, "or a newer one"), (OLD - 1, "one release at a time")):
+            (stopped.data_dir / "format").write_text(f"troupe-data {version}\nshards 1\n")
+            self.check_start_is_refused(
+                Broker("shards.count=1", data_dir=stopped.data_dir, wait=False),
+                EXIT_STORAGE, words)
+            self.check_start_is_refused(Broker(f"cluster.max_version={version}", wait=False),
+                                        EXIT_CONFIGURATION, f"supports {OLD} to {NEW}")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
