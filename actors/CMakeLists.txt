@@ -59,3 +59,4 @@ troupe_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
   shards/sweeper.cpp shards/local_delivery.cpp)
 troupe_batch(troupe_actors shards/shard_feed.cpp shards/feed_consumer.cpp
   shards/feed_source.cpp)
+troupe_batch(troupe_actors operations/cluster_versions.cpp shards/replica_checksums.cpp)

@@ -19,6 +19,8 @@ enum class rule : std::uint8_t {
   windows_have_copies,  ///< also for nodes that are not attached to the replica
   gaps_end_clients,     ///< a node that has missed entries disconnects them
   routes_keep_order,    ///< a route's removal never overtakes a later addition
+  /// A newer program writes no new field before the shard logs its version.
+  fields_wait_for_their_version,
 };
 
 // Whoever releases a program defines NDEBUG: nothing is left of it there.
