@@ -299,12 +299,12 @@ void checker::cluster() {
       version != 0 && !is_wrong("cluster.max_version")
       && (version < base::oldest_cluster_version
           || version > base::newest_cluster_version))
-    problems_.push_back(about(
-      "cluster.max_version",
-      "is " + std::to_string(version) + ", but this program supports "
-        + std::to_string(base::oldest_cluster_version) + " to "
-        + std::to_string(base::newest_cluster_version)
-        + ": choose one of these versions, or remove the setting"));
+    problems_.push_back(
+      about("cluster.max_version",
+            "is " + std::to_string(version) + ", but this program supports "
+              + std::to_string(base::oldest_cluster_version) + " to "
+              + std::to_string(base::newest_cluster_version)
+              + ": choose one of these versions, or remove the setting"));
   for (auto& [key, text] : cluster_problems(s_))
     if (!is_wrong(key))
       problems_.push_back(about(key, std::move(text)));

@@ -387,18 +387,19 @@ struct retained_read {
   std::size_t limit = 100;
 };
 
-using command = std::variant<
-  publish_command, claim_command, release_command, subscribe_command,
-  checkpoint_command, inbound_command, inbound_end_command,
-  inbound_forget_command, outbound_command, hold_command, advance_command,
-  group_online_command, group_done_command, group_return_command,
-  group_cursor_command, remove_retained_command, time_command, restart_command,
-  limits_command, forward_command, forwarded_command, node_ended_command,
-  group_member_command, group_hand_command, put_record_command,
-  owner_silent_command, give_up_command, exclusive_command, fence_command,
-  settled_command, group_failure_command, remove_delayed_command,
-  node_slow_command, version_command, checksum_command, fetch_read,
-  retained_read>;
+using command =
+  std::variant<publish_command, claim_command, release_command,
+               subscribe_command, checkpoint_command, inbound_command,
+               inbound_end_command, inbound_forget_command, outbound_command,
+               hold_command, advance_command, group_online_command,
+               group_done_command, group_return_command, group_cursor_command,
+               remove_retained_command, time_command, restart_command,
+               limits_command, forward_command, forwarded_command,
+               node_ended_command, group_member_command, group_hand_command,
+               put_record_command, owner_silent_command, give_up_command,
+               exclusive_command, fence_command, settled_command,
+               group_failure_command, remove_delayed_command, node_slow_command,
+               version_command, checksum_command, fetch_read, retained_read>;
 
 struct boxed_command {
   command what;

@@ -107,12 +107,11 @@ void route_set::apply(route_change change) {
 
 bool route_set::may_match(std::string_view topic) const {
   return patterns_.size() > patterns_max
-         || std::any_of(patterns_.begin(), patterns_.end(),
-                        [&](const auto& pattern) {
-                          const auto route =
-                            route_for(pattern.first, topic, seed_);
-                          return route && routes_.contains(*route);
-                        });
+         || std::any_of(
+           patterns_.begin(), patterns_.end(), [&](const auto& pattern) {
+             const auto route = route_for(pattern.first, topic, seed_);
+             return route && routes_.contains(*route);
+           });
 }
 
 } // namespace troupe::actors

@@ -116,12 +116,9 @@ bool effect_runner::has_live_member(const std::string& share_name,
          && !group->members.load(std::memory_order_acquire)->empty();
 }
 
-void effect_runner::hand_to_node(shard::node_life to,
-                                 const std::string& share_name,
-                                 const std::string& filter,
-                                 const message_ptr& message,
-                                 shard_position position,
-                                 std::uint32_t failures) {
+void effect_runner::hand_to_node(
+  shard::node_life to, const std::string& share_name, const std::string& filter,
+  const message_ptr& message, shard_position position, std::uint32_t failures) {
   feed_.add(to, group_message{share_name, filter, message, position, failures});
 }
 
@@ -247,9 +244,7 @@ void effect_runner::no_room_for(client_ref who, const std::string& /*client*/) {
   answer(who, claim_refused{});
 }
 
-void effect_runner::claim_again(client_ref who) {
-  answer(who, claim_late{});
-}
+void effect_runner::claim_again(client_ref who) { answer(who, claim_late{}); }
 
 void effect_runner::fenced(client_ref former) {
   feed_.add(former.life, client_fenced{former});

@@ -29,9 +29,9 @@ void deliver_to_group(reactor& on, std::uint16_t shard,
     count_drop(on.numbers(), protocol::drop_reason::session_ended);
     return;
   }
-  on.outboxes().to_shard(shard,
-                         shard::group_return_command{
-                           share_name, filter, message, position.sequence});
+  on.outboxes().to_shard(shard, shard::group_return_command{share_name, filter,
+                                                            message,
+                                                            position.sequence});
 }
 
 void answer_metadata_put(reactor& on, std::uint32_t token, bool done,

@@ -133,9 +133,9 @@ void shard_actor::propose() {
   // In a cluster every node proposes, and the log finds the leader. Only a
   // leader and a node that starts wait for their own replica.
   const bool may_propose =
-    clustered ? !pause_.armed()
-                  && (is_caught_up() || !(is_led_here() || to_begin_))
-              : leads();
+    clustered
+      ? !pause_.armed() && (is_caught_up() || !(is_led_here() || to_begin_))
+      : leads();
   if (!may_propose || (replica_.is_replaying() && !to_begin_))
     return;
   if (leads() && !std::exchange(led_, true)) {

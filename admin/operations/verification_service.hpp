@@ -39,8 +39,8 @@ private:
   void run();
   std::uint64_t revision_of_result() const;
   base::result<void> verify_all_shards();
-  std::optional<server::verification_finding>
-  verify_shard(std::uint16_t shard, std::uint64_t round);
+  std::optional<server::verification_finding> verify_shard(std::uint16_t shard,
+                                                           std::uint64_t round);
   /// Returns nullopt if the node gives no checksum.
   std::optional<server::replica_checksum>
   await_checksum(const std::string& node, std::uint16_t shard,

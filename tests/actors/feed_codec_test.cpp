@@ -125,8 +125,8 @@ BOOST_AUTO_TEST_CASE(a_request_survives_the_wire) {
               && fetch.only.size() == 2 && fetch.share_name == "g"
               && fetch.filter == "f"));
   const auto& scan = std::get<shard::retained_read>(x.reads.at(2).query);
-  BOOST_TEST((scan.filter == "a/#" && scan.token == 13
-              && scan.after.size() == 3 && scan.limit == 14));
+  BOOST_TEST((scan.filter == "a/#" && scan.token == 13 && scan.after.size() == 3
+              && scan.limit == 14));
 }
 
 BOOST_AUTO_TEST_CASE(a_frame_with_every_kind_of_item_survives_the_wire) {

@@ -38,9 +38,7 @@ struct feed_network {
     BOOST_TEST_REQUIRE(take() == lines{"start"}, each);
   }
 
-  feed_server& replica(std::uint32_t number) {
-    return number == 1 ? one : two;
-  }
+  feed_server& replica(std::uint32_t number) { return number == 1 ? one : two; }
   void lead(std::uint32_t number) {
     one.set_serving(number == 1);
     two.set_serving(number == 2);

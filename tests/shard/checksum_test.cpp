@@ -66,8 +66,8 @@ std::vector<command> backlog_with(std::string_view finished,
 
 /// A row of the family `inbound` whose struct has these data words.
 memory_rows inbound_row_with(const std::vector<std::uint64_t>& data) {
-  std::vector<std::uint64_t> message{(data.size() + 1) << 32U,
-                                     data.size() << 32U};
+  std::vector<std::uint64_t> message{(data.size() + 1) << 32U, data.size()
+                                                                 << 32U};
   message.insert(message.end(), data.begin(), data.end());
   memory_rows disk;
   disk.put(row_family::inbound, inbound_key(0, "c", 1),

@@ -92,8 +92,7 @@ BOOST_AUTO_TEST_CASE(a_later_format_is_refused) {
 BOOST_AUTO_TEST_CASE(data_from_before_the_previous_release_is_refused) {
   const auto old = std::to_string(troupe::base::oldest_cluster_version - 1);
   put("troupe-data " + old + "\nshards 16\n");
-  check_refusal(refusal(),
-                {"cluster version " + old, "one release at a time"});
+  check_refusal(refusal(), {"cluster version " + old, "one release at a time"});
 }
 
 BOOST_AUTO_TEST_CASE(a_new_directory_stays_usable_for_the_previous_release) {
