@@ -29,8 +29,8 @@ event_loop::event_loop(const address& target, protocol_version version,
 
 event_loop::~event_loop() { ::close(epoll_); }
 
-void event_loop::open(client& c, const address* source) {
-  c.fd = start_connect(target_, source);
+void event_loop::open(client& c, const address* source, const address* target) {
+  c.fd = start_connect(target != nullptr ? *target : target_, source);
   c.state = client_state::connecting;
   c.blocked = true; // until the first event says that it is writable
   epoll_event event{};

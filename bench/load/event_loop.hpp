@@ -43,7 +43,8 @@ public:
   event_loop& operator=(const event_loop&) = delete;
 
   /// Starts to connect. @throws run_error
-  void open(client& c, const address* source);
+  /// @param target  replaces the loop's own target unless it is null.
+  void open(client& c, const address* source, const address* target = nullptr);
 
   /// Writes what is left, as far as it goes, and closes.
   void close(client& c);

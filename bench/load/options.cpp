@@ -11,6 +11,12 @@ namespace {
 
 constexpr int bad_options = 2;
 
+void add_input_end(CLI::App& app, options& o) {
+  app.add_flag("--until-input-ends", o.on_input,
+               "The window ends with the standard input, if not before; says "
+               "\"measuring\" on standard error when it begins");
+}
+
 void add_pairs(CLI::App& app, options& o) {
   o.connections = 50;
   auto* at = add_mode(app, o, mode::pairs,
@@ -24,9 +30,11 @@ void add_pairs(CLI::App& app, options& o) {
                "The subscribers' sessions outlive their connections");
   at->add_flag("--topic-per-client", o.topic_per_client,
                "The publisher's client identifier is a level of its topic");
-  at->add_flag("--until-input-ends", o.on_input,
-               "The window ends with the standard input, if not before; says "
-               "\"measuring\" on standard error when it begins");
+  at->add_option("--subscriber-port", o.subscriber_port,
+                 "TCP port of the subscribers, such as that of another node; "
+                 "by default --port")
+    ->check(CLI::Range(1U, 65'535U));
+  add_input_end(*at, o);
   add_threads(*at, o);
 }
 
@@ -98,6 +106,10 @@ void add_idle(CLI::App& app, options& o) {
   add_rate(*at, o);
   at->get_option("--rate")->description(
     "Messages per second in total from client to client, afterwards; 0: none");
+  at->add_flag("--durable", o.durable,
+               "The sessions outlive their connections; stored sessions with "
+               "the same --client-prefix are resumed");
+  add_input_end(*at, o);
   add_threads(*at, o);
 }
 
@@ -127,6 +139,8 @@ void check(const options& o) {
   if (o.threads > 1 && o.on_input)
     throw CLI::ValidationError{"--threads",
                                "the standard input is read by one thread"};
+  if (o.what == mode::idle && o.on_input && o.rate <= 0)
+    throw CLI::ValidationError{"--until-input-ends", "needs a --rate above 0"};
   if (o.own_file_tables && o.threads == 1)
     throw CLI::ValidationError{"--own-file-tables",
                                "needs --threads 2 or more"};

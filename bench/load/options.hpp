@@ -33,6 +33,7 @@ struct options {
 
   std::string host = "127.0.0.1";
   unsigned port = 1883;
+  unsigned subscriber_port = 0; ///< pairs: 0 is the same as `port`
   protocol_version version = protocol_version::mqtt_3_1_1;
   std::string user;
   std::string password;
@@ -59,7 +60,7 @@ struct options {
   unsigned filters = 1'000'000;
   unsigned filters_per_packet = 500;
   unsigned messages = 100; ///< resume: per session; retained: all in all
-  bool durable = false;    ///< connect; pairs: the subscribers' sessions
+  bool durable = false;    ///< connect, idle; pairs: the subscribers
   bool check = true;       ///< durable, resume: the subscribers return
   bool wildcard = false;   ///< sessions: the filters end with `/#`
   unsigned readers = 10;   ///< broadcast: sessions that return
@@ -74,7 +75,7 @@ struct options {
   seconds_f warmup{2};
   seconds_f drain{5};
   seconds_f hold{0};     ///< idle: how long to do nothing
-  bool on_input = false; ///< storm: begin, pairs: end, when told to
+  bool on_input = false; ///< storm: begin; pairs, idle: end, when told to
   seconds_f retry{0.1};  ///< storm: before a refused client comes again
   unsigned at_once = 0;  ///< storm: connections in the making, 0: all
   seconds_f quiet{10};   ///< broadcast: without a write of the broker's

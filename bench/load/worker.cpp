@@ -88,6 +88,8 @@ void worker::run() {
       layers_.emplace(options_.link, options_.host, options_.port);
     loop_.emplace(resolve(options_.host, options_.port), options_.version, self,
                   layers_ ? &*layers_ : nullptr);
+    if (options_.subscriber_port != 0)
+      subscriber_target_ = resolve(options_.host, options_.subscriber_port);
     prepare();
     connect_all();
     control_.meet(); // connected; the main thread reads the memory
@@ -130,7 +132,8 @@ void worker::open(client& c) {
   const auto* source =
     sources_.empty() ? nullptr : &sources_[opened_ % sources_.size()];
   ++opened_;
-  loop_->open(c, source);
+  const bool is_apart = subscriber_target_ && c.receives != client::none;
+  loop_->open(c, source, is_apart ? &*subscriber_target_ : nullptr);
 }
 
 void worker::greet(client& c) {

@@ -136,6 +136,7 @@ private:
   void ping(instant now);
 
   std::vector<address> sources_;
+  std::optional<address> subscriber_target_;
   std::uint32_t opened_ = 0;
   std::uint32_t ready_ = 0;    ///< with a CONNACK, later with all SUBACKs
   std::uint32_t complete_ = 0; ///< with all filters

@@ -76,6 +76,14 @@ class EveryModeTest(unittest.TestCase):
         self.check_load(self.run_clean("pairs", "-n", 5, "--threads", 2,
                                        "--qos", 1, *tables))
 
+    def test_subscribers_on_an_unconnected_broker_receive_nothing(self):
+        other = Mosquitto("allow_anonymous true")
+        self.addCleanup(other.close)
+        done = bench("pairs", "-n", 2, "--port", self.broker.port, "--subscriber-port",
+                     other.port, "--drain", 0.2, "--json", *SHORT)
+        self.assertEqual(done.returncode, LOST, done.stderr)
+        self.assertEqual(json.loads(done.stdout)["whole_run"]["delivered"], 0)
+
     def test_pairs_with_large_payloads(self):
         self.check_load(self.run_clean("pairs", "-n", 2, "--payload", 700_000,
                                        "--outstanding", 4))
