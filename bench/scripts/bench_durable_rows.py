@@ -67,7 +67,7 @@ def broadcast(sessions: int) -> str:
 
 def stored(sessions: int, retained: int, each: int) -> tuple[str, ...]:
     return (f"resume --sessions {sessions} --messages {each} --no-check "
-            "--source 127.0.0.2-127.0.0.41",
+            "--connecting 2000 --source 127.0.0.2-127.0.0.41",
             f"retained --messages {retained} --payload 64 --settle 0")
 
 
@@ -123,7 +123,7 @@ def durable_rows() -> list[Row]:
             quick_counts=(10_000, 100_000)),
         row("durable-sessions",
             "400,000 sessions more, away, an exact filter each",
-            "sessions --sessions",
+            "sessions --settle 0 --connecting 2000 --sessions",
             (absolute("bytes each, beyond caches", at_rest, 4, 2,
                       higher_is_better=False, unit="B"),
              absolute("sessions made per second",
@@ -132,16 +132,17 @@ def durable_rows() -> list[Row]:
             quick_counts=(10_000, 50_000)),
         row("durable-wildcards",
             "1,000,000 sessions away, a filter that ends with # each",
-            "sessions --wildcard --settle 0 --source 127.0.0.2-127.0.0.41 --sessions",
+            "sessions --wildcard --settle 0 --connecting 2000 "
+            "--source 127.0.0.2-127.0.0.41 --sessions",
             (absolute("bytes each, beyond caches", at_rest, 200, 70,
                       higher_is_better=False, unit="B"),
              multiple("CPU per other message, of that without them",
                       lambda r: r["cpu_of_empty"], 1.1, 1.05,
                       higher_is_better=False)),
             # Without the cache, each message is looked up in the index.
-            settings=("actors.match_cache_entries=0",),
-            measure=measure_wildcards, once=True, on_demand=True,
-            counts=(0, 1_000_000), quick_counts=(0, 50_000)),
+            settings=("actors.match_cache_entries=0", "node.reactors=2"),
+            measure=measure_wildcards, once=True,
+            counts=(10_000, 1_010_000), quick_counts=(5_000, 35_000)),
         row("durable-broadcast",
             "1 KiB to 100,000 sessions away, one filter",
             broadcast(100_000),
