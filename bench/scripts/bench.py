@@ -9,7 +9,8 @@ A run writes docs/reference/benchmarks.md, and its raw rounds to build/bench/ben
 With --only or --quick, the results are only printed, unless --output names a
 folder for them. `durable` runs the rows about
 what Troupe keeps on disk instead, `doors` those about TLS, WebSocket and access
-rules, `cluster` those about three nodes, `http` those about the HTTP API,
+rules, `cluster` those about several nodes, `fleet` the largest cluster,
+`http` those about the HTTP API,
 `rules` those about rules and sinks, and each writes its section of the document.
 With --other, a broker that the user has built takes Mosquitto's place.
 """
@@ -35,9 +36,11 @@ from bench_brokers import (REALTIME, RunFailed, broker,  # noqa: E402
 from bench_cluster_rows import cluster_rows  # noqa: E402
 from bench_doors_rows import door_rows  # noqa: E402
 from bench_durable_rows import durable_rows  # noqa: E402
+from bench_fleet import fleet_rows  # noqa: E402
 from bench_http_rows import http_rows  # noqa: E402
 from bench_other import OTHER, other_broker, rows_beside_other  # noqa: E402
 from bench_page import write_document  # noqa: E402
+from bench_published import SECTIONS  # noqa: E402
 from bench_rabbitmq import installed, version  # noqa: E402
 from bench_report import comparison, kept_rows, summary  # noqa: E402
 from bench_rows import MOSQUITTO, TROUPE, Result, Row, rows  # noqa: E402
@@ -57,6 +60,7 @@ BARE_S = 3
 # disk or the machine has changed between the two.
 BARE_SLOWER_MAX = 1.25
 BARE_TRIES = 3
+ON_DISK = ("durable", "cluster", "fleet", "http", "rules")
 
 
 # ---- runs -------------------------------------------------------------------
@@ -223,7 +227,6 @@ def describe_machine(programs) -> dict[str, str]:
 
 def find_programs(folder: pathlib.Path, without: list[str],
                   what: str | None) -> dict:
-    on_disk = what in ("durable", "cluster", "http", "rules")
     programs: dict[str, typing.Any] = {
         "bench": folder / "troupe-bench", TROUPE: folder / "troupe",
         "commit": folder / "commit_bench" if what == "durable" else None,
@@ -232,7 +235,7 @@ def find_programs(folder: pathlib.Path, without: list[str],
         "sql_bench": folder / "sql_bench" if what == "rules" else None,
         "kafka_mock": folder / "kafka_mock" if what == "rules" else None,
         # For data: durable figures are those of the build's disk.
-        "folder": folder if on_disk else None,
+        "folder": folder if what in ON_DISK else None,
         MOSQUITTO: shutil.which("mosquitto", path=os.environ["PATH"]
                                 + os.pathsep + "/usr/sbin")}
     for name in without:
@@ -283,14 +286,20 @@ def main() -> int:
         + "; http: " + " ".join(row.name for row in http_rows())
         + "; rules: " + " ".join(row.name for row in rules_rows()))
     parser.add_argument("what", nargs="?",
-                        choices=["durable", "doors", "cluster", "http", "rules"],
+                        choices=["durable", "doors", "cluster", "fleet", "http", "rules"],
                         help="the rows about what is kept on disk, about TLS, "
-                        "WebSocket and access rules, about three nodes, "
+                        "WebSocket and access rules, about several nodes, "
+                        "about the largest cluster, "
                         "about the HTTP API, or about rules and sinks")
     parser.add_argument("--quick", action="store_true",
                         help="two short rounds; writes nothing")
     parser.add_argument("--only", action="append", metavar="NAME", default=[],
                         help="a row, or the beginning of several")
+    parser.add_argument("--published", action="store_true",
+                        help="only the rows that the benchmark page shows")
+    parser.add_argument("--seconds", type=float, metavar="S",
+                        help="of a continuous load, after a quarter as long a warm-up: "
+                        "8, with --quick 2")
     parser.add_argument("--minutes", type=float, metavar="N",
                         help="of durable-broadcast: 1, with --quick 0.1; its "
                         "whole figure is that of 10. Of cluster-endurance, "
@@ -301,7 +310,7 @@ def main() -> int:
     parser.add_argument("--storm-resumed", action="store_true",
                         help="of tls-storm: the clients resume their sessions")
     parser.add_argument("--rounds", type=int, help="5, with --quick 2, of "
-                        "cluster and rules 1, of http 3")
+                        "cluster and rules 1, of http and cluster-scale 3")
     parser.add_argument("--without", action="append", default=[],
                         choices=[TROUPE, MOSQUITTO, "rabbitmq"],
                         help="leave a broker out")
@@ -310,6 +319,15 @@ def main() -> int:
                         "of Mosquitto; each broker is pinned to one core")
     parser.add_argument("--other-port", type=int, metavar="PORT",
                         help="the port of 127.0.0.1 on which that broker accepts MQTT")
+    parser.add_argument("--other-tls-port", type=int, metavar="PORT",
+                        help="its port for TLS, which adds the rows with TLS")
+    parser.add_argument("--other-name", metavar="NAME",
+                        help="its name and version, under which the results go on the page")
+    parser.add_argument("--old", type=pathlib.Path, metavar="PROGRAM",
+                        help="an older troupe, whose cluster the rows cluster-scale compare with")
+    parser.add_argument("--previous", type=pathlib.Path, metavar="PROGRAM",
+                        help="a troupe of the previous cluster version, from which "
+                        "cluster-scale-upgrade starts")
     parser.add_argument("--bin", type=pathlib.Path, metavar="DIR",
                         default=ROOT / "build/release/bin",
                         help="where troupe and troupe-bench are")
@@ -318,33 +336,44 @@ def main() -> int:
                         "of docs/reference/ and build/bench/; with --other, "
                         "for comparison.json")
     args = parser.parse_args()
-    known = {None: rows, "durable": durable_rows, "cluster": cluster_rows,
+    if args.seconds is not None and not 0 < args.seconds <= 300:
+        parser.error(f"--seconds must be above 0 and at most 300, not {args.seconds:g}")
+    for option, program in (("--old", args.old), ("--previous", args.previous)):
+        if program and not (program.is_file() and os.access(program, os.X_OK)):
+            parser.error(f"{option} names {program}, which is not an executable program")
+    known = {None: rows, "durable": durable_rows, "cluster": cluster_rows, "fleet": fleet_rows,
              "http": http_rows, "rules": rules_rows,
              "doors": lambda: door_rows(args.storm_paced, args.storm_resumed)
              }[args.what]()
     other = None
-    if args.other is not None or args.other_port is not None:
+    if any(x is not None for x in (args.other, args.other_port, args.other_tls_port,
+                                   args.other_name)):
         if args.what:
             parser.error(f"--other runs only the main rows; leave out `{args.what}`")
         try:
-            other = other_broker(args.other, args.other_port)
+            other = other_broker(args.other, args.other_port, args.other_tls_port)
         except ValueError as error:
             parser.error(str(error))
-        known = rows_beside_other(known)
+        known = rows_beside_other(known + (door_rows() if other.tls_port else []))
+    section = OTHER if other else args.what
+    if args.published:
+        known = [row for row in known if any(x.row == row.name for x in SECTIONS[section].lines)]
     chosen = [row for row in known if is_asked_for(row, args.only)]
     if not chosen:
         parser.error(f"no row is called {args.only[0]}; there are "
                      + ", ".join(row.name for row in known))
-    alone = args.what in ("durable", "cluster", "http", "rules")
-    without = args.without + ([MOSQUITTO] if alone or other else [])
+    without = args.without + ([MOSQUITTO] if args.what in ON_DISK or other else [])
 
     programs = find_programs(args.bin.resolve(), without, args.what)
     programs[OTHER] = other
     programs["quick"] = args.quick
     programs["minutes"] = args.minutes or (
         0.1 if args.quick else 60 if args.what == "cluster" else 1)
-    times = ["--warmup", "1" if args.quick else "2",
-             "--duration", "3" if args.quick else "8"]
+    programs["old"], programs["previous"] = (x and x.resolve() for x in (args.old, args.previous))
+    # The rounds of a row that keeps its clusters running.
+    programs["turns"] = args.rounds or (1 if args.quick else 3)
+    seconds = args.seconds or (2 if args.quick else 8)
+    times = ["--warmup", f"{seconds / 4:g}", "--duration", f"{seconds:g}"]
     stored: dict[str, typing.Any] = {
               "machine": describe_machine(programs),
               "times": shlex.join(times), "rows": {}}
@@ -355,13 +384,17 @@ def main() -> int:
     if os.getloadavg()[0] > IDLE_LOAD:
         print(f"bench: the machine is busy (load {os.getloadavg()[0]:.1f}); "
               "the numbers will say so", file=sys.stderr)
-    usual = {"cluster": 1, "http": 3, "rules": 1}.get(args.what, 5)
+    usual = {"cluster": 1, "fleet": 1, "http": 3, "rules": 1}.get(args.what, 5)
     rounds = args.rounds or min(usual, 2 if args.quick else usual)
     stored["machine"]["rounds"] = str(rounds)
+    stored["machine"]["seconds"] = f"{seconds:g}"
     failed = False
     with certificates(chosen) as programs["certs"]:
         for row in chosen:
             if not any(programs.get(each) for each in row.brokers):
+                continue
+            if row.needs and not programs[row.needs]:
+                print(f"bench: {row.name} is left out without --{row.needs}", file=sys.stderr)
                 continue
             try:
                 stored["rows"][row.name] = run_row(row, programs, times,
@@ -372,6 +405,10 @@ def main() -> int:
                 print(f"bench: {row.name} failed: {error}", file=sys.stderr)
     if other:
         print("\n".join(comparison(chosen, stored["rows"], other.name)))
+        if target and args.other_name:
+            machine = {key: value for key, value in stored["machine"].items() if key != "Mosquitto"}
+            write_document(target, {**stored, "machine": machine, "peer": args.other_name}, OTHER,
+                           raw_folder)
         stored["machine"]["other broker"] = shlex.join(other.command)
         raw_folder.mkdir(parents=True, exist_ok=True)
         (raw_folder / "comparison.json").write_text(json.dumps(stored, indent=1) + "\n")

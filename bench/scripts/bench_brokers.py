@@ -120,7 +120,7 @@ def broker(which: str, row: Row, programs: dict[str, typing.Any],
         elif which == OTHER:
             if problem := other.port_problem():
                 raise RunFailed(problem)
-            ports = {"tcp": other.port}
+            ports = {door: other.port if door == "tcp" else other.tls_port for door in ports}
             command = list(other.command)
         else:
             command = mosquitto_command(

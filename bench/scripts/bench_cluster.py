@@ -46,16 +46,19 @@ RETURNING = 128  # clients, so that each of 16 shards has some of them
 def generators(command: str, ports: list[int], pids: list[int],
                programs: Programs, times: list[str], topics: str = "bench",
                meanwhile: typing.Callable[[], None] | None = None,
-               same_clients: bool = False) -> Result:
+               same_clients: bool = False,
+               subscriber_ports: typing.Sequence[int] = ()) -> Result:
     """One for each node at the same time, as one result.
 
     @param topics        how all of them begin.
     @param same_clients  each call uses the same Client Identifiers.
+    @param subscriber_ports  of each generator of `pairs`, if they differ from `ports`.
     """
     words = [[str(programs["bench"]), *shlex.split(command), *times, "--json",
               "--port", str(port), "--pid", str(pid),
               "--topic-prefix", f"{topics}{i}/",
-              *(["--client-prefix", f"{topics}{i}"] if same_clients else [])]
+              *(["--client-prefix", f"{topics}{i}"] if same_clients else []),
+              *(["--subscriber-port", str(subscriber_ports[i])] if subscriber_ports else [])]
              for i, (port, pid) in enumerate(zip(ports, pids))]
     found = []
     for done in run_all(words, LOAD_DEADLINE_S, meanwhile):

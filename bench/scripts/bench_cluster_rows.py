@@ -11,6 +11,7 @@ from bench_durable_rows import NO_QUEUE_LIMIT, absolute, multiple, per_second
 from bench_endurance import growth, measure_endurance
 from bench_maintenance import measure_backup, measure_drain
 from bench_rows import TROUPE, Figure, Result, Row, cpu_each
+from bench_scaling_rows import scaling_rows
 
 
 def p50(result: Result) -> float:
@@ -165,6 +166,7 @@ def cluster_rows() -> list[Row]:
              less("ms to the next PUBACK, greatest",
                   lambda r: r["longest_wait_ms"], 1000, 100)),
             quick="2"),
+        *scaling_rows(),
         idle(16, 0.5, 0.2), idle(64, 1, 0.5),
         row("cluster-endurance", "clients that stay, and bursts of new ones",
             "pairs --pairs 50 --payload 1024 --qos 1 --durable --rate 100",

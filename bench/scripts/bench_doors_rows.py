@@ -93,7 +93,7 @@ def door_rows(paced: str = "tcp", resumed: bool = False) -> list[Row]:
         return Figure(title, read, must, aim, higher_is_better=False,
                       unit="us")
     connect = "connect --connections {} --concurrency 50 --tls"
-    full, few = connect.format(8000), connect.format(1000)
+    full, few = connect.format(3000), connect.format(1000)
     pairs = "pairs --pairs 50 --payload 64 --qos {} --outstanding 100 " \
             "--inflight 20"
     pairs_q1 = pairs.format(1)
@@ -121,7 +121,7 @@ def door_rows(paced: str = "tcp", resumed: bool = False) -> list[Row]:
             (absolute("resident bytes per connection",
                       bytes_per("connection"), 18_000, 17_000,
                       higher_is_better=False, unit="B"),),
-            timed=False, doors=("ssl",)),
+            timed=False, doors=("ssl",), once=True),
         Row("tls-pairs", "50 pairs, 64 B, QoS 1, over TLS",
             f"{pairs_q1} --tls",
             (multiple(of_plain, of_beside(per_cpu), 0.75, 0.85),),

@@ -1,6 +1,7 @@
 """Troupe's nodes for `./dev bench cluster`, and what is between them."""
 
 import contextlib
+import json
 import os
 import pathlib
 import signal
@@ -12,12 +13,24 @@ import time
 import typing
 
 from scripts import cluster
-from bench_brokers import RunFailed
+from bench_brokers import RunFailed, free_port
 from broker_metrics import read_metrics
 
 # What a node does to come up is over after so long.
 SETTLE_S = 3
 SPREAD_DEADLINE_S = 180
+# A node leads only shards that it stores, so the counts may stop short of being even.
+SPREAD_STANDSTILL_S = 15
+
+# X25519 is set because the cost of a handshake would follow the machine's configuration.
+TLS_LISTENER = """
+[listeners.ssl.default]
+bind = "127.0.0.1:{port}"
+[listeners.ssl.default.ssl_options]
+certfile = "{certs}/server.pem"
+keyfile = "{certs}/server.key"
+groups = "X25519"
+"""
 
 
 def cpu_seconds(pid: int) -> float:
@@ -92,14 +105,27 @@ class Wire:
         self.whole.set()
 
 
+@contextlib.contextmanager
+def using(program: pathlib.Path) -> typing.Iterator[None]:
+    """Selects the program that scripts/cluster.py runs, since clusters of two builds coexist."""
+    cluster.PROGRAM = str(program)
+    try:
+        yield
+    except cluster.Failed as error:
+        raise RunFailed(str(error)) from None
+
+
 class Nodes:
     """A cluster whose data is gone in the end."""
 
-    def __init__(self, folder: pathlib.Path, count: int, settings: str,
-                 wires: bool):
+    def __init__(self, folder: pathlib.Path, program: pathlib.Path, count: int, edges: int,
+                 settings: str, wires: bool):
         self.folder = folder / "cluster"
-        self.all = cluster.create(self.folder, count)
-        cluster.prepare(self.folder, self.all)
+        self.program = program
+        with using(program):
+            self.all = cluster.create(self.folder, count, edges)
+            cluster.prepare(self.folder, self.all)
+        self.tls_ports: dict[str, int] = {}
         self.wires: dict[tuple[str, str], Wire] = {}
         for x in self.all:
             file = x.folder / "troupe.toml"
@@ -112,30 +138,66 @@ class Nodes:
                                             f":{wire.port}\"")
             file.write_text(config)
 
+    def add_tls_listeners(self, certs: pathlib.Path) -> None:
+        for x in self.all:
+            self.tls_ports[x.name] = free_port()
+            with (x.folder / "troupe.toml").open("a") as file:
+                file.write(TLS_LISTENER.format(port=self.tls_ports[x.name], certs=certs))
+
+    @contextlib.contextmanager
+    def first_alone(self, *settings: str) -> typing.Iterator[cluster.Node]:
+        """Runs the first node as a single node. The cluster later begins with its data."""
+        first = self.all[0]
+        command = [str(self.program), "serve", "--config", str(first.folder / "troupe.toml")]
+        for setting in ("cluster.enable=false", *settings):
+            command += ["--set", setting]
+        with (first.folder / "log").open("ab") as log, \
+                subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                 stderr=log, text=True) as process:
+            try:
+                assert process.stdout
+                if not any(line.endswith("ready\n") for line in process.stdout):
+                    raise RunFailed(f"the single node does not start:\n{first.last_words()}")
+                yield first
+                process.terminate()
+                if process.wait() != 0:
+                    raise RunFailed(f"the single node has failed:\n{first.last_words()}")
+            finally:
+                process.kill()
+
     def start(self) -> None:
-        try:
-            self.all = cluster.start(self.folder, len(self.all))
-        except cluster.Failed as error:
-            raise RunFailed(str(error)) from None
+        with using(self.program):
+            self.all = cluster.start(self.folder, None)
+
+    def is_placed(self) -> bool:
+        if len(self.storing) <= 3:
+            return True
+        with using(self.program):
+            answer = self.all[0].ctl("--json", "cluster", "status")
+        return bool(answer.stdout and json.loads(answer.stdout)["placement"]["settled"])
 
     def wait_for_spread(self) -> None:
         """The first node begins as the leader of all shards, which is cheaper
         than what it comes to."""
         end = time.monotonic() + SPREAD_DEADLINE_S
+        before: list[float] = []
+        changed_at = time.monotonic()
         while True:
             led = [read_metrics(x.http_port)["troupe_cluster_leaders"]
-                   for x in self.all]
-            if 0 < max(led) <= min(led) + 1:
+                   for x in self.storing]
+            is_placed = self.is_placed()
+            if led != before or not is_placed:
+                before, changed_at = led, time.monotonic()
+            stands_still = time.monotonic() - changed_at > SPREAD_STANDSTILL_S
+            if is_placed and 0 < max(led) <= min(led) + (2 if stands_still else 1):
                 return
             if time.monotonic() > end:
                 raise RunFailed(f"the nodes go on leading {led} shards")
             time.sleep(0.5)
 
-    def restart(self, name: str) -> None:
-        try:
+    def restart(self, name: str, program: pathlib.Path | None = None) -> None:
+        with using(program or self.program):
             self.all = cluster.restart(self.folder, name)
-        except cluster.Failed as error:
-            raise RunFailed(str(error)) from None
 
     def cut_off(self, name: str) -> None:
         """From all others, both ways."""
@@ -156,12 +218,33 @@ class Nodes:
                 raise RunFailed(f"node {x.name} has ended:\n{log[-2000:]}")
 
     @property
+    def storing(self) -> list[cluster.Node]:
+        return cluster.storing(self.all)
+
+    @property
+    def edges(self) -> list[cluster.Node]:
+        return [x for x in self.all if x.is_edge]
+
+    @property
     def ports(self) -> list[int]:
         return [x.mqtt_port for x in self.all]
 
     @property
     def pids(self) -> list[int]:
         return [x.pid for x in self.all]
+
+
+@contextlib.contextmanager
+def prepared(programs: dict[str, typing.Any], count: int = 3, settings: str = "",
+             wires: bool = False, edges: int = 0) -> typing.Iterator[Nodes]:
+    """The files of `count` storing nodes and of the edge nodes. No node is started."""
+    with tempfile.TemporaryDirectory(prefix="troupe-bench-",
+                                     dir=programs["folder"]) as name:
+        nodes = Nodes(pathlib.Path(name), programs["troupe"], count, edges, settings, wires)
+        try:
+            yield nodes
+        finally:
+            nodes.close()
 
 
 @contextlib.contextmanager
@@ -172,18 +255,12 @@ def running(programs: dict[str, typing.Any], count: int = 3, settings: str = "",
     @param settings  more of the configuration, as TOML.
     @param wires     between the nodes, to be cut.
     """
-    cluster.PROGRAM = str(programs["troupe"])
-    with tempfile.TemporaryDirectory(prefix="troupe-bench-",
-                                     dir=programs["folder"]) as name:
-        nodes = Nodes(pathlib.Path(name), count, settings, wires)
-        try:
-            nodes.start()
-            if not programs["quick"]:
-                nodes.wait_for_spread()
-            time.sleep(SETTLE_S)
-            yield nodes
-        finally:
-            nodes.close()
+    with prepared(programs, count, settings, wires) as nodes:
+        nodes.start()
+        if not programs["quick"]:
+            nodes.wait_for_spread()
+        time.sleep(SETTLE_S)
+        yield nodes
 
 
 def resume(pid: int) -> None:

@@ -18,6 +18,7 @@ class OtherBroker:
     port: int
     broker_core: int
     generator_cores: tuple[int, ...]
+    tls_port: int | None = None
 
     @property
     def name(self) -> str:
@@ -31,22 +32,25 @@ class OtherBroker:
 
     def port_problem(self) -> str | None:
         """A server that already has the port would get the load in this broker's place."""
-        with socket.socket() as probe:
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            try:
-                probe.bind(("127.0.0.1", self.port))
-            except OSError as error:
-                return (f"port {self.port} of --other-port is not free ({error.strerror}); "
-                        "stop what uses it, or configure the broker for another port")
+        for option, port in (("--other-port", self.port), ("--other-tls-port", self.tls_port)):
+            with socket.socket() as probe:
+                probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                try:
+                    probe.bind(("127.0.0.1", port or 0))
+                except OSError as error:
+                    return (f"port {port} of {option} is not free ({error.strerror}); "
+                            "stop what uses it, or configure the broker for another port")
         return None
 
 
-def other_broker(command_line: str | None, port: int | None) -> OtherBroker:
-    """Checks the two options. Raises ValueError with a message for the user."""
+def other_broker(command_line: str | None, port: int | None,
+                 tls_port: int | None = None) -> OtherBroker:
+    """Checks the options. Raises ValueError with a message for the user."""
     if command_line is None or port is None:
         raise ValueError("--other and --other-port must be given together")
-    if not 1 <= port <= 65535:
-        raise ValueError(f"--other-port must be from 1 to 65535, not {port}")
+    for option, value in (("--other-port", port), ("--other-tls-port", tls_port)):
+        if value is not None and not 1 <= value <= 65535:
+            raise ValueError(f"{option} must be from 1 to 65535, not {value}")
     try:
         command = shlex.split(command_line)
     except ValueError as error:
@@ -59,7 +63,7 @@ def other_broker(command_line: str | None, port: int | None) -> OtherBroker:
     if not shutil.which("taskset"):
         raise ValueError("--other needs taskset; install the package util-linux")
     cores = sorted(os.sched_getaffinity(0))
-    other = OtherBroker(tuple(command), port, cores[-1], tuple(cores[:-1] or cores))
+    other = OtherBroker(tuple(command), port, cores[-1], tuple(cores[:-1] or cores), tls_port)
     if problem := other.port_problem():
         raise ValueError(problem)
     return other
@@ -69,4 +73,5 @@ def rows_beside_other(rows: list[Row]) -> list[Row]:
     """The rows that any broker can run, with Troupe on one reactor."""
     return [dataclasses.replace(row, brokers=(TROUPE, OTHER),
                                 settings=(*row.settings, "node.reactors=1"))
-            for row in rows if MOSQUITTO in row.brokers]
+            for row in rows if MOSQUITTO in row.brokers and not row.guard and not row.meanwhile
+            and set(row.doors) <= {"ssl"}]

@@ -1,18 +1,14 @@
 """Writes docs/reference/benchmarks.md from the results of `./dev bench`."""
 
+import dataclasses
 import pathlib
 import re
 
+import bench_sizing
+from bench_other import OTHER
 from bench_published import INTRODUCTION, SECTIONS, Line, Section
-from bench_report import medians, write_rounds
+from bench_report import medians, rounded, write_rounds
 from bench_rows import MOSQUITTO, TROUPE
-
-
-def rounded(value: float | None) -> str:
-    if value is None:
-        return "-"
-    value = float(f"{value:.3g}")
-    return f"{value:,.0f}" if value >= 100 else f"{value:g}"
 
 
 def table_line(section: Section, line: Line, troupe: float | None, peer: float | None) -> str:
@@ -27,7 +23,7 @@ def measured_line(section: Section, line: Line, results: dict[str, dict]) -> str
     row = next(each for each in section.rows() if each.name == line.row)
     result = results.get(line.row, {"rounds": {}})
     found = medians(row.figures[line.figure], result)
-    troupe, peer = found.get(TROUPE), found.get(MOSQUITTO)
+    troupe, peer = found.get(TROUPE), found.get(MOSQUITTO, found.get(OTHER))
     if troupe is not None and line.ratio_figure is not None:
         ratio = medians(row.figures[line.ratio_figure], result).get(TROUPE)
         peer = troupe / ratio if ratio else None
@@ -75,6 +71,7 @@ def deviations(section: Section, results: dict[str, dict]) -> list[str]:
 
 
 def render(section: Section, stored: dict) -> str:
+    section = dataclasses.replace(section, peer=stored.get("peer", section.peer))
     table = [measured_line(section, line, stored["rows"]) for line in section.lines]
     return section_text(section, table,
                         [machine_line(stored["machine"]), *deviations(section, stored["rows"])])
@@ -86,14 +83,18 @@ def write_document(target: pathlib.Path, stored: dict, name: str | None,
 
     The other sections are copied from the document, not rendered from raw rounds:
     a fresh clone has none, and those of an old build may be out of date.
-    The raw rounds go to `raw_folder`, which defaults to `target`.
+    The raw rounds go to `raw_folder`, which defaults to `target`. The sizing
+    table is calculated again if that folder has all the rows that it needs.
     """
-    write_rounds(raw_folder or target, stored, name)
+    whole = write_rounds(raw_folder or target, stored, name)
     file = target / "benchmarks.md"
     _, *parts = re.split(r"(?m)^(?=## )", file.read_text() if file.exists() else "")
     texts = {part.splitlines()[0].removeprefix("## "): part.strip() for part in parts}
     section = SECTIONS[name]
     texts[section.heading] = render(section, stored)
-    ordered = [texts[each.heading] for each in SECTIONS.values() if each.heading in texts]
+    if costs := bench_sizing.measured_costs(whole):
+        texts[bench_sizing.HEADING] = bench_sizing.render_sizing(costs)
+    headings = [*(each.heading for each in SECTIONS.values()), bench_sizing.HEADING]
+    ordered = [texts[heading] for heading in headings if heading in texts]
     target.mkdir(parents=True, exist_ok=True)
     file.write_text("\n\n".join([INTRODUCTION, *ordered]) + "\n")

@@ -9,7 +9,9 @@ from collections.abc import Callable
 from bench_cluster_rows import cluster_rows
 from bench_doors_rows import door_rows
 from bench_durable_rows import durable_rows
+from bench_fleet import fleet_rows
 from bench_http_rows import http_rows
+from bench_other import OTHER, rows_beside_other
 from bench_rows import Row, rows
 from bench_rules_rows import rules_rows
 
@@ -38,11 +40,11 @@ INTRODUCTION = """\
 
 These figures help you to compare Troupe with other brokers and to size a machine. `./dev bench`
 writes this page, so do not edit it. Each section names the command that measures it, the commit,
-the machine and the number of rounds.
+the machine, the number of rounds and the seconds of a continuous load.
 
 The broker, the load generator and any database share one machine. Troupe and its peer run the same
 load in turn, in fresh processes, and a result is the median of the rounds, rounded to three digits.
-A continuous load runs for 8 seconds after 2 seconds of warm-up. A *pair* is one publisher with one
+The warm-up lasts a quarter as long as the load. A *pair* is one publisher with one
 subscriber, and payloads have 64 bytes unless stated. The ratio is Troupe's result divided by the
 peer's. [bench/README.md](../../bench/README.md) has the full method."""
 
@@ -52,6 +54,10 @@ MEMORY = "memory per connection, bytes"
 BUSY = "100 publishers, 20 in flight each"
 SINGLE = "1 publisher, 1 in flight"
 RATE = "messages per second"
+TRANSIENT = "QoS 0 to another node, full load"
+PACED = "QoS 0 to another node, 1,500 messages/s"
+STORED = "Stored messages, full load"
+BUSIEST_CPU = "busiest node's CPU per message, 6 nodes relative to 3"
 
 SECTIONS: dict[str | None, Section] = {
     None: Section(
@@ -76,6 +82,19 @@ SECTIONS: dict[str | None, Section] = {
             Line("idle-200k", 0, "200,000 connections, 20,000 messages/s",
                  "connections without loss"),
             Line("idle-200k", 1, "200,000 connections, 20,000 messages/s", MEMORY))),
+    OTHER: Section(
+        "Single node, on one core",
+        "`./dev bench --other` pins Troupe and a broker that was built from its source to the\n"
+        "same core. Each has one thread for its clients.",
+        "Other broker", lambda: rows_beside_other([*rows(), *door_rows()]), (
+            Line("pairs-64-q0", 0, "50 pairs, QoS 0", PER_CPU),
+            Line("pairs-64-q1", 0, "50 pairs, QoS 1", PER_CPU),
+            Line("pairs-1k-q0", 0, "50 pairs, 1 KiB, QoS 0", PER_CPU),
+            Line("fan-out-q0", 0, "1 publisher to 1,000 subscribers, QoS 0", PER_CPU),
+            Line("fan-out-q1", 0, "1 publisher to 1,000 subscribers, QoS 1", PER_CPU),
+            Line("fan-in", 0, "1,000 publishers to 1 subscriber, QoS 1", PER_CPU),
+            Line("idle", 0, "10,000 idle connections", MEMORY),
+            Line("tls-idle", 0, "10,000 idle TLS connections", MEMORY))),
     "durable": Section(
         "Single node, on disk",
         "`./dev bench durable` publishes to offline sessions with fsync, and then checks that\n"
@@ -94,6 +113,10 @@ SECTIONS: dict[str | None, Section] = {
             Line("durable-retained", 1, "1,000,000 retained messages", "reads per second"),
             Line("durable-sessions", 0, "400,000 more offline sessions",
                  "memory per session beyond caches, bytes"),
+            Line("durable-wildcards", 0, "1,000,000 offline wildcard filters",
+                 "memory per filter beyond caches, bytes"),
+            Line("durable-wildcards", 1, "1,000,000 offline wildcard filters",
+                 "CPU per unrelated message, relative to no filters"),
             Line("durable-start", 1, "1,000,000 sessions, 10,000,000 stored messages",
                  "restart after `kill -9`, ms"))),
     "doors": Section(
@@ -117,7 +140,8 @@ SECTIONS: dict[str | None, Section] = {
         "Cluster",
         "`./dev bench cluster` runs three nodes that share one machine's cores and disk. The peer\n"
         "is a cluster of three with quorum queues, and its result is derived from the measured\n"
-        "ratio. Each fault hits every node in turn while 48 clients publish.",
+        "ratio. Each fault hits every node in turn while 48 clients publish. Six nodes get twice\n"
+        "the clients of three, and keep three replicas of each shard.",
         "RabbitMQ", cluster_rows, (
             Line("cluster-acks", 0, BUSY, "PUBACKs per second", ratio_figure=3),
             Line("cluster-acks", 1, BUSY, "throughput relative to one node"),
@@ -126,7 +150,43 @@ SECTIONS: dict[str | None, Section] = {
             Line("cluster-stop", 1, "A node hangs", PAUSE),
             Line("cluster-cut", 1, "A node is partitioned", PAUSE),
             Line("cluster-steps", 0, "Takeover from another node", "median CONNACK latency, ms"),
-            Line("cluster-connect", 0, "Connect and disconnect", "connections per second"))),
+            Line("cluster-connect", 0, "Connect and disconnect", "connections per second"),
+            Line("cluster-scale-transient", 0, TRANSIENT, "CPU of all nodes per message, µs"),
+            Line("cluster-scale-transient", 2, TRANSIENT, BUSIEST_CPU),
+            Line("cluster-scale-transient", 5, TRANSIENT, "bytes between 6 nodes per message"),
+            Line("cluster-scale-paced", 0, PACED, "CPU of all nodes per message, µs"),
+            Line("cluster-scale-paced", 2, "QoS 0 to another node, one at a time",
+                 "median latency added to that of one node, µs"),
+            Line("cluster-scale-durable", 0, STORED, "CPU of all nodes per message, µs"),
+            Line("cluster-scale-durable", 3, STORED, BUSIEST_CPU),
+            Line("cluster-scale-durable", 2, STORED,
+                 "busiest node's log bytes per message, 6 nodes relative to 3"),
+            Line("cluster-scale-edges", 1, "TLS reconnects on edge nodes",
+                 "CPU of the storing nodes per client, µs"),
+            Line("cluster-scale-edges", 2, "TLS reconnects on edge nodes",
+                 "CPU of the edge nodes per client, µs"),
+            Line("cluster-scale-upgrade", 1, "Rolling upgrade and roll-back", PAUSE))),
+    "fleet": Section(
+        "Fleet",
+        "`./dev bench fleet` stores durable sessions with one filter each on a single node, and\n"
+        "turns it into three storing nodes with eleven edge nodes. A tenth of the devices then\n"
+        "connect to the edges without TLS, and each sends 256 bytes at QoS 1 once a minute.",
+        "", fleet_rows, (
+            Line("fleet", 0, "Cluster", "stored sessions"),
+            Line("fleet", 1, "Cluster", "connections"),
+            Line("fleet", 2, "Cluster", RATE),
+            Line("fleet", 3, "Cluster", "messages lost"),
+            Line("fleet", 4, "Cluster", "time to copy the data and balance the leaders, s"),
+            Line("fleet", 5, "Cluster", "time until all devices are connected, s"),
+            Line("fleet", 6, "Storing node", "memory, MB"),
+            Line("fleet", 7, "Storing node", "disk, MB"),
+            Line("fleet", 8, "Storing node", "memory per connection on an edge, bytes"),
+            Line("fleet", 9, "Storing node", "log bytes per message"),
+            Line("fleet", 10, "All storing nodes", "CPU per message, µs"),
+            Line("fleet", 11, "Edge node", "memory, MB"),
+            Line("fleet", 12, "Edge node", "disk, kB"),
+            Line("fleet", 13, "Edge node", MEMORY),
+            Line("fleet", 14, "All edge nodes", "CPU per message, µs"))),
     "http": Section(
         "HTTP",
         "`./dev bench http` uses persistent connections. The peer is the management API, and its\n"

@@ -11,7 +11,8 @@ import statistics
 from bench_other import OTHER
 from bench_rows import MOSQUITTO, TROUPE, Figure, Row
 
-SECTIONS = ("durable", "doors", "cluster", "http", "rules")  # beside the main one, which is None
+# Beside the main one, which is None.
+SECTIONS = (OTHER, "durable", "doors", "cluster", "fleet", "http", "rules")
 
 
 def medians(figure: Figure, found: dict) -> dict[str, float]:
@@ -36,6 +37,13 @@ def number(x: float) -> str:
     if math.isnan(x):
         return "-"
     return f"{x:,.0f}" if x >= 1000 else f"{x:,.4g}"
+
+
+def rounded(value: float | None, digits: int = 3) -> str:
+    if value is None:
+        return "-"
+    value = float(f"{value:.{digits}g}")
+    return f"{value:,.0f}" if value >= 100 else f"{value:g}"
 
 
 def absolute(figure: Figure, found: dict[str, float], which: str) -> str:
@@ -86,8 +94,8 @@ def comparison(chosen: list[Row], results: dict[str, dict], name: str) -> list[s
     return lines
 
 
-def write_rounds(folder: pathlib.Path, stored: dict, section: str | None) -> None:
-    """Puts the raw rounds beside those of the other sections."""
+def write_rounds(folder: pathlib.Path, stored: dict, section: str | None) -> dict:
+    """Puts the raw rounds beside those of the other sections, and returns them all."""
     file = folder / "benchmarks.json"
     old = json.loads(file.read_text()) if file.exists() else {}
     if section:
@@ -97,6 +105,7 @@ def write_rounds(folder: pathlib.Path, stored: dict, section: str | None) -> Non
                               if name in old}}
     folder.mkdir(parents=True, exist_ok=True)
     file.write_text(json.dumps(whole, indent=1) + "\n")
+    return whole
 
 
 def kept_rows(folder: pathlib.Path, section: str | None) -> dict[str, dict]:

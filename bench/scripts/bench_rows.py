@@ -65,6 +65,7 @@ class Row:
     brokers: tuple[str, ...] = (TROUPE, MOSQUITTO)
     once: bool = False  # one round says enough
     on_demand: bool = False  # so long that it runs only if --only names it
+    needs: str = ""  # the option that names a program without which the row is left out
     quick: str = ""  # the command with --quick, if it is another
     beside: str = ""  # a load to compare with, run just before
     quick_beside: str = ""  # likewise, with --quick
@@ -143,7 +144,7 @@ def rows() -> list[Row]:
                    "idle --connections 10000",
                    (Figure("resident bytes per connection",
                            bytes_per("connection"), 4000, 3200, ratio=False,
-                           higher_is_better=False, unit="B"),), timed=False))
+                           higher_is_better=False, unit="B"),), timed=False, once=True))
     out.append(Row("filters", "1,000,000 filters of 1,000 clients",
                    "filters --filters 1000000 --clients 1000",
                    (Figure("resident bytes per filter", bytes_per("filter"),

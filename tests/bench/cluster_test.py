@@ -22,8 +22,11 @@ import bench_clients  # noqa: E402
 import bench_cluster  # noqa: E402
 import bench_cluster_rows  # noqa: E402
 import bench_endurance  # noqa: E402
+import bench_fleet  # noqa: E402
 import bench_page  # noqa: E402
 import bench_report  # noqa: E402
+import bench_scaling  # noqa: E402
+import bench_sizing  # noqa: E402
 from bench_brokers import RunFailed  # noqa: E402
 from bench_nodes import Wire, run_all  # noqa: E402
 
@@ -131,6 +134,25 @@ class FiguresTest(unittest.TestCase):
         self.assertFalse(never["ok"])
         self.check("cluster-kill", never, "13.00 | **below**")
 
+    def test_a_scaling_figure_is_the_median_of_the_rounds_ratios(self) -> None:
+        turns = [{"old": {"cpu_us": old}, "three": {"cpu_us": new, "added_p50_us": 1}}
+                 for old, new in ((100, 50), (200, 30), (40, 36))]
+        for turn in turns:
+            turn["old"]["added_p50_us"] = 10
+        self.check("cluster-scale-paced", {"turns": turns},
+                   "36 | -", "0.50x | must", "1 | -", "0.10x | aim")
+        for turn in turns:
+            del turn["old"]
+        self.check("cluster-scale-paced", {"turns": turns}, "36 | -", "- | not measured")
+
+    def test_a_node_that_receives_copies_and_forwards_none_is_noticed(self) -> None:
+        def node(received: int, sent: int) -> dict[str, float]:
+            return {bench_scaling.RECEIVED: received, bench_scaling.SENT: sent}
+        leader, follower = node(100_000, 100_000), node(200, 200)
+        self.assertEqual(bench_scaling.bystander_bytes([leader, follower], 1000), 0.2)
+        self.assertEqual(
+            bench_scaling.bystander_bytes([leader, follower, node(90_000, 300)], 1000), 90)
+
     def test_a_leak_of_one_node_shows_among_compactions(self) -> None:
         def growth(leak: float) -> float:
             saw = [min(10 * i, 100 + 10 * (i % 11)) for i in range(100)]
@@ -176,6 +198,43 @@ class FiguresTest(unittest.TestCase):
         self.assertIn("## Cluster", text)
 
 
+class SizingTest(unittest.TestCase):
+    def test_the_table_appears_with_the_last_row_that_it_needs(self) -> None:
+        def stored(**rows: dict) -> dict:
+            return {"machine": {}, "rows": {name: {"rounds": {"troupe": [result]}}
+                                            for name, result in rows.items()}}
+
+        def idle(size: int) -> dict:
+            return {"broker": {"bytes_per_connection": size}}
+
+        role = {"idle_bytes": 1e8, "resident_bytes": 2e8, "disk_bytes": 4e8}
+        fleet = {"sessions": 2_000_000, "connections": 200_000, "messages_per_s": 3333, "lost": 0,
+                 "seconds": {"join": 1, "connect": 1},
+                 "storing": {**role, "bytes_per_connection": 300, "cpu_us_per_message": 270,
+                             "log_bytes_per_message": 360},
+                 "edge": {**role, "bytes_per_connection": 4000, "cpu_us_per_message": 57}}
+        edges = {"edges": {"storing_cpu_us": 200, "edge_cpu_us": 300}}
+        with tempfile.TemporaryDirectory() as name:
+            folder = pathlib.Path(name)
+            bench_report.write_rounds(folder, stored(idle=idle(2000)), None)
+            bench_report.write_rounds(folder, stored(**{"tls-idle": idle(17_000)}), "doors")
+            bench_page.write_document(folder, stored(fleet=fleet), "fleet")
+            self.assertNotIn(bench_sizing.TEXT, (folder / "benchmarks.md").read_text())
+            bench_report.write_rounds(folder, stored(**{
+                "cluster-scale-durable": {"turns": [{"three": {"cpu_us": 27}}]},
+                "cluster-scale-edges": {"turns": [edges]}}), "cluster")
+            bench_page.write_document(folder, stored(fleet=fleet), "fleet")
+            text = (folder / "benchmarks.md").read_text()
+        for line in ("| Devices | 100,000 | 2,000,000 | 20,000,000 |",
+                     "| Storing node: memory, GB | 1.1 | 10 | 2.1 |",
+                     "| Storing node: cores | 0.015 to 0.2 | 0.18 to 2.3 | 1 to 10 |",
+                     "| Storing node: log writes, MB/s | 0.6 | 7.2 | 40 |",
+                     "| Edge node: memory, GB | - | - | 20 |",
+                     "| Edge node: cores | - | - | 1 |",
+                     "core-seconds of all nodes | 50 | 1,000 | 10,000 |"):
+            self.assertIn(line, text)
+
+
 @unittest.skipUnless(os.environ.get("TROUPE_PROGRAM"), "without a broker")
 class NodesTest(unittest.TestCase):
     @long_tier
@@ -199,6 +258,16 @@ class NodesTest(unittest.TestCase):
                     self.assertLess(max(time.monotonic() - x.acked_at
                                         for x in them.all), 5, found)
                 nodes.check()
+
+    @long_tier
+    def test_a_small_fleet_resumes_its_sessions_on_edge_nodes(self) -> None:
+        program = pathlib.Path(os.environ["TROUPE_PROGRAM"])
+        with tempfile.TemporaryDirectory(prefix="troupe-test-") as name:
+            programs = {"troupe": program, "bench": program.with_name("troupe-bench"),
+                        "folder": pathlib.Path(name), "quick": True}
+            found = bench_fleet.measure_fleet(bench_fleet.fleet_rows()[0], programs, [])
+        self.assertTrue(found["ok"], found)
+        self.assertGreater(found["storing"]["log_bytes_per_message"], bench_fleet.PAYLOAD_BYTES)
 
 
 if __name__ == "__main__":

@@ -228,6 +228,13 @@ class DocumentTest(unittest.TestCase):
                       text)
         self.assertNotIn("mermaid", self.render(None, {}))
 
+    def test_another_broker_is_shown_under_its_name(self):
+        stored = {"machine": {}, "peer": "Broker 1.2",
+                  "rows": {"fan-in": found(troupe=[result(300)], other=[result(200)])}}
+        text = bench_page.render(bench_published.SECTIONS["other"], stored)
+        self.assertIn("| Troupe | Broker 1.2 | Ratio |\n", text)
+        self.assertIn("| 300 | 200 | 1.5 |\n", text)
+
     def test_the_result_of_rabbitmq_follows_from_the_ratio(self):
         text = self.render("http", {"http-publish": found(troupe=[{
             "messages_per_cpu_second": 6000, "rabbitmq": {"messages_per_cpu_second": 300}}])})
