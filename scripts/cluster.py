@@ -1,26 +1,23 @@
-#!/usr/bin/env python3
-"""A cluster of Troupe on this machine, for trying and for programs.
+"""The files and processes of a cluster on this machine.
 
-usage: cluster.py [start] [--nodes N] [--dir DIR] [--json]
-       cluster.py restart NAME [--dir DIR] [--json]
-       cluster.py stop [--keep] [--dir DIR]
-
-The nodes go on when this has ended. They keep their ports, and have certificates
-that are made for them. DIR has everything; `stop` removes it.
+`./dev cluster` (cluster_command.py), the tests and the benchmarks use it. The nodes go on when
+the program that started them has ended. They keep their ports, and have certificates that are
+made for them. One directory has everything.
 """
 
-import argparse
 import dataclasses
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
+import string
 import subprocess
-import sys
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from types import FrameType
+from typing import Any
 
 from scripts.free_ports import are_free, free_ports
 
@@ -28,9 +25,11 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 HOME = ROOT / "build" / "cluster"
 PROGRAM = os.environ.get("TROUPE_PROGRAM",
                          str(ROOT / "build" / "release" / "bin" / "troupe"))
-NAMES = "abcdefg"
+NAMES = string.ascii_lowercase
+NODES_MAX = 16
 PATIENCE = 120.0  # seconds until a node is ready, or has ended
 STATE = "cluster.json"
+EXIT_NOT_YET = 4  # of a command that has stopped waiting, while the cluster goes on
 # Of the first node's MQTT, HTTP and links; the next ones follow.
 WELL_KNOWN = (18831, 18084, 17883)
 
@@ -53,7 +52,7 @@ nodes = {nodes}
 cacertfile = "{certs}/ca.pem"
 certfile = "{certs}/{name}.pem"
 keyfile = "{certs}/{name}.key"
-"""
+{optional}"""
 
 
 class Failed(Exception):
@@ -67,6 +66,19 @@ class Node:
     http_port: int
     cluster_port: int
     data_dir: str
+    is_edge: bool = False
+    zone: str = ""
+    replicas: int | None = None  # cluster.replicas, if it is not the default
+    must_join: bool = False  # It stores, and the running cluster does not know it yet.
+
+    @property
+    def number(self) -> int:
+        return NAMES.index(self.name) + 1
+
+    @property
+    def address(self) -> str:
+        """For the other nodes."""
+        return f"127.0.0.1:{self.cluster_port}"
 
     @property
     def folder(self) -> pathlib.Path:
@@ -110,6 +122,10 @@ class Node:
             raise Failed(f"node {self.name} does not start:\n{self.last_words()}")
         return False
 
+    def ctl(self, *words: object) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([PROGRAM, "ctl", "--data-dir", self.data_dir, *map(str, words)],
+                              capture_output=True, text=True, check=False)
+
     def last_words(self) -> str:
         return (self.folder / "log").read_text()[-2000:]
 
@@ -130,7 +146,7 @@ def interrupt(number: int, frame: FrameType | None) -> None:
         raise KeyboardInterrupt
 
 
-def wait(until: Callable[[], object], otherwise: str) -> None:
+def wait(until: Callable[[], object], otherwise: str, interval: float = 0.02) -> None:
     end = time.monotonic() + PATIENCE
     while not until():
         if interruptions:
@@ -138,7 +154,7 @@ def wait(until: Callable[[], object], otherwise: str) -> None:
             raise KeyboardInterrupt
         if time.monotonic() > end:
             raise Failed(f"{otherwise}, after {PATIENCE:.0f} s")
-        time.sleep(0.02)
+        time.sleep(interval)
 
 
 def wait_until_ready(nodes: Iterable[Node]) -> None:
@@ -155,13 +171,13 @@ def end(nodes: list[Node], how: signal.Signals = signal.SIGTERM) -> None:
              f"node {x.name} does not end: see {x.folder}/log")
 
 
-def choose_ports(count: int, well_known: bool) -> list[tuple[int, int, int]]:
+def choose_ports(names: Sequence[str], well_known: bool) -> list[tuple[int, int, int]]:
     if well_known:
         a, b, c = WELL_KNOWN
-        known = [(a + i, b + i, c + i) for i in range(count)]
+        known = [(a + i, b + i, c + i) for i in map(NAMES.index, names)]
         if are_free(port for each in known for port in each):
             return known
-    ports = free_ports(3 * count)
+    ports = free_ports(3 * len(names))
     return [(ports[i], ports[i + 1], ports[i + 2])
             for i in range(0, len(ports), 3)]
 
@@ -175,83 +191,239 @@ def load(at: pathlib.Path) -> list[Node]:
     return [Node(**x) for x in json.loads(text)]
 
 
-def create(at: pathlib.Path, count: int) -> list[Node]:
+def save(at: pathlib.Path, nodes: list[Node]) -> None:
+    at.mkdir(parents=True, exist_ok=True)
+    replace_file(at / STATE, json.dumps([dataclasses.asdict(x) for x in nodes]))
+
+
+def replace_file(file: pathlib.Path, text: str) -> None:
+    """A command may be killed at any moment, and must not leave half a file."""
+    fresh = file.with_name(file.name + ".new")
+    fresh.write_text(text)
+    fresh.replace(file)
+
+
+def find(nodes: list[Node], name: str) -> Node:
+    for x in nodes:
+        if x.name == name:
+            return x
+    raise Failed(f"there is no node {name}: " + ", ".join(x.name for x in nodes))
+
+
+def storing(nodes: Iterable[Node]) -> list[Node]:
+    return [x for x in nodes if not x.is_edge]
+
+
+def plan_nodes(at: pathlib.Path, present: list[Node], count: int, edges: int,
+               zones: Sequence[str]) -> list[Node]:
+    """The storing nodes get the zones in turn. The name of a removed node is not used again."""
+    taken = {x.name for x in present} | {x.stem for x in at.glob("certs/*.pem")}
+    names = [x for x in NAMES if x not in taken][:count + edges]
+    if len(present) + count + edges > NODES_MAX:
+        raise Failed(f"a cluster on one machine has at most {NODES_MAX} nodes")
+    if len(names) < count + edges:
+        raise Failed("the names a to z are used up: stop the cluster, and start a new one")
+    return [Node(name, *ports, str(at / name / "data"), is_edge=i >= count,
+                 zone=zones[i % len(zones)] if zones and i < count else "")
+            for i, (name, ports) in enumerate(zip(names, choose_ports(names, at == HOME)))]
+
+
+def create(at: pathlib.Path, count: int, edges: int = 0, zones: Sequence[str] = (),
+           replicas: int | None = None) -> list[Node]:
     """Decides everything, and writes it down at once: a start that is broken off
     is taken up by the next one."""
     if at.exists() and (not at.is_dir() or any(at.iterdir())):
         raise Failed(f"{at} has other files: name an empty directory, or one "
                      "that does not exist")
-    nodes = [Node(name, *ports, str(at / name / "data")) for name, ports
-             in zip(NAMES, choose_ports(count, well_known=at == HOME))]
-    at.mkdir(parents=True, exist_ok=True)
-    fresh = at / (STATE + ".new")
-    fresh.write_text(json.dumps([dataclasses.asdict(x) for x in nodes]))
-    fresh.replace(at / STATE)
+    nodes = plan_nodes(at, [], count, edges, zones)
+    for x in storing(nodes):
+        x.replicas = replicas
+    save(at, nodes)
     return nodes
+
+
+def extend(at: pathlib.Path, count: int, edges: int = 0, zones: Sequence[str] = ()) -> list[Node]:
+    """Makes the files of further nodes. Without `zones`, the smallest zones are filled up.
+
+    @returns the new nodes, which are not started.
+    """
+    nodes = load(at)
+    new = plan_nodes(at, nodes, count, edges, zones)
+    used = [x.zone for x in nodes if x.zone]
+    for x in storing(new):
+        x.must_join, x.replicas = True, storing(nodes)[0].replicas
+        if used and not zones:
+            x.zone = min(used, key=used.count)
+            used.append(x.zone)
+    save(at, nodes + new)
+    prepare(at, nodes + new)
+    return new
+
+
+def make_certificates(certs: pathlib.Path, nodes: list[Node]) -> None:
+    missing = [x.name for x in nodes if not (certs / f"{x.name}.pem").exists()]
+    if not missing:
+        return
+    target = certs if certs.exists() else certs.with_suffix(".new")
+    if target != certs:
+        shutil.rmtree(target, ignore_errors=True)
+    for name in missing:
+        (target / f"{name}.key").unlink(missing_ok=True)  # of a command that was killed
+    made = subprocess.run([PROGRAM, "certs", str(target),
+                           *(word for name in missing for word in ("--node", name))],
+                          capture_output=True, text=True, check=False)
+    if made.returncode != 0:
+        raise Failed(made.stderr.strip())
+    target.rename(certs)
+
+
+def node_list(node: Node, nodes: list[Node]) -> str:
+    """The value of cluster.nodes for that node."""
+    return json.dumps([f"{x.number} {x.name} {x.address}" for x in storing(nodes)
+                       if not x.must_join or x.name == node.name])
 
 
 def prepare(at: pathlib.Path, nodes: list[Node]) -> None:
     """Makes the files that are not there yet."""
     certs = at / "certs"
-    if not certs.exists():
-        fresh = at / "certs.new"
-        shutil.rmtree(fresh, ignore_errors=True)
-        words = [PROGRAM, "certs", str(fresh)]
-        for x in nodes:
-            words += ["--node", x.name]
-        made = subprocess.run(words, capture_output=True, text=True, check=False)
-        if made.returncode != 0:
-            raise Failed(made.stderr.strip())
-        fresh.rename(certs)
-    listed = json.dumps([f"{i} {x.name} 127.0.0.1:{x.cluster_port}"
-                         for i, x in enumerate(nodes, start=1)])
+    make_certificates(certs, nodes)
     for x in nodes:
         x.folder.mkdir(exist_ok=True)
         file = x.folder / "troupe.toml"
+        # Defaults are left out, so that an earlier release can read the file too.
+        optional = {"role": "edge" if x.is_edge else None,
+                    "number": x.number if x.is_edge else None,
+                    "zone": x.zone or None, "replicas": x.replicas}
         if not file.exists():
-            fresh = file.with_suffix(".new")  # a start may be killed here
-            fresh.write_text(CONFIGURATION.format(
-                **dataclasses.asdict(x), certs=certs, nodes=listed))
-            fresh.replace(file)
+            replace_file(file, CONFIGURATION.format(
+                **dataclasses.asdict(x), certs=certs, nodes=node_list(x, nodes),
+                optional="".join(f"{key} = {json.dumps(value)}\n"
+                                 for key, value in optional.items() if value is not None)))
 
 
-def start(at: pathlib.Path, count: int | None) -> list[Node]:
-    """Those that run already go on."""
-    if (at / STATE).exists():
-        nodes = load(at)
-        if count not in (None, len(nodes)):
-            raise Failed(f"the cluster in {at} has {len(nodes)} nodes: stop it "
-                         "first, or name another --dir")
-    else:
-        nodes = create(at, count or 3)
-    prepare(at, nodes)
+def update_node_lists(nodes: list[Node]) -> None:
+    """A node that starts has to find a present member in its cluster.nodes."""
+    for x in nodes:
+        file = x.folder / "troupe.toml"
+        replace_file(file, re.sub(r"(?m)^nodes = .*", f"nodes = {node_list(x, nodes)}",
+                                  file.read_text()))
+
+
+def running_member(nodes: list[Node], but: str = "") -> Node:
+    """A node that takes an operator's commands."""
+    for x in storing(nodes):
+        if x.pid and not x.must_join and x.name != but:
+            return x
+    raise Failed(f"no {'other ' if but else ''}storing node runs: "
+                 "./dev cluster start starts all nodes")
+
+
+def has_joined(answer: subprocess.CompletedProcess[str]) -> bool:
+    """An earlier `cluster join` may have taken effect without an answer."""
+    return answer.returncode == 0 or "is already a member" in answer.stderr
+
+
+def join(at: pathlib.Path, nodes: list[Node], node: Node) -> None:
+    answer = running_member(nodes).ctl("cluster", "join", node.number, node.name, node.address)
+    if not has_joined(answer):
+        raise Failed(f"node {node.name} cannot join: {answer.stderr.strip()}\n"
+                     "./dev cluster start tries again")
+    node.must_join = False
+    save(at, nodes)
+    update_node_lists(nodes)
+
+
+def launch(at: pathlib.Path, nodes: list[Node], chosen: list[Node]) -> None:
+    """Starts those of the chosen nodes that do not run, and lets new ones join."""
     started = []
     try:
-        for x in nodes:
+        members = [x for x in chosen if not x.must_join]
+        for x in members:
             if not x.pid:
                 started.append(x.start())
-        wait_until_ready(nodes)
+        wait_until_ready(members)
+        for x in chosen:
+            if x.must_join:
+                join(at, nodes, x)
+                started.append(x.start())
+        wait_until_ready(chosen)
     except BaseException:
         for child in started:
             child.kill()
             child.wait()
         raise
+
+
+def start(at: pathlib.Path, count: int | None, edges: int | None = None,
+          zones: Sequence[str] = (), replicas: int | None = None) -> list[Node]:
+    """Those that run already go on."""
+    if (at / STATE).exists():
+        nodes = load(at)
+        stores = storing(nodes)
+        for wanted, present, what in (
+                (count, len(stores), "{} storing nodes"),
+                (edges, len(nodes) - len(stores), "{} edge nodes"),
+                (set(zones[:len(stores)]) or None, {x.zone for x in stores}, "other zones"),
+                (replicas, 3 if stores[0].replicas is None else stores[0].replicas,
+                 "another number of replicas")):
+            if wanted not in (None, present):
+                raise Failed(f"the cluster in {at} has {what.format(present)}: stop it first, "
+                             "or name another --dir")
+    else:
+        nodes = create(at, count or 3, edges or 0, zones, replicas)
+    prepare(at, nodes)
+    launch(at, nodes, nodes)
+    return nodes
+
+
+def add(at: pathlib.Path, count: int, edges: int = 0, zones: Sequence[str] = ()) -> list[Node]:
+    """Adds nodes to a running cluster. Shards may still be moving when this returns."""
+    running_member(load(at))
+    names = [x.name for x in extend(at, count, edges, zones)]
+    nodes = load(at)
+    launch(at, nodes, [find(nodes, x) for x in names])
+    return nodes
+
+
+def status(nodes: list[Node], but: str = "") -> dict[str, Any]:
+    """The JSON of `cluster status`, which is empty while the node does not answer."""
+    parsed: dict[str, Any] = json.loads(
+        running_member(nodes, but).ctl("--json", "cluster", "status").stdout or "{}")
+    return parsed
+
+
+def remove(at: pathlib.Path, name: str) -> list[Node]:
+    """Returns when the node's replicas have moved and its process has ended."""
+    nodes = load(at)
+    node = find(nodes, name)
+
+    def is_gone() -> bool:
+        listed = status(nodes, but=name).get("nodes")
+        return listed is not None and all(x["node"] != name for x in listed)
+
+    if not is_gone():
+        answer = running_member(nodes, but=name).ctl("cluster", "remove", name)
+        if answer.returncode not in (0, EXIT_NOT_YET):
+            raise Failed(answer.stderr.strip())
+        wait(is_gone, f"node {name} is still a member: see ./dev cluster ctl cluster shards",
+             interval=0.5)
+    end([node])
+    nodes.remove(node)
+    save(at, nodes)
+    update_node_lists(nodes)
+    shutil.rmtree(node.folder, ignore_errors=True)
     return nodes
 
 
 def restart(at: pathlib.Path, name: str) -> list[Node]:
     nodes = load(at)
-    found = [x for x in nodes if x.name == name]
-    if not found:
-        raise Failed(f"there is no node {name}: "
-                     + ", ".join(x.name for x in nodes))
-    others = sum(1 for x in nodes if x.pid and x.name != name)
-    if 2 * (others + 1) <= len(nodes):
-        raise Failed(f"with node {name} {others + 1} of {len(nodes)} nodes would "
+    node = find(nodes, name)
+    running = sum(1 for x in storing(nodes) if x.pid or x is node)
+    if 2 * running <= len(storing(nodes)):
+        raise Failed(f"with node {name}, {running} of {len(storing(nodes))} storing nodes would "
                      "run, which is no majority: ./dev cluster start starts all")
-    end(found)
-    found[0].start()
-    wait_until_ready(found)
+    end([node])
+    launch(at, nodes, [node])
     return nodes
 
 
@@ -266,98 +438,3 @@ def stop(at: pathlib.Path, keep: bool) -> None:
         (at / STATE).unlink()
         if not any(at.iterdir()):
             at.rmdir()
-
-
-def describe(nodes: list[Node], at: pathlib.Path) -> str:
-    a, b, c = nodes[0], nodes[len(nodes) // 2], nodes[-1]
-    lines = [f"{len(nodes)} nodes serve as one broker:", ""]
-    lines += [f"  {x.name}  MQTT 127.0.0.1:{x.mqtt_port}  "
-              f"HTTP 127.0.0.1:{x.http_port}  process {x.pid or 'ended'}  "
-              f"{x.folder}/log" for x in nodes]
-    where = "" if at == HOME else f" --dir {at}"
-    lines += ["", "Try next, in two terminals:", "",
-              f"  mosquitto_sub -V 5 -p {a.mqtt_port} -q 1 -t 'plant/#' -v",
-              f"  mosquitto_pub -V 5 -p {c.mqtt_port} -q 1 "
-              "-t plant/7/temperature -m 21.5"]
-    if len(nodes) > 2:
-        session = "-V 5 -i till-5 -c -x 3600 -q 1 -t orders/5"
-        lines += ["", f"Kill node {a.name} while messages flow, and count them on "
-                  f"node {c.name}:", "",
-                  f"  mosquitto_sub -p {a.mqtt_port} {session} -E",
-                  f"  seq 20000 | mosquitto_pub -V 5 -p {b.mqtt_port} -q 1 "
-                  "-t orders/5 -l &",
-                  f"  sleep 0.5; kill -9 {a.pid}; wait",
-                  f"  mosquitto_sub -p {c.mqtt_port} {session} -C 20000 "
-                  "| sort -u | wc -l"]
-    lines += ["", "Then:", "", f"  ./dev cluster restart {a.name}{where}",
-              f"  ./dev cluster stop{where}", ""]
-    return "\n".join(lines)
-
-
-def parse(words: list[str]) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(
-        prog="./dev cluster", description=__doc__.split("\n\n")[0],
-        epilog="The nodes go on when this has ended. `start` starts again those "
-        "that have ended, and `stop` removes their data.")
-    parser.add_argument("what", nargs="?", default="start",
-                        choices=("start", "restart", "stop"))
-    parser.add_argument("name", nargs="?", help="of the node to restart")
-    parser.add_argument("--nodes", type=int, metavar="N",
-                        choices=range(1, len(NAMES) + 1),
-                        help=f"start: how many (3), up to {len(NAMES)}")
-    parser.add_argument("--dir", type=pathlib.Path, metavar="DIR", default=HOME,
-                        help="where everything is (build/cluster)")
-    parser.add_argument("--json", action="store_true",
-                        help="print name, pid, mqtt_port, http_port and "
-                        "data_dir of each node")
-    parser.add_argument("--keep", action="store_true",
-                        help="stop: leave DIR, for another start")
-    parser.add_argument("--check", action="store_true", help=argparse.SUPPRESS)
-    args = parser.parse_args(words)
-    if args.what == "restart" and args.name is None:
-        parser.error("restart takes the name of a node, such as a")
-    if args.what != "restart" and args.name is not None:
-        parser.error(f"{args.what} takes no name: it is for all nodes")
-    if args.nodes is not None and args.what != "start":
-        parser.error(f"{args.what} takes no --nodes")
-    if args.keep and args.what != "stop":
-        parser.error(f"{args.what} takes no --keep")
-    return args
-
-
-def carry_out(args: argparse.Namespace) -> None:
-    at = args.dir.resolve()
-    if args.what == "stop":
-        stop(at, args.keep)
-        return
-    if not pathlib.Path(PROGRAM).exists():
-        raise Failed(f"there is no {PROGRAM}: ./dev build makes it")
-    nodes = (start(at, args.nodes) if args.what == "start"
-             else restart(at, args.name))
-    if args.json:
-        print(json.dumps([{"name": x.name, "pid": x.pid,
-                           "mqtt_port": x.mqtt_port, "http_port": x.http_port,
-                           "data_dir": x.data_dir} for x in nodes]))
-    else:
-        print(describe(nodes, at))
-
-
-def main(words: list[str]) -> int:
-    args = parse(words)
-    if args.check:  # of the words alone, before anything is built for them
-        return 0
-    signal.signal(signal.SIGINT, interrupt)
-    signal.signal(signal.SIGTERM, interrupt)
-    try:
-        carry_out(args)
-    except (Failed, OSError) as e:
-        print(f"cluster: {e}", file=sys.stderr)
-        return 1
-    except KeyboardInterrupt:
-        print("cluster: interrupted", file=sys.stderr)
-        return 130
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))

@@ -11,6 +11,7 @@ import sys
 import tempfile
 import time
 import unittest
+from unittest import mock
 
 from tests.support.broker import PROGRAM
 from tests.support.client import Client
@@ -18,7 +19,7 @@ from tests.support.paths import ROOT
 from tests.support.tiers import long_tier
 from tests.support.waiting import wait_until
 
-TOOL = ROOT / "scripts" / "cluster.py"
+TOOL = ROOT / "scripts" / "cluster_command.py"
 
 
 class Tool(unittest.TestCase):
@@ -59,8 +60,14 @@ class Tool(unittest.TestCase):
                 found.append(int(x.parent.name))
         return found
 
-    def test_five_nodes_serve_without_two(self):
-        nodes = self.start("--nodes", "5")
+    def status(self):
+        done = self.run_tool("ctl", "--json", "cluster", "status")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return json.loads(done.stdout)
+
+    @mock.patch.dict(os.environ, TROUPE_SHARDS__COUNT="4")
+    def test_five_nodes_with_five_replicas_serve_without_two(self):
+        nodes = self.start("--nodes", "5", "--replicas", "5")
         self.assertEqual([x["name"] for x in nodes], list("abcde"))
         for x in nodes[:2]:
             os.kill(x["pid"], signal.SIGKILL)
@@ -74,7 +81,7 @@ class Tool(unittest.TestCase):
                          [x["pid"] for x in nodes[2:]])
         self.assertEqual(sorted(self.processes()),
                          sorted(x["pid"] for x in again))
-        self.refused("start", "--nodes", "3", why="has 5 nodes")
+        self.refused("start", "--nodes", "3", why="has 5 storing nodes")
 
     def test_a_stop_may_keep_the_data_for_another_start(self):
         with Client(self.start()[0]["mqtt_port"]) as client:
@@ -114,18 +121,50 @@ class Tool(unittest.TestCase):
         self.refused("restart", why="the name of a node")
         self.refused("stop", "a", why="takes no name")
         self.refused("restart", "a", "--nodes", "3", why="takes no --nodes")
-        self.refused("start", "--nodes", "8", why="--nodes")
+        self.refused("start", "--nodes", "17", why="--nodes")
+        self.refused("start", "--nodes", "9", "--edges", "8", why="at most 16 nodes")
+        self.refused("start", "--zones", "x,,y", why="such as x,y,z")
+        self.refused("add", "--replicas", "5", why="takes no --replicas")
+        self.refused("add", why="./dev cluster starts one")
+        self.refused("remove", why="the name of a node")
+        self.refused("ctl", why="ctl takes a command")
         self.at.mkdir()
         (self.at / "letter").touch()
         self.refused("start", why="name an empty directory")
         (self.at / "letter").unlink()
         nodes = self.start()
         self.refused("restart", "d", why="a, b, c")
+        self.refused("remove", "d", why="a, b, c")
+        self.refused("start", "--edges", "1", why="has 0 edge nodes")
         for x in nodes:
             os.kill(x["pid"], signal.SIGKILL)
         begin = time.monotonic()
         self.refused("restart", "a", why="./dev cluster start starts all")
+        self.refused("add", why="./dev cluster start starts all")
         self.assertLess(time.monotonic() - begin, 30)
+
+    @long_tier
+    def test_the_manual_grows_a_cluster_under_load(self):
+        text = (ROOT / "docs" / "operating" / "growing.md").read_text()
+        first, *blocks, last = re.findall(r"```sh\n(.*?)```", text, re.S)
+        # One shell runs all steps, and the ports are known only after the first one.
+        tool = f'cluster() {{ {sys.executable} {TOOL} "$@" --dir {self.at}; }}\nset -e\n'
+        self.assertIn("zone z", self.type(tool + first.replace("./dev cluster", "cluster")))
+        steps = "".join(blocks).replace("./dev cluster", "cluster")
+        for i, name in enumerate("abcdefgh"):
+            port = f"$(grep -A1 tcp.default {self.at}/{name}/troupe.toml | grep -oP ':\\K\\d+')"
+            steps = steps.replace(str(18831 + i), port)
+        output = self.type(tool + steps)
+        self.assertIn("8 nodes serve as one broker", output)
+        self.assertEqual("1600", output.split()[-1])
+        status = self.status()
+        self.assertEqual([*zip("abcdef", ["storage"] * 6, "xyzxyz"), ("g", "edge"), ("h", "edge")],
+                         [(x["node"], x["role"], x["zone"])[:2 if x["role"] == "edge" else 3]
+                          for x in status["nodes"]])
+        self.assertEqual({8, 9}, {x["replicas"] for x in status["nodes"][:6]})
+        output = self.type(tool + last.replace("./dev cluster", "cluster"))
+        self.assertIn("6 nodes serve as one broker", output)
+        self.assertEqual(self.processes(), [])
 
     def test_the_lines_of_the_manual_and_those_it_prints(self):
         text = (ROOT / "docs" / "operating" / "cluster.md").read_text()
@@ -155,6 +194,7 @@ class Tool(unittest.TestCase):
     def type(self, lines):
         done = subprocess.run(["bash", "-uc", lines], capture_output=True,
                               text=True, timeout=240)
+        print(done.stderr, end="", file=sys.stderr)
         return done.stdout
 
 
