@@ -39,8 +39,9 @@ class Broker:
 
     def __init__(self, *settings, directory=None, data_dir=None, http=False,
                  words=(), wait=True, env=None, obedient=False,
-                 before=None):
-        """@param before  called in the new process, before the program"""
+                 before=None, program=None):
+        """@param before  called in the new process, before the program
+        @param program  another build than TROUPE_PROGRAM"""
         self.directory = pathlib.Path(
             directory or tempfile.mkdtemp(prefix="troupe-test-"))
         self.data_dir = pathlib.Path(data_dir or self.directory / "data")
@@ -49,7 +50,7 @@ class Broker:
         chosen = ["listeners.tcp.default.bind=127.0.0.1:0",
                   "http.bind=127.0.0.1:0" if http else "http.enable=false",
                   *settings]
-        command = [PROGRAM, "serve", "--data-dir", str(self.data_dir)]
+        command = [program or PROGRAM, "serve", "--data-dir", str(self.data_dir)]
         for x in chosen:
             command += ["--set", x]
 

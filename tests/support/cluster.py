@@ -6,6 +6,7 @@ A test starts, kills and asks single nodes, or takes the whole cluster for one `
 
 import asyncio
 import itertools
+import json
 import os
 import pathlib
 import signal
@@ -15,9 +16,10 @@ from collections.abc import Sequence
 from typing import Any
 
 from scripts import cluster as local
+from tests.support import placement
 from tests.support.broker import Broker
 from tests.support.fault_proxy import FaultProxy
-from tests.support.waiting import PATIENCE
+from tests.support.waiting import PATIENCE, eventually
 
 #: With this setting, the disk of a loaded machine raises no alarm and moves no leader.
 TOLERATE_SLOW_DISKS = "cluster.slow_disk_threshold=1m"
@@ -38,9 +40,10 @@ class Balancer(FaultProxy):
         return "127.0.0.1", next(self.turns)
 
 
-def lay_out(directory: pathlib.Path, count: int) -> list[local.Node]:
+def lay_out(directory: pathlib.Path, count: int, edges: int = 0, zones: Sequence[str] = (),
+            replicas: int | None = None) -> list[local.Node]:
     """Chooses names and ports, and writes certificates and configuration files."""
-    layouts = local.create(directory, count)
+    layouts = local.create(directory, count, edges, zones, replicas)
     local.prepare(directory, layouts)
     return layouts
 
@@ -53,21 +56,25 @@ class Node(Broker):
 
     def __init__(self, layout: local.Node, settings: Sequence[str], http: bool) -> None:
         self.name = layout.name
+        self.number = layout.number
+        self.zone = layout.zone
+        self.is_edge = layout.is_edge
         self.directory = layout.folder
         self.data_dir = pathlib.Path(layout.data_dir)
         self.configuration = layout.folder / "troupe.toml"
-        self.address = f"127.0.0.1:{layout.cluster_port}"  # for the other nodes
+        self.address = layout.address  # for the other nodes
         self.mqtt_port = layout.mqtt_port
         self.settings = [f"listeners.tcp.default.bind=127.0.0.1:{layout.mqtt_port}",
                          f"http.bind=127.0.0.1:{layout.http_port}", *settings]
         self.http = http
         self.started = False
 
-    def start(self, *settings: str, env: dict[str, str] | None = None) -> None:
+    def start(self, *settings: str, env: dict[str, str] | None = None,
+              program: str | None = None) -> None:
         """Starts a process with a new log; `wait_until_ready` waits for it."""
         super().__init__(*self.settings, *settings, directory=self.directory,
                          data_dir=self.data_dir, http=self.http, env=env, wait=False,
-                         words=("--config", str(self.configuration)))
+                         words=("--config", str(self.configuration)), program=program)
         self.started = True
 
     def runs(self) -> bool:
@@ -86,13 +93,21 @@ class Node(Broker):
 
 
 class Cluster:
-    """Nodes with the names a, b, c, ..., and the part of `Broker` that tests of clients use."""
+    """Nodes with the names a, b, c, ..., and the part of `Broker` that tests of clients use.
 
-    def __init__(self, *settings: str, nodes: int = 3, http: bool = False,
-                 start: bool = True) -> None:
+    @param nodes     the number of storing nodes; the edge nodes get the next names
+    @param zones     are given to the storing nodes in turn
+    @param replicas  cluster.replicas
+    """
+
+    def __init__(self, *settings: str, nodes: int = 3, edges: int = 0, zones: Sequence[str] = (),
+                 replicas: int | None = None, http: bool = False, start: bool = True) -> None:
         self.scratch = tempfile.TemporaryDirectory(prefix="troupe-test-")
         self.directory = pathlib.Path(self.scratch.name)
-        self.nodes = [Node(x, settings, http) for x in lay_out(self.directory, nodes)]
+        self.settings = settings
+        self.http = http
+        self.nodes = [Node(x, settings, http)
+                      for x in lay_out(self.directory, nodes, edges, zones, replicas)]
         self.balancers: dict[str, Balancer] = {}
         self.loop = asyncio.new_event_loop()
         self.thread = threading.Thread(target=self.loop.run_forever)
@@ -110,6 +125,77 @@ class Cluster:
             x.start()
         for x in nodes or self.nodes:
             x.wait_until_ready()
+
+    @property
+    def storing(self) -> list[Node]:
+        return [x for x in self.nodes if not x.is_edge]
+
+    @property
+    def edges(self) -> list[Node]:
+        return [x for x in self.nodes if x.is_edge]
+
+    def node(self, name: str) -> Node:
+        return next(x for x in self.nodes if x.name == name)
+
+    def running_member(self, but: Node | None = None) -> Node:
+        return next(x for x in self.storing if x is not but and x.runs() and x.is_ready())
+
+    def add(self, zone: str = "", edge: bool = False, start: bool = True) -> Node:
+        """Adds a node to the running cluster. With `start=False`, only its files are made."""
+        layout, = local.extend(self.directory, int(not edge), int(edge), [zone])
+        node = Node(layout, self.settings, self.http)
+        self.nodes.append(node)
+        if start:
+            self.join(node)
+            self.start(node)
+        return node
+
+    def join(self, node: Node) -> None:
+        """Makes a storing node a member. An edge node enters by itself."""
+        if node.is_edge:
+            return
+        words = ("cluster", "join", node.number, node.name, node.address)
+        eventually(lambda: local.has_joined(self.running_member(node).ctl(*words)),
+                   lambda: self.running_member(node).ctl(*words).stderr)
+        layouts = local.load(self.directory)
+        local.find(layouts, node.name).must_join = False
+        local.save(self.directory, layouts)
+
+    def remove(self, node: Node) -> None:
+        """Returns when the node is no member, and its process has ended by itself."""
+        answers = []
+
+        def is_gone() -> bool:
+            listed = placement.members(self.status(but=node))
+            if node.name in listed:
+                answers.append(self.running_member(node).ctl("cluster", "remove", node.name))
+            return bool(listed) and node.name not in listed
+
+        eventually(is_gone, lambda: answers[-1:])
+        eventually(lambda: not node.runs(), node.log)
+        self.nodes.remove(node)
+        local.save(self.directory, [x for x in local.load(self.directory) if x.name != node.name])
+
+    def status(self, but: Node | None = None) -> placement.Status:
+        answer = self.running_member(but).ctl("--json", "cluster", "status")
+        status: placement.Status = json.loads(answer.stdout or "{}")
+        return status
+
+    def replicas(self) -> dict[int, set[str]]:
+        """The names of each shard's voters."""
+        return placement.voters(self.status())
+
+    def leaders(self) -> dict[int, str]:
+        return placement.leaders(self.status())
+
+    def wait_until_placed(self) -> dict[int, set[str]]:
+        """Waits until no move is running or due, and returns the names of each shard's voters."""
+        def placed() -> dict[int, set[str]]:
+            status = self.status()
+            knows_all = {x.name for x in self.storing if x.runs()} <= placement.members(status)
+            return placement.voters(status) if knows_all and placement.is_settled(status) else {}
+
+        return eventually(placed, self.status)
 
     @property
     def port(self) -> int | None:

@@ -22,10 +22,14 @@ from tests.support.waiting import eventually, wait_until
 class Nodes(unittest.TestCase):
     """Up to four nodes, none of which is started."""
 
+    configuration = ""  # is added to each node's file
+
     def setUp(self):
         self.cluster = self.enterContext(Cluster(
             TOLERATE_SLOW_DISKS, "cluster.drain_wait=0s", nodes=4, http=True, start=False))
         self.nodes = self.cluster.nodes
+        for x in self.nodes:
+            x.configuration.write_text(x.configuration.read_text() + self.configuration)
         for x in self.nodes[:3]:
             self.edit(x, self.nodes[:3])
         self.a, self.b, self.c, self.d = self.nodes
@@ -181,6 +185,9 @@ class Replacement(Running):
 
 
 class Members(Running):
+    # With a fourth node, replicas move one at a time.
+    configuration = "[shards]\ncount = 4\n"
+
     def test_a_node_joins_and_another_one_leaves(self):
         answer = self.ctl(self.a, "cluster", "join", 3, "d", "127.0.0.1:1")
         self.assertEqual(answer.returncode, 1)

@@ -2,42 +2,26 @@
 """Rolling upgrade, roll-back and finalization with real processes.
 
 A node is old if cluster.max_version holds it at the previous cluster version. With
-TROUPE_PREVIOUS_PROGRAM, the upgrade under load runs that program on the old nodes instead.
+TROUPE_PREVIOUS_PROGRAM, that program writes the data for the upgrade with a full stop.
+tests/crash/rolling_upgrade_test.py has the upgrade under load.
 """
 
-import os
 import pathlib
-import re
 import shutil
 import unittest
 from typing import Any
-from unittest import mock
 
-from tests.support import broker as broker_module
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
-from tests.support.fleet import Fleet
-from tests.support.paths import ROOT
 from tests.support.tiers import long_tier
+from tests.support.versions import AS_OLD, NEW, OLD, PREVIOUS_PROGRAM, previous_settings
 from tests.support.waiting import PATIENCE, eventually
 
 EXIT_CONFIGURATION, EXIT_STORAGE = 3, 5
 SETTINGS = ("shards.count=4", "allow_anonymous=true", "cluster.drain_wait=0s",
             TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
-PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
-
-
-def declared_version(name: str) -> int:
-    header = (ROOT / "base" / "cluster_version.hpp").read_text()
-    found = re.search(rf"{name}_cluster_version = (\d+);", header)
-    assert found, name
-    return int(found[1])
-
-
-OLD, NEW = declared_version("oldest"), declared_version("newest")
-AS_OLD = f"cluster.max_version={OLD}"
 
 
 def format_of(data_dir: pathlib.Path) -> int:
@@ -147,35 +131,46 @@ class Finalization(UpgradeCase):
 
 
 @long_tier
-class UnderLoad(UpgradeCase):
+class FullStop(UpgradeCase):
+    """It has four nodes, because up to three have every shard in any case."""
+
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(Cluster(*SETTINGS, nodes=4, start=False))
+        self.nodes = self.cluster.nodes
+        for node in self.nodes:
+            self.start_old(node)
+        for node in self.nodes:
+            node.wait_until_ready()
+
     def start_old(self, node: Node) -> None:
-        if PREVIOUS_PROGRAM is None:
-            super().start_old(node)
-            return
-        with mock.patch.object(broker_module, "PROGRAM", PREVIOUS_PROGRAM):
-            node.start()
+        node.start(*previous_settings(), program=PREVIOUS_PROGRAM)
 
-    def drain(self, node: Node) -> None:
-        eventually(lambda: node.ctl("cluster", "drain", "--wait").returncode == 0)
+    def test_the_data_opens_whole_and_every_node_keeps_every_shard(self) -> None:
+        a, *_, d = self.nodes
+        messages = [(f"kept/{i}", b"%d" % i) for i in range(40)]
+        with Client(a.port).connect("keeper", clean=False, expiry=3600) as keeper:
+            keeper.subscribe("kept/#", 1)
+        with Client(d.port).connect("writer") as writer:
+            for topic, payload in messages:
+                self.assertEqual(0, writer.publish_acked(topic, payload, retain=True))
+        self.assertEqual(0, self.cluster.end())
 
-    def test_no_message_is_lost_in_an_upgrade_a_roll_back_and_a_finalization(self) -> None:
-        fleet = self.enterContext(Fleet([x.port for x in self.nodes], 60, 60))
-        for change in (Node.restart, self.roll_back, Node.restart):
-            for node in self.nodes:
-                self.drain(node)
-                change(node)
-                fleet.wait_until_connected()
-                accepted = len(fleet.accepted)
-                eventually(lambda: len(fleet.accepted) > accepted + 30)
-        self.finalize(self.c)
+        self.cluster.start()
+        self.finalize(a)
+        self.assertEqual([set("abcd")] * 4, list(self.cluster.wait_until_placed().values()))
+        self.assertEqual(0, self.cluster.status()["placement"]["replicas"])
+        eventually(lambda: a.ctl("cluster", "verify").returncode == 0)
+        self.assertEqual(0, a.ctl("cluster", "replicas", 3).returncode)
+        eventually(lambda: all(len(x) == 3 for x in self.cluster.wait_until_placed().values()))
+        with Client(d.port).connect("keeper", clean=False, expiry=3600) as keeper:
+            self.assertEqual(sorted(messages), sorted(keeper.take(len(messages))))
+        with Client(a.port).connect("reader") as reader:
+            reader.subscribe("kept/#")
+            self.assertEqual(sorted(messages), sorted(reader.take(len(messages))))
 
-        def is_verified() -> bool:
-            answer = self.b.ctl("cluster", "verify")
-            self.assertNotEqual(1, answer.returncode, answer.stdout + answer.stderr)
-            return bool(answer.returncode == 0)
-
-        eventually(is_verified)
-        fleet.finish()
+        d.end()
+        self.start_old(d)
+        self.assertEqual(EXIT_STORAGE, d.process.wait(PATIENCE), d.log())
 
 
 class SingleNode(unittest.TestCase):
