@@ -1,6 +1,7 @@
-# Three nodes that serve as one broker. What is secret comes first:
+# Three storing nodes and two edge nodes that serve as one broker. The storing nodes have the
+# data, and the edge nodes have the clients. Create the secrets first:
 #
-#   troupe certs certs --node troupe-0 --node troupe-1 --node troupe-2
+#   troupe certs certs --node troupe-0 troupe-1 troupe-2 troupe-edge-0 troupe-edge-1
 #   rm certs/ca.key certs/server.*       # no node needs them
 #   troupe passwd add users machine-7
 #   kubectl create secret generic troupe-certs --from-file=certs
@@ -9,6 +10,16 @@
 #   kubectl exec troupe-0 -- troupe ctl cluster status
 #
 # The authority of `troupe certs` is for trying things out.
+#
+# Each further node needs its certificate in troupe-certs. An edge node then enters by itself,
+# and a storing node after a join:
+#
+#   kubectl scale statefulset troupe-edge --replicas 3
+#   kubectl scale statefulset troupe --replicas 4
+#   kubectl exec troupe-0 -- troupe ctl cluster join 4 troupe-3 troupe-3.troupe:7883
+#
+# Run `troupe ctl cluster remove NAME` before you scale the storing nodes down, and after you
+# have scaled the edge nodes down.
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -39,8 +50,8 @@ data:
     [ctl]
     socket = "/run/troupe/troupe.sock"
 ---
-# By which the nodes find each other, also while they are not ready: a node is
-# ready only when it has found the others.
+# It lists the storing nodes, also while they are not ready: a node is ready only
+# when it has found the others.
 apiVersion: v1
 kind: Service
 metadata:
@@ -54,20 +65,21 @@ spec:
     - name: cluster
       port: 7883
 ---
-# For clients, of nodes that are ready. They may connect to any.
+# Clients connect to any edge node that is ready. To do without edge nodes, select
+# `app: troupe` here, and delete the objects with the name troupe-edge.
 apiVersion: v1
 kind: Service
 metadata:
   name: mqtt
   labels: { app: troupe }
 spec:
-  selector: { app: troupe }
+  selector: { app: troupe-edge }
   ports:
     - name: mqtt
       port: 1883
       targetPort: mqtt
 ---
-# Of three nodes, two have to be there.
+# Two of a shard's three replicas have to be there.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -111,6 +123,11 @@ spec:
           whenUnsatisfiable: DoNotSchedule
           labelSelector:
             matchLabels: { app: troupe }
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app: troupe }
       containers:
         - name: troupe
           # Built from ../container and loaded onto the machines; else put its
@@ -122,6 +139,11 @@ spec:
             - name: TROUPE_NODE__NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
+            # The replicas of a shard are placed in different zones. Kubernetes 1.35 and
+            # later copy this label from the machine to the pod; otherwise it is empty.
+            - name: TROUPE_CLUSTER__ZONE
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
             - name: TROUPE_CLUSTER__CERTFILE
               value: /etc/troupe/certs/$(TROUPE_NODE__NAME).pem
             - name: TROUPE_CLUSTER__KEYFILE
@@ -173,3 +195,102 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: { storage: 20Gi }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: troupe-edge
+  labels: { app: troupe-edge }
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: troupe-edge }
+---
+# Edge nodes are a StatefulSet because their names give them their numbers and
+# certificates. Nobody dials them, so they need no DNS records.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: troupe-edge
+  labels: { app: troupe-edge }
+spec:
+  serviceName: troupe-edge
+  replicas: 2
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app: troupe-edge }
+  template:
+    metadata:
+      labels: { app: troupe-edge }
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "18083"
+    spec:
+      terminationGracePeriodSeconds: 300
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app: troupe-edge }
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app: troupe-edge }
+      containers:
+        - name: troupe
+          image: troupe
+          imagePullPolicy: IfNotPresent
+          env:
+            - name: TROUPE_NODE__NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            - name: TROUPE_CLUSTER__ROLE
+              value: edge
+            - name: TROUPE_CLUSTER__CERTFILE
+              value: /etc/troupe/certs/$(TROUPE_NODE__NAME).pem
+            - name: TROUPE_CLUSTER__KEYFILE
+              value: /etc/troupe/certs/$(TROUPE_NODE__NAME).key
+          ports:
+            - { name: mqtt, containerPort: 1883 }
+            - { name: http, containerPort: 18083 }
+          readinessProbe:
+            httpGet: { path: /ready, port: http }
+            periodSeconds: 1
+            failureThreshold: 3
+          lifecycle:
+            preStop:
+              exec:
+                command: [troupe, ctl, cluster, drain, --wait, --timeout, "270"]
+          resources:
+            requests: { cpu: "1", memory: 2Gi }
+            limits: { memory: 2Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/troupe }
+            - { name: run, mountPath: /run/troupe }
+            - { name: config, mountPath: /etc/troupe/troupe.toml, subPath: troupe.toml }
+            - { name: certs, mountPath: /etc/troupe/certs }
+            - { name: users, mountPath: /etc/troupe/users }
+      volumes:
+        # An edge node stores nothing that it needs again.
+        - name: data
+          emptyDir: {}
+        - name: run
+          emptyDir: {}
+        - name: config
+          configMap: { name: troupe }
+        - name: certs
+          secret: { secretName: troupe-certs, defaultMode: 0440 }
+        - name: users
+          secret: { secretName: troupe-users, defaultMode: 0440 }

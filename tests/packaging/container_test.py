@@ -99,39 +99,48 @@ class Image(InFolder):
 
 
 class Kubernetes(InFolder):
+    """The storing nodes."""
+
     FILE = SOURCE / "packaging" / "kubernetes" / "troupe.yaml"
+    NAME = "troupe"
+    ROLE = "storage"
 
     def setUp(self) -> None:
         super().setUp()
         self.all = {(x["kind"], x["metadata"]["name"]): x for x in
                     yaml.safe_load_all(self.FILE.read_text())}
-        self.nodes = self.all["StatefulSet", "troupe"]["spec"]
+        self.nodes = self.all["StatefulSet", self.NAME]["spec"]
         self.pod = self.nodes["template"]["spec"]
         self.container, = self.pod["containers"]
 
-    def variables_of(self, pod: str) -> dict[str, str]:
+    def variables_of(self, pod: str, zone: str) -> dict[str, str]:
+        fields = {"metadata.name": pod, "metadata.labels['topology.kubernetes.io/zone']": zone}
         made: dict[str, str] = {}
         for x in self.container["env"]:
-            value = x.get("value", pod)
-            if "valueFrom" in x:
-                self.assertEqual("metadata.name",
-                                 x["valueFrom"]["fieldRef"]["fieldPath"])
+            value = x.get("value") or fields[x["valueFrom"]["fieldRef"]["fieldPath"]]
             made[x["name"]] = re.sub(r"\$\((\w+)\)",
                                      lambda of: made[of[1]], value)
         return made
 
     def test_each_node_has_a_sound_configuration(self) -> None:
         config = self.all["ConfigMap", "troupe"]["data"]["troupe.toml"]
-        names = [f"troupe-{i}" for i in range(self.nodes["replicas"])]
-        made = troupe("certs", self.folder / "certs",
-                      *(x for name in names for x in ("--node", name)))
+        names = [f"{self.NAME}-{i}" for i in range(self.nodes["replicas"])]
+        typed = re.search(r"^#   troupe certs certs (.*)$", self.FILE.read_text(), re.M)
+        assert typed
+        made = troupe("certs", self.folder / "certs", *typed[1].split())
         self.assertEqual(0, made.returncode, made.stderr)
-        for name in names:
-            self.check(config, self.variables_of(name), {
+        # The first pod has no label with its zone, as with an older Kubernetes.
+        for name, zone in zip(names, ("", "eu-central-1b", "eu-central-1c")):
+            variables = self.variables_of(name, zone)
+            shown = tomllib.loads(troupe("config", "show", env=variables).stdout)["cluster"]
+            self.assertEqual((self.ROLE, zone if self.ROLE == "storage" else ""),
+                             (shown["role"], shown["zone"]))
+            self.check(config, variables, {
                 "/etc/troupe/certs": self.folder / "certs",
                 "/etc/troupe/users/users": self.folder / "users"})
         cluster = tomllib.loads(config)["cluster"]
-        self.assertEqual(self.nodes["replicas"], cluster["discovery_nodes"])
+        self.assertEqual(self.all["StatefulSet", "troupe"]["spec"]["replicas"],
+                         cluster["discovery_nodes"])
 
     def test_the_nodes_find_each_other_by_the_headless_service(self) -> None:
         service = self.all["Service", self.nodes["serviceName"]]["spec"]
@@ -153,13 +162,15 @@ class Kubernetes(InFolder):
     def test_what_refers_to_something_finds_it(self) -> None:
         labels = self.nodes["template"]["metadata"]["labels"]
         self.assertEqual(labels, self.nodes["selector"]["matchLabels"])
-        for (kind, _), x in self.all.items():
-            selector = x.get("spec", {}).get("selector", {})
-            if kind in ("Service", "PodDisruptionBudget"):
-                self.assertEqual(labels, selector.get("matchLabels", selector))
+        self.assertEqual(labels, self.all["PodDisruptionBudget", self.NAME]["spec"]["selector"][
+            "matchLabels"])
+        # Discovery lists only the storing nodes, and clients reach only the edge nodes.
+        self.assertEqual(["troupe" if self.ROLE == "storage" else "mqtt"], [
+            name for (kind, name), x in self.all.items()
+            if kind == "Service" and x["spec"]["selector"].items() <= labels.items()])
         volumes = {x["name"]: x for x in self.pod["volumes"]}
         claimed = {x["metadata"]["name"]
-                   for x in self.nodes["volumeClaimTemplates"]}
+                   for x in self.nodes.get("volumeClaimTemplates", ())}
         self.assertEqual({*volumes, *claimed},
                          {x["name"] for x in self.container["volumeMounts"]})
         self.assertIn(("ConfigMap", volumes["config"]["configMap"]["name"]),
@@ -214,7 +225,7 @@ class Kubernetes(InFolder):
 
     @unittest.skipUnless(shutil.which("kubectl"), "there is no kubectl")
     def test_kubernetes_knows_every_field(self) -> None:
-        nodes = self.all["StatefulSet", "troupe"]
+        nodes = self.all["StatefulSet", self.NAME]
         self.assertEqual([], self.unknown_fields(nodes, "env", "ZZ=1"))
         for name in ("troupe", "mqtt"):
             self.assertEqual([], self.unknown_fields(
@@ -222,6 +233,16 @@ class Kubernetes(InFolder):
         nodes["spec"]["podManagmentPolicy"] = "Parallel"
         self.assertEqual(["StatefulSet.spec.podManagmentPolicy"],
                          self.unknown_fields(nodes, "env", "ZZ=1"))
+
+
+class KubernetesEdges(Kubernetes):
+    NAME = "troupe-edge"
+    ROLE = "edge"
+
+    def test_the_nodes_find_each_other_by_the_headless_service(self) -> None:
+        """Edge nodes use the storing nodes' discovery name, and keep no volume."""
+        self.assertNotIn("TROUPE_CLUSTER__DISCOVERY", self.variables_of("troupe-edge-0", ""))
+        self.assertNotIn("volumeClaimTemplates", self.nodes)
 
 
 class Started(unittest.TestCase):
