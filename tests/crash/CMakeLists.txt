@@ -27,3 +27,11 @@ string(REPEAT "--trouble;pause;" 6 pauses)
 troupe_test(cluster_crash_pauses TIER chaos COMMAND ${nodes} --kills 0 ${pauses})
 troupe_test(cluster_crash_two_of_five TIER chaos
   COMMAND ${nodes} --nodes 5 --kills 5 --trouble two_away --trouble two_away)
+
+# Each scenario has a short form, and its full size in the tier chaos.
+foreach(scenario leader_kills link_bytes rolling_upgrade scale)
+  set(script Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${scenario}_test.py)
+  troupe_test(crash_${scenario} TIER long LABELS crash members TIMEOUT 600 COMMAND ${script})
+  troupe_test(crash_${scenario}_chaos TIER chaos COMMAND ${script} --full)
+  set_tests_properties(crash_${scenario} crash_${scenario}_chaos PROPERTIES RUN_SERIAL TRUE)
+endforeach()

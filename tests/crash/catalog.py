@@ -3,7 +3,8 @@
 import dataclasses
 from collections.abc import Awaitable, Callable, Iterable
 
-from tests.crash import disk_troubles, operator_troubles, rollbacks, troubles
+from tests.crash import disk_troubles, operator_troubles, placement_troubles, rollbacks, troubles
+from tests.crash.cluster_nodes import Shape
 from tests.crash.scene import Scene
 
 
@@ -12,13 +13,18 @@ class FaultKind:
     inject: Callable[[Scene], Awaitable[None]]
     title: str  # in the fault report
     per_round: int  # how often one round of the fault report injects it
-    nodes_min: int = 3
+    nodes_min: int = 3  # storing nodes
+    # True: only with edge nodes and placed shards. False: only if every node has every shard.
+    placed: bool | None = None
     settings: tuple[str, ...] = ()
     rolls_back: bool = False  # see rollbacks.py
 
     @property
     def name(self) -> str:
         return self.inject.__name__
+
+    def fits(self, shape: Shape) -> bool:
+        return self.nodes_min <= shape.storing and self.placed in (None, shape.is_placed)
 
 
 DEFAULT_RATE = 4_000  # messages per second of each cluster in the fault report
@@ -27,7 +33,7 @@ NO_LOAD_BALANCER = ("cluster.drain_wait=0s",)
 FAULT_KINDS = {x.name: x for x in (
     FaultKind(troubles.kill, "`kill -9`", 8),
     FaultKind(troubles.kill_starting, "Killed while starting", 2),
-    FaultKind(troubles.two_away, "Two of five killed", 3, nodes_min=5),
+    FaultKind(troubles.two_away, "Two of five killed", 3, nodes_min=5, placed=False),
     FaultKind(troubles.majority_away, "Majority killed", 1),
     FaultKind(troubles.all_away, "All killed", 1),
     FaultKind(troubles.minute_away, "Down for a minute", 0),
@@ -54,6 +60,12 @@ FAULT_KINDS = {x.name: x for x in (
     FaultKind(disk_troubles.damaged_disk, "Damaged file", 1),
     FaultKind(troubles.clock_jump, "Clock jump", 1),
     FaultKind(troubles.clocks, "Clocks apart", 0),
+    FaultKind(placement_troubles.edge_killed, "Edge node killed", 6, placed=True),
+    FaultKind(placement_troubles.edge_paused, "Edge node paused", 6, placed=True),
+    FaultKind(placement_troubles.edge_cut, "Edge node partitioned", 3, placed=True),
+    FaultKind(placement_troubles.zone_lost, "Zone lost", 3, placed=True),
+    FaultKind(placement_troubles.move_killed, "Killed during moves", 1, nodes_min=4, placed=True,
+              settings=NO_LOAD_BALANCER),
     FaultKind(operator_troubles.transfer, "Leadership transfer", 2),
     FaultKind(operator_troubles.drain, "Drain", 2, settings=NO_LOAD_BALANCER),
     FaultKind(operator_troubles.rebalance, "Rebalance", 1, settings=NO_LOAD_BALANCER),
@@ -62,8 +74,8 @@ FAULT_KINDS = {x.name: x for x in (
               settings=("cluster.crlfile={certificates}/crl.pem",)),
     FaultKind(operator_troubles.backup, "Backup", 1),
     FaultKind(rollbacks.restore, "Backup, restore, regrowth", 1, rolls_back=True),
-    FaultKind(rollbacks.recovery, "`cluster recover`", 1, rolls_back=True),
-    FaultKind(rollbacks.lost_nodes, "Lost nodes return", 1, rolls_back=True),
+    FaultKind(rollbacks.recovery, "`cluster recover`", 1, placed=False, rolls_back=True),
+    FaultKind(rollbacks.lost_nodes, "Lost nodes return", 1, placed=False, rolls_back=True),
 )}
 
 

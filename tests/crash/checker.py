@@ -201,10 +201,9 @@ class Checker:
             if p.number in got:
                 self.judged["deliveries to live clients"] += 1
                 continue
-            # A broker that is killed at once may not have passed it on.
-            if p.number > newest and (
-                    any(f.meets(p.accepted_by, p.accepted, p.accepted + LATE)
-                        for f in history.faults) or history.due(p.accepted) >= until):
+            # A fault may delay the message until the connection has ended. It excuses
+            # nothing else, not even at the node that acknowledged the message.
+            if p.number > newest and history.due(p.accepted) >= until:
                 continue
             history.wrong[LOST] += 1
             history.violated(

@@ -9,7 +9,7 @@ import struct
 import unittest
 import unittest.mock
 
-from tests.crash import checker
+from tests.crash import checker, steady
 from tests.crash.checker import Checker, describe_wait
 from tests.crash.history import LATE, History, WillSet, matches, payload_of
 from tests.crash.roles import Subscriber, Wills
@@ -291,6 +291,41 @@ class HistoryTest(unittest.TestCase):
             h.closed("s", "disconnected")
             self.assertEqual(wanted, self.found())
 
+    def test_the_death_of_the_acknowledging_node_excuses_no_loss_elsewhere(self) -> None:
+        h = self.history
+        h.connect("p", address="b")
+        h.subscriber("s", "t/1", 1, durable=False)
+        h.publish("t/1")
+        h.fault("kill", ["b"])
+        h.healed(["b"])
+        h.time += 2 * LATE
+        self.assertEqual({"I6": 1}, self.found())
+
+    def steady_stream(self, *delivered: int) -> Recorded:
+        h = Recorded()
+        h.subscriber("steady-subscriber", "steady/#", 2, durable=False)
+        for qos in (1, 2):
+            h.topic(f"steady/{qos}", "p", qos)
+            h.publish(f"steady/{qos}", 2)
+            h.deliver("steady-subscriber", f"steady/{qos}", *delivered, qos=qos)
+        return h
+
+    def test_a_steady_client_has_to_stay_connected_and_to_get_the_last_message(self) -> None:
+        for delivered, how, violations in (((1, 2), "disconnected", 0), ((1,), "disconnected", 2),
+                                           ((1, 2), "lost", 1)):
+            h = self.steady_stream(*delivered)
+            h.fault("kill")
+            h.closed("steady-subscriber", how)
+            steady.check_uninterrupted(h)
+            self.assertEqual(violations, len(h.violations["steady"]))
+
+    def test_a_late_delivery_is_a_pause_unless_its_node_is_left_out(self) -> None:
+        h = self.steady_stream(1)
+        h.time += 5
+        h.deliver("steady-subscriber", "steady/1", 2)
+        self.assertAlmostEqual(5, max(steady.waits(h, 0, 1)), 1)
+        self.assertAlmostEqual(0, max(steady.waits(h, 0, 1, without="a")), 1)
+
     def test_no_fault_excuses_a_gap_at_a_live_client(self) -> None:
         h = self.history
         h.subscriber("s", "t/1", 1, durable=False)
@@ -418,16 +453,12 @@ class HistoryTest(unittest.TestCase):
         self.assertIn("s: connection 1 at a was still served", h.report())
 
     def test_a_fault_explains_only_what_happens_at_its_address(self) -> None:
-        for address, wanted in (("a", {}), ("b", {"I6": 1, "I7": 1})):
+        for address, wanted in (("a", {}), ("b", {"I7": 1})):
             self.history = h = Recorded()
-            h.connect("p", address="a")
-            h.subscriber("s", "t/1", 1, durable=False)
-            h.publish("t/1")
             self.will(goodbye=True).will_came("w", 1)
             h.faults.clear()
             h.fault("kill", [address])
             h.faults[0].began = h.wills["w", 1].goodbye
-            h.topics["t/1"].publications[0].accepted = h.faults[0].began
             h.healed([address])
             h.time += 2 * LATE
             self.assertEqual(wanted, self.found())

@@ -2,7 +2,7 @@
 """Kills nodes of a cluster under load, or troubles them otherwise, and compares
 what clients of all nodes saw with what was acknowledged to them.
 
-usage: cluster_crash_test.py [--kills N] [--nodes N] [--seed S] [--keep]
+usage: cluster_crash_test.py [--kills N] [--nodes N[+E]] [--seed S] [--keep]
                              [--trouble NAME ...] [--set KEY=VALUE ...]
                              [--chaos]
 
@@ -21,11 +21,10 @@ import tempfile
 import time
 
 from tests.crash.catalog import FAULT_KINDS, settings_for
-from tests.crash.cluster_nodes import ProxiedCluster, in_memory
+from tests.crash.cluster_nodes import ProxiedCluster, Shape, in_memory
 from tests.crash.history import History
 from tests.crash.load import Faults, Ordeal, Workload, killing, run, tell
 from tests.crash.scene import NotInjected, Scene
-from tests.support import processes
 
 # Clients go elsewhere when they have waited so long, and it is a failure if the
 # test has not troubled their node. Tests beside this one take their time, too.
@@ -44,7 +43,7 @@ def troubling(cluster: ProxiedCluster, kills: int,
         scene = Scene(cluster, faults)
         plan = [*names, *["kill"] * kills]
         scene.random.shuffle(plan)
-        await processes.carry_out((), cluster.members, faults)
+        await scene.start_cluster()
         for name in plan:
             await scene.sleep(scene.random.uniform(0.3, 3))
             print(f"{scene.history.now():8.3f} {name}", flush=True)
@@ -59,10 +58,12 @@ def troubling(cluster: ProxiedCluster, kills: int,
 
 async def play_in(cluster: ProxiedCluster, history: History,
                   args: argparse.Namespace) -> None:
+    async def kills_alone(faults: Faults) -> None:
+        await Scene(cluster, faults).start_cluster()
+        await killing(cluster.members, args.kills, 2, down=1)(faults)
+
     try:
-        ordeal = troubling(cluster, args.kills, args.trouble) \
-            if args.trouble else \
-            killing(cluster.members, args.kills, 2, down=1)
+        ordeal = troubling(cluster, args.kills, args.trouble) if args.trouble else kills_alone
         await run(history, cluster.members, ordeal, PATIENCE,
                   judges=args.kills >= 10, workload=WORKLOAD)
     finally:
@@ -89,8 +90,9 @@ def play(args: argparse.Namespace) -> bool:
 def main(words: list[str]) -> int:
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
     parser.add_argument("--kills", type=int, default=10)
-    parser.add_argument("--nodes", type=int, default=3, choices=range(1, 8),
-                        metavar="N")
+    parser.add_argument("--nodes", type=Shape.parse, default="3", metavar="N[+E]",
+                        help="N nodes with all shards, or N storing nodes in three zones "
+                        "and E edge nodes")
     parser.add_argument("--seed", type=int, default=int(
         os.environ.get("TROUPE_TEST_SEED") or random.SystemRandom()
         .getrandbits(32)))
@@ -107,6 +109,9 @@ def main(words: list[str]) -> int:
     args = parser.parse_args(words)
     if args.chaos:
         args.trouble = CHAOS
+    for name in args.trouble:
+        if not FAULT_KINDS[name].fits(args.nodes):
+            parser.error(f"--trouble {name} does not fit a cluster of {args.nodes} nodes")
     until = time.monotonic() + float(
         os.environ.get("TROUPE_CHAOS_SECONDS") or 0)
     while play(args):

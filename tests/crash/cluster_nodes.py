@@ -1,6 +1,7 @@
 """Several processes that are one broker, with a proxy between every two."""
 
 import asyncio
+import dataclasses
 import json
 import os
 import pathlib
@@ -10,6 +11,7 @@ import signal
 import subprocess
 from collections.abc import Sequence
 
+from scripts import cluster as local
 from tests.crash.node import Node
 from tests.support.cluster import lay_out
 from tests.support.disk_faults import CLOCK_AHEAD_S, DiskFaults
@@ -18,6 +20,37 @@ from tests.support.mesh_process import MeshProcess
 
 # Loaded into each node, it moves the wall clock and makes the disk slow or full.
 FAULTS_LIBRARY = os.environ.get("TROUPE_TEST_FAULTS_LIBRARY", "")
+
+
+ZONES = ("x", "y", "z")
+
+
+@dataclasses.dataclass(frozen=True)
+class Shape:
+    """The nodes of a cluster.
+
+    With edge nodes, the storing nodes are in three zones, and each shard has three replicas.
+    Without them, every node has every shard.
+    """
+    storing: int
+    edges: int = 0
+    spares: int = 0  # storing nodes that a test may let join
+
+    @property
+    def is_placed(self) -> bool:
+        return self.edges > 0
+
+    def __str__(self) -> str:
+        return f"{self.storing}+{self.edges}" if self.edges else str(self.storing)
+
+    @staticmethod
+    def parse(text: str) -> "Shape":
+        """Reads `5` or `5+2`. Raises ValueError."""
+        storing, plus, edges = text.partition("+")
+        shape = Shape(int(storing), int(edges) if plus else 0)
+        if not 1 <= shape.storing <= 7 or not bool(plus) <= shape.edges <= 4:
+            raise ValueError(text)
+        return shape
 
 
 def in_memory() -> str | None:
@@ -41,12 +74,17 @@ def listens(port: int) -> bool:
 class Member(Node):
     """A node of a cluster. It has the same ports in all its lives."""
 
-    def __init__(self, cluster: "ProxiedCluster", name: str,
-                 configuration: pathlib.Path) -> None:
+    def __init__(self, cluster: "ProxiedCluster", layout: local.Node) -> None:
+        name = layout.name
         super().__init__(name, (name,), cluster.directory, [])
         self.cluster = cluster
-        self.configuration = configuration
-        self.words = ("--config", str(configuration))
+        self.number = layout.number
+        self.zone = layout.zone
+        self.is_edge = layout.is_edge
+        self.is_leaving = False  # It was removed, and exits by itself.
+        self.own_settings: tuple[str, ...] = ()
+        self.configuration = layout.folder / "troupe.toml"
+        self.words = ("--config", str(self.configuration))
         # Keep the ports while nobody listens there.
         self.keepers = [FaultProxy.bound(0), FaultProxy.bound(0)]
         self.mqtt_port, self.cluster_port = (
@@ -70,6 +108,10 @@ class Member(Node):
         return self.child is not None and f"{self.name}-faults" in pathlib.Path(
             f"/proc/{self.child.pid}/maps").read_text()
 
+    def check(self) -> None:
+        if not self.is_leaving:
+            super().check()
+
     def own_restarts(self) -> int:
         """How often the running process has restarted itself."""
         output: str = self.broker.out.read_text()
@@ -77,15 +119,15 @@ class Member(Node):
 
     def launch(self) -> subprocess.Popen[bytes]:
         mesh = self.cluster.mesh
-        ports = [self.cluster_port if x == self.name
-                 else mesh.port(self.name, x) for x in mesh.names]
-        nodes = json.dumps([f"{i} {name} 127.0.0.1:{port}" for i, (name, port)
-                            in enumerate(zip(mesh.names, ports), start=1)])
+        nodes = json.dumps([
+            f"{x.number} {x.name} 127.0.0.1:"
+            f"{self.cluster_port if x is self else mesh.port(self.name, x.name)}"
+            for x in self.cluster.storing])
         # The list is in the file because `cluster recover` reads it too.
         self.configuration.write_text(re.sub(
             r"(?m)^nodes = .*", f"nodes = {nodes}", self.configuration.read_text()))
         self.settings = [f"cluster.bind=127.0.0.1:{self.cluster_port}",
-                         *self.cluster.settings]
+                         *self.cluster.settings, *self.own_settings]
         child = super().launch()
         self.opening = asyncio.ensure_future(self.open_ways())
         return child
@@ -116,17 +158,32 @@ class Member(Node):
 class ProxiedCluster:
     """Its nodes are named a, b, c, ... and know each other by the proxies."""
 
-    def __init__(self, count: int, directory: pathlib.Path,
+    def __init__(self, shape: Shape, directory: pathlib.Path,
                  settings: Sequence[str] = ()) -> None:
         self.directory = directory
         self.certificates = directory / "cluster" / "certs"
         self.settings = [x.format(certificates=self.certificates) for x in settings]
-        layouts = lay_out(directory / "cluster", count)
+        self.shape = shape
+        storing = shape.storing + shape.spares
+        layouts = lay_out(directory / "cluster", storing, shape.edges,
+                          zones=ZONES if shape.is_placed else (),
+                          replicas=0 if storing > 3 and not shape.is_placed else None)
         self.mesh = MeshProcess([x.name for x in layouts])
-        self.members = [Member(self, x.name, x.folder / "troupe.toml")
-                        for x in layouts]
-        for x in self.members:
+        self.all = [Member(self, x) for x in layouts]
+        self.members = self.all[:shape.storing] + self.all[storing:]
+        for x in self.all:
             self.mesh.listens(x.name, x.cluster_port)
+
+    @property
+    def storing(self) -> list[Member]:
+        return [x for x in self.members if not x.is_edge]
+
+    @property
+    def edges(self) -> list[Member]:
+        return [x for x in self.members if x.is_edge]
+
+    def named(self, name: str) -> Member:
+        return next(x for x in self.all if x.name == name)
 
     def others(self, than: Member) -> list[Member]:
         return [x for x in self.members if x is not than]
@@ -134,5 +191,5 @@ class ProxiedCluster:
     def close(self) -> None:
         """When its processes have ended."""
         self.mesh.close()
-        for x in self.members:
+        for x in self.all:
             x.close()

@@ -24,7 +24,7 @@ import uuid
 
 from tests.crash import report_page, volume_client
 from tests.crash.catalog import DEFAULT_RATE, FAULT_KINDS, settings_for
-from tests.crash.cluster_nodes import FAULTS_LIBRARY, in_memory
+from tests.crash.cluster_nodes import FAULTS_LIBRARY, Shape, in_memory
 from tests.crash.round_result import Plan, RoundResult
 from tests.support.broker import PROGRAM
 
@@ -33,6 +33,7 @@ MANUAL_PAGE = "docs/reference/fault-report.md"
 # Short timeouts make short faults count, and large windows fill the log entries.
 SETTINGS = ["cluster.election_timeout=400ms", "cluster.node_timeout=3200ms",
             "mqtt.max_inflight=250", "mqtt.max_awaiting_rel=250"]
+CLUSTERS = "3,5,5+2"
 SEEDS_PER_CLUSTER = 1_000
 ROUND_MIN = 45.0  # seconds; with less time left, no further round begins
 OVERTIME = 300.0  # seconds after the end at which a round is killed
@@ -65,15 +66,16 @@ class Run:
             asyncio.get_running_loop().add_signal_handler(number, task.cancel)
         with contextlib.suppress(asyncio.CancelledError):
             await asyncio.gather(*(
-                self.play_rounds(nodes, self.args.seed + i * SEEDS_PER_CLUSTER)
-                for i, nodes in enumerate(self.args.clusters)))
+                self.play_rounds(shape, self.args.seed + i * SEEDS_PER_CLUSTER)
+                for i, shape in enumerate(self.args.clusters)))
 
-    async def play_rounds(self, nodes: int, first_seed: int) -> None:
+    async def play_rounds(self, shape: Shape, first_seed: int) -> None:
         for seed in itertools.islice(itertools.count(first_seed), self.args.rounds):
             await self.play_round(Plan(
-                self.commit, describe_machine(), datetime.date.today().isoformat(), seed, nodes,
-                self.args.rate, [*SETTINGS, *settings_for(self.args.kinds), *self.args.settings],
-                self.args.kinds, self.identifier))
+                self.commit, describe_machine(), datetime.date.today().isoformat(), seed,
+                shape.storing, self.args.rate,
+                [*SETTINGS, *settings_for(self.args.kinds), *self.args.settings],
+                self.args.kinds, self.identifier, shape.edges))
             if self.until - time.monotonic() < ROUND_MIN:
                 return
 
@@ -107,13 +109,13 @@ class Run:
         shutil.rmtree(data, ignore_errors=True)
         verdict = (f"FAILED ({', '.join(result.failures)}), see {folder}/log.txt"
                    if result.failures else "passed")
-        print(f"seed {result.plan.seed}, {result.plan.nodes} nodes: "
+        print(f"seed {result.plan.seed}, {result.plan.shape} nodes: "
               f"{sum(result.injected.values())} faults and {result.acknowledged:,} messages in "
               f"{result.seconds:.0f} s: {verdict}", flush=True)
 
     def repeat_command(self, plan: Plan) -> str:
         kinds = [] if plan.kinds == default_kinds() else plan.kinds
-        return " ".join((f"./dev chaos report --seed {plan.seed} --clusters {plan.nodes} "
+        return " ".join((f"./dev chaos report --seed {plan.seed} --clusters {plan.shape} "
                          f"--rounds 1 --rate {plan.rate}", *(f"--kind {x}" for x in kinds),
                          *(f"--set {x}" for x in self.args.settings)))
 
@@ -147,10 +149,12 @@ def positive(text: str) -> int:
     return int(text)
 
 
-def cluster_sizes(text: str) -> list[int]:
-    if not re.fullmatch(r"[357](,[357])*", text):
-        raise argparse.ArgumentTypeError(f"{text!r} is not a list of 3, 5 or 7, such as 3,3,5")
-    return [int(x) for x in text.split(",")]
+def cluster_shapes(text: str) -> list[Shape]:
+    if not all(re.fullmatch(r"[357]|[3-7]\+[1-4]", x) for x in text.split(",")):
+        raise argparse.ArgumentTypeError(
+            f"{text!r} is not a list such as 3,5,5+2: a cluster has 3, 5 or 7 nodes, or 3 to 7 "
+            "storing nodes plus 1 to 4 edge nodes")
+    return [Shape.parse(x) for x in text.split(",")]
 
 
 def setting(text: str) -> str:
@@ -167,8 +171,9 @@ def parse(words: list[str]) -> argparse.Namespace:
     run = commands.add_parser("run", prog="./dev chaos report", description=__doc__)
     run.add_argument("minutes", nargs="?", type=positive, default=10,
                      help="how long faults are injected (10)")
-    run.add_argument("--clusters", type=cluster_sizes, default=[3, 3, 3, 5], metavar="N,...",
-                     help="the sizes of the clusters that run side by side (3,3,3,5)")
+    run.add_argument("--clusters", type=cluster_shapes, default=CLUSTERS, metavar="N[+E],...",
+                     help=f"the clusters that run side by side ({CLUSTERS}); N+E has N storing "
+                          "nodes in three zones, three replicas of each shard, and E edge nodes")
     run.add_argument("--kind", dest="kinds", action="append", choices=FAULT_KINDS, metavar="KIND",
                      help="inject only this kind; may be repeated: " + ", ".join(FAULT_KINDS))
     run.add_argument("--seed", type=positive, default=random.randrange(1, 900) * 10_000,
@@ -195,6 +200,9 @@ def parse(words: list[str]) -> argparse.Namespace:
     if args.command == "run":
         args.kinds = list(dict.fromkeys(args.kinds or default_kinds()))
         args.rounds = min(args.rounds, SEEDS_PER_CLUSTER)
+        for shape in args.clusters:
+            if not any(FAULT_KINDS[x].fits(shape) for x in args.kinds):
+                run.error(f"no chosen kind fits a cluster of {shape} nodes; change --clusters")
         if args.out.exists():
             run.error(f"--out: {args.out} exists already; name a new directory")
     return args

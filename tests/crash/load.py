@@ -13,6 +13,7 @@ from tests.crash.checker import (DOUBLED, KINDS, KINDS_ELSEWHERE, LOST, OUT_OF_O
 from tests.crash.history import FOREVER, History, matches
 from tests.crash.node import Node
 from tests.crash.roles import Browser, Filter, Publisher, Reader, Role, Subscriber, Watcher, Wills
+from tests.crash.steady import make_streams
 from tests.crash.world import World
 from tests.support import processes
 
@@ -34,6 +35,9 @@ class Workload:
     group_members: int = 6  # in each of four groups
     wills: int = 12
     readers: int = 3
+    steady_streams: int = 3  # see steady.py
+    steady_interval: float = 0.2
+    steady_homes: tuple[str, ...] = ()  # the addresses of their clients; by default, all
 
 
 class Faults(processes.Observer):
@@ -133,6 +137,8 @@ def make_clients(world: World, workload: Workload) -> list[Role]:
         clients.append(Wills(world, f"will{w}", w % 3 != 2, w % 2))
     for r in range(workload.readers):
         clients.append(Reader(world, f"reader{r}", "state/#", retained))
+    clients += make_streams(world, workload.steady_streams, workload.steady_homes,
+                            workload.steady_interval)
     return [Watcher(world), *clients]
 
 
@@ -187,7 +193,8 @@ async def drain(world: World, nodes: Sequence[Node],
             history.violated("live", f"{x.name}: {x.client.under_way} of its "
                              "publications are not answered at the end")
     topics = next(x.topics for x in everybody if isinstance(x, Reader))
-    for address in world.addresses:
+    served = {x for node in nodes for x in node.addresses}
+    for address in (x for x in world.addresses if x.name in served):
         reader = Reader(world, f"last-reader-{address.name}", "state/#", topics)
         reader.address, reader.wanders = address, 0
         if not await reader.read():
@@ -299,6 +306,7 @@ async def run(history: History, nodes: Sequence[Node], ordeal: Ordeal,
     try:
         await ordeal(Faults(world, everybody, pick))
         await beginning
+        nodes = [x for x in nodes if x.child is not None]  # Others have left the cluster.
         if judges:
             await wait_for_live_clients(history, nodes)
         await drain(world, nodes, everybody)

@@ -17,6 +17,7 @@ class Node(processes.Process):
         self.settings = settings
         self.environment: dict[str, str] = {}
         self.words: tuple[str, ...] = ()  # more arguments of `troupe serve`
+        self.program: str | None = None  # another build than TROUPE_PROGRAM
         self.broker: server.Broker
 
     @property
@@ -35,7 +36,7 @@ class Node(processes.Process):
             *(f"listeners.tcp.{x}.bind={self.binds(x)}"
               for x in self.addresses),
             *self.settings, directory=folder, data_dir=self.data, wait=False,
-            env=self.environment, words=self.words)
+            env=self.environment, words=self.words, program=self.program)
         child: subprocess.Popen[bytes] = self.broker.process
         return child
 

@@ -24,7 +24,7 @@ async def transfer(scene: Scene) -> None:
 
 async def drain(scene: Scene) -> None:
     """A node is drained and restarted."""
-    member, probe = scene.next(), Probe("probe-drained")
+    member, probe = scene.next_of_any_role(), Probe("probe-drained")
     async with scene.trouble("drain", member):
         await probe.connect(member, REACTION)  # The node has at least this client.
         status = json.loads(await scene.ctl(member, "--json", "cluster", "drain", member.name,
@@ -54,13 +54,11 @@ async def rebalance(scene: Scene) -> None:
 
 async def remove(scene: Scene) -> None:
     """A running node is removed and exits. It then joins again with an empty disk."""
-    member = scene.next()
-    other = scene.random.choice(scene.cluster.others(member))
+    member, other = scene.several(2)
     async with scene.trouble("remove", member):
-        await scene.ctl(other, "cluster", "remove", member.name)
-        await scene.until_exit(member)
+        await scene.remove(member, other)
         await scene.join(member, other)
-        await scene.until_ready()
+        await scene.start_cluster()
 
 
 def presented_certificate(member: Member) -> bytes | None:
@@ -98,7 +96,7 @@ async def backup(scene: Scene) -> None:
     target = scene.cluster.directory / "backup"
     shutil.rmtree(target, ignore_errors=True)
     scene.burst()
-    await scene.ctl(scene.next(), "backup", target)
+    await scene.ctl(scene.next_of_any_role(), "backup", target)
     answer = await scene.run("data", "check", "--data-dir", target)
     if answer.returncode != 0:
         scene.history.violated("backup", f"data check: {answer.stdout}{answer.stderr}")

@@ -5,13 +5,19 @@ import textwrap
 from collections.abc import Iterable, Sequence
 
 from tests.crash.catalog import DEFAULT_RATE, FAULT_KINDS
+from tests.crash.cluster_nodes import Shape
 from tests.crash.round_result import RoundResult
 
 METHOD = """\
 A checker judges each acknowledged message, and the other
 [invariants](../internals/architecture.md#invariants) from clients' histories. A restore must keep
 everything acknowledged before its backup; a recovery, everything that the survivor had delivered.
-A pause is a publisher's wait for an acknowledgement. Publishers leave a silent node after 1.5 s."""
+A pause is a publisher's wait for an acknowledgement. Publishers leave a silent node after 1.5 s.
+A transient subscriber must get every message while it stays connected."""
+
+SHAPES = """\
+A cluster of N+E nodes has N storing nodes in three zones, three replicas of each shard, and E edge
+nodes. In the others, every node has every shard."""
 
 NOT_TESTED = """\
 Power loss and real disks (data is in memory where possible), separate machines, the default
@@ -65,6 +71,7 @@ def totals(rounds: Sequence[RoundResult]) -> str:
         ("Faults", f"{sum(sum(x.injected.values()) for x in rounds):,}"),
         ("Acknowledged messages", f"{sum(x.acknowledged for x in rounds):,}"),
         ("Operations judged", f"{sum(x.judged for x in rounds):,}"),
+        ("Deliveries to transient subscribers", f"{sum(x.live_deliveries for x in rounds):,}"),
         ("Lost", f"{sum(x.lost for x in rounds):,}"),
         ("Doubled at QoS 2", f"{sum(x.doubled for x in rounds):,}"),
         ("Out of order", f"{sum(x.out_of_order for x in rounds):,}"),
@@ -82,13 +89,13 @@ def failures(rounds: Sequence[RoundResult]) -> list[str]:
     return ["## Failures", "\n".join(lines)] if lines else []
 
 
-def faults(rounds: Sequence[RoundResult], sizes: Sequence[int]) -> str:
+def faults(rounds: Sequence[RoundResult], shapes: Sequence[Shape]) -> str:
     """A kind that was chosen and never injected has a row of zeros."""
     chosen = {name for x in rounds for name in (*x.plan.kinds, *x.injected)}
-    return table(("Fault", *(f"{size} nodes" for size in sizes), "Longest pause, s"), (
+    return table(("Fault", *(f"{shape} nodes" for shape in shapes), "Longest pause, s"), (
         (kind.title,
-         *(sum(x.injected.get(name, 0) for x in rounds if x.plan.nodes == size)
-           if size >= kind.nodes_min else "-" for size in sizes),
+         *(sum(x.injected.get(name, 0) for x in rounds if x.plan.shape == shape)
+           if kind.fits(shape) else "-" for shape in shapes),
          longest_pause(rounds, name))
         for name, kind in FAULT_KINDS.items() if name in chosen))
 
@@ -114,9 +121,9 @@ def render(results: Iterable[RoundResult]) -> str:
     rounds = list({(x.plan.run, x.plan.seed): x for x in results}.values())
     settings = ", ".join(f"`{key}={value}`" for key, value in common_settings(rounds).items())
     plans = [x.plan for x in rounds]
-    sizes = sorted({x.nodes for x in plans})
-    seeds = "; ".join(f"{ranges(x.seed for x in plans if x.nodes == size)} ({size} nodes)"
-                      for size in sizes)
+    shapes = sorted({x.shape for x in plans}, key=lambda x: (x.edges, x.storing))
+    seeds = "; ".join(f"{ranges(x.seed for x in plans if x.shape == shape)} ({shape} nodes)"
+                      for shape in shapes)
     missed = sum(sum(x.not_injected.values()) for x in rounds)
     return "\n\n".join((
         "# Fault report",
@@ -124,7 +131,7 @@ def render(results: Iterable[RoundResult]) -> str:
                   f"load. It tested commit {plans[0].commit} on {max(x.date for x in plans)} "
                   f"({'; '.join(sorted({x.machine for x in plans}))})."),
         totals(rounds), *failures(rounds), METHOD,
-        "## Faults", faults(rounds, sizes),
+        "## Faults", *([SHAPES] if shapes[-1].is_placed else []), faults(rounds, shapes),
         *([f"Attempts without effect are not counted: {missed}."] if missed else []),
         "## Repeat it",
         paragraph("Run `./dev chaos report 15`. Add `--seed SEED --clusters NODES --rounds 1` to "

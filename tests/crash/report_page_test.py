@@ -63,18 +63,28 @@ class ReportPageTest(unittest.TestCase):
         self.assertIn("- Seeds 12 ran with `--kind` for each of `kill`.", page)
         self.assertEqual(page.count("ran with"), 2)
 
-    def test_the_page_has_at_most_450_words(self) -> None:
-        rounds = [result(seed=1_000 * cluster + i, nodes=nodes)
-                  for cluster, nodes in enumerate((3, 3, 3, 5, 5)) for i in range(4)]
+    def test_a_cluster_with_edge_nodes_has_its_own_column_and_kinds(self) -> None:
+        placed = dataclasses.replace(result(seed=11, nodes=5, edges=2), injected={"zone_lost": 3},
+                                     live_deliveries=1_200)
+        page = render([result(nodes=5), placed])
+        for text in ("| Fault | 5 nodes | 5+2 nodes |", "| Zone lost | - | 3 |", "11 (5+2 nodes)",
+                     "| Two of five killed | 0 | - |", "transient subscribers | 1,200 |"):
+            self.assertIn(text, page)
+
+    def test_the_page_has_at_most_580_words(self) -> None:
+        rounds = [result(seed=1_000 * cluster + i, nodes=nodes, edges=edges)
+                  for cluster, (nodes, edges) in enumerate(((3, 0), (3, 0), (5, 0), (5, 2)))
+                  for i in range(4)]
         for each in rounds:
             each.longest_pauses = dict.fromkeys(FAULT_KINDS, 1.0)
             each.not_injected = {"drain": 1}
-        self.assertLessEqual(len(re.findall(r"\S*\w\S*", render(rounds))), 450)
+        self.assertLessEqual(len(re.findall(r"\S*\w\S*", render(rounds))), 580)
 
     def test_the_seed_decides_a_schedule_that_has_every_kind(self) -> None:
         plan = dataclasses.replace(PLAN, nodes=5)
         schedule = make_schedule(plan)
-        self.assertEqual(set(default_kinds()), {x.name for x in schedule})
+        placed = make_schedule(dataclasses.replace(plan, edges=2))
+        self.assertEqual(set(default_kinds()), {x.name for x in schedule + placed})
         self.assertEqual(schedule, make_schedule(plan))
         self.assertNotEqual(schedule, make_schedule(dataclasses.replace(plan, seed=11)))
 

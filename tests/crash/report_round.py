@@ -30,7 +30,8 @@ from tests.support import processes
 PATIENCE = 10.0
 # Every role is present, but several clusters have to fit on two cores.
 WORKLOAD = Workload(publishers=8, publish_interval=0.8, subscribers=10, browsers=1,
-                    transient_subscribers=3, group_members=2, wills=4, readers=1)
+                    transient_subscribers=3, group_members=2, wills=4, readers=1,
+                    steady_interval=0.1)
 # A node exits instead of restarting itself for the sixth time in ten minutes.
 OWN_RESTARTS_MAX = 3
 REPAIRS_MAX = 3
@@ -39,7 +40,7 @@ REPAIRS_MAX = 3
 def make_schedule(plan: Plan) -> list[FaultKind]:
     """The seed decides the order. Rollbacks come first."""
     schedule = [kind for kind in map(FAULT_KINDS.__getitem__, plan.kinds)
-                if kind.nodes_min <= plan.nodes for _ in range(max(1, kind.per_round))]
+                if kind.fits(plan.shape) for _ in range(max(1, kind.per_round))]
     random.Random(plan.seed).shuffle(schedule)
     return sorted(schedule, key=lambda kind: not kind.rolls_back)
 
@@ -59,7 +60,7 @@ class Round:
         self.seconds = seconds
         self.timing = Timing(node_timeout_of(plan.settings), brevity=0.1)
         self.schedule = collections.deque(make_schedule(plan))
-        self.cluster = ProxiedCluster(plan.nodes, directory, plan.settings)
+        self.cluster = ProxiedCluster(plan.shape, directory, plan.settings)
         self.periods: list[tuple[str, float, float]] = []  # kind, beginning and end
 
     async def play(self) -> None:
@@ -114,7 +115,7 @@ class Round:
         world.counts_outages = True
         scene = Scene(self.cluster, Faults(world, [], pick), self.timing)
         self.forget_readiness()
-        await processes.carry_out((), self.cluster.members, scene.faults)
+        await scene.start_cluster()
         succeeded = await self.inject(kind, scene)
         self.add_history(history)
         if not succeeded:
@@ -123,7 +124,7 @@ class Round:
     async def inject_all(self, faults: Faults) -> None:
         members = self.cluster.members
         faults.world.counts_outages = True
-        await processes.carry_out((), members, faults)
+        await Scene(self.cluster, faults).start_cluster()
         volume = VolumeClient([x.mqtt_port for x in members], self.plan.seed, self.plan.rate)
         try:
             scene = Scene(self.cluster, faults, self.timing, volume.burst)
@@ -132,8 +133,8 @@ class Round:
             while self.schedule and self.has_time() and repairs < REPAIRS_MAX:
                 for member in members:
                     if member.own_restarts() >= OWN_RESTARTS_MAX:
-                        scene.turns.append(member)
-                        self.schedule.appendleft(FAULT_KINDS["kill"])
+                        await scene.kill(member, 0)
+                        await scene.until_ready()
                 if not await self.inject(self.schedule.popleft(), scene):
                     repairs += 1
                     await scene.repair()
@@ -148,6 +149,7 @@ class Round:
         result, judged = self.result, history.judged
         result.acknowledged += judged["publishes of QoS 1"] + judged["publishes of QoS 2"]
         result.judged += sum(judged[kind] for kind in KINDS)
+        result.live_deliveries += judged["deliveries to live clients"]
         result.lost += history.wrong[LOST]
         result.doubled += history.wrong[DOUBLED]
         result.out_of_order += history.wrong[OUT_OF_ORDER]

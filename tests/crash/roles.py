@@ -286,6 +286,7 @@ class Publisher(Role):
         self.topics = topics
         self.window = window
         self.interval = interval
+        self.sizes: tuple[int, ...] = (0, 20, 100, 300)  # bytes that are added to a payload
         for topic, qos, _ in topics:
             self.history.topic(topic, name, qos)
 
@@ -294,16 +295,13 @@ class Publisher(Role):
             self.heard = self.history.now()
         topic, qos, retain = self.world.random.choice(self.topics)
         number = self.history.sent(topic)
-        size = self.world.random.choice((0, 20, 100, 300))
+        size = self.world.random.choice(self.sizes)
         self.client.publish(topic, payload_of(self.name, topic, number, size),
                             qos, (topic, number), retain)
 
-    async def life(self) -> None:
+    async def publish_until(self, until: float) -> None:
+        """Returns earlier if the connection or the load ends."""
         world = self.world
-        if not await self.come():
-            await asyncio.sleep(0.05)
-            return
-        until = self.history.now() + world.between(2, 12)
         while self.client.connected and not world.draining \
                 and self.history.now() < until:
             for _ in range(world.random.randint(1, 4)):
@@ -315,6 +313,13 @@ class Publisher(Role):
                 self.on_violation("live", "no acknowledgement within "
                                           f"{world.patience} s")
                 self.client.abort()
+
+    async def life(self) -> None:
+        world = self.world
+        if not await self.come():
+            await asyncio.sleep(0.05)
+            return
+        await self.publish_until(self.history.now() + world.between(2, 12))
         if self.client.connected and not world.draining:
             if world.random.random() < 0.3:
                 self.slip()

@@ -145,7 +145,7 @@ class Witnesses:
 
 async def restore(scene: Scene) -> None:
     """A backup is taken under load, all disks are lost, and the restored node grows again."""
-    founder, *others = scene.cluster.members
+    founder = scene.cluster.members[0]
     witnesses = Witnesses(scene, "restore", founder)
     target = scene.cluster.directory / "backup"
     shutil.rmtree(target, ignore_errors=True)
@@ -162,9 +162,7 @@ async def restore(scene: Scene) -> None:
         founder.start()
         await scene.until_ready()
         await witnesses.resume()
-        for member in others:
-            member.start()
-        await scene.until_ready()
+        await scene.start_cluster()
         await witnesses.judge()
     finally:
         await witnesses.stop()

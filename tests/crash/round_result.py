@@ -4,6 +4,8 @@ import dataclasses
 import json
 import pathlib
 
+from tests.crash.cluster_nodes import Shape
+
 
 @dataclasses.dataclass
 class Plan:
@@ -12,11 +14,16 @@ class Plan:
     machine: str
     date: str
     seed: int
-    nodes: int
+    nodes: int  # storing nodes
     rate: int  # messages per second of the fast client
     settings: list[str]
     kinds: list[str]
     run: str  # identifies the run, so that a round is never counted twice
+    edges: int = 0
+
+    @property
+    def shape(self) -> Shape:
+        return Shape(self.nodes, self.edges)
 
 
 @dataclasses.dataclass
@@ -28,6 +35,7 @@ class RoundResult:
     longest_pauses: dict[str, float] = dataclasses.field(default_factory=dict)
     acknowledged: int = 0  # messages that a durable subscriber was owed
     judged: int = 0  # operations
+    live_deliveries: int = 0  # to transient subscribers
     lost: int = 0
     doubled: int = 0
     out_of_order: int = 0

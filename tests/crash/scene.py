@@ -13,7 +13,7 @@ from typing import Any
 
 from tests.crash.cluster_nodes import Member, ProxiedCluster
 from tests.crash.load import Faults
-from tests.support import processes
+from tests.support import placement, processes
 from tests.support.broker import troupe
 from tests.support.disk_faults import DiskFaults
 from tests.support.mesh_process import Part
@@ -24,6 +24,8 @@ from tests.support.session_client import Client, Observer, Refused
 RECOVERY = 60.0
 # Seconds within which a cluster reacts to a fault, for example with an alarm.
 REACTION = 20.0
+# Seconds within which all shards have moved to where they belong.
+PLACEMENT = 180.0
 
 
 class NotInjected(Exception):
@@ -95,15 +97,21 @@ class Scene:
     # ---- choosing nodes and times -------------------------------------------
 
     def next(self) -> Member:
-        """Each node has its turn."""
-        members = self.cluster.members
+        """Each storing node has its turn."""
+        members = self.cluster.storing
         if not self.turns:
             self.turns = self.random.sample(members, len(members))
         return self.turns.pop()
 
+    def next_of_any_role(self) -> Member:
+        member = self.random.choice(self.cluster.members)
+        return member if member.is_edge else self.next()
+
     def several(self, count: int) -> list[Member]:
+        """Storing nodes."""
         first = self.next()
-        return [first, *self.random.sample(self.cluster.others(first), count - 1)]
+        others = [x for x in self.cluster.storing if x is not first]
+        return [first, *self.random.sample(others, count - 1)]
 
     def briefly(self, least: float, most: float) -> float:
         return self.random.uniform(least, most) * self.timing.brevity
@@ -123,6 +131,35 @@ class Scene:
 
     async def until_ready(self) -> None:
         await processes.until_ready([x for x in self.cluster.members if x.child], self.faults)
+
+    async def start_cluster(self) -> None:
+        """Starts the members that do not run, and waits until each shard has its replicas."""
+        await processes.carry_out((), self.cluster.members, self.faults)
+        if len(self.cluster.storing) > 3:
+            await self.until_placed()
+
+    async def until(self, condition: str, holds: Callable[[], Awaitable[object]],
+                    seconds: float = RECOVERY, interval: float = 0.3) -> None:
+        """Raises Failed unless the condition comes to hold in time."""
+        until = self.history.now() + seconds
+        while not await holds():
+            if self.history.now() > until:
+                raise processes.Failed(f"not within {seconds:.0f} s: {condition}\n"
+                                       + json.dumps(await self.status()))
+            await self.sleep(interval)
+
+    async def until_placed(self) -> dict[int, set[str]]:
+        """@returns the names of each shard's voters."""
+        status: placement.Status = {}
+
+        async def is_settled() -> bool:
+            nonlocal status
+            status = await self.status()
+            return placement.is_settled(status) \
+                and placement.members(status) >= {x.name for x in self.cluster.storing}
+
+        await self.until("the placement is settled", is_settled, PLACEMENT)
+        return placement.voters(status)
 
     async def until_all_serve(self) -> None:
         """Each node takes a client, which needs a majority."""
@@ -181,6 +218,13 @@ class Scene:
         parsed = json.loads(answer.stdout or "{}")
         return parsed if isinstance(parsed, dict) else {"data": parsed}
 
+    async def status(self) -> placement.Status:
+        """The cluster's status at a storing node that serves."""
+        for x in self.cluster.storing:
+            if x.serves and not x.is_leaving:
+                return await self.ask(x, "cluster", "status")
+        return {}
+
     async def command(self, *words: object) -> str:
         """Repeats a refused command, because the last fault may still have effects."""
         until = self.history.now() + REACTION
@@ -197,12 +241,48 @@ class Scene:
     async def ctl(self, member: Member, *words: object) -> str:
         return await self.command("ctl", "--data-dir", member.data, *words)
 
+    async def metric(self, member: Member, name: str) -> int:
+        rows = (await self.ask(member, "metrics"))["data"]
+        return int(next(x["value"] for x in rows if x["name"] == name))
+
+    async def verify(self, member: Member) -> None:
+        """All replicas of each shard have to be equal."""
+        async def is_complete() -> bool:
+            answer = await self.run("ctl", "--data-dir", member.data, "cluster", "verify")
+            if answer.returncode == 1:
+                self.history.violated("verify", answer.stdout + answer.stderr)
+            return answer.returncode in (0, 1)
+
+        await self.until("all replicas are compared", is_complete)
+
     async def join(self, member: Member, at: Member) -> None:
         """Adds a stopped node to the cluster, and starts it with an empty disk."""
         self.erase(member)
-        await self.ctl(at, "cluster", "join", self.cluster.members.index(member) + 1,
-                       member.name, f"127.0.0.1:{member.cluster_port}")
+        await self.ctl(at, "cluster", "join", member.number, member.name,
+                       f"127.0.0.1:{member.cluster_port}")
+        if member not in self.cluster.members:
+            self.cluster.members.append(member)
         member.start()
+
+    async def remove(self, member: Member, at: Member) -> None:
+        """Removes a running node, and waits until its replicas have moved and it has exited."""
+        async def is_unlisted() -> bool:
+            listed = placement.members(await self.status())
+            return bool(listed) and member.name not in listed
+
+        async def is_accepted() -> bool:
+            answer = await self.run("ctl", "--data-dir", at.data, "cluster", "remove", member.name)
+            self.note((answer.stdout + answer.stderr).strip())
+            # The command waits for only 20 s, and the removal goes on without it.
+            return answer.returncode == 0 or "is leaving" in answer.stdout or await is_unlisted()
+
+        member.is_leaving = True
+        try:
+            await self.until(f"the removal of {member.name} begins", is_accepted)
+            await self.until(f"{member.name} is no member", is_unlisted, PLACEMENT)
+            await self.until_exit(member)
+        finally:
+            member.is_leaving = False
 
     async def shards_led_by(self, member: Member) -> int | None:
         shards = (await self.ask(member, "cluster", "status")).get("shards")
@@ -282,10 +362,12 @@ class Scene:
             self.history.violated("broker", f"{member.name}: exit code {code} of a graceful "
                                   "shutdown\n" + member.last_words())
 
-    async def restart(self, member: Member) -> None:
+    async def restart(self, member: Member, erase: bool = False) -> None:
         self.burst()
         member.send(signal.SIGTERM)
         await self.until_exit(member)
+        if erase:
+            self.erase(member)
         member.start()
         await self.until_ready()
 
@@ -305,9 +387,7 @@ class Scene:
             x.set_clock(0)
             if erase:
                 self.erase(x)
-        for x in self.cluster.members:
-            x.start()
-        await self.until_ready()
+        await self.start_cluster()
         await self.until_all_serve()
         for fault in self.history.faults:
             self.history.healed(fault.addresses)

@@ -34,22 +34,21 @@ async def kill_starting(scene: Scene) -> None:
 
 async def restart(scene: Scene) -> None:
     """A node shuts down gracefully and starts again."""
-    member = scene.next()
+    member = scene.next_of_any_role()
     async with scene.trouble("restart", member):
         await scene.restart(member)
 
 
 async def short_pause(scene: Scene) -> None:
-    await stop_for(scene, scene.within_timeout())
+    await stop_for(scene, scene.next(), scene.within_timeout())
 
 
 async def pause(scene: Scene) -> None:
     """A process hangs for longer than the others wait for it."""
-    await stop_for(scene, scene.beyond_timeout())
+    await stop_for(scene, scene.next(), scene.beyond_timeout())
 
 
-async def stop_for(scene: Scene, seconds: float) -> None:
-    member = scene.next()
+async def stop_for(scene: Scene, member: Member, seconds: float) -> None:
     async with scene.trouble("stop", member):
         member.stop()
         await scene.sleep(seconds)
@@ -69,15 +68,14 @@ async def two_away(scene: Scene) -> None:
 
 
 async def majority_away(scene: Scene) -> None:
-    await kill_together(scene, len(scene.cluster.members) // 2 + 1)
+    await kill_together(scene, scene.several(len(scene.cluster.storing) // 2 + 1))
 
 
 async def all_away(scene: Scene) -> None:
-    await kill_together(scene, len(scene.cluster.members))
+    await kill_together(scene, scene.cluster.members)
 
 
-async def kill_together(scene: Scene, count: int) -> None:
-    members = scene.several(count)
+async def kill_together(scene: Scene, members: list[Member]) -> None:
     async with scene.trouble("no quorum", *scene.cluster.members):
         scene.kill_now(*members)
         await scene.sleep(scene.briefly(0, 3))
@@ -103,7 +101,7 @@ async def swallow(scene: Scene, what: str, member: Member, ways: list[Part],
 
 
 async def short_cut(scene: Scene) -> None:
-    member = scene.next()
+    member = scene.next_of_any_role()
     await swallow(scene, "cut", member, scene.ways_of(member), scene.within_timeout())
 
 
@@ -152,7 +150,7 @@ async def torn_pair(scene: Scene) -> None:
 
 async def half_open(scene: Scene) -> None:
     """A node dies, and its connections stay open at the other nodes."""
-    member = scene.next()
+    member = scene.next_of_any_role()
     for x in scene.cluster.mesh.proxies_of(member.name):
         x.put("half_open", True)
     await scene.kill(member, scene.briefly(0, 5))
@@ -193,7 +191,10 @@ async def stalls(scene: Scene) -> None:
 async def resets(scene: Scene) -> None:
     """Single connections between nodes break, and can be opened again at once."""
     async with scene.trouble("resets", *scene.cluster.members):
-        links, count = scene.cluster.mesh.proxies(), 0
+        # Nobody dials an edge node.
+        links = [x for member in scene.cluster.storing
+                 for x in scene.cluster.mesh.proxies_to(member.name)]
+        count = 0
         for _ in range(20):
             count += scene.random.choice(links).call("reset")
             await scene.sleep(scene.briefly(0.05, 0.5))
@@ -202,7 +203,7 @@ async def resets(scene: Scene) -> None:
 
 async def link_reset(scene: Scene) -> None:
     """A firewall resets all links of a node for half a second. The node keeps its clients."""
-    member, probe = scene.next(), Probe("probe-kept")
+    member, probe = scene.next_of_any_role(), Probe("probe-kept")
     proxies = scene.cluster.mesh.proxies_of(member.name)
     served = await probe.connect(member, REACTION) and await probe.stores(REACTION)
     async with scene.trouble("link reset", member):
