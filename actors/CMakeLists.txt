@@ -57,6 +57,8 @@ troupe_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
   shards/node_failures.cpp shards/proposer.cpp shards/session_claims.cpp
   shards/shard_quota.cpp shards/shard_replica.cpp shards/snapshot_installer.cpp
   shards/sweeper.cpp shards/local_delivery.cpp)
+troupe_batch(troupe_actors shards/replica_driver.cpp shards/replica_eraser.cpp
+  shards/indexed_filters.cpp shards/shard_access.cpp)
 troupe_batch(troupe_actors shards/shard_feed.cpp shards/feed_consumer.cpp
   shards/feed_source.cpp)
 troupe_batch(troupe_actors operations/cluster_versions.cpp shards/replica_checksums.cpp)

@@ -136,8 +136,8 @@ struct environment {
   /// There are no listeners and no supervisor then.
   std::function<bool()> drive;
   /// Makes logs that other replicas have a part in; empty: the node's own disk
-  /// is all there is. Such a log trims itself, and the node does not serve
-  /// anybody before it leads all its shards.
+  /// is all there is. It is called for each shard, also for those that
+  /// the node does not store. Such a log trims itself.
   std::function<std::unique_ptr<shard::replicated_log>(log_parts&&)> make_log;
   rocksdb::Env* disk = nullptr; ///< of the databases; null: the system's
   storage::broken_rules broken{};
@@ -161,6 +161,8 @@ struct node_options {
   /// Of this process, where the node is a member of a cluster: then `make_log`
   /// of `world` makes logs that all members propose to.
   shard::node_life life = shard::node_life::alone;
+  /// This member of a cluster serves clients, and has no replica of any shard.
+  bool is_edge = false;
   /// The highest cluster version that this node offers.
   base::cluster_version max_version = base::newest_cluster_version;
   mqtt_options mqtt;

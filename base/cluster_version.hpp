@@ -28,6 +28,7 @@ struct feature {
 /// `actors::has_feature` or `actors::require_feature` everywhere else.
 namespace features {
 inline constexpr feature replica_checksums{"verifying replicas", 6};
+inline constexpr feature edge_nodes{"an edge node", 6};
 } // namespace features
 
 } // namespace troupe::base

@@ -21,6 +21,10 @@ enum class rule : std::uint8_t {
   routes_keep_order,    ///< a route's removal never overtakes a later addition
   /// A newer program writes no new field before the shard logs its version.
   fields_wait_for_their_version,
+  /// A new leader tells the nodes that have no replica, also the idle ones.
+  leaders_announce_themselves,
+  /// The leader of shard 0 grants a lease only after a read index.
+  leases_need_a_majority,
 };
 
 // Whoever releases a program defines NDEBUG: nothing is left of it there.

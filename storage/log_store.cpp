@@ -191,6 +191,24 @@ void log_store::restart(std::uint16_t shard, std::uint64_t last,
     {log_task::kind::restart, shard, last, std::move(beginning)});
 }
 
+void log_store::begin_erasing(std::uint16_t shard) {
+  impl_->writer.push({log_task::kind::erase, shard, 0, {}});
+}
+
+bool log_store::is_erasing(std::uint16_t shard) const {
+  return impl_->db.get(log_family::hard, erasing_key(shard)).has_value();
+}
+
+void log_store::finish_erasing(std::uint16_t shard) {
+  rocksdb::WriteOptions how;
+  how.sync = impl_->options.sync;
+  const auto& db = impl_->db;
+  if (const auto status =
+        db->Delete(how, db.family(log_family::hard), erasing_key(shard));
+      !status.ok())
+    throw storage_error{db.text("cannot be written", status)};
+}
+
 void log_store::start(listener told) { impl_->writer.start(std::move(told)); }
 
 bool log_store::step() { return impl_->writer.step(); }

@@ -43,6 +43,8 @@ struct log_store_options {
 /// The message to a shard: an entry (or, with index 0, the hard state given
 /// last) is on the disk.
 struct appended {
+  /// This index says that `log_store::begin_erasing` is on the disk.
+  static constexpr std::uint64_t erased = ~std::uint64_t{0};
   std::uint16_t shard = 0;
   std::uint64_t index = 0; ///< 0: the hard state
   friend bool operator==(const appended&, const appended&) = default;
@@ -124,6 +126,10 @@ public:
   /// ones may be there again after a power failure until something handed over
   /// later is told.
   void restart(std::uint16_t shard, std::uint64_t last, std::string beginning);
+  /// Deletes everything of a shard, and marks it as being erased, in one write.
+  /// That is told as `appended::erased`. Nothing else may be handed over for
+  /// the shard until `finish_erasing`.
+  void begin_erasing(std::uint16_t shard);
   /// Has the writer time a small write to a temporary file, so that `timing`
   /// describes the disk while no entries are written.
   void probe();
@@ -143,6 +149,13 @@ public:
   void stop();
 
   // ---- beside ---------------------------------------------------------------
+  /// Whether the shard has the mark of `begin_erasing`, so that its rows in the
+  /// state store are to be deleted too. Not from reactors.
+  /// @throws storage_error
+  bool is_erasing(std::uint16_t shard) const;
+  /// Removes that mark, and waits for the disk. Not from reactors.
+  /// @throws storage_error
+  void finish_erasing(std::uint16_t shard);
   /// A copy as of now that shares files with this database. The directory must
   /// not exist yet; same file system. Not from reactors; also while running.
   /// @throws storage_error

@@ -27,6 +27,10 @@ std::string beginning_key(std::uint16_t shard) {
   return key_of(shard, std::uint8_t{1});
 }
 
+std::string erasing_key(std::uint16_t shard) {
+  return key_of(shard, std::uint8_t{2});
+}
+
 log_writer::log_writer(const log_store_options& options, database& db,
                        shard_ranges ranges)
   : options_(options),
@@ -130,6 +134,9 @@ bool log_writer::add(const log_task& task, rocksdb::WriteBatch& batch) {
     write_probe_block(options_.directory, options_.sync);
     timer_.end(clock::now());
     return true;
+  case log_task::kind::erase:
+    add_erase(task.shard, batch);
+    return true;
   case log_task::kind::restart:
     add_restart(task, batch);
   }
@@ -204,6 +211,23 @@ void log_writer::add_restart(const log_task& task, rocksdb::WriteBatch& batch) {
             task.bytes);
   forget_heavy(task.shard, range.last);
   range = {task.index + 1, task.index};
+}
+
+void log_writer::add_erase(std::uint16_t shard, rocksdb::WriteBatch& batch) {
+  trims_.erase(shard);
+  if (const auto found = ranges_.extract(shard)) {
+    const auto range = found.mapped();
+    if (range.first <= range.last)
+      batch.DeleteRange(db_.family(log_family::entry),
+                        key_of(shard, range.first),
+                        key_of(shard, range.last + 1));
+    forget_heavy(shard, range.last);
+  }
+  auto* const hard = db_.family(log_family::hard);
+  batch.Delete(hard, key_of(shard));
+  batch.Delete(hard, beginning_key(shard));
+  batch.Put(hard, erasing_key(shard), "");
+  group_.push_back({shard, appended::erased});
 }
 
 /// Often enough that entries are trimmed while they are in memory.

@@ -32,6 +32,8 @@ struct log_family {
 
 /// In the family of the hard state, which lies under the shard alone.
 std::string beginning_key(std::uint16_t shard);
+/// The mark of `log_store::begin_erasing`, in the same family.
+std::string erasing_key(std::uint16_t shard);
 
 /// What a shard asks for.
 struct log_task {
@@ -41,7 +43,8 @@ struct log_task {
     hard,
     trim,
     restart,
-    probe
+    probe,
+    erase
   };
   kind what;
   std::uint16_t shard;
@@ -82,6 +85,7 @@ private:
   bool add_truncate(const log_task& task, rocksdb::WriteBatch& batch);
   void note_trim(const log_task& task);
   void add_restart(const log_task& task, rocksdb::WriteBatch& batch);
+  void add_erase(std::uint16_t shard, rocksdb::WriteBatch& batch);
   void forget_heavy(std::uint16_t shard, std::uint64_t up_to);
   void look_at_memtables();
   bool flush_if_light();

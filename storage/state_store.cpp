@@ -1,6 +1,7 @@
 #include "storage/state_store.hpp"
 
 #include "storage/database.hpp"
+#include "storage/keys.hpp"
 #include "storage/state_writer.hpp"
 
 #include <rocksdb/cache.h>
@@ -123,6 +124,31 @@ void state_store::sync_soon() { impl_->writer.push({0, 0, {}, true}); }
 
 void state_store::after_writes(std::function<void()> f) {
   impl_->writer.push({0, 0, {}, false, std::move(f)});
+}
+
+void state_store::erase(std::uint16_t shard, std::function<void()> done) {
+  impl_->writer.push({shard, 0, {}, false, std::move(done), true});
+}
+
+void state_store::erase_before_start(std::uint16_t shard) {
+  if (!impl_->writer.erase(shard))
+    throw storage_error{impl_->db.text("cannot delete the rows of shard "
+                                       + std::to_string(shard))};
+}
+
+void state_store::compact(std::uint16_t shard, std::atomic<bool>& cancelled) {
+  const auto first = key_of(shard);
+  // The end is inclusive. A key of the next shard in memory would make RocksDB
+  // flush by itself, which `state_writer` must prevent.
+  const auto last = first + std::string(16, '\xff');
+  const rocksdb::Slice from{first};
+  const rocksdb::Slice to{last};
+  rocksdb::CompactRangeOptions how;
+  how.exclusive_manual_compaction = false;
+  how.canceled = &cancelled;
+  for (auto* family : impl_->db.families())
+    if (!impl_->db->CompactRange(how, family, &from, &to).ok())
+      return; // the periodic compactions free the rest
 }
 
 void state_store::start(listener told) { impl_->writer.start(std::move(told)); }

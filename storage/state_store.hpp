@@ -5,6 +5,7 @@
 #include "storage/error.hpp"
 #include "storage/running.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -125,6 +126,9 @@ public:
   /// far and before all later ones. A cursor that `f` opens therefore has
   /// exactly those. `f` must not throw, and is dropped like a write.
   void after_writes(std::function<void()> f);
+  /// Deletes all rows of a shard in one synced write, and then calls `done` as
+  /// `after_writes` does.
+  void erase(std::uint16_t shard, std::function<void()> done);
 
   // ---- running --------------------------------------------------------------
   /// Begins to write. `told` is called on the writer thread (or from `step` and
@@ -142,6 +146,13 @@ public:
   void stop();
 
   // ---- beside ---------------------------------------------------------------
+  /// Does what `erase` does on the calling thread, before `start`.
+  /// @throws storage_error
+  void erase_before_start(std::uint16_t shard);
+  /// Gives back the disk space of a shard that was erased and not written
+  /// since. It blocks until that is done or `cancelled` is set. Not from
+  /// reactors.
+  void compact(std::uint16_t shard, std::atomic<bool>& cancelled);
   /// A copy as of now that shares files with this database. The directory must
   /// not exist yet; same file system. Not from reactors; also while running.
   /// @throws storage_error

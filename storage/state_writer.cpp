@@ -1,5 +1,6 @@
 #include "storage/state_writer.hpp"
 
+#include "storage/keys.hpp"
 #include "storage/row_files.hpp"
 
 #include <rocksdb/db.h>
@@ -62,13 +63,16 @@ void state_writer::run() {
 
 bool state_writer::carry_out() {
   bool awaited = false;
-  for (const auto& task : tasks_)
+  for (const auto& task : tasks_) {
+    if (task.erases && !erase(task.shard))
+      return false;
     if (task.only_syncs)
       awaited = true;
     else if (task.call)
       task.call();
     else if (!write(task))
       return false;
+  }
   return !(awaited || sync_is_due()) || sync();
 }
 
@@ -96,6 +100,25 @@ bool state_writer::replace(const state_task& task) {
   writes_.add(1);
   told_(task.shard, task.applied_index);
   return true;
+}
+
+bool state_writer::erase(std::uint16_t shard) {
+  if (!sync())
+    return false;
+  const auto prefix = key_of(shard);
+  rocksdb::WriteBatch batch;
+  for (auto* family : db_.families())
+    batch.DeleteRange(family, prefix, end_of_prefix(prefix));
+  rocksdb::WriteOptions how;
+  how.sync = true;
+  auto status = db_->Write(how, &batch);
+  rocksdb::FlushOptions flush;
+  flush.allow_write_stall = true;
+  if (status.ok())
+    status = db_->Flush(flush, db_.families());
+  if (!status.ok())
+    fail(db_.text("cannot delete the rows of a replica", status));
+  return status.ok();
 }
 
 bool state_writer::write(const state_task& task) {

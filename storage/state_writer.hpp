@@ -21,7 +21,8 @@ struct state_task {
   std::uint64_t applied_index = 0;
   std::vector<row> rows;
   bool only_syncs = false;      ///< soon: the other members have nothing
-  std::function<void()> call{}; ///< if set, the other members are unused
+  std::function<void()> call{}; ///< if set, there are no rows to write
+  bool erases = false;          ///< all rows of `shard`, before `call`
 };
 
 /// Carries out tasks in order, syncs now and then, tells. Borrows its
@@ -40,6 +41,9 @@ public:
   ~state_writer() { stop(); }
 
   void push(state_task task);
+  /// Deletes all rows of the shard, with nothing left of that in memory. On the
+  /// writer thread, or before `start`. @returns false if it has failed.
+  bool erase(std::uint16_t shard);
   void start(state_store::listener told);
   bool step();
   void stop();

@@ -99,6 +99,8 @@ struct Item {
     willForwarded @20 :OutboxPlace;
     outboxConfirmed @21 :OutboxPlace;
     metadataChange @22 :MetadataChange;
+    forwardApplied @23 :OutboxPlace;
+    lostConnection @24 :LostConnection;
   }
 }
 
@@ -194,6 +196,14 @@ struct OutboxPlace {
   shard @0 :UInt16;
   sequence @1 :UInt64;
   client @2 :UInt64; # of a Will
+}
+
+struct LostConnection {
+  node @0 :UInt32;
+  clientId @1 :Data;
+  userName @2 :Data;
+  takenOver @3 :Bool;
+  ageMs @4 :Int64;
 }
 
 struct MetadataRecord {

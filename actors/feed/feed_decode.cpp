@@ -235,6 +235,16 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
     const auto at = from.getOutboxConfirmed();
     return outbox_confirmed{{at.getShard(), at.getSequence()}};
   }
+  case feed_wire::Item::FORWARD_APPLIED: {
+    const auto at = from.getForwardApplied();
+    return forward_applied{{at.getShard(), at.getSequence()}};
+  }
+  case feed_wire::Item::LOST_CONNECTION: {
+    const auto at = from.getLostConnection();
+    return lost_connection{at.getNode(), feed_string(at.getClientId()),
+                           feed_string(at.getUserName()), at.getTakenOver(),
+                           std::chrono::milliseconds{at.getAgeMs()}};
+  }
   case feed_wire::Item::METADATA_CHANGE:
     return read_metadata_change(from.getMetadataChange());
   }

@@ -215,6 +215,19 @@ struct item_writer {
     at.setShard(x.up_to.shard);
     at.setSequence(x.up_to.sequence);
   }
+  void operator()(const forward_applied& x) {
+    auto at = to.initForwardApplied();
+    at.setShard(x.up_to.shard);
+    at.setSequence(x.up_to.sequence);
+  }
+  void operator()(const lost_connection& x) {
+    auto at = to.initLostConnection();
+    at.setNode(x.node);
+    at.setClientId(feed_data(x.client_id));
+    at.setUserName(feed_data(x.user_name));
+    at.setTakenOver(x.taken_over);
+    at.setAgeMs(x.age.count());
+  }
   void operator()(const metadata_change& x) {
     auto at = to.initMetadataChange();
     at.setIndex(x.index);

@@ -46,6 +46,9 @@ struct referenced_bytes {
       sum += sizeof record + record.first.size() + record.second.value.size();
     return sum;
   }
+  std::size_t operator()(const lost_connection& x) const {
+    return x.client_id.size() + x.user_name.size();
+  }
   template <class Item>
   std::size_t operator()(const Item&) const {
     return 0;

@@ -5,6 +5,7 @@
 #include "shard/log/replicated_log.hpp"
 #include "shard/state/shared_records.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -61,6 +62,19 @@ struct metadata_answer {
   bool done = false;
   std::uint64_t revision = 0;
 };
+/// The node's entry has applied the outbox of another shard up to there.
+struct forward_applied {
+  shard::cursor up_to;
+};
+/// The node's entry has ended the incarnation that had this connection, so the
+/// node reports the connection's end.
+struct lost_connection {
+  std::uint32_t node = 0; ///< that had the connection
+  std::string client_id;
+  std::string user_name;            ///< empty: none
+  bool taken_over = false;          ///< before its node was declared dead
+  std::chrono::milliseconds age{0}; ///< since it lost its session
+};
 /// The last item of each entry that the node has proposed.
 struct entry_outcome {
   shard::log_index index = 0;
@@ -114,7 +128,7 @@ using feed_item =
                group_message, unclaimed_message, client_fenced, metadata_answer,
                entry_outcome, feed_reset, metadata_snapshot, incarnation_seen,
                retained_presence, will_forwarded, outbox_confirmed,
-               metadata_change>;
+               metadata_change, forward_applied, lost_connection>;
 
 /// About as many bytes as the item takes in memory or in a frame.
 std::size_t item_bytes(const feed_item& item);

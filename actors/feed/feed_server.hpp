@@ -36,6 +36,7 @@ public:
   /// The nodes attach again when they next hear of it.
   void close_streams() noexcept { streams_.clear(); }
 
+  bool is_attached(shard::node_life life) { return stream_of(life) != nullptr; }
   void receive(feed_request&& request, shard::time_point now);
   bool has_reads() const;
   std::vector<node_read> take_reads();

@@ -16,6 +16,7 @@
 #include "actors/shards/latest_lives.hpp"
 #include "actors/shards/node_quota.hpp"
 #include "actors/shards/record_board.hpp"
+#include "actors/shards/shard_locations.hpp"
 #include "shard/time_base.hpp"
 
 #include <atomic>
@@ -64,6 +65,7 @@ struct shared_state {
   std::vector<actor_of<shard_interface>> shards; ///< by shard number
   /// The same actors; for their reactors, until these end.
   std::vector<shard_actor*> shard_actors;
+  shard_locations locations{options.actors.shards};
 
   credit_table credits;
   std::uint64_t route_seed; ///< see `route_of`

@@ -1,6 +1,7 @@
 #include "actors/shards/effect_runner.hpp"
 
 #include "actors/rules/rule_taps.hpp"
+#include "actors/shards/indexed_filters.hpp"
 #include "actors/shards/local_delivery.hpp"
 #include "protocol/hash.hpp"
 
@@ -173,28 +174,12 @@ void effect_runner::forward(std::uint16_t to, shard::forward_command&& what) {
 }
 
 void effect_runner::forwarded(std::uint16_t from, std::uint64_t sequence) {
-  forwarder_.note_applied(from, sequence, applier_.is_own());
+  forwarder_.note_applied(from, sequence);
 }
 
 void effect_runner::filter_held(const std::string& share_name,
                                 const std::string& filter, bool kept) {
-  auto& index = reactor_.shared().index;
-  if (!share_name.empty()) {
-    if (kept)
-      index.hold(share_name, filter);
-    else
-      index.unhold(share_name, filter);
-  } else if (!protocol::has_wildcard(filter)) {
-    if (kept)
-      index.durable_sets_changed();
-  } else if (shard::shape_of(filter)) {
-    index.durable_sets_changed();
-  } else if (kept) {
-    index.add_durable(index.acquire(filter), 1);
-  } else if (auto* node = index.find(filter)) {
-    index.add_durable(*node, -1);
-    index.release(*node);
-  }
+  index_filter(reactor_.shared().index, share_name, filter, kept);
 }
 
 void effect_runner::exclusive_held(const std::string& client_id,

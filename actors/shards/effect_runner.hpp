@@ -1,7 +1,6 @@
 #pragma once
 // Carries out the effects of a shard's state machine.
 
-#include "actors/shards/applier.hpp"
 #include "actors/shards/feed_consumer.hpp"
 #include "actors/shards/feed_source.hpp"
 #include "actors/shards/forwarder.hpp"
@@ -23,13 +22,12 @@ namespace troupe::actors {
 class effect_runner final : public shard::shard_effects {
 public:
   effect_runner(shard_replica& replica, proposer& proposals,
-                const applier& entries, session_claims& claims,
-                forwarder& outbox, node_failures& failures, feed_source& feed,
+                session_claims& claims, forwarder& outbox,
+                node_failures& failures, feed_source& feed,
                 feed_consumer& consumer)
     : reactor_(replica.here()),
       replica_(replica),
       proposer_(proposals),
-      applier_(entries),
       claims_(claims),
       forwarder_(outbox),
       failures_(failures),
@@ -96,7 +94,6 @@ private:
   reactor& reactor_;
   shard_replica& replica_;
   proposer& proposer_;
-  const applier& applier_;
   session_claims& claims_;
   forwarder& forwarder_;
   node_failures& failures_;

@@ -1,16 +1,24 @@
 #include "actors/shards/feed_consumer.hpp"
 
 #include "actors/feed/waiters.hpp"
+#include "actors/rules/event_reports.hpp"
 #include "actors/shards/local_delivery.hpp"
 #include "shard/rules.hpp"
 
 namespace troupe::actors {
 
-feed_consumer::feed_consumer(shard_replica& replica, proposer& proposals)
-  : reactor_(replica.here()),
-    replica_(replica),
+namespace {
+
+/// A claim waits no longer than this for the release of its session.
+constexpr std::chrono::seconds hand_over_max{3};
+
+} // namespace
+
+feed_consumer::feed_consumer(shard_access& access, proposer& proposals)
+  : reactor_(access.here()),
+    access_(access),
     proposer_(proposals),
-    client_(replica.life(), reactor_.shared().route_seed) {}
+    client_(access.life(), reactor_.shared().route_seed) {}
 
 void feed_consumer::receive(const command_batch& in) {
   for (const auto& change : in.routes)
@@ -74,7 +82,7 @@ void feed_consumer::take(message_copy& x) {
 
 void feed_consumer::take(group_message& x) {
   if (x.message && groups_.empty())
-    deliver_to_group(reactor_, replica_.number(), x.share_name, x.filter,
+    deliver_to_group(reactor_, access_.number(), x.share_name, x.filter,
                      x.message, x.position, x.failures);
   else
     pass_on(groups_.add(std::move(x)));
@@ -83,11 +91,11 @@ void feed_consumer::take(group_message& x) {
 void feed_consumer::pass_on(group_arrivals::progress&& next) {
   for (const auto& x : next.ready)
     if (x.message)
-      deliver_to_group(reactor_, replica_.number(), x.share_name, x.filter,
+      deliver_to_group(reactor_, access_.number(), x.share_name, x.filter,
                        x.message, x.position, x.failures);
     else
       reactor_.outboxes().to_shard(
-        replica_.number(),
+        access_.number(),
         shard::group_done_command{x.share_name, x.filter, x.position.sequence});
   if (next.read)
     client_.read({}, std::move(*next.read));
@@ -103,7 +111,7 @@ void feed_consumer::take(const unclaimed_message& x) {
 }
 
 void feed_consumer::take(const retained_presence& x) {
-  reactor_.shared().retained_in_shard[replica_.number()].store(x.any ? 1 : 0);
+  reactor_.shared().retained_in_shard[access_.number()].store(x.any ? 1 : 0);
 }
 
 // ---- answers ---------------------------------------------------------------
@@ -119,6 +127,7 @@ void feed_consumer::take(client_answer& x) {
   }
   if (const auto* evicted = std::get_if<eviction>(&x.what)) {
     proposer_.note_eviction();
+    hands_over_until_ = reactor_.now() + hand_over_max;
     if (wills_.hold_eviction(x.who, *evicted))
       return;
   }
@@ -190,7 +199,27 @@ void feed_consumer::take(const incarnation_seen& x) {
   proposer_.note_incarnation(x.life);
 }
 
+void feed_consumer::take(const lost_connection& x) {
+  const auto node = node_name_ ? node_name_(x.node) : std::to_string(x.node);
+  const lost_client event{.node = node,
+                          .client_id = x.client_id,
+                          .user_name = x.user_name,
+                          .reason = x.taken_over ? "takenover" : "node_down",
+                          .disconnected_ms =
+                            reactor_.shared().options.world.wall_ms()
+                            - x.age.count()};
+  reactor_.shared().news.lost(reactor_, event);
+  if (reactor_.rules_want(rule_event::client_disconnected))
+    report_lost(reactor_, event);
+}
+
 // ---- this node's entries ---------------------------------------------------
+
+void feed_consumer::take(const forward_applied& x) {
+  reactor_.outboxes().to_shard(
+    x.up_to.shard,
+    shard::forwarded_command{access_.number(), x.up_to.sequence});
+}
 
 void feed_consumer::take(const entry_outcome& x) {
   if (!x.counted && x.is_over)
@@ -201,7 +230,7 @@ void feed_consumer::take(const entry_outcome& x) {
     return; // the entry is in the log more than once
   own_index_ = x.index;
   has_settled_ = true;
-  replica_.clock().take_own(x.at, proposer_.proposed_at(), reactor_.now());
+  access_.clock().take_own(x.at, proposer_.proposed_at(), reactor_.now());
   if (x.counted || x.is_over)
     finish_pending();
   else
@@ -230,7 +259,7 @@ void feed_consumer::take(const feed_reset& x) {
 
 void feed_consumer::end_clients() {
   const auto text = "this node has missed entries of shard "
-                    + std::to_string(replica_.number())
+                    + std::to_string(access_.number())
                     + " that its leader no longer has in memory, so it "
                       "disconnects its clients";
   reactor_.log(
@@ -270,9 +299,9 @@ void feed_consumer::replace_metadata(
 
 void feed_consumer::replica_reached(shard::log_index index) {
   replica_index_ = index;
-  while (!for_replica_.empty() && for_replica_.front().first <= index) {
-    const auto then = std::move(for_replica_.front().second);
-    for_replica_.pop_front();
+  while (!for_access_.empty() && for_access_.front().first <= index) {
+    const auto then = std::move(for_access_.front().second);
+    for_access_.pop_front();
     then();
   }
 }
@@ -281,7 +310,7 @@ void feed_consumer::when_replica_is_level(std::function<void()> then) {
   if (replica_index_ >= client_.position())
     then();
   else
-    for_replica_.emplace_back(client_.position(), std::move(then));
+    for_access_.emplace_back(client_.position(), std::move(then));
 }
 
 } // namespace troupe::actors

@@ -4,23 +4,25 @@
 #include "actors/feed/feed_client.hpp"
 #include "actors/feed/group_arrivals.hpp"
 #include "actors/shards/proposer.hpp"
-#include "actors/shards/shard_replica.hpp"
+#include "actors/shards/shard_access.hpp"
 #include "actors/shards/will_barrier.hpp"
 
 #include <atomic>
 #include <deque>
 #include <functional>
+#include <limits>
 #include <memory>
+#include <string>
 #include <utility>
 
 namespace troupe::actors {
 
 /// Delivers the feed's items to this node's clients, and tells the proposer
-/// what has become of its entries. It never reads the replica's state. A single
-/// node never uses it.
+/// what has become of its entries. It needs no replica. A single node never
+/// uses it.
 class feed_consumer {
 public:
-  feed_consumer(shard_replica& replica, proposer& proposals);
+  feed_consumer(shard_access& access, proposer& proposals);
 
   feed_client& client() noexcept { return client_; }
   /// Takes the routes and barriers of a reactor's batch.
@@ -34,6 +36,18 @@ public:
   /// Whether a logged entry has stopped being pending since the last call.
   bool take_settled() noexcept { return std::exchange(has_settled_, false); }
   void tick();
+
+  /// Whether the feed has reported an entry of this incarnation, so that the
+  /// shard's leaders know this node.
+  bool has_proposed() const noexcept { return own_index_ != 0; }
+  /// Whether a claim may still wait for a client that this node had to evict.
+  bool is_handing_over() const noexcept {
+    return reactor_.now() < hands_over_until_;
+  }
+  /// @param name_of  returns the name of the node with that number.
+  void name_nodes_by(std::function<std::string(std::uint32_t)> name_of) {
+    node_name_ = std::move(name_of);
+  }
 
   /// Whether items or grants wait, or the replica lacks this node's entries.
   bool is_busy() const noexcept {
@@ -49,10 +63,15 @@ public:
 
   /// The local replica has finished the entries up to `index`.
   void replica_reached(shard::log_index index);
+  /// Nobody waits for the local replica any more.
+  void replica_closed() { replica_reached(no_replica); }
   /// Calls `then` when the replica has reached the feed's present position.
   void when_replica_is_level(std::function<void()> then);
 
 private:
+  static constexpr auto no_replica =
+    std::numeric_limits<shard::log_index>::max();
+
   void take(message_copy& x);
   void take(client_answer& x);
   void take(session_grant& x);
@@ -69,6 +88,8 @@ private:
   void take(const will_forwarded& x);
   void take(const outbox_confirmed& x);
   void take(const metadata_change& x);
+  void take(const forward_applied& x);
+  void take(const lost_connection& x);
 
   /// Ends the pending entry, and asks for its reads.
   void finish_pending();
@@ -76,7 +97,7 @@ private:
   void end_clients();
 
   reactor& reactor_;
-  shard_replica& replica_;
+  shard_access& access_;
   proposer& proposer_;
   feed_client client_;
   will_barrier wills_;
@@ -87,8 +108,10 @@ private:
   std::shared_ptr<std::atomic<std::size_t>> closing_;
   /// The entry and number of the first change that the metadata lacks.
   std::pair<shard::log_index, std::uint32_t> next_metadata_{0, 0};
-  shard::log_index own_index_ = 0; ///< of this node's last entry
-  shard::log_index replica_index_ = 0;
+  shard::log_index own_index_ = 0;              ///< of this node's last entry
+  shard::log_index replica_index_ = no_replica; ///< also while it is blank
+  shard::time_point hands_over_until_ = shard::time_point::min();
+  std::function<std::string(std::uint32_t)> node_name_;
   std::deque<std::pair<shard::log_index, std::function<void()>>> for_replica_;
 };
 

@@ -30,6 +30,7 @@ public:
   void end_entry(const shard::log_entry& entry);
 
   // Between those two:
+  bool is_own_entry() const noexcept { return proposer_ == replica_.life(); }
   void add(shard::node_life to, feed_item&& what);
   void add_for_proposer(feed_item&& what);
   void add_copy(const message_ptr& message, shard_position position);

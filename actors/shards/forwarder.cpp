@@ -86,19 +86,17 @@ void forwarder::retry_stalled() {
     });
 }
 
-void forwarder::note_applied(std::uint16_t from, std::uint64_t sequence,
-                             bool in_own_entry) {
-  // In a cluster the sender confirms, since a shard may have no leader when the
-  // entry is applied. If the sender dies, the next leader of `from` sends
-  // again. The leader confirms too, because a sender of version 0.2.0 does not.
-  if (replica_.acts() || (replica_.clustered() && in_own_entry))
-    shard::sequence_of(to_confirm_, from) = sequence;
-}
-
 void forwarder::send_confirmations() {
-  for (const auto& x : std::exchange(to_confirm_, {}))
-    reactor_.outboxes().to_shard(
-      x.shard, shard::forwarded_command{replica_.number(), x.sequence});
+  // In a cluster the sender confirms too, since a shard may have no leader when
+  // the entry is applied. If the sender dies, the next leader of its shard
+  // sends the commands again.
+  for (const auto& x : std::exchange(to_confirm_, {})) {
+    if (replica_.clustered() && !(replica_.acts() && feed_.is_own_entry()))
+      feed_.add_for_proposer(forward_applied{x});
+    if (replica_.acts())
+      reactor_.outboxes().to_shard(
+        x.shard, shard::forwarded_command{replica_.number(), x.sequence});
+  }
 }
 
 } // namespace troupe::actors

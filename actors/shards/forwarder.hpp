@@ -1,6 +1,7 @@
 #pragma once
 // Carries the commands in a shard's outbox to other shards.
 
+#include "actors/shards/feed_source.hpp"
 #include "actors/shards/outbox_retry.hpp"
 #include "actors/shards/shard_replica.hpp"
 
@@ -13,9 +14,10 @@ namespace troupe::actors {
 /// this shard has applied for others.
 class forwarder {
 public:
-  explicit forwarder(shard_replica& replica)
+  forwarder(shard_replica& replica, feed_source& feed)
     : reactor_(replica.here()),
-      replica_(replica) {}
+      replica_(replica),
+      feed_(feed) {}
 
   /// Sends the command if this node acts for the shard. A Will that the ACL
   /// denies by now is replaced with a command without effect.
@@ -26,9 +28,10 @@ public:
   void retry_stalled();
 
   /// The commands of shard `from` up to `sequence` are applied.
-  /// @param in_own_entry  this node proposed the entry that has them.
-  void note_applied(std::uint16_t from, std::uint64_t sequence,
-                    bool in_own_entry);
+  void note_applied(std::uint16_t from, std::uint64_t sequence) {
+    shard::sequence_of(to_confirm_, from) = sequence;
+  }
+  /// Must be called at the end of each entry, before `feed_source::end_entry`.
   void send_confirmations();
   void drop_confirmations() noexcept { to_confirm_.clear(); }
 
@@ -38,6 +41,7 @@ private:
 
   reactor& reactor_;
   shard_replica& replica_;
+  feed_source& feed_;
   outbox_retry retry_;
   std::vector<shard::cursor> to_confirm_;
 };

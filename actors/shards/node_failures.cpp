@@ -1,7 +1,5 @@
 #include "actors/shards/node_failures.hpp"
 
-#include "actors/rules/event_reports.hpp"
-
 #include <algorithm>
 
 namespace troupe::actors {
@@ -53,7 +51,7 @@ void node_failures::note_settled() {
 }
 
 void node_failures::free_settled_messages() {
-  const auto& node = reactor_.shared();
+  auto& node = reactor_.shared();
   for (const auto life : replica_.state().ended_with_messages())
     if (node.ended_lives.are_settled(node.shard_actors.size(), life))
       proposer_.add(shard::node_ended_command{life, {}, true});
@@ -69,8 +67,7 @@ void node_failures::owner_lost(const std::string& client_id,
 
 /// All replicas find the same connections. The node that proposed the entry
 /// reports them, so each is reported once.
-void node_failures::report_lost_owners(const shard::log_entry& entry,
-                                       bool is_own) {
+void node_failures::report_lost_owners(const shard::log_entry& entry) {
   if (lost_owners_.empty())
     return;
   const auto ended = lost_owners_.take_ended(
@@ -78,26 +75,15 @@ void node_failures::report_lost_owners(const shard::log_entry& entry,
   for (const auto& command : entry.commands)
     if (const auto* release = std::get_if<shard::release_command>(&command))
       lost_owners_.released(entry.from, release->epoch);
-  if (!is_own)
-    return;
-  for (const auto& [life, owners] : ended) {
-    const auto number = shard::node_of(life);
-    const auto node = node_name_ ? node_name_(number) : std::to_string(number);
-    const auto now_ms = reactor_.shared().options.world.wall_ms();
-    for (const auto& [epoch, owner] : owners) {
-      const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(
-        replica_.time() - owner.lost_at);
-      lost_client event{.node = node,
-                        .client_id = owner.client_id,
-                        .reason = owner.taken_over ? "takenover" : "node_down",
-                        .disconnected_ms = now_ms - age.count()};
-      if (owner.user != nullptr)
-        event.user_name = owner.user->name;
-      reactor_.shared().news.lost(reactor_, event);
-      if (reactor_.rules_want(rule_event::client_disconnected))
-        report_lost(reactor_, event);
-    }
-  }
+  const auto now = replica_.time();
+  for (const auto& [life, owners] : ended)
+    for (const auto& [epoch, owner] : owners)
+      feed_.add_for_proposer(lost_connection{
+        shard::node_of(life), owner.client_id,
+        owner.user != nullptr ? owner.user->name : std::string{},
+        owner.taken_over,
+        std::chrono::duration_cast<std::chrono::milliseconds>(
+          now - owner.lost_at)});
 }
 
 } // namespace troupe::actors

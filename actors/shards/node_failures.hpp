@@ -1,6 +1,7 @@
 #pragma once
 // What a shard does when other nodes are slow, silent or dead.
 
+#include "actors/shards/feed_source.hpp"
 #include "actors/shards/lost_owners.hpp"
 #include "actors/shards/proposer.hpp"
 #include "actors/shards/shard_replica.hpp"
@@ -9,7 +10,6 @@
 #include <functional>
 #include <map>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace troupe::actors {
@@ -19,10 +19,11 @@ namespace troupe::actors {
 /// the commands. A single node never needs it.
 class node_failures {
 public:
-  node_failures(shard_replica& replica, proposer& proposals)
+  node_failures(shard_replica& replica, proposer& proposals, feed_source& feed)
     : reactor_(replica.here()),
       replica_(replica),
-      proposer_(proposals) {}
+      proposer_(proposals),
+      feed_(feed) {}
 
   /// On the leader, ends the wait of claims whose owner's node is silent.
   void serve_without(const std::function<bool(shard::node_life)>& is_silent);
@@ -36,16 +37,11 @@ public:
   /// have settled.
   void free_settled_messages();
 
-  /// @param name_of  returns the name of the node with that number.
-  void name_nodes_by(std::function<std::string(std::uint32_t)> name_of) {
-    node_name_ = std::move(name_of);
-  }
   /// Carries out `shard::shard_effects::owner_lost`.
   void owner_lost(const std::string& client_id, const shard::session_row& row,
                   shard::time_point now);
-  /// Must be called after each applied entry.
-  /// @param is_own  this node proposed the entry.
-  void report_lost_owners(const shard::log_entry& entry, bool is_own);
+  /// Must be called at the end of each entry, before `feed_source::end_entry`.
+  void report_lost_owners(const shard::log_entry& entry);
   /// The entries that a snapshot skipped may have released the lost owners.
   void forget_lost_owners() { lost_owners_ = {}; }
 
@@ -60,9 +56,9 @@ private:
   reactor& reactor_;
   shard_replica& replica_;
   proposer& proposer_;
+  feed_source& feed_;
   std::map<std::uint32_t, outbox_mark> marks_; ///< by node
   lost_owners lost_owners_;
-  std::function<std::string(std::uint32_t)> node_name_; ///< set in a cluster
 };
 
 } // namespace troupe::actors

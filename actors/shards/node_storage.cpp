@@ -119,7 +119,36 @@ node_storage::node_storage(const storage_options& options,
     clock_(agreed(read_clock(state_, log_, shards, options, world), world)),
     times_(shard::time_base::going_on(world.now(), clock_)),
     shares_(shards, options.shares),
-    early_(shards, options.flush_bytes, options.tail_bytes) {}
+    early_(shards, options.flush_bytes, options.tail_bytes) {
+  for (std::size_t i = 0; i < shards; ++i)
+    if (const auto shard = static_cast<std::uint16_t>(i);
+        log_.is_erasing(shard)) { // a crash has interrupted `replica_eraser`
+      state_.erase_before_start(shard);
+      log_.finish_erasing(shard);
+    }
+}
+
+bool node_storage::stores_replica(std::uint16_t shard) const {
+  return log_.last_index(shard) != 0 || log_.hard(shard)
+         || log_.beginning(shard)
+         || state_.get(static_cast<std::uint8_t>(shard::row_family::applied),
+                       shard::applied_key(shard));
+}
+
+void node_storage::erase_rows(std::uint16_t shard, std::function<void()> done) {
+  state_.erase(shard, [this, shard, done = std::move(done)] {
+    readers_.back().post([this, shard, done] {
+      try {
+        log_.finish_erasing(shard);
+      } catch (const storage::storage_error& e) {
+        return write_failed(e.what());
+      }
+      state_.compact(shard, stopping_);
+      return_memory();
+      done();
+    });
+  });
+}
 
 void node_storage::start(shared_state& shared) {
   shared_ = &shared;
@@ -346,6 +375,7 @@ bool node_storage::step(work which) {
 }
 
 void node_storage::stop() {
+  stopping_.store(true);
   space_.reset();
   for (auto& x : readers_)
     x.stop();

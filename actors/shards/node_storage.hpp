@@ -41,6 +41,13 @@ public:
   const shard::clock_at_start& clock() const noexcept { return clock_; }
   const storage_options& options() const noexcept { return options_; }
 
+  /// Whether a cluster member had a replica of the shard when the databases
+  /// were opened. Before `start`.
+  bool stores_replica(std::uint16_t shard) const;
+  /// Deletes the rows of a shard whose log is erased, and gives their disk
+  /// space back. Then it calls `done`, on one of its threads. Any thread.
+  void erase_rows(std::uint16_t shard, std::function<void()> done);
+
   /// @param shared  its shards are told how far they are on the disk.
   void start(shared_state& shared);
   /// How much room the disk has; `enough` before `start`.
@@ -112,6 +119,7 @@ private:
   backlog_shares shares_;
   early_flushes early_;
   std::atomic<bool> out_of_space_{false};
+  std::atomic<bool> stopping_{false}; ///< cancels a compaction
   std::mutex trim_mutex_;
   bool hold_trims_ = false; ///< guarded by trim_mutex_: for a backup
   std::map<std::uint16_t, std::uint64_t> held_trims_; ///< likewise

@@ -73,6 +73,17 @@ void proposer::begin_batch(const command_batch& in) {
                   [&](const auto& x) { return x.second <= reactor_.now(); });
 }
 
+void proposer::prepare_claim(shard::command& x) {
+  auto* claim = std::get_if<shard::claim_command>(&x);
+  if (claim == nullptr)
+    return;
+  const auto& node = reactor_.shared();
+  claim->only_resumes = node.disk_full.load(std::memory_order_relaxed);
+  if (claim->fresh_until != shard::never)
+    claim->fresh_until =
+      node.as_stored(access_.clock().shard_time(claim->fresh_until));
+}
+
 void proposer::add(shard::command&& what) {
   count_uncommitted(weight_of(what));
   gathered_.push_back(std::move(what));
@@ -120,7 +131,7 @@ void proposer::note_incarnation(shard::node_life life) {
 
 void proposer::begin_term() {
   add_first(shard::time_command{});
-  replica_.state().go_on_ending(gathered_);
+  access_.state().go_on_ending(gathered_);
 }
 
 void proposer::share_incarnations() {
@@ -156,7 +167,7 @@ bool proposer::holds_back(bool will_is_open) {
   const proposal_waiters waiters{.claim = reactor_.now() < claim_waits_until_,
                                  .will = will_is_open};
   const auto urgency = urgency_of(gathered_, waiters, batch_max);
-  return !reactor_.pacer().may_propose(replica_.number(), urgency,
+  return !reactor_.pacer().may_propose(access_.number(), urgency,
                                        reactor_.now());
 }
 
@@ -186,19 +197,19 @@ bool proposer::propose(bool will_is_open) {
     return_credit();
     return false;
   }
-  const bool clustered = replica_.clustered();
+  const bool clustered = access_.clustered();
   if (clustered && holds_back(will_is_open))
     return false;
   end_incarnations_first();
   pending_ = std::make_shared<shard::log_entry>();
-  pending_->at = replica_.time();
+  pending_->at = access_.time();
   auto& commands = pending_->commands;
   commands = take_gathered();
   put_time_first(commands);
   if (clustered) // answers name a command by its index in the log
     std::stable_partition(commands.begin(), commands.end(), shard::needs_log);
   else
-    replica_.state().log_what_is_held(commands);
+    access_.local_state()->log_what_is_held(commands);
   quota_.put_limits(commands);
   if (gathered_.empty())
     credit_.propose_all();
@@ -209,9 +220,9 @@ bool proposer::propose(bool will_is_open) {
   proposed_at_ = reactor_.now();
   pending_->fences = fences_;
   if (clustered && pending_is_logged_)
-    reactor_.pacer().proposed(replica_.number(), proposed_at_);
+    reactor_.pacer().proposed(access_.number(), proposed_at_);
   if (pending_is_logged_)
-    replica_.log().propose(pending_);
+    access_.log().propose(pending_);
   else
     count(reactor_.numbers().shard_unlogged,
           static_cast<std::uint64_t>(commands.size()));
@@ -230,7 +241,7 @@ void proposer::note_commits(const shard::log_entry& entry, bool logged) {
       continue;
     if (reactor_.tracing())
       reactor_.trace_message(logged ? "committed" : "in its turn",
-                             *its->message, {replica_.number(), 0});
+                             *its->message, {access_.number(), 0});
     if (!logged || !its->logged || !its->message->is_live())
       continue;
     if (!now)
@@ -245,7 +256,7 @@ void proposer::note_commits(const shard::log_entry& entry, bool logged) {
 shard::entry_ptr proposer::accepted() {
   auto entry = std::exchange(pending_, nullptr);
   if (pending_is_logged_)
-    replica_.log().settle(true);
+    access_.log().settle(true);
   note_commits(*entry, pending_is_logged_);
   return entry;
 }
@@ -263,7 +274,7 @@ void proposer::take_back() {
 }
 
 void proposer::refused() {
-  replica_.log().settle(false);
+  access_.log().settle(false);
   drop(pending_->commands,
        [this](const shard::command& x) { return is_fenced(x); });
   take_back();

@@ -2,8 +2,8 @@
 // Turns a shard's commands into log entries.
 
 #include "actors/shards/owed_credit.hpp"
+#include "actors/shards/shard_access.hpp"
 #include "actors/shards/shard_quota.hpp"
-#include "actors/shards/shard_replica.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -20,9 +20,9 @@ namespace troupe::actors {
 /// feed tells what has become of it.
 class proposer {
 public:
-  proposer(shard_replica& replica, shard_quota& quota)
-    : reactor_(replica.here()),
-      replica_(replica),
+  proposer(shard_access& access, shard_quota& quota)
+    : reactor_(access.here()),
+      access_(access),
       quota_(quota) {}
 
   /// Moves the commands out of a reactor's batch and gathers them, except for
@@ -42,6 +42,9 @@ public:
     }
     count_uncommitted(weight);
   }
+  /// In a cluster, completes a claim, which is decided where it is applied.
+  /// Other commands stay as they are.
+  void prepare_claim(shard::command& x);
   /// Gathers a command of the shard itself.
   void add(shard::command&& what);
   /// Puts a command that carries no message in front of all others.
@@ -54,6 +57,9 @@ public:
   void note_eviction();
   /// The earlier incarnations of that node are over in this shard.
   void note_incarnation(shard::node_life life);
+  const std::vector<shard::node_life>& incarnations() const noexcept {
+    return shard_lives_;
+  }
   /// This node has become leader. What fell due meanwhile comes first.
   void begin_term();
   /// Tells the node's other shards which node incarnations this one knows.
@@ -103,7 +109,7 @@ private:
   void note_commits(const shard::log_entry& entry, bool logged);
 
   reactor& reactor_;
-  shard_replica& replica_;
+  shard_access& access_;
   shard_quota& quota_;
   std::vector<shard::command> gathered_;
   shard::entry_ptr pending_;

@@ -5,18 +5,7 @@
 namespace troupe::actors {
 
 bool session_claims::intercept(shard::command& x) {
-  auto* claim = std::get_if<shard::claim_command>(&x);
-  if (replica_.clustered()) { // the claim is decided where it is applied
-    if (claim != nullptr) {
-      const auto& node = reactor_.shared();
-      claim->only_resumes = node.disk_full.load(std::memory_order_relaxed);
-      if (claim->fresh_until != shard::never)
-        claim->fresh_until =
-          node.as_stored(replica_.clock().shard_time(claim->fresh_until));
-    }
-    return false;
-  }
-  if (claim != nullptr) {
+  if (auto* claim = std::get_if<shard::claim_command>(&x)) {
     registry_.claim(std::move(*claim));
     return true;
   }

@@ -21,7 +21,7 @@ public:
       proposer_(proposals),
       registry_(*this) {}
 
-  /// Sees each command of a reactor before the proposer gathers it.
+  /// On a single node, sees each command before the proposer gathers it.
   /// @returns true if the command is consumed and must not be gathered.
   bool intercept(shard::command& x);
   /// Reads the session rows that waiting claims need.

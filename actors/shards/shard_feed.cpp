@@ -6,21 +6,38 @@ namespace troupe::actors {
 
 void shard_feed::connect(std::size_t window_bytes,
                          std::function<void(feed_packet&&)> send) {
-  source_.server().window().set_limit(window_bytes);
+  window_bytes_ = window_bytes;
   send_ = std::move(send);
+  set_source(source_);
 }
 
-void shard_feed::state_loaded() {
-  const auto index = replica_.applied();
-  source_.state_loaded();
+void shard_feed::set_source(feed_source* source) {
+  source_ = source;
+  if (source_ != nullptr)
+    source_->server().window().set_limit(window_bytes_);
+}
+
+bool shard_feed::is_attached(shard::node_life life) const {
+  return source_ != nullptr && source_->server().is_attached(life);
+}
+
+shard::log_index shard_feed::confirmed() const {
+  return source_ == nullptr ? 0 : source_->server().window().confirmed();
+}
+
+void shard_feed::state_loaded(shard::log_index index) {
+  access_.here().shared().locations.set_local(access_.number(), index != 0);
+  source_->state_loaded();
   consumer_.client().start_at(index);
-  if (replica_.number() == shard::shared_records::shard)
-    consumer_.replace_metadata(index, replica_.state().records().all());
+  if (access_.number() == shard::shared_records::shard)
+    consumer_.replace_metadata(index, access_.state().records().all());
   consumer_.replica_reached(index);
 }
 
 void shard_feed::follow(std::uint32_t leader, std::uint64_t term) {
-  source_.server().set_serving(leader == self());
+  access_.here().shared().locations.set_leader(access_.number(), leader);
+  if (source_ != nullptr)
+    source_->server().set_serving(leader == self());
   consumer_.client().follow(leader, term);
   run_later(); // the log is about to repeat its own pending entry
 }
@@ -30,19 +47,23 @@ void shard_feed::receive_request(std::uint32_t from,
   auto request = decode_feed_request(bytes);
   if (shard::node_of(request.life) != from)
     throw shard::record_error{"a feed request names another node"};
-  source_.server().receive(std::move(request), replica_.here().now());
+  if (source_ == nullptr) // the next leader tells the sender of itself
+    return;
+  source_->server().receive(std::move(request), access_.here().now());
   run();
 }
 
 void shard_feed::receive_frame(std::span<const std::uint8_t> bytes) {
-  auto frame = decode_feed_frame(bytes, *replica_.here().shared().times);
-  source_.server().window().confirm(frame.confirmed);
+  auto frame = decode_feed_frame(bytes, *access_.here().shared().times);
+  if (source_ != nullptr)
+    source_->server().window().confirm(frame.confirmed);
   consumer_.client().receive(std::move(frame));
   run();
 }
 
 void shard_feed::link_came_up(std::uint32_t node) {
-  source_.server().probe(node, replica_.here().now());
+  if (source_ != nullptr)
+    source_->server().probe(node, access_.here().now());
   if (consumer_.client().leader() == node)
     consumer_.client().probe();
   run();
@@ -50,7 +71,8 @@ void shard_feed::link_came_up(std::uint32_t node) {
 
 void shard_feed::tick() {
   consumer_.tick();
-  source_.server().tick(replica_.state().proposers(), replica_.here().now());
+  if (source_ != nullptr)
+    source_->server().tick(access_.state().proposers(), access_.here().now());
   run();
 }
 
@@ -63,9 +85,11 @@ void shard_feed::run() {
     if (!consumer_.deliver())
       run_later();
     send_requests();
-    source_.begin_reads([this] { run(); });
+    if (source_ != nullptr)
+      source_->begin_reads([this] { run(); });
     advance_();
-    send_frames();
+    if (source_ != nullptr)
+      send_frames();
   }
   is_running_ = false;
 }
@@ -73,7 +97,7 @@ void shard_feed::run() {
 void shard_feed::run_later() {
   if (owner_.ended() || std::exchange(is_scheduled_, true))
     return;
-  replica_.here().go_on_later(
+  access_.here().go_on_later(
     [this, alive = caf::strong_actor_ptr{owner_.ctrl()}] {
       is_scheduled_ = false;
       run();
@@ -81,19 +105,19 @@ void shard_feed::run_later() {
 }
 
 void shard_feed::send_requests() {
-  const auto now = replica_.here().now();
+  const auto now = access_.here().now();
   const auto leader = consumer_.client().leader();
   for (auto& request : consumer_.client().take_requests(now))
-    if (leader == self())
-      source_.server().receive(std::move(request), now);
-    else
+    if (leader != self())
       send_({leader, true, false, encode_feed_request(request)});
+    else if (source_ != nullptr)
+      source_->server().receive(std::move(request), now);
 }
 
 void shard_feed::send_frames() {
-  auto& here = replica_.here();
-  source_.server().send(here.now());
-  for (auto& frame : source_.server().take_frames())
+  auto& here = access_.here();
+  source_->server().send(here.now());
+  for (auto& frame : source_->server().take_frames())
     if (const auto node = shard::node_of(frame.life); node == self()) {
       consumer_.client().receive(std::move(frame));
       is_due_ = true;
@@ -102,7 +126,7 @@ void shard_feed::send_frames() {
              encode_feed_frame(frame, *here.shared().times)});
     }
   // A stream that has just begun may have reads that waited for it.
-  is_due_ = is_due_ || source_.server().has_reads();
+  is_due_ = is_due_ || source_->server().has_reads();
 }
 
 } // namespace troupe::actors

@@ -24,16 +24,15 @@ struct feed_packet {
 
 /// Connects the `feed_source` and the `feed_consumer` of a shard with each
 /// other and with other nodes. The cluster supplies the transport and says who
-/// leads. Belongs to its reactor.
+/// leads. Only a node with a replica has a source. Belongs to its reactor.
 class shard_feed {
 public:
   /// @param owner    contains the feed, and is kept alive while it has work.
   /// @param advance  lets the shard apply and propose what has become possible.
-  shard_feed(pinned_actor& owner, shard_replica& replica, feed_source& source,
-             feed_consumer& consumer, std::function<void()> advance)
+  shard_feed(pinned_actor& owner, shard_access& access, feed_consumer& consumer,
+             std::function<void()> advance)
     : owner_(owner),
-      replica_(replica),
-      source_(source),
+      access_(access),
       consumer_(consumer),
       advance_(std::move(advance)) {}
 
@@ -52,26 +51,33 @@ public:
   /// To be called several times a second.
   void tick();
 
+  /// On the leader, whether that incarnation has attached in this term.
+  bool is_attached(shard::node_life life) const;
+  /// With a replica, the index up to which all nodes have the feed. A replica
+  /// with a later snapshot cannot continue all feeds, and should not lead yet.
+  shard::log_index confirmed() const;
+
   // For the shard's actor:
-  /// The replica has a state from its disk or from a snapshot.
-  void state_loaded();
+  /// @param source  of the replica; null if there is none any more.
+  void set_source(feed_source* source);
+  /// The replica has the state as of `index`, from its disk or a snapshot.
+  void state_loaded(shard::log_index index);
   /// Delivers, reads and sends what is due. It may be called from within.
   void run();
 
 private:
-  std::uint32_t self() const noexcept {
-    return shard::node_of(replica_.life());
-  }
+  std::uint32_t self() const noexcept { return shard::node_of(access_.life()); }
   void run_later();
   void send_requests();
   void send_frames();
 
   pinned_actor& owner_;
-  shard_replica& replica_;
-  feed_source& source_;
+  shard_access& access_;
+  feed_source* source_ = nullptr;
   feed_consumer& consumer_;
   std::function<void()> advance_;
   std::function<void(feed_packet&&)> send_;
+  std::size_t window_bytes_ = 0;
   bool is_due_ = false;
   bool is_running_ = false;
   bool is_scheduled_ = false;

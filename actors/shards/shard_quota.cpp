@@ -7,14 +7,13 @@
 namespace troupe::actors {
 
 void shard_quota::put_limits(std::vector<shard::command>& next) {
-  const auto wanted = replica_.state().room_for(next);
+  const auto wanted = access_.state().room_for(next);
   std::vector<std::uint32_t> full;
-  if (replica_.storage() != nullptr && (wanted.stores || wanted.limited)
-      && replica_.storage()->space() != storage::space_level::enough)
-    full = replica_.storage()->shares().full_in(replica_.number());
+  if (access_.storage() != nullptr && (wanted.stores || wanted.limited)
+      && access_.storage()->space() != storage::space_level::enough)
+    full = access_.storage()->shares().full_in(access_.number());
   // A log may be read again from any entry on, so each one tells it.
-  if (!wanted.limited && full.empty()
-      && replica_.state().full_filters().empty())
+  if (!wanted.limited && full.empty() && access_.state().full_filters().empty())
     return;
   const auto& limits = reactor_.mqtt();
   auto& node = reactor_.shared();
@@ -33,11 +32,11 @@ void shard_quota::put_limits(std::vector<shard::command>& next) {
   };
   if (const auto most = limits.retainer_max_messages; most != 0)
     x.retained_max =
-      replica_.state().retained_count()
+      access_.state().retained_count()
       + room(node.retained_quota, wanted.retained, most, room_.retained);
   if (const auto most = limits.delayed_max_messages; most != 0)
     x.delayed_max =
-      replica_.state().delayed_count()
+      access_.state().delayed_count()
       + room(node.delayed_quota, wanted.delayed, most, room_.delayed);
   next.emplace(next.begin(), std::move(x));
 }
@@ -46,8 +45,8 @@ void shard_quota::count_kept(bool gives_room_back) {
   const auto room =
     gives_room_back ? std::exchange(room_, {}) : kept_messages{};
   const kept_messages now{
-    static_cast<std::int64_t>(replica_.state().retained_count()),
-    static_cast<std::int64_t>(replica_.state().delayed_count())};
+    static_cast<std::int64_t>(access_.state().retained_count()),
+    static_cast<std::int64_t>(access_.state().delayed_count())};
   auto& node = reactor_.shared();
   node.retained_quota.add(now.retained - counted_.retained - room.retained);
   node.delayed_quota.add(now.delayed - counted_.delayed - room.delayed);

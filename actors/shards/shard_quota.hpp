@@ -1,7 +1,7 @@
 #pragma once
 // A shard's part in the node's limits on stored messages.
 
-#include "actors/shards/shard_replica.hpp"
+#include "actors/shards/shard_access.hpp"
 
 #include <cstdint>
 #include <vector>
@@ -12,9 +12,9 @@ namespace troupe::actors {
 /// logs the resulting limits with the entry that needs them.
 class shard_quota {
 public:
-  explicit shard_quota(shard_replica& replica)
-    : reactor_(replica.here()),
-      replica_(replica) {}
+  explicit shard_quota(shard_access& access)
+    : reactor_(access.here()),
+      access_(access) {}
 
   /// Puts a `limits_command` in front of `next` if a command there needs one.
   void put_limits(std::vector<shard::command>& next);
@@ -29,7 +29,7 @@ private:
   };
 
   reactor& reactor_;
-  shard_replica& replica_;
+  shard_access& access_;
   kept_messages counted_; ///< as the node's quotas know them
   kept_messages room_;    ///< reserved for the pending entry
 };

@@ -48,11 +48,12 @@ shard_replica::make_state(shard::shard_effects& effects) const {
 
 void shard_replica::set_state(std::unique_ptr<shard::shard_state_machine> to) {
   state_ = std::move(to);
+  access_.set_local_state(state_.get());
   applied_ = state_->applied_index();
 }
 
-void shard_replica::load(node_storage& from) {
-  storage_ = &from;
+void shard_replica::load() {
+  auto& from = *storage();
   replaying_ = true;
   const shard::stored_rows rows{from.state()};
   shard::load_shard(rows, shard_, from.times(), *state_);
@@ -60,7 +61,7 @@ void shard_replica::load(node_storage& from) {
 }
 
 void shard_replica::replay_log() {
-  auto& from = *storage_;
+  auto& from = *storage();
   const shard::stored_rows rows{from.state()};
   if (rows.get(shard::row_family::applied, shard::start_key(shard_)))
     throw storage::storage_error(
@@ -97,15 +98,9 @@ void shard_replica::replay_log() {
                   });
 }
 
-shard::time_point shard_replica::time() const {
-  const auto now =
-    std::max(clock_.shard_time(reactor_.now()), state_->last_time());
-  return storage_ == nullptr ? now : storage_->times().rounded(now);
-}
-
 void shard_replica::read(shard::disk_wants&& what) {
   ++open_reads_;
-  storage_->read(shard_, std::move(what));
+  storage()->read(shard_, std::move(what));
 }
 
 } // namespace troupe::actors

@@ -10,22 +10,6 @@
 
 namespace troupe::actors {
 
-/// What the old rows had the node's index know.
-struct snapshot_installer::told_filters final : shard::row_target {
-  std::vector<shard::filter_name> filters;
-  std::vector<std::pair<std::string, std::string>> exclusive;
-
-  void load_filter(shard::filter_name&& name,
-                   const shard::filter_row&) override {
-    if (!name.by_topic()) // of topics there is no count
-      filters.push_back(std::move(name));
-  }
-  void load_exclusive(const std::string& client_id,
-                      const std::string& filter) override {
-    exclusive.emplace_back(client_id, filter);
-  }
-};
-
 void snapshot_installer::begin(shard::log_index index,
                                std::shared_ptr<std::vector<storage::row>> rows,
                                installed done) {
@@ -44,7 +28,7 @@ void snapshot_installer::advance() {
   if (owner_.ended())
     return;
   if (x.rows != nullptr) {
-    if (flusher_.stored() >= flusher_.flushed() && !replica_.has_open_reads())
+    if (flusher_.stored() >= flusher_.flushed() && replica_.open_reads() == 0)
       write_new_state();
   } else if (flusher_.stored() >= x.index && !std::exchange(x.loads, true)) {
     load_new_state();
@@ -53,27 +37,23 @@ void snapshot_installer::advance() {
 
 /// As one write, so a crash leaves the old rows or the new ones.
 void snapshot_installer::write_new_state() {
-  active_->told = std::make_shared<told_filters>();
+  active_->filters = std::make_shared<indexed_filters>();
   replica_.storage()->run_later(
     [this, alive = caf::strong_actor_ptr{owner_.ctrl()}, index = active_->index,
-     told = active_->told, rows = std::exchange(active_->rows, nullptr)] {
+     filters = active_->filters, rows = std::exchange(active_->rows, nullptr)] {
       try {
+        filters->collect(*replica_.storage(), replica_.number(),
+                         replica_.here().shared().index);
         std::vector<storage::row> all;
-        const bool in_files = storage::row_files::are_in(*rows);
         const auto prefix = storage::key_of(replica_.number());
         constexpr std::uint8_t families = shard::row_family_names.size();
-        for (std::uint8_t i = 0; i < families; ++i)
-          replica_.storage()->state().scan(
-            i, prefix, [&](std::string_view key, std::string_view value) {
-              const auto family = static_cast<shard::row_family>(i);
-              if (family == shard::row_family::filter
-                  || family == shard::row_family::exclusive)
-                load_row(family, key, value, replica_.number(),
-                         replica_.storage()->times(), *told);
-              if (!in_files) // these delete what is there
+        if (!storage::row_files::are_in(*rows)) // files delete what is there
+          for (std::uint8_t i = 0; i < families; ++i)
+            replica_.storage()->state().scan(
+              i, prefix, [&](std::string_view key, std::string_view) {
                 all.push_back({i, std::string{key}, std::nullopt});
-              return true;
-            });
+                return true;
+              });
         all.insert(all.end(), std::make_move_iterator(rows->begin()),
                    std::make_move_iterator(rows->end()));
         rows->clear();
@@ -91,13 +71,7 @@ void snapshot_installer::write_new_state() {
 /// For a moment they are missing from the index, which nobody minds: what this
 /// node's clients publish is logged in any case.
 void snapshot_installer::load_new_state() {
-  for (const auto& x : std::exchange(active_->told->filters, {})) {
-    if (x.by_shape())
-      replica_.here().shared().index.wildcard_durable().remove(x.filter);
-    effects_.filter_held(x.share_name, x.filter, false);
-  }
-  for (const auto& [client_id, filter] : active_->told->exclusive)
-    effects_.exclusive_held(client_id, filter, false);
+  active_->filters->remove_from(replica_.here().shared().index);
   replica_.storage()->run_later(
     [this, alive = caf::strong_actor_ptr{owner_.ctrl()},
      made = std::make_shared<std::unique_ptr<shard::shard_state_machine>>(

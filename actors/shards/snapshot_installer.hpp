@@ -2,6 +2,7 @@
 // Replaces a shard's state with the snapshot of another node.
 
 #include "actors/shards/flusher.hpp"
+#include "actors/shards/indexed_filters.hpp"
 #include "actors/shards/shard_replica.hpp"
 #include "storage/state_store.hpp"
 
@@ -40,12 +41,11 @@ public:
   void advance();
 
 private:
-  struct told_filters;
   struct installation {
     shard::log_index index = 0;
     std::shared_ptr<std::vector<storage::row>> rows; ///< null once handed over
-    std::shared_ptr<told_filters> told; ///< what the index has to forget
-    bool loads = false;                 ///< the new rows are being read
+    std::shared_ptr<indexed_filters> filters;        ///< of the old rows
+    bool loads = false; ///< the new rows are being read
     installed done;
   };
 

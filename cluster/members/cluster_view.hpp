@@ -60,6 +60,7 @@ struct cluster_view {
     std::uint64_t refusals = 0;               ///< by it, or of it
     /// An operator has told this incarnation not to lead.
     bool resting = false;
+    bool is_edge = false; ///< It serves clients and has no replicas.
   };
   struct replica {
     links::node_id on = links::node_id::none;

@@ -2,6 +2,7 @@
 
 #include "actors/clients/fresh_claims.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "cluster/members/shard_member.hpp"
 #include "shard/rules.hpp"
 
 #include <string>
@@ -11,6 +12,13 @@ namespace troupe::cluster::members {
 
 using standing = lease::standing;
 
+namespace {
+
+/// An unanswered request for the lease is repeated after this time.
+constexpr std::chrono::milliseconds lease_retry_interval{250};
+
+} // namespace
+
 std::optional<shard::node_life>
 first_live_incarnation(const actors::record_board& records,
                        std::uint32_t node) {
@@ -18,10 +26,10 @@ first_live_incarnation(const actors::record_board& records,
   return found ? read_ended(found->value) : std::nullopt;
 }
 
-life_watch::life_watch(actors::reactor& on, cluster::raft_log& log,
+life_watch::life_watch(actors::reactor& on, shard_member& first,
                        std::chrono::milliseconds span)
   : on_(on),
-    log_(log),
+    first_(first),
     lease_(span),
     lives_(span) {
   on_.shared().cut_off.store(true); // until a majority has answered
@@ -32,18 +40,11 @@ void life_watch::tick() {
   const auto now = on_.now();
   if (on_.shared().withdrawn.load()) {
     lease_.revoke();
+    unanswered_.reset();
     tell_deadline();
-  } else if (lease_.asks(now)) {
-    log_.read_index([this, now, alive = std::weak_ptr{alive_}](
-                      std::optional<shard::log_index> index) {
-      if (alive.expired() || !index || on_.shared().withdrawn.load())
-        return;
-      lease_.answered(now);
-      tell_deadline();
-      // The answers to several questions may come at once, the oldest first.
-      if (lease_.at(on_.now()) == standing::good)
-        take(standing::good);
-    });
+  } else if (lease_.asks(now)
+             || (unanswered_ && now - *unanswered_ >= lease_retry_interval)) {
+    ask(now);
   }
   take(shard::holds(shard::rule::leases_end) ? lease_.at(now) : standing::good);
   if (refuse_at_ && now >= *refuse_at_)
@@ -54,9 +55,29 @@ void life_watch::tick() {
     on_.shared().given_up();
 }
 
+void life_watch::ask(lease::time_point now) {
+  unanswered_ = now;
+  first_.ask_for_lease(now);
+}
+
+void life_watch::leader_changed() {
+  if (unanswered_)
+    ask(on_.now());
+}
+
+void life_watch::lease_granted(lease::time_point asked) {
+  if (on_.shared().withdrawn.load() || asked > on_.now())
+    return;
+  unanswered_.reset();
+  lease_.answered(asked);
+  tell_deadline();
+  // The answers to several requests may come at once, the oldest first.
+  if (lease_.at(on_.now()) == standing::good)
+    take(standing::good);
+}
+
 void life_watch::process_ended(shard::node_id node) {
-  const auto& first = *on_.shared().shard_actors[shard::shared_records::shard];
-  for (const auto& known : first.state().proposers())
+  for (const auto& known : first_.actor().state().proposers())
     if (known.number != 0
         && shard::node_of(known.life) == static_cast<std::uint32_t>(node))
       lives_.ended(shard::next_life(known.life));
@@ -122,7 +143,7 @@ bool life_watch::is_given_up() const {
 
 void life_watch::end_lives() {
   auto& node = on_.shared();
-  const auto& state = node.shard_actors[shard::shared_records::shard]->state();
+  const auto& state = first_.actor().state();
   std::vector<shard::node_life> begun;
   for (const auto& x : state.proposers())
     if (x.number != 0
@@ -130,7 +151,7 @@ void life_watch::end_lives() {
       begun.push_back(x.life);
   // A leader whose disk hangs or has failed does not learn that it is deposed,
   // and may hear nobody. Only its lease proves that it still leads.
-  const bool leads = log_.leads() && told_ == standing::good;
+  const bool leads = first_.leads() && told_ == standing::good;
   for (const auto life : lives_.tick(on_.now(), leads, begun)) {
     const auto key = ended_key(shard::node_of(life));
     const auto value = ended_value(shard::next_life(life));

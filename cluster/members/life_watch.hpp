@@ -4,7 +4,7 @@
 #include "actors/routing/reactor.hpp"
 #include "cluster/members/lease.hpp"
 #include "cluster/members/lives.hpp"
-#include "cluster/raft/raft_log.hpp"
+#include "shard/log/members.hpp"
 
 #include <chrono>
 #include <memory>
@@ -12,18 +12,20 @@
 
 namespace troupe::cluster::members {
 
+class shard_member;
+
 /// Returns the first incarnation of `node` that the cluster metadata does not
 /// declare dead, or nothing if it declares none dead. Any thread.
 std::optional<shard::node_life>
 first_live_incarnation(const actors::record_board& records, std::uint32_t node);
 
-/// Asks shard 0 for a lease again and again, has clients end without one, and
-/// where that shard is led writes down which nodes have ended. On the reactor
-/// of shard 0, while the shard's log lives.
+/// Asks the leader of shard 0 for a lease again and again, has clients end
+/// without one, and where that shard is led writes down which nodes have ended.
+/// On the reactor of shard 0, while its `shard_member` lives.
 class life_watch {
 public:
   /// @param span  `cluster.node_timeout`
-  life_watch(actors::reactor& on, cluster::raft_log& log,
+  life_watch(actors::reactor& on, shard_member& first,
              std::chrono::milliseconds span);
 
   void heard(shard::node_id from) {
@@ -37,7 +39,15 @@ public:
   /// turn.
   void tick();
 
+  /// Whether the last request for the lease has no answer yet.
+  bool awaits_lease() const noexcept { return unanswered_.has_value(); }
+  /// A majority has confirmed the leader after the request of that time.
+  void lease_granted(lease::time_point asked);
+  /// Repeats an open request.
+  void leader_changed();
+
 private:
+  void ask(lease::time_point now);
   void tell_deadline();
   void take(lease::standing now);
   void refuse_waiting();
@@ -47,12 +57,13 @@ private:
   bool is_given_up() const;
 
   actors::reactor& on_;
-  cluster::raft_log& log_;
+  shard_member& first_; ///< of shard 0
   lease lease_;
   lives lives_;
   lease::standing told_ = lease::standing::lost;
-  std::optional<lease::time_point> refuse_at_; ///< `refuse_waiting`
-  bool writes_ = false;                        ///< a record is on its way
+  std::optional<lease::time_point> unanswered_; ///< when it was asked last
+  std::optional<lease::time_point> refuse_at_;  ///< `refuse_waiting`
+  bool writes_ = false;                         ///< a record is on its way
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -102,3 +102,32 @@ struct Heartbeat {
   hears @0 :List(UInt64);   # the nodes whose heartbeats the sender receives
   reaches @1 :List(UInt64); # those of them that receive the sender's
 }
+
+struct LeaderMessage {
+  # Of one shard. leader_message.hpp explains the fields.
+  enum Kind { # in the order of leader_message::kind
+    query @0;
+    notice @1;
+    leaseRequest @2;
+    leaseGrant @3;
+  }
+  kind @0 :Kind;
+  term @1 :UInt64;
+  settled @2 :List(UInt32);
+  life @3 :UInt32;
+  askedNs @4 :Int64;
+}
+
+struct MemberList {
+  # Sent when a link comes up, so that the receiver finds all storing nodes.
+  revision @0 :UInt64; # of the metadata record
+  text @1 :Text;
+}
+
+struct Relayed {
+  # A message between two edge nodes, which a storing node passes on.
+  from @0 :UInt64;
+  to @1 :UInt64;
+  channel @2 :UInt16;
+  bytes @3 :Data;
+}

@@ -1,5 +1,5 @@
 #pragma once
-// The replicas of shards that live on one reactor.
+// The cluster's side of the shards that live on one reactor.
 
 #include "actors/routing/reactor.hpp"
 #include "cluster/members/cluster_view.hpp"
@@ -15,14 +15,19 @@
 #include <memory>
 #include <mutex>
 #include <set>
+#include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
 namespace troupe::cluster::members {
 
+class raft_replica;
+class shard_member;
+
 struct replica_options {
   shard::node_life self{};
-  /// Of all shards; this node is one. Empty: not known yet, see `set_voters`.
+  /// The storing members. Empty: not known yet, see `set_voters`.
   std::vector<shard::node_id> voters;
   /// One of `voters` has begun the cluster, or its data has: a shard that has
   /// no state here takes part in nothing before it has got one. Else all of
@@ -46,6 +51,11 @@ struct replica_options {
   /// Called on a reactor when its replicas must not go on; does not return.
   /// Empty: it throws there.
   std::function<void(std::string_view what)> on_failure{};
+  /// Storing nodes that are asked who leads a shard, beside `voters`.
+  std::vector<shard::node_id> contacts{};
+  /// A storing node starts with a replica of every shard, and waits for their
+  /// state. Otherwise it opens only those that it has stored.
+  bool opens_all = true;
 };
 
 /// Drives the Raft engine of a reactor: once in a turn in which something came
@@ -61,8 +71,13 @@ public:
   /// For `environment::make_log`, before the reactor runs; any thread.
   std::unique_ptr<shard::replicated_log> make_log(actors::log_parts&& parts);
 
-  /// Of a shard that lives here; else null. On the reactor's thread.
-  cluster::raft_log* raft(std::uint16_t shard) noexcept;
+  /// Null if the shard lives on another reactor.
+  shard_member* member_of(std::uint16_t shard) const noexcept {
+    return shard < members_.size() ? members_[shard] : nullptr;
+  }
+  /// Null also if this node has no replica of the shard.
+  raft_replica* replica_of(std::uint16_t shard) const noexcept;
+  cluster::raft_log* raft(std::uint16_t shard) const noexcept;
 
   /// Shards in which this node is a voter, and in which all voters are. Any
   /// thread.
@@ -96,12 +111,18 @@ public:
   /// Who is to have replicas from now on: others join, or are taken out. Any
   /// thread.
   void set_voters(std::vector<shard::node_id> all);
+  /// See `replica_options::contacts`. Any thread.
+  void set_contacts(std::vector<shard::node_id> all);
 
   struct figures {
     std::vector<replica_figures> replicas; ///< by shard
     std::set<shard::node_id> members;      ///< of any of them
     /// Last starts of nodes, as shard 0 knows them.
     std::map<std::uint32_t, std::uint64_t> starts;
+    bool starts_are_current = false; ///< this node follows shard 0's leader
+    /// `starts` comes from the feed, which does not say whether a node's next
+    /// incarnation has begun. So each may be one too low.
+    bool starts_may_lag = false;
     member_counters counters;
   };
   /// As of the last half second. Any thread.
@@ -112,7 +133,8 @@ public:
   void defer_elections(bool defers);
 
 private:
-  class log;
+  friend class raft_replica;
+  friend class shard_member;
   struct received {
     shard::node_id from;
     std::uint16_t channel;
@@ -121,6 +143,18 @@ private:
   };
 
   shard::node_id self() const noexcept { return engine_.self(); }
+  /// Queues a peer message for the end of the turn.
+  void send(shard::node_id to, std::uint16_t channel, links::lane lane,
+            std::string bytes);
+  /// Likewise, on the channel that suits its size.
+  void send(shard::node_id to, std::uint16_t channel,
+            std::span<const std::uint8_t> bytes);
+  std::set<shard::node_id> other_storing_nodes() const;
+  /// Null for all shards but shard 0, and without `node_timeout`.
+  life_watch* watch_of(std::uint16_t shard) const noexcept;
+  /// Calls `f(raft_replica&)` for each replica of this reactor.
+  template <class F>
+  void for_each_replica(F&& f) const;
   void lose_peer(shard::node_id peer, bool elects);
   void take_received();
   void hand_on(const received& x);
@@ -130,8 +164,9 @@ private:
   void stir();
   void turn();
   void run_engine();
-  void log_ended();
+  void member_ended(std::uint16_t shard);
   void note_figures();
+  void note_starts(figures& to) const;
   bool is_silent(shard::node_life owner) const;
   void on_timer() override;
   void tick();
@@ -143,7 +178,7 @@ private:
   replica_options options_;
   post& out_;
   cluster::raft_engine engine_;
-  std::vector<log*> logs_; ///< by shard; null: of another reactor
+  std::vector<shard_member*> members_; ///< by shard; null: of another reactor
   std::vector<links::letter> letters_;
   state_turns states_; ///< to be sent
   tick_pace pace_;

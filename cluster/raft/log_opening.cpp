@@ -24,13 +24,15 @@ public:
     : options_(options),
       store_(store),
       applied_(std::max(options.applied, options.start.index)),
-      last_(store.last_index(options.shard)) {}
+      last_(options.is_blank ? 0 : store.last_index(options.shard)) {}
 
   found_log read() {
-    const auto stored = store_.hard(options_.shard);
-    if (stored)
-      hard_ = shard::decode_hard_state(record_bytes(*stored));
-    find_start(stored.has_value());
+    if (!options_.is_blank) {
+      const auto stored = store_.hard(options_.shard);
+      if (stored)
+        hard_ = shard::decode_hard_state(record_bytes(*stored));
+      find_start(stored.has_value());
+    }
     if (applied_ > last_)
       refuse("its state is at entry " + std::to_string(applied_)
              + ", but its log ends with " + std::to_string(last_));

@@ -53,6 +53,9 @@ struct raft_options {
   /// Only to see what it would lead to: stands for election at once although a
   /// change of members is not applied.
   bool ignores_changes = false;
+  /// The store has nothing of the shard and is not read, so the replica may be
+  /// opened on a reactor. `start` and `applied` must be empty.
+  bool is_blank = false;
 };
 
 /// The calls of a replica to its owner, always from within `turn` of its

@@ -1,5 +1,6 @@
 // What a member makes of entries that it offers more than once.
 
+#include "cluster/raft/entry_submitter.hpp"
 #include "cluster/raft/member_log.hpp"
 #include "tests/cluster/raft/three.hpp"
 
@@ -23,29 +24,33 @@ BOOST_AUTO_TEST_CASE(an_entry_that_is_offered_again_keeps_its_first_time) {
     committed.emplace_back(x, x->at);
   };
   calls.send = [](node_id, std::span<const std::uint8_t>) {};
-  calls.hand_over = calls.send;
   calls.now = [&] { return now; };
   member_log log{life_of(1, 1), disk.options, engine,
                  *disk.store,   test_times,   calls};
+  entry_submitter submitter{
+    life_of(1, 1), test_times, {calls.send, [&](const entry_ptr& x) {
+                                  log.offer(x);
+                                }}};
   const auto run = [&](bool writes) {
     do {
       while (engine.pending())
         engine.turn();
       if (writes && disk.store->step())
-        log.appended(log.raft().last_index());
+        log.raft().appended(log.raft().last_index());
     } while (engine.pending());
   };
   run(true);
   log.raft().campaign();
   run(true);
-  BOOST_REQUIRE(log.leads());
+  BOOST_REQUIRE(log.raft().leads());
+  submitter.set_leader(node_id{1});
   committed.clear();
 
   const auto given = by_hand_entry("x");
-  log.propose(given);
+  submitter.propose(given);
   run(false);
   now += 1s;
-  log.hand_over_again(); // before the first one is on the disk
+  submitter.submit_again(); // before the first one is on the disk
   run(true);
   BOOST_REQUIRE_EQUAL(committed.size(), 2U);
   // The others have read the first one as it was sent.
@@ -53,13 +58,13 @@ BOOST_AUTO_TEST_CASE(an_entry_that_is_offered_again_keeps_its_first_time) {
   BOOST_CHECK(committed[0].second == start_time);
   BOOST_CHECK(committed[1].second == start_time + 1s);
   // Only the feed ends the repetitions, and a refused entry keeps its number.
-  BOOST_TEST(log.outstanding() == 1U);
-  log.settle(false);
-  BOOST_TEST(log.outstanding() == 0U);
-  log.propose(given);
+  BOOST_TEST(submitter.is_outstanding());
+  submitter.settle(false);
+  BOOST_TEST(!submitter.is_outstanding());
+  submitter.propose(given);
   BOOST_TEST(given->number == 1U);
-  log.settle(true);
-  log.propose(given);
+  submitter.settle(true);
+  submitter.propose(given);
   BOOST_TEST(given->number == 2U);
 }
 

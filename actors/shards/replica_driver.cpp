@@ -1,0 +1,311 @@
+#include "actors/shards/replica_driver.hpp"
+
+#include "actors/shards/node_storage.hpp"
+#include "actors/shards/shard_actor.hpp"
+
+#include <algorithm>
+
+namespace troupe::actors {
+
+namespace {
+
+/// The last entry of a log stays there, and a start reads it. One of this size
+/// is not to be the last.
+constexpr std::size_t large_entry = std::size_t{1} << 20;
+/// When a log that leads does not take an entry.
+constexpr std::chrono::milliseconds again_after{10};
+
+} // namespace
+
+// ---- start -----------------------------------------------------------------
+
+replica_driver::replica_driver(shard_actor& owner, shard_access& access,
+                               shard_quota& quota, proposer& proposals,
+                               feed_consumer& consumer, shard_feed& feed)
+  : owner_(owner),
+    quota_(quota),
+    proposer_(proposals),
+    consumer_(consumer),
+    feed_(feed),
+    replica_(access),
+    installer_(owner, replica_, flusher_, effects_) {
+  replica_.set_state(replica_.make_state(effects_));
+  feed_.set_source(&source_);
+}
+
+replica_driver::~replica_driver() { feed_.set_source(nullptr); }
+
+void replica_driver::load(bool replays_log) {
+  led_ = false;
+  replica_.load();
+  flusher_.state_loaded();
+  if (replays_log)
+    replica_.replay_log();
+}
+
+void replica_driver::start() {
+  replica_.end_replay();
+  forwarder_.forward_again();
+  flusher_.start();
+  sweeper_.start();
+}
+
+bool replica_driver::prepare_proposal(bool begins) {
+  // In a cluster every node proposes, and the log finds the leader. Only a
+  // leader and a node that starts wait for their own replica.
+  const bool may_propose =
+    replica_.clustered() ? is_caught_up() || !(begins || replica_.log().leads())
+                         : leads();
+  if (may_propose && leads() && !std::exchange(led_, true)) {
+    if (!begins)
+      forwarder_.forward_again();
+    proposer_.begin_term();
+  }
+  return may_propose;
+}
+
+// ---- applying --------------------------------------------------------------
+
+void replica_driver::committed(shard::log_index index,
+                               const shard::entry_ptr& entry) {
+  if (installer_.is_active()) // the snapshot has it, or it is reported again
+    return;
+  const auto size = replica_.log().take_size();
+  flusher_.add_logged(size);
+  if (size >= large_entry
+      && (entry->from == replica_.life() || replica_.acts()))
+    proposer_.add(shard::time_command{});
+  count(replica_.here().numbers().shard_entries);
+  applier_.add_committed(index, entry);
+  apply_next();
+}
+
+void replica_driver::apply_next() {
+  apply_ready();
+  if (replica_.clustered())
+    feed_.run();
+}
+
+void replica_driver::apply_ready() {
+  while (!installer_.is_active()) {
+    const auto entry = applier_.take_ready();
+    if (entry == nullptr)
+      return;
+    applier_.begin(entry);
+    if (replica_.clustered() && !applier_.is_reads())
+      source_.begin_entry(*entry);
+    if (entry->commands.empty()) // it begins a term, perhaps of this node
+      led_ = false;
+    apply_some(false);
+  }
+}
+
+void replica_driver::apply_some(bool whole) {
+  if (const auto entry = applier_.run(whole)) {
+    finish_entry(*entry);
+    return;
+  }
+  // This replica may have been closed by then.
+  replica_.here().go_on_later(
+    [actor = &owner_, alive = caf::strong_actor_ptr{owner_.ctrl()}] {
+      if (!actor->ended() && actor->replica() != nullptr)
+        actor->replica()->resume_applying();
+    });
+}
+
+void replica_driver::resume_applying() {
+  if (applier_.current() != nullptr) // `flush` may have finished it
+    apply_some(false);
+  apply_next();
+}
+
+void replica_driver::finish_entry(const shard::log_entry& entry) {
+  forwarder_.send_confirmations();
+  if (replica_.clustered() && !applier_.is_reads()) {
+    failures_.report_lost_owners(entry);
+    source_.end_entry(entry);
+    replica_.here().shared().locations.set_local(replica_.number(), true);
+    consumer_.replica_reached(replica_.applied());
+  }
+  quota_.count_kept(applier_.is_own());
+  if (applier_.is_own() && !replica_.clustered())
+    proposer_.return_credit();
+  owner_.update_gauges();
+  if (const auto round = replica_.state().take_checksum_request();
+      round && replica_.storage() != nullptr) {
+    flusher_.flush();
+    replica_.storage()->checksums().begin(replica_.number(), *round,
+                                          replica_.applied());
+  }
+  flush_if_due();
+  release_rows_if_due();
+  arm();
+  owner_.propose();
+}
+
+// ---- the disk --------------------------------------------------------------
+
+void replica_driver::answered(shard::disk_finds&& found) {
+  replica_.read_finished();
+  if (owner_.ended())
+    return;
+  if (installer_.is_active()) { // the rows may be those of the old state
+    installer_.advance();
+    return;
+  }
+  const auto* rows = std::get_if<shard::row_finds>(&found);
+  const auto token = rows == nullptr ? row_token::state_machine : rows->token;
+  const auto kept_bytes = sweeper_.note_answer(found);
+  replica_.state().answer(std::move(found), replica_.time());
+  if (kept_bytes)
+    sweeper_.finish(*kept_bytes);
+  if (token == row_token::entry) {
+    applier_.rows_arrived();
+    apply_next();
+  } else if (token == row_token::claims) {
+    claims_.rows_arrived();
+    owner_.propose();
+  } else {
+    owner_.propose();
+    if (replica_.clustered()) // it may have completed a page
+      feed_.run();
+    flush_if_due();
+    arm();
+  }
+}
+
+void replica_driver::flush_if_due() {
+  if (applier_.current() == nullptr && !installer_.is_active())
+    flusher_.flush_if_due();
+}
+
+void replica_driver::flush() {
+  while (applier_.current() != nullptr) // no half of an entry is written
+    apply_some(true);
+  if (!installer_.is_active())
+    flusher_.flush();
+}
+
+std::optional<shard::log_index> replica_driver::flush_applied() {
+  if (installer_.is_active())
+    return std::nullopt;
+  if (replica_.applied() != flusher_.flushed())
+    flush();
+  return flusher_.flushed();
+}
+
+void replica_driver::stored(shard::log_index index) {
+  if (installer_.is_active()) {
+    flusher_.set_stored(index);
+    installer_.advance();
+    return;
+  }
+  flusher_.note_stored(index);
+  if (!owner_.ended())
+    release_rows_if_due();
+}
+
+void replica_driver::release_rows_if_due() {
+  // A single node has read the rows of its pending entry in advance.
+  if ((replica_.clustered() || proposer_.pending() == nullptr) && is_caught_up()
+      && flusher_.release_rows_if_due())
+    owner_.update_gauges();
+}
+
+void replica_driver::trim(shard::log_index up_to) {
+  if (trims_)
+    trims_(up_to);
+}
+
+void replica_driver::sweep_soon() {
+  if (replica_.is_replaying())
+    return;
+  sweeper_.make_due();
+  arm();
+}
+
+// ---- clusters --------------------------------------------------------------
+
+void replica_driver::replace(shard::log_index index,
+                             std::shared_ptr<std::vector<storage::row>> rows,
+                             std::function<void()> taken) {
+  source_.close_streams();
+  applier_.skip_committed();
+  flush();
+  installer_.begin(index, std::move(rows), [this, tell = std::move(taken)] {
+    led_ = false;
+    applier_.forget_rows();
+    forwarder_.drop_confirmations();
+    failures_.forget_lost_owners();
+    quota_.count_kept(false);
+    owner_.update_gauges();
+    tell();
+    feed_.state_loaded(replica_.applied());
+    apply_next();
+    arm();
+  });
+}
+
+void replica_driver::serve_without(
+  const std::function<bool(shard::node_life)>& is_silent) {
+  if (!leads())
+    return;
+  failures_.serve_without(is_silent);
+  owner_.propose();
+}
+
+void replica_driver::settle_ended_lives() {
+  failures_.note_settled();
+  if (!leads())
+    return;
+  failures_.free_settled_messages();
+  owner_.propose();
+}
+
+void replica_driver::retry_outbox() {
+  if (leads())
+    forwarder_.retry_stalled();
+}
+
+void replica_driver::mark_slow_nodes(
+  const std::vector<std::uint32_t>& numbers) {
+  if (!owner_.ended() && !installer_.is_active() && replica_.acts()
+      && failures_.mark_slow_nodes(numbers))
+    owner_.propose();
+}
+
+// ---- timers ----------------------------------------------------------------
+
+void replica_driver::arm() {
+  auto due = shard::never;
+  // Otherwise `finish_entry` arms the timer again.
+  if (proposer_.pending() == nullptr && leads()) {
+    const auto next = replica_.state().next_due();
+    due = proposer_.has_commands() ? replica_.here().now() + again_after
+          : next                   ? replica_.clock().node_time(*next)
+                                   : shard::never;
+  }
+  due = std::min({due, flusher_.next_due(), sweeper_.next_due()});
+  if (due != shard::never)
+    replica_.here().wheel().arm(*this, due);
+}
+
+void replica_driver::on_timer() {
+  if (owner_.ended() || installer_.is_active())
+    return;
+  const auto now = replica_.here().now();
+  if (proposer_.pending() == nullptr && leads()) {
+    if (const auto due = replica_.state().next_due();
+        due && replica_.clock().node_time(*due) <= now)
+      proposer_.add(shard::time_command{});
+    if (proposer_.has_commands())
+      owner_.propose();
+  }
+  flush_if_due();
+  release_rows_if_due();
+  if (now >= sweeper_.next_due())
+    sweeper_.sweep();
+  arm();
+}
+
+} // namespace troupe::actors

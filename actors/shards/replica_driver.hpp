@@ -1,0 +1,124 @@
+#pragma once
+// The part of a shard's actor that exists only where the shard is stored.
+
+#include "actors/shards/applier.hpp"
+#include "actors/shards/effect_runner.hpp"
+#include "actors/shards/flusher.hpp"
+#include "actors/shards/forwarder.hpp"
+#include "actors/shards/node_failures.hpp"
+#include "actors/shards/session_claims.hpp"
+#include "actors/shards/shard_feed.hpp"
+#include "actors/shards/shard_replica.hpp"
+#include "actors/shards/snapshot_installer.hpp"
+#include "actors/shards/sweeper.hpp"
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace troupe::actors {
+
+class shard_actor;
+
+/// Owns a replica and the parts that work on it, and decides when they apply,
+/// flush, sweep and install a snapshot. Belongs to its reactor.
+class replica_driver final : private net::timing_wheel::timer {
+public:
+  /// The replica is empty. All arguments outlive it.
+  replica_driver(shard_actor& owner, shard_access& access, shard_quota& quota,
+                 proposer& proposals, feed_consumer& consumer,
+                 shard_feed& feed);
+  ~replica_driver() override;
+
+  const shard_replica& replica() const noexcept { return replica_; }
+  session_claims& claims() noexcept { return claims_; }
+
+  /// Loads the stored state. A single node also replays its log.
+  /// @throws storage::storage_error, cluster::record_error
+  void load(bool replays_log);
+  /// Ends the replay, resends the outbox and starts the intervals.
+  void start();
+  /// The actor ends.
+  void stop() noexcept { net::timing_wheel::disarm(*this); }
+
+  /// Whether everything that was committed is applied.
+  bool is_caught_up() const noexcept {
+    return applier_.is_idle() && !installer_.is_active();
+  }
+  /// Whether this node proposes what is due, knowing all that came before.
+  bool leads() const noexcept {
+    return is_caught_up() && replica_.log().leads();
+  }
+  bool is_installing() const noexcept { return installer_.is_active(); }
+  /// Adds what a new leader has to propose first.
+  /// @param begins  the entry is the first one since the node's start.
+  /// @returns false if the proposal has to wait for this replica.
+  bool prepare_proposal(bool begins);
+
+  void committed(shard::log_index index, const shard::entry_ptr& entry);
+  /// Applies what is ready, and lets the feed send its effects.
+  void apply_next();
+  void apply_ready();
+  /// Sets the timer to what is due next.
+  void arm();
+
+  // The `shard_actor` methods of the same names describe these.
+  void answered(shard::disk_finds&& found);
+  void stored(shard::log_index index);
+  void trim(shard::log_index up_to);
+  void flush();
+  std::optional<shard::log_index> flush_applied();
+  void sweep_soon();
+  void replace(shard::log_index index,
+               std::shared_ptr<std::vector<storage::row>> rows,
+               std::function<void()> taken);
+
+  // For a log that has other replicas:
+  /// On the leader, gives the committed state to claims that wait for an owner
+  /// whose node is silent.
+  void serve_without(const std::function<bool(shard::node_life)>& is_silent);
+  /// Frees the shared messages of dead nodes, once all shards have said which
+  /// of them their sessions have taken for good.
+  void settle_ended_lives();
+  /// On the leader, sends forwarded commands again that stay unconfirmed.
+  void retry_outbox();
+  /// On the leader, logs any change in which nodes shared groups should avoid.
+  void mark_slow_nodes(const std::vector<std::uint32_t>& numbers);
+  /// @param trims  is told up to where the log is not needed here any more.
+  void trim_by(std::function<void(shard::log_index up_to)> trims) {
+    trims_ = std::move(trims);
+  }
+
+private:
+  void on_timer() override;
+  /// Continues the current entry, in later iterations too if it is long.
+  /// @param whole  finishes it now.
+  void apply_some(bool whole);
+  void resume_applying();
+  void finish_entry(const shard::log_entry& entry);
+  void flush_if_due();
+  void release_rows_if_due();
+
+  shard_actor& owner_;
+  shard_quota& quota_;
+  proposer& proposer_;
+  feed_consumer& consumer_;
+  shard_feed& feed_;
+  shard_replica replica_;
+  applier applier_{replica_, proposer_};
+  session_claims claims_{replica_, proposer_};
+  feed_source source_{replica_, applier_};
+  forwarder forwarder_{replica_, source_};
+  node_failures failures_{replica_, proposer_, source_};
+  effect_runner effects_{replica_,  proposer_, claims_,  forwarder_,
+                         failures_, source_,   consumer_};
+  flusher flusher_{replica_};
+  sweeper sweeper_{replica_};
+  snapshot_installer installer_;
+  std::function<void(shard::log_index)> trims_;
+  bool led_ = true; ///< it has led since its log began this term
+};
+
+} // namespace troupe::actors

@@ -1,0 +1,200 @@
+#include "cluster/members/raft_replica.hpp"
+
+#include "cluster/members/replicas.hpp"
+#include "shard/log/raft_records.hpp"
+#include "shard/state/row_codec.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::cluster::members {
+
+using shard::node_id;
+
+namespace {
+
+/// A shard is told again after so many ticks that a life is over.
+constexpr unsigned told_again = 10;
+
+/// Of the log of each shard, for members that are close behind: fresh memory
+/// costs more than what a slow one reads from the disk.
+constexpr std::size_t most_in_memory = std::size_t{2} << 20;
+
+} // namespace
+
+raft_replica::raft_replica(replicas& of, const actors::log_parts& parts,
+                           cluster::member_callbacks calls, bool is_blank)
+  : of_(of),
+    shard_(parts.shard),
+    actor_(*parts.on.shared().shard_actors[shard_]),
+    place_{.shard = shard_,
+           .on = parts.on,
+           .disk = actor_.disk(),
+           .send =
+             [this](node_id to, letter_kind kind, const std::string& bytes) {
+               of_.send(to, channel_of(kind, shard_), links::lane::bulk, bytes);
+             },
+           .schedule = [this] { of_.schedule(); },
+           .counted = of.counted_,
+           .part_bytes = of.options_.state_part_bytes},
+    log_(of.options_.self, options(parts, is_blank), of.engine_, parts.store,
+         parts.times, callbacks(std::move(calls))),
+    sender_(place_, log_.raft(), of.states_),
+    receiver_(place_, log_, actor_, of.options_.state_memory_bytes),
+    kept_(place_, log_.raft(), of.options_.kept_bytes),
+    planner_(of.self()),
+    committed_(is_blank ? 0 : parts.applied) {
+  actor_.replica()->trim_by(
+    [this](shard::log_index up_to) { kept_.stored(up_to); });
+  of_.schedule();
+}
+
+cluster::raft_options raft_replica::options(const actors::log_parts& parts,
+                                            bool is_blank) const {
+  cluster::raft_options made;
+  made.shard = parts.shard;
+  made.kept_bytes = std::min(most_in_memory, of_.options_.kept_bytes);
+  made.election_ticks = of_.options_.election_ticks;
+  made.is_blank = is_blank;
+  if (is_blank)
+    return made;
+  made.applied = parts.applied;
+  if (const auto start = place_.disk.state().get(
+        static_cast<std::uint8_t>(shard::row_family::applied),
+        shard::start_key(parts.shard)))
+    made.start = shard::decode_log_start(
+      {reinterpret_cast<const std::uint8_t*>(start->data()), start->size()});
+  else if (!of_.options_.joins)
+    made.start.members.voters = of_.options_.voters;
+  return made;
+}
+
+cluster::member_callbacks
+raft_replica::callbacks(cluster::member_callbacks&& given) {
+  auto made = std::move(given);
+  made.committed = [this, take = std::move(made.committed)](
+                     shard::log_index index, const shard::entry_ptr& entry) {
+    committed_ = index;
+    of_.stir();
+    take(index, entry);
+  };
+  made.status_changed = [this, tell = std::move(made.status_changed)] {
+    count_status();
+    tell();
+  };
+  made.send = [this](node_id to, std::span<const std::uint8_t> bytes) {
+    of_.send(to, channel_of(letter_kind::raft, shard_), bytes);
+  };
+  made.fetch = [this](shard::log_index from, shard::log_index to) {
+    of_.stir();
+    kept_.fetch(from, to);
+  };
+  made.send_state = [this](node_id to, shard::log_index index, std::uint64_t) {
+    // A quiet shard is not written for a change of members, and a node that
+    // lost its disk takes no state in which it votes.
+    actor_.flush();
+    sender_.begin(to, index);
+  };
+  made.blank = [this](node_id x) { replace_member(x); };
+  return made;
+}
+
+bool raft_replica::has_voter(node_id node) const {
+  const auto& voters = raft().members().voters;
+  return std::find(voters.begin(), voters.end(), node) != voters.end();
+}
+
+bool raft_replica::has_voters(const std::vector<node_id>& all) const {
+  return std::all_of(all.begin(), all.end(),
+                     [this](node_id x) { return has_voter(x); });
+}
+
+void raft_replica::receive(node_id from, letter_kind kind,
+                           std::span<const std::uint8_t> bytes) {
+  if (kind == letter_kind::raft)
+    raft().step(bytes);
+  else if (kind == letter_kind::proposal)
+    log_.take(bytes);
+  else if (kind == letter_kind::state)
+    receiver_.take(from, decode_part(bytes));
+  else if (kind == letter_kind::answer)
+    sender_.take(from, decode_answer(bytes));
+}
+
+std::size_t raft_replica::take_size() noexcept {
+  const auto size = raft().take_size();
+  kept_.committed(size);
+  return size;
+}
+
+replica_figures raft_replica::figures() const {
+  replica_figures made;
+  made.shard = shard_;
+  made.leads = is_leader();
+  made.votes = has_voter(of_.self());
+  made.voters = static_cast<std::uint16_t>(raft().members().voters.size());
+  made.leader = static_cast<links::node_id>(raft().leader());
+  made.term = raft().term();
+  made.applied = std::max(committed_, raft().trimmed());
+  return made;
+}
+
+bool raft_replica::may_rest() const {
+  const auto& all = raft().members();
+  return of_.hears(raft().leader()) && !planner_.is_removing()
+         && all.learners.empty()
+         && all.voters.size() == of_.options_.voters.size();
+}
+
+void raft_replica::tick(const std::vector<std::uint32_t>& avoided) {
+  auto& driver = *actor_.replica();
+  driver.mark_slow_nodes(avoided);
+  change_members();
+  end_lives();
+  driver.serve_without([this](shard::node_life owner) {
+    of_.stir();
+    return of_.is_silent(owner);
+  });
+  driver.settle_ended_lives();
+  driver.retry_outbox();
+  sender_.tick();
+  receiver_.tick();
+  kept_.tick();
+}
+
+void raft_replica::end_lives() {
+  if (!raft().leads() || (told_ != 0 && --told_ != 0))
+    return;
+  for (const auto next : of_.ended_)
+    if (!actor_.state().is_over(shard::last_life(next))) {
+      place_.on.outboxes().to_shard(shard_,
+                                    shard::node_ended_command{next, {}});
+      told_ = told_again;
+    }
+}
+
+void raft_replica::change_members() {
+  if (!raft().leads())
+    return planner_.reset();
+  const auto step = planner_.next(raft().members(), of_.options_.voters);
+  if (const auto* change = std::get_if<shard::member_change>(&step))
+    raft().change(*change);
+  else if (const auto* successor =
+             std::get_if<membership_planner::transfer_leadership>(&step))
+    raft().transfer(successor->to);
+  else
+    return;
+  of_.schedule();
+}
+
+void raft_replica::count_status() {
+  of_.stir();
+  const auto term = raft().term();
+  const bool led = std::exchange(led_, is_leader());
+  of_.counted_.elections += led_ && !led ? 1 : 0;
+  if (const auto before = std::exchange(term_, term);
+      before != 0 && term > before)
+    of_.counted_.terms += term - before;
+}
+
+} // namespace troupe::cluster::members
