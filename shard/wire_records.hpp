@@ -196,7 +196,9 @@ auto read_record(std::span<const std::uint8_t> in, const time_base& times,
   const auto all = bytes.view();
   try {
     capnp::ReaderOptions limits;
-    limits.traversalLimitInWords = all.size();
+    // `hasField()` also counts the landing pad of a pointer between segments.
+    const bool has_one_segment = (in[0] | in[1] | in[2] | in[3]) == 0;
+    limits.traversalLimitInWords = all.size() * (has_one_segment ? 1 : 2);
     limits.nestingLimit = 16;
     capnp::FlatArrayMessageReader reader{all, limits};
     return f(reader.getRoot<Root>(), source{times, all.size()});

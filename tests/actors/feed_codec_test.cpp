@@ -154,6 +154,20 @@ BOOST_AUTO_TEST_CASE(a_frame_with_every_kind_of_item_survives_the_wire) {
   BOOST_TEST(!std::get<metadata_change>(x.items.back()).record.has_value());
 }
 
+BOOST_AUTO_TEST_CASE(a_frame_that_outgrows_its_first_segment_is_read) {
+  constexpr std::size_t count = 2'000;
+  auto page = std::make_shared<shard::fetched_page>();
+  for (std::size_t i = 0; i < count; ++i)
+    page->messages.emplace_back().message = feed_message("stored");
+  feed_frame frame{.life = receiver};
+  frame.items.emplace_back(read_answer{1, page});
+  frame.bytes = count * 100; // room for the list, but not for all messages
+  const auto bytes = encode_feed_frame(frame, feed_times);
+  const auto x = decode_feed_frame(feed_bytes(bytes), feed_times);
+  const auto& answer = std::get<read_answer>(x.items.at(0));
+  BOOST_TEST(std::get<fetched_page_ptr>(answer.what)->messages.size() == count);
+}
+
 BOOST_AUTO_TEST_CASE(damaged_messages_are_refused) {
   check_damage(encode_feed_request(sample_request()), decode_feed_request);
   check_damage(encode_feed_frame(sample_frame(), feed_times),

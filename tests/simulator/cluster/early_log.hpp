@@ -42,7 +42,6 @@ public:
     return log_->outstanding();
   }
   std::size_t take_size() noexcept override { return log_->take_size(); }
-  void read_index(const read_done& done) override { log_->read_index(done); }
   shard::log_index propose(shard::entry_ptr entry) override {
     return log_->propose(std::move(entry));
   }
