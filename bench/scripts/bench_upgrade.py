@@ -14,7 +14,10 @@ from bench_nodes import Nodes, running
 from bench_rows import TROUPE, Result, Row
 from scripts.cluster import Node
 from tests.support.fleet import Fleet
+from tests.support.versions import OLD
 
+# The cluster begins at the previous version, even if the previous program knows a later one.
+SETTINGS = f'drain_wait = "0s"\nmax_version = {OLD}\n' + NO_QUEUE_LIMIT
 DEVICES = 60
 MESSAGES_PER_S = 60
 DRAIN_DEADLINE_S = 60
@@ -51,7 +54,7 @@ def longest_pause(programs: Programs, nodes: Nodes, index: int, program: pathlib
 def measure_upgrade(_: Row, programs: Programs, __: list[str]) -> Result:
     """In each round, every node is upgraded, and then every node is rolled back."""
     previous = {**programs, TROUPE: programs["previous"]}
-    with running(previous, settings='drain_wait = "0s"\n' + NO_QUEUE_LIMIT) as nodes:
+    with running(previous, settings=SETTINGS) as nodes:
         keep_everything(nodes.ports[0], PAUSE_TOPICS)
         try:
             with Fleet(nodes.ports, DEVICES, MESSAGES_PER_S) as fleet:
