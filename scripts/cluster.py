@@ -342,16 +342,17 @@ def launch(at: pathlib.Path, nodes: list[Node], chosen: list[Node]) -> None:
             if not x.pid:
                 started.append(x.start())
         wait_until_ready(members)
-        for x in chosen:
-            if x.must_join:
-                join(at, nodes, x)
-                started.append(x.start())
-        wait_until_ready(chosen)
     except BaseException:
         for child in started:
             child.kill()
             child.wait()
         raise
+    # A failure from here on leaves the cluster running.
+    for x in chosen:
+        if x.must_join:
+            join(at, nodes, x)
+            x.start()
+    wait_until_ready(chosen)
 
 
 def start(at: pathlib.Path, count: int | None, edges: int | None = None,

@@ -86,9 +86,13 @@ class LinkBytes(Scenario):
         bystander = Role(scene.world, "bystander", False)
         bystander.filters = [("other/#", 1, ""), ("transient/other", 1, ""), ("+/+/other", 1, "")]
         await self.connect(scene, bystander, "f")
-        before = self.count(scene)
-        await scene.sleep(1)
-        idle = {link: now - before[link] for link, now in self.count(scene).items()}
+        counts = [self.count(scene)]
+        for _ in range(3):
+            await scene.sleep(0.5)
+            counts.append(self.count(scene))
+        # The quietest period, because too high an idle rate would hide traffic.
+        idle = {link: 2 * min(new[link] - old[link] for old, new in zip(counts, counts[1:]))
+                for link in counts[0]}
         self.figures.append(f"idle: f gets {sum(idle[x, 'f'] for x in 'abcde'):.0f} bytes a second")
         transient = await self.send(scene, "transient", False, idle)
         self.expect(sum(transient[x] for x in "abc") < 1.5 * PAYLOAD_BYTES,

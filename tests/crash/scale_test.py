@@ -22,11 +22,11 @@ from tests.support.packets import Message
 PAYLOAD_BYTES = 16_384
 
 
-def state_bytes(member: Member) -> int:
+def state_bytes(member: Member, suffixes: tuple[str, ...] = (".sst", ".blob")) -> int:
     total = 0
     for file in (member.data / "state.db").iterdir():
         with contextlib.suppress(FileNotFoundError):  # The database deletes files meanwhile.
-            total += file.stat().st_size if file.suffix in (".sst", ".blob") else 0
+            total += file.stat().st_size if file.suffix in suffixes else 0
     return total
 
 
@@ -101,14 +101,20 @@ class Scale(Scenario):
         first = scene.cluster.storing
 
         async def is_on_disk() -> bool:
-            return all(state_bytes(x) >= ballast_bytes for x in first)
+            return all(state_bytes(x, (".sst", ".blob", ".log")) >= ballast_bytes for x in first)
 
         await scene.until("the state databases have the retained messages", is_on_disk)
+        # The database moves its write-ahead log into tables when it is opened.
+        for member in first:
+            await scene.kill(member, 0)
+            await scene.until_ready()
+            await self.until_messages_flow(scene)
         before = sum(map(state_bytes, first))
+        self.expect(before > 0.9 * 3 * ballast_bytes, f"the tables have only {before} bytes")
 
         async def has_shrunk() -> bool:
-            # The three nodes keep half of the replicas, and a share of two more of shard 0.
-            return sum(map(state_bytes, first)) < 0.8 * 3 * ballast_bytes
+            # The three nodes keep a little more than half of the replicas.
+            return sum(map(state_bytes, first)) < 0.8 * before
 
         async with self.phase("from 3 to 6 nodes"):
             for member in scene.cluster.all:
