@@ -184,7 +184,15 @@ void ctl_client::add_to(CLI::App& ctl) {
     "Recover from one stopped node after the quorum is lost permanently. It "
     "says what may be lost before it changes anything");
   recover->callback([this] { recovers_ = true; });
-  recover->add_flag("--accept-loss", accepts_loss_, "Do it");
+  recover->add_flag("--accept-loss", recovery_.accepts_loss, "Do it");
+  recover
+    ->add_option("--from", recovery_.donors,
+                 "Also take shards from the data directory of another stopped "
+                 "node; may be repeated")
+    ->type_name("DIR");
+  recover->add_flag("--accept-missing-shards", recovery_.accepts_missing_shards,
+                    "Let shards that no directory has begin empty, without "
+                    "their sessions and messages");
 }
 
 void ctl_client::add(CLI::App& to, const admin::ctl_command& command) {

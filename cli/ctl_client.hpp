@@ -1,6 +1,8 @@
 #pragma once
 // `troupe ctl`.
 
+#include "server/membership/recover_command.hpp"
+
 #include <CLI/CLI.hpp>
 #include <boost/json.hpp>
 
@@ -28,9 +30,11 @@ public:
   /// @returns the exit code of the process.
   int run(const std::filesystem::path& at) const;
   /// `cluster recover` was typed, which is for a broker that does not run; and
-  /// whether with `--accept-loss`.
+  /// with which options.
   bool recovers() const noexcept { return recovers_; }
-  bool accepts_loss() const noexcept { return accepts_loss_; }
+  const server::recovery_request& recovery() const noexcept {
+    return recovery_;
+  }
   /// Likewise, one command of the table that was not typed as `ctl`.
   static int run(const std::filesystem::path& at, std::string_view command,
                  boost::json::object with, bool as_json);
@@ -48,7 +52,7 @@ private:
   std::string node_;
   const admin::ctl_command* chosen_ = nullptr;
   bool recovers_ = false;
-  bool accepts_loss_ = false;
+  server::recovery_request recovery_;
   /// The typed values, by command and key.
   std::map<std::string, std::map<std::string, std::string>> arguments_;
 };

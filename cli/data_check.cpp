@@ -99,7 +99,16 @@ data_findings check_databases(const databases& in) {
     const auto shard = static_cast<std::uint16_t>(i);
     shard_check one{rows, shard};
     try {
-      one.run();
+      // The next start of the node finishes the deletion of a replica.
+      const bool is_erasing = in.log.is_erasing(shard);
+      if (!is_erasing)
+        one.run();
+      if (in.format.member && one.applied() == 0) {
+        found.absent.push_back(shard);
+        outboxes.set_absent(shard);
+      }
+      if (is_erasing)
+        continue;
       read_outbox(in.state, shard, outboxes);
       const auto log = check_log(in.log, rows, shard, one.applied());
       for (const auto& problem : log.problems)

@@ -32,6 +32,8 @@ struct data_findings {
   std::vector<std::string> problems;
   /// What the operator should know, although it is no damage.
   std::vector<std::string> notes;
+  /// The shards of which this member of a cluster has no replica.
+  std::vector<std::uint16_t> absent;
 };
 
 /// Reads every entry and every row.

@@ -3,6 +3,7 @@
 #include "cli/data_check.hpp"
 #include "server/backup/audit_copy.hpp"
 #include "server/backup/row_restore.hpp"
+#include "server/monitoring/cluster_rules.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
 #include "server/process/user_eyes.hpp"
@@ -63,7 +64,15 @@ int report_findings(const data_findings& found, std::uint32_t shards,
     std::printf("%zu problem%s: %s\n", count, count == 1 ? "" : "s", advice);
     return server::exit_storage;
   }
-  std::printf("the data of %u shards is sound\n", shards);
+  if (found.absent.empty())
+    std::printf("the data of %u shards is sound\n", shards);
+  else if (found.absent.size() == shards)
+    std::printf("the directory is sound, and has no replica of any shard\n");
+  else
+    std::printf("the data of %zu of %u shards is sound; this node has no "
+                "replica of %s\n",
+                shards - found.absent.size(), shards,
+                server::name_shards(found.absent).c_str());
   return server::exit_success;
 }
 

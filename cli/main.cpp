@@ -220,7 +220,7 @@ int main(int argc, char** argv) {
   if (restore->parsed())
     return cli::restore_data(backup, directory);
   if (client.recovers())
-    return server::recover_cluster(loaded.values, client.accepts_loss());
+    return server::recover_cluster(loaded.values, client.recovery());
   if (ctl->parsed() || diff->parsed()) {
     const auto at = admin::ctl_socket_path(loaded.values.node.data_dir,
                                            loaded.values.ctl.socket);

@@ -31,6 +31,8 @@ std::vector<std::string> outbox_check::problems() const {
         "shard {}: its outbox for shard {} has {} commands, but should have "
         "the numbers {} to {}",
         from, to, x.kept, next, x.sent));
+    else if (absent_.contains(from) || absent_.contains(to))
+      continue;
     else if (x.applied > x.sent && !unfinished_.contains(from))
       found.push_back(fmt::format(
         "shard {}: its outbox has sent {} commands to shard {}, which has "

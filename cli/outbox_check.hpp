@@ -24,6 +24,8 @@ public:
   /// The shard's log has entries that its rows lack. It may therefore have sent
   /// and applied more than its rows say.
   void set_unfinished(std::uint16_t shard) { unfinished_.insert(shard); }
+  /// The shard is on other nodes, so nothing can be compared with it.
+  void set_absent(std::uint16_t shard) { absent_.insert(shard); }
 
   /// A sentence for each pair of shards that does not fit.
   std::vector<std::string> problems() const;
@@ -38,6 +40,7 @@ private:
   /// By sender and receiver.
   std::map<std::pair<std::uint16_t, std::uint16_t>, channel> channels_;
   std::set<std::uint16_t> unfinished_;
+  std::set<std::uint16_t> absent_;
 };
 
 /// Passes the rows of the families `applied` and `outbox` to an `outbox_check`.

@@ -18,5 +18,6 @@ troupe_batch(troupe_members clock_sync.cpp leader_balancer.cpp leader_spread.cpp
 troupe_batch(troupe_members reachability.cpp reachability_watch.cpp)
 troupe_batch(troupe_members disk_guard.cpp)
 troupe_batch(troupe_members disk_policy.cpp slow_disk_detector.cpp)
-troupe_batch(troupe_members offline_shards.cpp recovery.cpp shard_alignment.cpp)
+troupe_batch(troupe_members offline_shards.cpp recovery.cpp shard_alignment.cpp
+  surviving_replicas.cpp)
 troupe_batch(troupe_members state_receiver.cpp raft_replica.cpp shard_member.cpp)

@@ -2,7 +2,8 @@
 
 #include "cluster/members/lives.hpp"
 #include "cluster/members/offline_shards.hpp"
-#include "shard/log/raft_records.hpp"
+#include "cluster/members/placement.hpp"
+#include "cluster/members/surviving_replicas.hpp"
 #include "shard/state/row_codec.hpp"
 #include "shard/state/shared_records.hpp"
 
@@ -14,93 +15,51 @@
 
 namespace troupe::cluster::members {
 
-using shard::log_start;
 using shard::row_family;
 using shard::shared_records;
 
 namespace {
 
-constexpr auto applied = static_cast<std::uint8_t>(row_family::applied);
-
-struct found final : shard::row_target {
-  shard::log_index index = 0;
-  shard::shared_record record;
-  void load(const shard::applied_row& x) override { index = x.index; }
-  void load_record(std::string&& /*key*/, shard::shared_record&& x) override {
-    record = std::move(x);
-  }
-};
-
-struct log_tail {
-  log_start start;                  ///< where the state is; 0: there is none
-  std::vector<std::string> entries; ///< behind it
-};
-
-std::span<const std::uint8_t> bytes_of(const std::string& x) {
-  return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
-}
-
-log_tail read_tail(actors::node_storage& in, std::uint16_t shard) {
-  log_tail made;
-  const auto key = shard::applied_key(shard);
-  const auto row = in.state().get(applied, key);
-  if (!row)
-    return made;
-  found state;
-  load_row(row_family::applied, key, *row, shard, in.times(), state);
-  made.start.index = state.index;
-  // Its term is that of the entry, or of what took the place of the entries.
-  for (const auto& text : {in.log().beginning(shard),
-                           in.state().get(applied, shard::start_key(shard))})
-    if (text)
-      if (const auto x = shard::decode_log_start(bytes_of(*text));
-          x.index <= state.index)
-        made.start.term = std::max(made.start.term, x.term);
-  in.log().read(shard, state.index,
-                [&](std::uint64_t index, std::span<const std::uint8_t> bytes) {
-                  const auto x = shard::decode_raft_entry(bytes);
-                  if (index == state.index)
-                    made.start.term = x.term;
-                  if (index <= state.index)
-                    return true;
-                  // There is nobody to add or to remove: nothing in its place.
-                  made.entries.push_back(
-                    x.type == shard::entry_type::members
-                      ? shard::encode_raft_entry({x.term, {}, {}})
-                      : std::string{bytes.begin(), bytes.end()});
-                  return true;
-                });
-  return made;
+std::optional<std::string> read_metadata(offline_shards& shards,
+                                         std::string_view key) {
+  struct found_record final : shard::row_target {
+    std::string value;
+    void load_record(std::string&& /*key*/, shard::shared_record&& x) override {
+      value = std::move(x.value);
+    }
+  } row;
+  if (!shards.read(row_family::applied, shared_records::shard,
+                   shard::record_key(shared_records::shard, key), row))
+    return std::nullopt;
+  return std::move(row.value);
 }
 
 std::optional<node_list> read_nodes(offline_shards& shards) {
-  found row;
-  if (!shards.read(row_family::applied, shared_records::shard,
-                   shard::record_key(shared_records::shard, node_list::key),
-                   row))
-    return std::nullopt;
-  return node_list{row.record.value};
+  const auto text = read_metadata(shards, node_list::key);
+  return text ? std::optional{node_list{*text}} : std::nullopt;
 }
 
-/// Makes `self` the only voter of each shard's log, and keeps its entries.
-void restart_logs(offline_shards& shards, shard::node_id self) {
-  auto& log = shards.disk().log();
-  for (std::uint16_t i = 0; i < shards.count(); ++i) {
-    auto tail = read_tail(shards.disk(), i);
-    if (tail.start.index == 0)
-      continue;
-    tail.start.members.voters = {self};
-    auto index = tail.start.index;
-    log.restart(i, index, shard::encode_log_start(tail.start));
-    for (auto& x : tail.entries)
-      log.append(i, ++index, std::move(x));
-  }
-  log.start([](std::span<const storage::appended>) {});
-  log.stop();
+std::optional<placement> read_stored_placement(offline_shards& shards) {
+  const auto text = read_metadata(shards, placement::key);
+  return text ? placement::parse(*text) : std::nullopt;
 }
 
-/// Marks the other nodes as lost, and declares their incarnations dead. Shard 0
-/// may not know their latest incarnations, so all shards are searched.
+/// The names of the nodes on which the shard was placed.
+std::vector<std::string> holders_of(const placement& placed,
+                                    const node_list& nodes,
+                                    std::uint16_t number) {
+  std::vector<std::string> names;
+  for (const auto& member : nodes.all())
+    if (number < placed.shards.size()
+        && placed.shards[number].has_replica_on(
+          static_cast<shard::node_id>(member.who.number)))
+      names.push_back(member.who.name);
+  return names;
+}
+
+/// Marks the other nodes as lost, declares their incarnations dead, and places
+/// every shard on `self`. Shard 0 may not know their latest incarnations, so
+/// all shards are searched.
 void dismiss_other_nodes(offline_shards& shards, shard::node_id self) {
   std::map<std::uint32_t, shard::node_life> ended_before;
   for (std::uint16_t i = 0; i < shards.count(); ++i)
@@ -114,7 +73,7 @@ void dismiss_other_nodes(offline_shards& shards, shard::node_id self) {
     }
   ended_before.erase(static_cast<std::uint32_t>(self));
   std::vector<shard::command> writes;
-  writes.reserve(ended_before.size() + 1);
+  writes.reserve(ended_before.size() + 2);
   for (const auto& [node, next] : ended_before)
     writes.emplace_back(shard::put_record_command{
       ended_key(node), ended_value(next), shard::put_record_command::any});
@@ -124,6 +83,11 @@ void dismiss_other_nodes(offline_shards& shards, shard::node_id self) {
       shard::put_record_command{std::string{node_list::key}, nodes->text(),
                                 shard::put_record_command::any});
   }
+  if (const auto placed = read_stored_placement(shards))
+    writes.emplace_back(shard::put_record_command{
+      std::string{placement::key},
+      placement::on_all({self}, shards.count(), placed->replicas).text(),
+      shard::put_record_command::any});
   shards.apply(shared_records::shard, std::move(writes));
 }
 
@@ -140,19 +104,27 @@ struct required_holds final : shard::row_target {
 
 } // namespace
 
-remains look_at_remains(const actors::node_options& as, shard::node_id self) {
-  offline_shards shards{as};
+remains look_at_remains(const actors::node_options& as, shard::node_id self,
+                        const std::vector<std::filesystem::path>& donors) {
+  surviving_replicas replicas{as, donors};
+  auto& metadata = replicas.directory_of(shared_records::shard);
+  const auto nodes = read_nodes(metadata).value_or(node_list{});
+  const auto placed = read_stored_placement(metadata).value_or(placement{});
   remains made;
-  made.shards = shards.count();
-  for (std::uint16_t i = 0; i < shards.count(); ++i) {
-    const auto tail = read_tail(shards.disk(), i);
-    made.empty += tail.start.index == 0 ? 1 : 0;
-    made.unsettled += tail.entries.size();
+  made.shards = replicas.choices().size();
+  made.donated.resize(donors.size());
+  for (std::size_t i = 0; i < made.shards; ++i) {
+    const auto number = static_cast<std::uint16_t>(i);
+    const auto& chosen = replicas.choices()[i];
+    if (!chosen) {
+      made.missing.push_back({number, holders_of(placed, nodes, number)});
+      continue;
+    }
+    made.unsettled += chosen->unapplied;
+    if (chosen->donor)
+      made.donated[*chosen->donor].push_back(number);
   }
-  const auto nodes = read_nodes(shards);
-  if (!nodes)
-    return made;
-  for (const auto& x : nodes->members())
+  for (const auto& x : nodes.members())
     if (x.number == static_cast<links::node_id>(self))
       made.node = x.name;
     else
@@ -161,12 +133,9 @@ remains look_at_remains(const actors::node_options& as, shard::node_id self) {
 }
 
 alignment_report go_on_alone(const actors::node_options& as,
-                             shard::node_id self,
-                             const record_holds& holds_of) {
-  {
-    offline_shards shards{as};
-    restart_logs(shards, self);
-  }
+                             shard::node_id self, const record_holds& holds_of,
+                             const std::vector<std::filesystem::path>& donors) {
+  surviving_replicas{as, donors}.gather(self);
   offline_shards shards{as};
   for (std::uint16_t i = 0; i < shards.count(); ++i)
     shards.replay(i);

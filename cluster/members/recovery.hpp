@@ -15,29 +15,41 @@
 
 namespace troupe::cluster::members {
 
-/// What a node that does not run has of the cluster.
+/// What the data directories of stopped nodes have of the cluster.
 struct remains {
+  struct missing_shard {
+    std::uint16_t number = 0;
+    std::vector<std::string> placed_on; ///< names; empty if they are unknown
+  };
+
   std::string node;       ///< its name, as the cluster knows it
   std::size_t others = 0; ///< that are in the cluster
   std::size_t shards = 0;
-  std::size_t empty = 0;     ///< shards that it had not got yet: they are lost
+  std::vector<missing_shard> missing; ///< of which no directory has a replica
+  /// For each donor, the shards of which it has the most recent replica.
+  std::vector<std::vector<std::uint16_t>> donated;
   std::size_t unsettled = 0; ///< entries that a majority may not have had
 };
 
 /// Looks at data that no process uses. Blocks on the disk.
 /// @param as  of a node that is alone, with the data's number of shards.
+/// @param donors  the data directories of other members of its cluster.
 /// @throws storage::storage_error, cluster::record_error
-remains look_at_remains(const actors::node_options& as, shard::node_id self);
+remains look_at_remains(const actors::node_options& as, shard::node_id self,
+                        const std::vector<std::filesystem::path>& donors);
 
 /// Returns the subscriptions that belong to a record of the cluster metadata.
 using record_holds = std::function<std::vector<shard::hold_command>(
   const std::string& key, const shard::shared_record& record)>;
 
-/// Makes this node the only one of the cluster, with all that its logs have,
-/// and aligns its shards. The others join again with empty directories. A crash
-/// leaves what the next call goes on with.
+/// Makes this node the only one of the cluster, with the most recent replica of
+/// each shard and all that its log has, and aligns the shards. A missing shard
+/// begins empty; shard 0 must not be one. The others join again with empty
+/// directories. A crash leaves what the next call goes on with.
 /// @throws likewise
-alignment_report go_on_alone(const actors::node_options& as,
-                             shard::node_id self, const record_holds& holds_of);
+alignment_report
+go_on_alone(const actors::node_options& as, shard::node_id self,
+            const record_holds& holds_of,
+            const std::vector<std::filesystem::path>& donors = {});
 
 } // namespace troupe::cluster::members

@@ -69,7 +69,8 @@ bool membership::let_lead(const std::string& /*name*/, bool /*leads*/) {
   refuse();
 }
 
-int recover_cluster(const config::settings& /*from*/, bool /*accepts_loss*/) {
+int recover_cluster(const config::settings& /*from*/,
+                    const recovery_request& /*request*/) {
   std::fputs("troupe: this program was built without clusters (TROUPE_RAFT)\n",
              stderr);
   return exit_failure;

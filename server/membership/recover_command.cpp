@@ -7,6 +7,7 @@
 #include "rules/sinks/definitions/holds.hpp"
 #include "server/membership/cluster_entry.hpp"
 #include "server/membership/superseded_file.hpp"
+#include "server/monitoring/cluster_rules.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
 #include "server/process/user_eyes.hpp"
@@ -14,7 +15,11 @@
 #include "storage/error.hpp"
 #include "storage/member_data.hpp"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <cstdio>
+#include <list>
 #include <random>
 #include <stdexcept>
 #include <string>
@@ -54,27 +59,94 @@ void describe(const cluster::members::alignment_report& repaired) {
     repaired.qos2_states, repaired.exclusive_filters);
 }
 
-void describe(const cluster::members::remains& x) {
+void describe(const cluster::members::remains& x,
+              const std::vector<std::filesystem::path>& donors) {
+  auto own = x.shards - x.missing.size();
+  for (const auto& taken : x.donated)
+    own -= taken.size();
+  std::printf("This node supplies %zu of %zu shards, and %zu other storing "
+              "nodes are in the cluster.\n",
+              own, x.shards, x.others);
+  for (std::size_t i = 0; i < donors.size(); ++i)
+    std::printf("%s supplies %s.\n", donors[i].c_str(),
+                x.donated[i].empty() ? "no more recent shard"
+                                     : name_shards(x.donated[i]).c_str());
   std::printf(
-    "This node has %zu of %zu shards, and %zu other nodes are in the cluster.\n"
-    "If it continues alone, this is lost:\n"
-    "- every acknowledged message that this node did not receive, because it\n"
-    "  was down or partitioned, or in the last moments before the failure\n"
+    "If this node continues alone, this is lost:\n"
+    "- every acknowledged message that these replicas did not receive, "
+    "because\n"
+    "  they were down or partitioned, or in the last moments before the "
+    "failure\n"
     "- the data of the other nodes, which can rejoin only with empty "
-    "directories\n"
-    "The last %zu log entries may be on no other node. They are applied even "
-    "if they were not acknowledged.\n",
-    x.shards - x.empty, x.shards, x.others, x.unsettled);
+    "directories\n");
+  for (const auto& lost : x.missing)
+    std::printf(
+      "- all of shard %u, which is missing%s\n", unsigned{lost.number},
+      lost.placed_on.empty()
+        ? ""
+        : fmt::format("; it was placed on {}", fmt::join(lost.placed_on, ", "))
+            .c_str());
+  std::printf("The last %zu log entries may be on no other node. They are "
+              "applied even if they were not acknowledged.\n",
+              x.unsettled);
+}
+
+/// @throws storage::storage_error  unless the recovery may do without them.
+void check_missing_shards(const cluster::members::remains& found,
+                          bool is_accepted) {
+  std::vector<std::uint16_t> numbers;
+  numbers.reserve(found.missing.size());
+  for (const auto& lost : found.missing)
+    numbers.push_back(lost.number);
+  const bool lacks_metadata = !numbers.empty() && numbers.front() == 0;
+  if (numbers.empty() || (is_accepted && !lacks_metadata))
+    return;
+  throw storage::storage_error{
+    "nothing was changed, because there is no replica of "
+    + name_shards(numbers)
+    + " here: copy the data directories of other stopped nodes to this "
+      "machine, and name each with --from DIR. If no node has them, restore a "
+      "backup"
+    + (lacks_metadata ? "; a cluster cannot continue without shard 0"
+                      : ", or add --accept-missing-shards to continue without "
+                        "their sessions and messages")};
+}
+
+/// Returns the format of a directory that `--from` names.
+/// @throws storage::storage_error  it is not of another node of this cluster.
+storage::data_format read_donor(const std::filesystem::path& directory,
+                                const storage::data_format& own) {
+  auto format = storage::data_format::read(directory);
+  const auto refuse = [&](const std::string& why) {
+    return storage::storage_error{directory.string() + ' ' + why
+                                  + ": leave it out of --from"};
+  };
+  if (!format.member || !std::filesystem::is_directory(directory / "log.db")
+      || !std::filesystem::is_directory(directory / "state.db"))
+    throw refuse("is not the whole data directory of a cluster node");
+  const auto ours = read_cluster_id(own.member->cluster);
+  const auto theirs = read_cluster_id(format.member->cluster);
+  // An interrupted recovery has given this node a new identifier already.
+  if (!ours || !theirs || format.shards != own.shards
+      || (*ours != *theirs && !cluster::links::supersedes(*ours, *theirs)))
+    throw refuse("has the data of another cluster");
+  if (format.member->node == own.member->node)
+    throw refuse("has the data of this node itself");
+  return format;
 }
 
 } // namespace
 
-int recover_cluster(const config::settings& from, bool accepts_loss) try {
+int recover_cluster(const config::settings& from,
+                    const recovery_request& request) try {
   const auto own = config::own_cluster_node(from);
   if (!from.cluster.enable || !own)
     throw std::runtime_error{
       "this node is not in a cluster: cluster.enable is false; pass its "
       "configuration file with --config"};
+  if (from.cluster.role == "edge")
+    throw std::runtime_error{"an edge node stores no shard: run this command "
+                             "on a storing node"};
   const auto& directory = from.node.data_dir;
   const user_eyes as_broker{directory};  // whose files they stay
   storage::data_format::read(directory); // the lock would make a wrong name one
@@ -93,19 +165,27 @@ int recover_cluster(const config::settings& from, bool accepts_loss) try {
       + directory + "/superseded"};
   const auto as = node_options_of(from, {});
   const shard::node_id self{own->number};
-  const auto found = cluster::members::look_at_remains(as, self);
-  describe(found);
-  if (found.empty != 0)
-    throw storage::storage_error{
-      "this node had not received all shards yet: choose another node"};
-  if (!accepts_loss) {
+  const std::vector<std::filesystem::path> donors{request.donors.begin(),
+                                                  request.donors.end()};
+  const auto format = storage::data_format::read(directory);
+  auto version = format.cluster_version();
+  std::list<data_directory> donor_locks;
+  for (const auto& donor : donors) {
+    version = std::max(version, read_donor(donor, format).cluster_version());
+    donor_locks.emplace_back(donor);
+  }
+  const auto found = cluster::members::look_at_remains(as, self, donors);
+  describe(found, donors);
+  check_missing_shards(found, request.accepts_missing_shards);
+  if (!request.accepts_loss) {
     std::printf(
       "Nothing was changed. If the others are lost for good, run this "
       "on the node that\nwas up last, with --accept-loss.\n");
     return exit_failure;
   }
+  storage::raise_format(directory, version);
   part_from_others(directory);
-  describe(cluster::members::go_on_alone(as, self, holds_of_record));
+  describe(cluster::members::go_on_alone(as, self, holds_of_record, donors));
   std::printf(
     "This node is the whole cluster now. Start it, and add others with "
     "troupe ctl cluster join.\nLost nodes that return with their data stop "
