@@ -18,6 +18,10 @@ troupe_batch(troupe_actor_logic feed/feed_client.cpp feed/feed_items.cpp
   feed/feed_server.cpp feed/feed_stream.cpp feed/feed_window.cpp feed/frame_queue.cpp
   feed/group_arrivals.cpp feed/routes.cpp feed/waiters.cpp)
 troupe_batch(troupe_actor_logic feed/feed_encode.cpp feed/feed_decode.cpp)
+troupe_schemas(troupe_backup_messages backup/backup.capnp)
+target_link_libraries(troupe_actor_logic PRIVATE troupe_backup_messages)
+troupe_batch(troupe_actor_logic backup/backup_messages.cpp backup/captured_rows.cpp
+  backup/fetched_rows.cpp)
 
 if(TROUPE_WITHOUT_CAF)
   return()
@@ -51,7 +55,7 @@ troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
   rules/event_reports.cpp shards/copied_files.cpp shards/node_storage.cpp
   shards/record_board.cpp shards/will_barrier.cpp)
 troupe_batch(troupe_actors operations/client_mover.cpp operations/delayed_messages.cpp
-  operations/shard_barrier.cpp shards/backup_cut.cpp)
+  operations/shard_barrier.cpp shards/backup_cut.cpp backup/backup_port.cpp)
 troupe_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
   shards/effect_runner.cpp shards/flusher.cpp shards/forwarder.cpp
   shards/node_failures.cpp shards/proposer.cpp shards/session_claims.cpp

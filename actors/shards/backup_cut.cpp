@@ -1,13 +1,16 @@
 #include "actors/shards/backup_cut.hpp"
 
+#include "actors/backup/fetched_rows.hpp"
 #include "actors/node.hpp"
-#include "actors/shards/node_storage.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "protocol/safe_text.hpp"
 #include "shard/rules.hpp"
 
 #include <algorithm>
 #include <atomic>
 #include <cstdlib>
+#include <numeric>
 
 namespace troupe::actors {
 
@@ -20,25 +23,31 @@ constexpr std::chrono::seconds backup_retry_delay{1};
 /// The record is the number of an incarnation, with this suffix during a pause.
 constexpr std::string_view paused_suffix = " paused";
 
-/// The incarnation that holds the record, unless it has ended. On the reactor
-/// of shard 0.
-std::optional<shard::node_life> live_holder(shared_state& shared,
+/// The incarnation that holds the record, unless it has ended.
+std::optional<shard::node_life> live_holder(const shard_actor& witness,
                                             const std::string& value) {
   const shard::node_life holder{
     static_cast<std::uint32_t>(std::strtoul(value.c_str(), nullptr, 10))};
-  if (shared.shard_actors.front()->state().is_over(holder))
-    return std::nullopt;
+  for (const auto known : witness.incarnations())
+    if (shard::is_before(holder, known))
+      return std::nullopt;
   return holder;
 }
 
-/// Calls `f` with each shard on the shard's reactor, and does not wait.
+/// Calls `f` with the shard's actor on its reactor, and does not wait.
+void post_to_shard(shared_state& shared, std::size_t number,
+                   std::function<void(shard_actor&)> f) {
+  shared.reactors[number % shared.reactors.size()]->post(
+    [&shared, number, run = std::move(f)] {
+      if (auto* actor = shared.shard_actors[number]; !actor->ended())
+        run(*actor);
+    });
+}
+
 void post_to_shards(shared_state& shared,
                     const std::function<void(shard_actor&)>& f) {
   for (std::size_t i = 0; i < shared.shard_actors.size(); ++i)
-    shared.reactors[i % shared.reactors.size()]->post([&shared, i, f] {
-      if (auto* actor = shared.shard_actors[i])
-        f(*actor);
-    });
+    post_to_shard(shared, i, f);
 }
 
 void set_paused(shared_state& shared, bool paused) {
@@ -50,18 +59,30 @@ void set_paused(shared_state& shared, bool paused) {
   });
 }
 
-/// One log index from each shard. Replies may come after a timeout.
-struct shard_indexes {
-  explicit shard_indexes(std::size_t shards) : values(shards) {}
-  void set(std::uint16_t number, std::optional<shard::log_index> index) {
-    values[number] = index;
-    ++replies;
-  }
-  bool is_complete() const { return replies == values.size(); }
-
-  std::vector<std::optional<shard::log_index>> values;
-  std::atomic<std::size_t> replies{0};
+/// A reactor fills it in, perhaps after the backup's thread has given up.
+struct awaited_reply {
+  backup_reply reply;
+  std::atomic<bool> arrived{false};
 };
+
+/// Sends a request to the shard's source, which `capture` makes `source`.
+std::shared_ptr<awaited_reply> ask_source(shared_state& shared,
+                                          std::size_t number,
+                                          std::uint32_t source,
+                                          const backup_request& request) {
+  auto awaited = std::make_shared<awaited_reply>();
+  post_to_shard(shared, number, [=](shard_actor& actor) {
+    const auto done = [awaited](backup_reply&& reply) {
+      awaited->reply = std::move(reply);
+      awaited->arrived = true;
+    };
+    if (request.step == backup_step::capture)
+      actor.backup().capture(source, done);
+    else
+      actor.backup().ask(request, done);
+  });
+  return awaited;
+}
 
 base::error backup_without_majority() {
   return {base::error_kind::unavailable,
@@ -71,21 +92,19 @@ base::error backup_without_majority() {
 
 } // namespace
 
-/// The writer of the state database fills it in and then sets `opened`. No
-/// reactor may hold it, because destroying a cursor calls RocksDB.
-struct backup_cut::candidate {
-  std::vector<std::unique_ptr<storage::row_cursor>> families;
-  std::atomic<bool> opened{false};
-};
-
 void backup_cut::follow_pauses(shared_state& shared) {
   shared.records.watch(
     std::string{record_key},
     [&shared](const std::string&, const record_board::record* record) {
-      set_paused(shared, record != nullptr
-                           && record->value.ends_with(paused_suffix)
-                           && live_holder(shared, record->value));
+      set_paused(shared,
+                 record != nullptr && record->value.ends_with(paused_suffix)
+                   && live_holder(*shared.shard_actors.front(), record->value));
     });
+}
+
+std::optional<shard::node_life> backup_cut::running_on(shard_actor& witness) {
+  const auto record = witness.here().shared().records.find(record_key);
+  return record ? live_holder(witness, record->value) : std::nullopt;
 }
 
 backup_cut::backup_cut(node& local, std::function<bool()> wait)
@@ -93,6 +112,9 @@ backup_cut::backup_cut(node& local, std::function<bool()> wait)
     wait_(std::move(wait)) {}
 
 backup_cut::~backup_cut() {
+  if (!sources_.empty())
+    post_to_shards(node_.shared(),
+                   [](shard_actor& actor) { actor.backup().release(); });
   if (reserved_)
     put_record(std::nullopt, shard::put_record_command::any, now() + pause_max);
 }
@@ -138,27 +160,25 @@ base::result<void> backup_cut::reserve() {
   if (shared.cut_off.load())
     return backup_without_majority();
   struct reading {
-    bool current = false;
     std::uint64_t revision = 0;
     std::optional<shard::node_life> holder;
     std::atomic<bool> arrived{false};
   };
   const auto found = std::make_shared<reading>();
-  // The read index keeps a lagging replica from reporting a finished backup.
+  // The barrier keeps a lagging node from reporting a finished backup.
   shared.reactors.front()->post([&shared, found] {
-    shared.shard_actors.front()->read_index(
-      [&shared, found](std::optional<shard::log_index> index) {
-        found->current = index.has_value();
+    shared.reactors.front()->after_catch_up(
+      shard::shared_records::shard, [&shared, found] {
         if (const auto record = shared.records.find(record_key)) {
           found->revision = record->revision;
-          found->holder = live_holder(shared, record->value);
+          found->holder =
+            live_holder(*shared.shard_actors.front(), record->value);
         }
         found->arrived = true;
       });
   });
   const auto deadline = now() + backup_step_timeout;
-  if (!wait_until(deadline, [&] { return found->arrived.load(); })
-      || !found->current)
+  if (!wait_until(deadline, [&] { return found->arrived.load(); }))
     return backup_without_majority();
   const auto busy = [](const std::string& who) {
     return base::error{
@@ -181,102 +201,145 @@ base::result<void> backup_cut::reserve() {
   return backup_without_majority();
 }
 
-std::shared_ptr<backup_cut::candidate>
-backup_cut::try_cut(time_point deadline) {
-  auto& shared = node_.shared();
-  const auto shards = shared.shard_actors.size();
-  const auto flushed = std::make_shared<shard_indexes>(shards);
-  post_to_shards(shared, [flushed](shard_actor& actor) {
-    flushed->set(actor.number(), actor.flush_applied());
-  });
-  if (!wait_until(deadline, [&] { return flushed->is_complete(); }))
-    return nullptr;
-  auto cut = std::make_shared<candidate>();
-  auto& state = node_.storage()->state();
-  state.after_writes([cut, &state] {
-    for (std::size_t i = 0; i < shard::row_family_names.size(); ++i)
-      cut->families.push_back(state.open(static_cast<std::uint8_t>(i), {}));
-    cut->opened = true;
-  });
-  if (!shard::holds(shard::rule::backups_pause))
-    return cut;
-  // A shard whose read index equals its flushed index has committed nothing
-  // since the flush. If that holds for all, the rows are of this instant.
-  const auto committed = std::make_shared<shard_indexes>(shards);
-  post_to_shards(shared, [committed](shard_actor& actor) {
-    actor.read_index([committed, number = actor.number()](
-                       std::optional<shard::log_index> index) {
-      committed->set(number, index);
-    });
-  });
-  if (!wait_until(deadline, [&] { return committed->is_complete(); })) {
-    obstacle_ =
-      "not every shard had a leader that this node had caught up with";
-    return nullptr;
-  }
-  for (std::size_t i = 0; i < shards; ++i)
-    if (const auto index = committed->values[i];
-        !index || index != flushed->values[i]) {
-      obstacle_ =
-        "shard " + std::to_string(i)
-        + (index ? " went on committing entries"
-                 : " had no leader that this node had caught up with");
-      return nullptr;
-    }
-  return cut;
+std::string backup_cut::name_source(std::size_t number) const {
+  const auto source = sources_[number];
+  return "shard " + std::to_string(number)
+         + (source == 0 || source == shard::node_of(node_.options().life)
+              ? ""
+              : " on node number " + std::to_string(source));
 }
 
-std::shared_ptr<backup_cut::candidate>
-backup_cut::cut_during_pause(std::chrono::milliseconds& took) {
+void backup_cut::choose_sources() {
+  const auto& shared = node_.shared();
+  const auto self = shard::node_of(shared.options.life);
+  const bool others_answer = has_feature(shared, base::features::placement);
+  // A local replica may lag or be on its way out, so every second attempt takes
+  // the rows from the leaders.
+  const bool prefers_local = attempts_ % 2 == 1;
+  sources_.resize(shared.shard_actors.size());
+  for (std::size_t i = 0; i < sources_.size(); ++i) {
+    const auto number = static_cast<std::uint16_t>(i);
+    sources_[i] =
+      !others_answer || (prefers_local && shared.locations.is_local(number))
+        ? self
+        : shared.locations.leader(number);
+  }
+}
+
+std::optional<std::uint64_t> backup_cut::ask_all(backup_step step,
+                                                 time_point deadline) {
+  std::vector<std::shared_ptr<awaited_reply>> all;
+  all.reserve(sources_.size());
+  for (std::size_t i = 0; i < sources_.size(); ++i)
+    all.push_back(ask_source(node_.shared(), i, sources_[i], {.step = step}));
+  wait_until(deadline, [&] {
+    return std::all_of(all.begin(), all.end(),
+                       [](const auto& one) { return one->arrived.load(); });
+  });
+  std::uint64_t bytes = 0;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const auto error = all[i]->arrived ? all[i]->reply.error
+                       : step == backup_step::measure
+                         ? "did not get its rows written to the disk"
+                         : "did not answer in time";
+    if (!error.empty()) {
+      obstacle_ = name_source(i) + ' ' + protocol::printable(error);
+      return std::nullopt;
+    }
+    bytes += all[i]->reply.bytes;
+  }
+  return bytes;
+}
+
+bool backup_cut::try_cut(time_point deadline) {
+  choose_sources();
+  // A shard whose read index equals its captured index has committed nothing
+  // since the capture. If that holds for all, the rows are of this instant.
+  return ask_all(backup_step::capture, deadline)
+         && (!shard::holds(shard::rule::backups_pause)
+             || ask_all(backup_step::confirm, deadline));
+}
+
+bool backup_cut::cut_during_pause(std::chrono::milliseconds& took) {
   constexpr auto any = shard::put_record_command::any;
   const auto began = now();
   const auto deadline = began + pause_max;
-  std::shared_ptr<candidate> cut;
+  bool is_cut = false;
   if (put_record(record_value(true), any, deadline))
-    while (cut == nullptr && !given_up_ && now() < deadline)
-      cut = try_cut(deadline);
+    while (!is_cut && !given_up_ && now() < deadline)
+      is_cut = try_cut(deadline);
   else
     obstacle_ = "the pause was not committed in time";
   set_paused(node_.shared(), false); // so that this node can propose the end
   const bool resumed = put_record(record_value(false), any, deadline);
   took = resumed ? std::chrono::ceil<std::chrono::milliseconds>(now() - began)
                  : pause_max;
-  return cut;
+  return is_cut;
 }
 
 base::result<cluster_snapshot> backup_cut::take() {
   cluster_snapshot snapshot;
-  std::shared_ptr<candidate> cut;
-  while (cut == nullptr && !given_up_ && snapshot.attempts < attempts_max) {
+  std::optional<std::uint64_t> bytes;
+  while (!bytes && !given_up_ && snapshot.attempts < attempts_max) {
+    ++attempts_;
     if (snapshot.attempts++ != 0)
       wait_until(now() + backup_retry_delay, [] { return false; });
     if (node_.shared().cut_off.load())
       return backup_without_majority();
     // An idle cluster needs no pause. In a busy one, this writes most changed
     // rows and waits for elections before any client is delayed.
-    cut = try_cut(now() + backup_step_timeout);
-    if (cut != nullptr || given_up_)
-      break;
-    std::chrono::milliseconds took{0};
-    cut = cut_during_pause(took);
-    snapshot.pause = std::max(snapshot.pause, took);
+    bool is_cut = try_cut(now() + backup_step_timeout);
+    if (!is_cut && !given_up_) {
+      std::chrono::milliseconds took{0};
+      is_cut = cut_during_pause(took);
+      snapshot.pause = std::max(snapshot.pause, took);
+    }
+    if (is_cut)
+      bytes = ask_all(backup_step::measure, now() + source_timeout);
   }
   if (given_up_)
     return base::error{base::error_kind::conflict, "the backup was cancelled"};
-  if (cut == nullptr)
+  if (!bytes)
     return base::error{
       base::error_kind::unavailable,
       "the shards could not be captured at one instant in "
         + std::to_string(snapshot.attempts) + " attempts, because " + obstacle_
         + "; see troupe ctl cluster status, and try again or on another node"};
-  constexpr std::chrono::minutes state_writer_timeout{1};
-  if (!wait_until(now() + state_writer_timeout,
-                  [&] { return cut->opened.load(); }))
-    return base::error{base::error_kind::unavailable,
-                       "this node's disk does not take writes; make the backup "
-                       "on another node"};
-  snapshot.families = std::move(cut->families);
+  snapshot.bytes = *bytes;
+  fetched_.assign(sources_.size(), 0);
+  snapshot.families.reserve(shard::row_family_names.size());
+  for (std::size_t i = 0; i < shard::row_family_names.size(); ++i)
+    snapshot.families.push_back(std::make_unique<fetched_rows>(
+      sources_.size(),
+      [this, i](std::uint16_t number, const std::string& first_key) {
+        return fetch(number, static_cast<std::uint8_t>(i), first_key);
+      }));
   return snapshot;
+}
+
+backup_reply backup_cut::fetch(std::uint16_t number, std::uint8_t family,
+                               const std::string& first_key) {
+  const auto awaited = ask_source(
+    node_.shared(), number, sources_[number],
+    {.step = backup_step::read, .family = family, .first_key = first_key});
+  const auto lost = [&](const std::string& why) {
+    return backup_source_lost{name_source(number) + ' ' + why};
+  };
+  if (!wait_until(now() + source_timeout,
+                  [&] { return awaited->arrived.load(); }))
+    throw lost("sent no rows for " + std::to_string(source_timeout.count())
+               + " s");
+  auto& reply = awaited->reply;
+  if (!reply.error.empty())
+    throw lost(protocol::printable(reply.error));
+  if (reply.checksum != backup_checksum(reply))
+    throw lost("sent rows that do not match their checksum");
+  fetched_[number] = reply.bytes;
+  return std::move(reply);
+}
+
+std::uint64_t backup_cut::bytes_fetched() const noexcept {
+  return std::accumulate(fetched_.begin(), fetched_.end(), std::uint64_t{0});
 }
 
 } // namespace troupe::actors

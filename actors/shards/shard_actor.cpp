@@ -111,6 +111,7 @@ void shard_actor::begin_now() {
 void shard_actor::on_end() {
   if (replica_)
     replica_->stop();
+  backup_.drop_capture();
   net::timing_wheel::disarm(pause_);
 }
 

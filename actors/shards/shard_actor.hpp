@@ -1,6 +1,7 @@
 #pragma once
 // One shard's actor, which every node has.
 
+#include "actors/backup/backup_port.hpp"
 #include "actors/shards/proposer.hpp"
 #include "actors/shards/replica_driver.hpp"
 #include "actors/shards/replica_eraser.hpp"
@@ -100,6 +101,7 @@ public:
   }
 
   // For the backup of a cluster (`backup_cut`):
+  backup_port& backup() noexcept { return backup_; }
   /// Proposes no new entry until `resume_proposals`, or for `limit` at most.
   void pause_proposals(std::chrono::milliseconds limit);
   void resume_proposals();
@@ -141,6 +143,7 @@ private:
   shard_feed feed_{*this, access_, consumer_, [this] { feed_advanced(); }};
   std::unique_ptr<replica_driver> replica_;
   replica_eraser eraser_{access_};
+  backup_port backup_{*this};
   pause_timer pause_{*this};
   phase phase_ = phase::running;
 };

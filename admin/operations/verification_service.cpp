@@ -25,13 +25,17 @@ constexpr milliseconds checksum_poll_max{500};
 /// A regular verification that has failed is repeated after this time.
 constexpr milliseconds verification_retry_delay{60'000};
 
-bool has_replica(const cluster::members::cluster_view::node& node,
-                 std::uint16_t shard) {
-  const auto& replicas = node.says.replicas;
-  // A node that has never reported may have any replica.
-  return node.silent.count() < 0
-         || std::any_of(replicas.begin(), replicas.end(),
-                        [&](const auto& one) { return one.shard == shard; });
+/// Whether the node has a replica of the shard that is neither arriving nor
+/// retiring. Only such a replica is sure to apply the request for a checksum.
+bool keeps_replica(const cluster::members::cluster_view& view,
+                   cluster::links::node_id number, std::uint16_t shard) {
+  const auto* node = view.find(number);
+  if (node == nullptr || node->is_edge)
+    return false;
+  for (const auto& one : view.shards)
+    if (one.number == shard)
+      return view.is_placed_on(one, *node) && one.arriving != number;
+  return true; // The cluster has no placement.
 }
 
 /// The leader of shard 0 verifies, while every shard has a majority.
@@ -173,24 +177,27 @@ base::result<void> verification_service::verify_all_shards() {
 
 std::optional<server::verification_finding>
 verification_service::verify_shard(std::uint16_t shard, std::uint64_t round) {
+  const auto look = [this] {
+    return runner_.on_control([](server::broker& broker) {
+      return broker.cluster().view().value_or(cluster::members::cluster_view{});
+    });
+  };
+  const auto view = look();
   actors::commands_by_shard request;
   request[shard].emplace_back(shard::checksum_command{round});
   if (!actors::apply_and_wait(runner_.node(), std::move(request)))
     return server::verification_finding{};
-  const auto view = runner_.on_control([](server::broker& broker) {
-    return broker.cluster().view().value_or(cluster::members::cluster_view{});
-  });
   std::vector<server::replica_checksum> replicas;
   std::vector<std::string> missing;
   for (const auto& node : view.nodes) {
-    if (!has_replica(node, shard))
+    if (!keeps_replica(view, node.number, shard))
       continue;
     auto checksum = node.here || node.up
                       ? await_checksum(node.name, shard, round)
                       : std::nullopt;
     if (checksum)
       replicas.push_back(std::move(*checksum));
-    else
+    else if (keeps_replica(look(), node.number, shard)) // It may have moved.
       missing.push_back(node.name);
   }
   return server::compare_replicas(replicas, std::move(missing));

@@ -24,9 +24,11 @@ enum class letter_kind : std::uint8_t {
   member_list, ///< `member_list_copy`
   relayed,     ///< `relayed_message`
   // Of a shard:
-  feed_request, ///< `actors::feed_request`
-  feed_frame,   ///< `actors::feed_frame`
-  leader,       ///< `leader_message`
+  feed_request,   ///< `actors::feed_request`
+  feed_frame,     ///< `actors::feed_frame`
+  leader,         ///< `leader_message`
+  backup_request, ///< `actors::backup_request`
+  backup_reply,   ///< `actors::backup_reply`
 };
 
 constexpr bool belongs_to_shard(letter_kind kind) noexcept {

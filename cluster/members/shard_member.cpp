@@ -59,6 +59,15 @@ shard_member::shard_member(replicas& of, actors::log_parts&& parts)
                packet.is_bulk ? links::lane::bulk : links::lane::consensus,
                std::move(packet.bytes));
     });
+  actor_.backup().connect(
+    [this](std::uint32_t to, bool is_request, const std::string& bytes) {
+      of_.send(
+        static_cast<node_id>(to),
+        channel_of(is_request ? letter_kind::backup_request
+                              : letter_kind::backup_reply,
+                   parts_.shard),
+        {reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()});
+    });
 }
 
 shard_member::~shard_member() { of_.member_ended(parts_.shard); }
@@ -139,6 +148,10 @@ void shard_member::receive(node_id from, letter_kind kind,
     actor_.feed().receive_frame(bytes);
     if (actor_.consumer().is_handing_over())
       of_.stir(); // see `look_for_leader`
+  } else if (kind == letter_kind::backup_request) {
+    actor_.backup().receive_request(static_cast<std::uint32_t>(from), bytes);
+  } else if (kind == letter_kind::backup_reply) {
+    actor_.backup().receive_reply(bytes);
   } else if (kind == letter_kind::leader) {
     take(from, decode_leader_message(bytes));
   } else if (replica_ != nullptr
@@ -294,6 +307,7 @@ bool shard_member::may_rest() const {
 void shard_member::tick(const std::vector<std::uint32_t>& avoided) {
   submitter_.retry();
   actor_.feed().tick();
+  actor_.backup().tick();
   look_for_leader();
   announce();
   if (replica_ != nullptr)

@@ -21,8 +21,8 @@ namespace troupe::server {
 
 namespace {
 
-/// Sorts behind every key, since no shard has the number 65535.
-constexpr std::string_view behind_all_keys = "\xff\xff";
+/// A backup begins again if a replica is lost while its rows are copied.
+constexpr unsigned backup_copies_max = 3;
 
 /// The directory that contains `path`, even if that ends with a slash.
 std::filesystem::path parent_of(const std::filesystem::path& path) {
@@ -188,45 +188,62 @@ base::result<void> backup_job::copy_cluster() {
   manifest_.write(directory_);
   base::replace_file(directory_ / "format",
                      std::string{storage::data_format::backup_mark} + '\n');
-  auto snapshot = cut_->take();
-  if (!snapshot)
-    return snapshot.error();
-  manifest_.pause_ms = snapshot->pause.count();
-  manifest_.attempts = snapshot->attempts;
-  if (auto copied = copy_rows(*snapshot); !copied)
-    return copied;
+  manifest_.attempts = 0;
+  for (unsigned copies = 1;; ++copies)
+    try {
+      if (auto copied = copy_rows(); !copied)
+        return copied;
+      break;
+    } catch (const actors::backup_source_lost& lost) {
+      if (copies == backup_copies_max || !check_wanted())
+        return base::error{
+          base::error_kind::unavailable,
+          "the rows could not be copied in " + std::to_string(copies)
+            + " attempts, because " + lost.what()
+            + "; see troupe ctl cluster status, and try again"};
+      discard_rows();
+    }
   finish_manifest();
   return {};
 }
 
-base::result<void> backup_job::copy_rows(actors::cluster_snapshot& snapshot) {
-  const auto& state = node_.storage()->state();
-  const auto families = static_cast<std::uint8_t>(snapshot.families.size());
-  std::vector<std::uint64_t> sizes(families);
-  for (std::uint8_t i = 0; i < families; ++i) {
-    sizes[i] = state.estimated_bytes(i, {}, behind_all_keys);
-    total_ += sizes[i];
-  }
+base::result<void> backup_job::copy_rows() {
+  auto snapshot = cut_->take();
+  if (!snapshot)
+    return snapshot.error();
+  manifest_.pause_ms =
+    std::max<std::int64_t>(manifest_.pause_ms, snapshot->pause.count());
+  manifest_.attempts += snapshot->attempts;
+  // Only now is the size of the shards on other nodes known.
+  if (auto fits = check_space(snapshot->bytes / 2); !fits)
+    return fits;
+  total_ = snapshot->bytes;
   copying_ = true;
-  for (std::uint8_t i = 0; i < families; ++i) {
-    if (auto wanted = check_wanted(); !wanted)
-      return wanted;
-    const std::uint64_t before = done_;
+  const auto note_progress = [this] {
+    done_ = std::max(done_.load(), cut_->bytes_fetched());
+    const auto wanted = check_wanted();
+    return wanted ? check_space(0) : wanted;
+  };
+  for (std::size_t i = 0; i < snapshot->families.size(); ++i) {
     const auto name = row_file_name(static_cast<shard::row_family>(i));
-    const auto written = write_row_file(
-      directory_ / name, *snapshot.families[i], [&](std::string_view key) {
-        const auto part = std::min(sizes[i], state.estimated_bytes(i, {}, key));
-        done_ = std::max(done_.load(), before + part);
-        const auto wanted = check_wanted();
-        return wanted ? check_space(0) : wanted;
-      });
+    const auto written =
+      write_row_file(directory_ / name, *snapshot->families[i], note_progress);
     if (!written)
       return written.error();
     manifest_.files[name] = *written;
-    snapshot.families[i].reset(); // The database may delete its files now.
-    done_ = before + sizes[i];
+    if (auto goes_on = note_progress(); !goes_on)
+      return goes_on;
   }
-  return check_wanted();
+  return {};
+}
+
+void backup_job::discard_rows() {
+  copying_ = false;
+  done_ = 0;
+  manifest_.files.clear();
+  for (std::size_t i = 0; i < shard::row_family_names.size(); ++i)
+    std::filesystem::remove(directory_
+                            / row_file_name(static_cast<shard::row_family>(i)));
 }
 
 } // namespace troupe::server

@@ -45,7 +45,10 @@ private:
   base::result<void> check_space(std::uint64_t bytes) const;
   base::result<void> copy_databases();
   base::result<void> copy_cluster();
-  base::result<void> copy_rows(actors::cluster_snapshot& snapshot);
+  /// Makes a cut, and writes its rows. @throws actors::backup_source_lost
+  base::result<void> copy_rows();
+  /// Removes what an unfinished `copy_rows` has written.
+  void discard_rows();
   void finish_manifest();
 
   actors::node& node_;

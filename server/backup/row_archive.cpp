@@ -104,7 +104,7 @@ write_row_file(const std::filesystem::path& path, storage::row_cursor& rows,
       continue;
     if (!write_chunk())
       return file_error(path, "written");
-    if (const auto goes_on = progress(rows.key()); !goes_on)
+    if (const auto goes_on = progress(); !goes_on)
       return goes_on.error();
   }
   if (!write_chunk() || ::gzclose(out.release()) != Z_OK || ::fsync(fd) != 0)

@@ -17,9 +17,8 @@ namespace troupe::server {
 /// For example `session.rows.gz`.
 std::string row_file_name(shard::row_family family);
 
-/// Is called about once per megabyte, with the last key that was written. An
-/// error ends the writing.
-using row_progress = std::function<base::result<void>(std::string_view key)>;
+/// Is called about once per megabyte. An error ends the writing.
+using row_progress = std::function<base::result<void>()>;
 
 /// Writes all rows to a new file and syncs it. It blocks on the disk.
 /// @throws storage::storage_error  the rows cannot be read.

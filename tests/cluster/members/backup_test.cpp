@@ -1,6 +1,7 @@
 // The cut of a backup, with lagging replicas, load and dying leaders.
 
 #include "actors/shards/backup_cut.hpp"
+#include "actors/shards/shard_actor.hpp"
 #include "shard/rules.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/keys.hpp"
@@ -16,6 +17,7 @@ using namespace troupe::test;
 using troupe::actors::backup_cut;
 using troupe::actors::cluster_snapshot;
 using troupe::base::error_kind;
+using troupe::cluster::members::letter_kind;
 
 namespace {
 
@@ -69,10 +71,9 @@ private:
 };
 
 struct backup_cluster {
-  backup_cluster() {
-    for (std::uint32_t i = 1; i <= three_nodes::count; ++i)
-      backup_cut::follow_pauses(all.running_node(i).shared());
-    all.advance(100ms);
+  backup_cluster() { follow_pauses(); }
+  explicit backup_cluster(const cluster_shape& shape) : all(shape) {
+    follow_pauses();
   }
   ~backup_cluster() { set_broken(troupe::shard::rule::none); }
   backup_cluster(const backup_cluster&) = delete;
@@ -82,6 +83,12 @@ struct backup_cluster {
 #ifndef NDEBUG
     troupe::shard::broken_rule = rule;
 #endif
+  }
+
+  void follow_pauses() {
+    for (std::uint32_t i = 1; i <= all.size(); ++i)
+      backup_cut::follow_pauses(all.running_node(i).shared());
+    all.advance(100ms);
   }
 
   /// For a `backup_cut`.
@@ -129,6 +136,31 @@ struct backup_cluster {
 
   three_nodes all;
   std::function<void()> each_step;
+};
+
+/// Five storing nodes, and an edge node that makes the backup.
+struct placed_backup_cluster : backup_cluster {
+  static constexpr std::uint32_t edge = 6;
+  static constexpr std::size_t topics = 24;
+
+  /// The rows of each shard take several parts.
+  placed_backup_cluster()
+    : backup_cluster(cluster_shape{.storing = 5, .edges = 1}) {
+    auto& writer = all.connect(edge, {.id = "writer"});
+    for (std::size_t i = 0; i < topics; ++i) {
+      writer.publish("large/" + std::to_string(i), std::string(200'000, 'x'),
+                     {.retain = true});
+      all.advance(20ms);
+    }
+    BOOST_REQUIRE(writer.completed == topics);
+  }
+
+  std::size_t count_captures(std::uint32_t node) {
+    std::size_t count = 0;
+    for (auto* actor : all.running_node(node).shared().shard_actors)
+      count += actor->backup().has_capture() ? 1 : 0;
+    return count;
+  }
 };
 
 } // namespace
@@ -256,6 +288,88 @@ BOOST_FIXTURE_TEST_CASE(a_node_without_a_majority_makes_no_backup,
   const auto snapshot = cut.take();
   BOOST_REQUIRE(!snapshot);
   BOOST_TEST((snapshot.error().kind == error_kind::unavailable));
+}
+
+BOOST_FIXTURE_TEST_CASE(an_edge_node_backs_up_a_busy_cluster_despite_losses,
+                        placed_backup_cluster) {
+  {
+    backup_cut cut{all.running_node(edge), waiting()};
+    BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
+    publish_at_each_step(1);
+    const auto snapshot = cut.take();
+    each_step = {};
+    BOOST_REQUIRE(static_cast<bool>(snapshot));
+    std::size_t replies = 0;
+    all.lose([&](std::uint32_t, const troupe::cluster::links::letter& sent) {
+      return troupe::cluster::members::kind_in(sent.channel)
+               == letter_kind::backup_reply
+             && ++replies % 20 == 0;
+    });
+    snapshot_content content{*snapshot};
+    all.lose({});
+    BOOST_TEST(replies > 20U);
+    for (std::size_t i = 0; i < topics; ++i)
+      BOOST_TEST(content.retained.contains("large/" + std::to_string(i)));
+    BOOST_TEST(content.outboxes_fit());
+  }
+  all.advance(100ms);
+  for (std::uint32_t node = 1; node <= edge; ++node)
+    BOOST_TEST(count_captures(node) == 0U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_backup_prefers_the_replicas_of_its_own_node,
+                        placed_backup_cluster) {
+  const auto node = all.without_replica(1);
+  std::size_t local = 0;
+  for (std::uint16_t i = 0; i < backup_shards; ++i)
+    local += all.has_replica(node, i) ? 1 : 0;
+  all.advance(1s);
+  backup_cut cut{all.running_node(node), waiting()};
+  BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
+  const auto snapshot = cut.take();
+  BOOST_REQUIRE(static_cast<bool>(snapshot));
+  BOOST_TEST(count_captures(node) == local);
+  BOOST_TEST(snapshot_content{*snapshot}.retained.size() == topics);
+}
+
+BOOST_FIXTURE_TEST_CASE(another_cut_replaces_a_source_that_has_died,
+                        placed_backup_cluster) {
+  backup_cut cut{all.running_node(edge), waiting()};
+  BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
+  const auto first = cut.take();
+  BOOST_REQUIRE(static_cast<bool>(first));
+  all.kill(all.leader(1));
+  BOOST_CHECK_THROW(snapshot_content{*first},
+                    troupe::actors::backup_source_lost);
+  const auto second = cut.take();
+  BOOST_REQUIRE(static_cast<bool>(second));
+  BOOST_TEST(snapshot_content{*second}.retained.size() == topics);
+}
+
+BOOST_FIXTURE_TEST_CASE(captured_rows_outlast_the_move_of_their_replica,
+                        placed_backup_cluster) {
+  backup_cut cut{all.running_node(edge), waiting()};
+  BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
+  const auto snapshot = cut.take();
+  BOOST_REQUIRE(static_cast<bool>(snapshot));
+  const auto source = all.leader(1);
+  all.leave(source);
+  all.settle_placement();
+  all.advance(2s);
+  BOOST_REQUIRE(!all.has_replica(source, 1));
+  BOOST_TEST(snapshot_content{*snapshot}.retained.size() == topics);
+}
+
+BOOST_FIXTURE_TEST_CASE(rows_are_freed_when_the_node_of_the_backup_has_died,
+                        placed_backup_cluster) {
+  const auto source = all.leader(1);
+  auto& actor = *all.running_node(edge).shared().shard_actors[1];
+  actor.here().post([&] { actor.backup().capture(source, {}); });
+  all.advance(100ms);
+  BOOST_REQUIRE(count_captures(source) == 1U);
+  all.kill(edge);
+  all.advance(troupe::actors::backup_port::idle_timeout + 2s);
+  BOOST_TEST(count_captures(source) == 0U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -35,3 +35,5 @@ also_with_long_cases(cluster_processes_upgrade cluster_processes_verify)
 # It runs with the shortest timeouts that are allowed.
 troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS cut_link)
 set_tests_properties(cluster_processes_cut_link PROPERTIES RUN_SERIAL TRUE)
+troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS placed_data)
+also_with_long_cases(cluster_processes_placed_data)

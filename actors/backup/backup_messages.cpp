@@ -1,0 +1,101 @@
+#include "actors/backup/backup_messages.hpp"
+
+#include "actors/backup/backup.capnp.h"
+#include "protocol/hash.hpp"
+#include "shard/wire_records.hpp"
+
+namespace troupe::actors {
+
+namespace {
+
+constexpr std::size_t backup_spare_words = 16;
+
+capnp::Data::Reader as_backup_data(const std::string& bytes) {
+  return {reinterpret_cast<const capnp::byte*>(bytes.data()), bytes.size()};
+}
+
+} // namespace
+
+std::uint64_t backup_checksum(const backup_reply& reply) noexcept {
+  auto sum = protocol::hash64(reply.next_key, reply.rows.size());
+  for (const auto& row : reply.rows)
+    sum = protocol::hash64(row.value, protocol::hash64(row.key, sum));
+  return sum;
+}
+
+std::string encode_backup_request(const backup_request& request) {
+  shard::flat_builder built{backup_spare_words
+                            + shard::data_words(request.first_key.size())};
+  auto root = built.initRoot<backup_wire::Request>();
+  root.setStep(static_cast<backup_wire::Step>(request.step));
+  root.setLife(static_cast<std::uint32_t>(request.life));
+  root.setId(request.id);
+  root.setCapture(request.capture);
+  root.setFamily(request.family);
+  root.setFirstKey(as_backup_data(request.first_key));
+  return built.take();
+}
+
+std::string encode_backup_reply(const backup_reply& reply) {
+  auto words = backup_spare_words + shard::data_words(reply.error.size())
+               + shard::data_words(reply.next_key.size())
+               + shard::list_words<backup_wire::Reply::Row>(reply.rows);
+  for (const auto& row : reply.rows)
+    words +=
+      shard::data_words(row.key.size()) + shard::data_words(row.value.size());
+  shard::flat_builder built{words};
+  auto root = built.initRoot<backup_wire::Reply>();
+  root.setLife(static_cast<std::uint32_t>(reply.life));
+  root.setId(reply.id);
+  root.setError(as_backup_data(reply.error));
+  root.setBytes(reply.bytes);
+  auto rows = root.initRows(shard::size_of(reply.rows));
+  for (unsigned i = 0; i < rows.size(); ++i) {
+    rows[i].setKey(as_backup_data(reply.rows[i].key));
+    rows[i].setValue(as_backup_data(reply.rows[i].value));
+  }
+  root.setNextKey(as_backup_data(reply.next_key));
+  root.setChecksum(reply.checksum);
+  return built.take();
+}
+
+backup_request decode_backup_request(std::span<const std::uint8_t> bytes) {
+  const shard::time_base no_times{shard::time_point{}, 0};
+  return shard::read_record<backup_wire::Request>(
+    bytes, no_times,
+    [](backup_wire::Request::Reader from, const shard::source&) {
+      if (from.getStep() > backup_wire::Step::RELEASE)
+        throw shard::record_error{"a backup request has an unknown step"};
+      if (from.getFamily() >= shard::row_family_names.size())
+        throw shard::record_error{"a backup request names an unknown family"};
+      return backup_request{static_cast<backup_step>(from.getStep()),
+                            shard::read_life(from.getLife()),
+                            from.getId(),
+                            from.getCapture(),
+                            from.getFamily(),
+                            std::string{shard::chars_of(from.getFirstKey())}};
+    });
+}
+
+backup_reply decode_backup_reply(std::span<const std::uint8_t> bytes) {
+  const shard::time_base no_times{shard::time_point{}, 0};
+  return shard::read_record<backup_wire::Reply>(
+    bytes, no_times,
+    [](backup_wire::Reply::Reader from, const shard::source& in) {
+      backup_reply reply;
+      reply.life = shard::read_life(from.getLife());
+      reply.id = from.getId();
+      reply.error = shard::chars_of(from.getError());
+      reply.bytes = from.getBytes();
+      const auto rows = shard::checked(from.getRows(), in);
+      reply.rows.reserve(rows.size());
+      for (const auto row : rows)
+        reply.rows.push_back({std::string{shard::chars_of(row.getKey())},
+                              std::string{shard::chars_of(row.getValue())}});
+      reply.next_key = shard::chars_of(from.getNextKey());
+      reply.checksum = from.getChecksum();
+      return reply;
+    });
+}
+
+} // namespace troupe::actors
