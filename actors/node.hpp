@@ -185,28 +185,6 @@ public:
   actors::tracer& tracer() noexcept { return shared_->tracer; }
   alarm_board& alarms() noexcept { return shared_->alarms; }
 
-  /// The holders of most stored messages, the greatest first, as of the last
-  /// sweep.
-  struct pin {
-    std::uint16_t shard = 0;
-    shard::clean_finds::pin what;
-    bool refused = false; ///< nothing more is stored for the filter
-  };
-  std::vector<pin> pins();
-
-  /// A durable shared group, of one shard.
-  struct group {
-    shard::filter_name name;
-    std::uint64_t members = 0; ///< durable sessions, live or not
-    bool declared = false;
-    std::uint64_t leased = 0; ///< messages that live members have
-    /// Stored messages, as of the last sweep; 0 if ten filters of its shard
-    /// have more.
-    std::uint64_t backlog = 0;
-  };
-  /// Summed up over the shards.
-  std::vector<group> groups();
-
   std::optional<client_info> client(std::string_view client_id);
 
   /// Publishes as the node itself, e.g. `$SYS`; from any thread.
@@ -232,7 +210,6 @@ private:
   /// Waits for shards that have something to commit.
   /// @returns whether none has.
   bool settle_shards(std::chrono::seconds at_most = std::chrono::seconds{10});
-  void on_all_shards(const std::function<void(shard_actor&)>& f) const;
   /// Ends the actors that are left, on the caller's thread: no reactor runs.
   void end_without_threads();
 

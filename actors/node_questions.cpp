@@ -4,11 +4,9 @@
 #include "actors/clients/session.hpp"
 #include "actors/node.hpp"
 #include "actors/shards/node_storage.hpp"
-#include "actors/shards/shard_actor.hpp"
 
 #include <algorithm>
 #include <future>
-#include <map>
 #include <mutex>
 
 namespace troupe::actors {
@@ -143,62 +141,6 @@ slow_subs_options node::slow_subs() {
       now = on.slow_subs().options();
   });
   return now;
-}
-
-void node::on_all_shards(const std::function<void(shard_actor&)>& f) const {
-  on_all([&](reactor& on) {
-    for (auto* x : shared_->shard_actors)
-      if (&x->here() == &on)
-        f(*x);
-  });
-}
-
-std::vector<node::pin> node::pins() {
-  std::vector<pin> all;
-  std::mutex guard;
-  on_all_shards([&](const shard_actor& x) {
-    const std::lock_guard lock(guard);
-    const auto& pins = x.state().pins();
-    const auto& full = x.state().full_filters();
-    for (std::size_t i = 0; i < std::min<std::size_t>(10, pins.size()); ++i)
-      all.push_back(
-        {x.number(), pins[i],
-         std::binary_search(full.begin(), full.end(), pins[i].filter)});
-  });
-  std::sort(all.begin(), all.end(), [](const pin& a, const pin& b) {
-    return a.what.bytes > b.what.bytes;
-  });
-  return all;
-}
-
-std::vector<node::group> node::groups() {
-  std::map<std::pair<std::string, std::string>, group> all;
-  std::mutex guard;
-  on_all_shards([&](const shard_actor& x) {
-    const std::lock_guard lock(guard);
-    x.state().for_each_group([&](const shard::filter_name& name,
-                                 std::uint64_t members, bool declared,
-                                 std::uint64_t leased) {
-      auto& to = all[{name.share_name, name.filter}];
-      to.name = name;
-      to.members = std::max(to.members, members);
-      to.declared |= declared;
-      to.leased += leased;
-    });
-  });
-  on_all_shards([&](const shard_actor& x) {
-    const std::lock_guard lock(guard);
-    for (const auto& kept : x.state().pins())
-      if (const auto* name = x.state().filter_of(kept.filter); name != nullptr)
-        if (const auto at = all.find({name->share_name, name->filter});
-            at != all.end())
-          at->second.backlog += kept.messages;
-  });
-  std::vector<group> made;
-  made.reserve(all.size());
-  for (auto& [name, x] : all)
-    made.push_back(std::move(x));
-  return made;
 }
 
 std::optional<client_info> node::client(std::string_view client_id) {

@@ -8,6 +8,7 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::actors::feed_wire");
 
 using Common = import "../../shard/common.capnp";
+using Queries = import "../queries/queries.capnp";
 
 struct Request {
   # From a node to the shard's leader.
@@ -48,6 +49,7 @@ struct Read {
       after @10 :Data;
       limit @11 :UInt64;
     }
+    query @12 :Queries.Query;
   }
 }
 
@@ -101,6 +103,7 @@ struct Item {
     metadataChange @22 :MetadataChange;
     forwardApplied @23 :OutboxPlace;
     lostConnection @24 :LostConnection;
+    totals @25 :Queries.Totals;
   }
 }
 
@@ -134,6 +137,7 @@ struct Event {
     }
     backlogPage @18 :BacklogPage;
     retainedPage @19 :RetainedPage;
+    queryAnswer @20 :Queries.Answer; # only in a readAnswer
   }
 }
 

@@ -15,6 +15,8 @@ std::size_t read_cost(const feed_query& query) {
             + fetch->filter.size() + fetch->only.size() * sizeof(std::uint64_t);
   else if (const auto* scan = std::get_if<shard::retained_read>(&query))
     bytes = scan->filter.size() + scan->after.size();
+  else if (const auto* typed = std::get_if<shard_query>(&query))
+    bytes = size_in_bytes(*typed);
   return 1 + bytes / bytes_per_read;
 }
 
@@ -74,12 +76,13 @@ void feed_client::tell_leader(route_change change) {
     unsent_routes_.push_back(change);
 }
 
-void feed_client::read(client_ref who, feed_query&& query) {
+std::uint32_t feed_client::read(client_ref who, feed_query&& query) {
   do
     ++last_read_;
   while (reads_.contains(last_read_));
   reads_.emplace(last_read_, open_read{who, std::move(query), 0});
   unsent_reads_.push_back(last_read_);
+  return last_read_;
 }
 
 std::optional<feed_client::open_read>

@@ -49,8 +49,8 @@ public:
   std::uint32_t leader() const noexcept { return leader_; }
 
   void change_route(route_change change);
-  /// The query is sent to each leader until `finish_read`.
-  void read(client_ref who, feed_query&& query);
+  /// The query is sent to each leader until `finish_read`. @returns its id.
+  std::uint32_t read(client_ref who, feed_query&& query);
   /// Nullopt if the read has had its answer.
   std::optional<open_read> finish_read(std::uint32_t id);
 

@@ -3,6 +3,7 @@
 
 #include "actors/feed/feed.capnp.h"
 #include "actors/feed/feed_codec.hpp"
+#include "actors/queries/query_codec.hpp"
 #include "shard/wire_records.hpp"
 
 #include <utility>
@@ -26,6 +27,8 @@ feed_query read_query(feed_wire::Read::Reader from, const shard::source& in) {
   switch (from.which()) {
   case feed_wire::Read::BARRIER:
     return barrier_read{from.getBarrier()};
+  case feed_wire::Read::QUERY:
+    return read_shard_query(from.getQuery(), in);
   case feed_wire::Read::BACKLOG: {
     const auto at = from.getBacklog();
     shard::fetch_read x;
@@ -81,6 +84,7 @@ client_event read_event(feed_wire::Event::Reader from,
                         const shard::source& in) {
   switch (from.which()) {
   case feed_wire::Event::UNSET:
+  case feed_wire::Event::QUERY_ANSWER:
     break;
   case feed_wire::Event::CLAIM_SUPERSEDED:
     return claim_superseded{};
@@ -193,7 +197,12 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
   }
   case feed_wire::Item::READ_ANSWER: {
     const auto at = from.getReadAnswer();
-    return read_answer{at.getId(), read_event(at.getEvent(), in)};
+    const auto event = at.getEvent();
+    if (!event.isQueryAnswer())
+      return read_answer{at.getId(), read_event(event, in)};
+    return read_answer{at.getId(), subscription_committed{},
+                       std::make_shared<shard_answer>(
+                         read_shard_answer(event.getQueryAnswer(), in))};
   }
   case feed_wire::Item::GRANT:
     return read_grant(from.getGrant(), in);
@@ -235,6 +244,9 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
     const auto at = from.getOutboxConfirmed();
     return outbox_confirmed{{at.getShard(), at.getSequence()}};
   }
+  case feed_wire::Item::TOTALS:
+    return std::make_shared<const shard_totals>(
+      read_shard_totals(from.getTotals()));
   case feed_wire::Item::FORWARD_APPLIED: {
     const auto at = from.getForwardApplied();
     return forward_applied{{at.getShard(), at.getSequence()}};

@@ -2,6 +2,7 @@
 
 #include "actors/feed/feed.capnp.h"
 #include "actors/feed/feed_codec.hpp"
+#include "actors/queries/query_codec.hpp"
 #include "shard/wire_records.hpp"
 
 #include <cassert>
@@ -20,6 +21,9 @@ struct query_writer {
   feed_wire::Read::Builder to;
 
   void operator()(const barrier_read& x) { to.setBarrier(x.catches_up); }
+  void operator()(const shard_query& x) {
+    write_shard_query(to.initQuery(), x);
+  }
   void operator()(const shard::fetch_read& x) {
     auto at = to.initBacklog();
     at.setClientId(feed_data(x.client_id));
@@ -141,7 +145,10 @@ struct item_writer {
   void operator()(const read_answer& x) {
     auto at = to.initReadAnswer();
     at.setId(x.id);
-    std::visit(event_writer{at.initEvent(), times}, x.what);
+    if (x.of_query)
+      write_shard_answer(at.initEvent().initQueryAnswer(), *x.of_query, times);
+    else
+      std::visit(event_writer{at.initEvent(), times}, x.what);
   }
   void operator()(const session_grant& x) {
     const auto& grant = *x.grant;
@@ -214,6 +221,9 @@ struct item_writer {
     auto at = to.initOutboxConfirmed();
     at.setShard(x.up_to.shard);
     at.setSequence(x.up_to.sequence);
+  }
+  void operator()(const shard_totals_ptr& x) {
+    write_shard_totals(to.initTotals(), *x);
   }
   void operator()(const forward_applied& x) {
     auto at = to.initForwardApplied();

@@ -27,8 +27,11 @@ struct referenced_bytes {
     }
     return sum;
   }
+  std::size_t operator()(const shard_totals_ptr& x) const {
+    return x->full_filters.size() * sizeof(std::uint32_t);
+  }
   std::size_t operator()(const read_answer& x) const {
-    std::size_t sum = 0;
+    std::size_t sum = x.of_query ? size_in_bytes(*x.of_query) : 0;
     if (const auto* page = std::get_if<fetched_page_ptr>(&x.what))
       for (const auto& one : (*page)->messages)
         sum += message_bytes(one.message);

@@ -2,6 +2,8 @@
 // What a shard's feed tells a node.
 
 #include "actors/messages.hpp"
+#include "actors/queries/shard_query.hpp"
+#include "actors/queries/shard_totals.hpp"
 #include "shard/log/replicated_log.hpp"
 #include "shard/state/shared_records.hpp"
 
@@ -39,6 +41,7 @@ struct session_grant {
 struct read_answer {
   std::uint32_t id = 0;
   client_event what;
+  shard_answer_ptr of_query{}; ///< in place of `what`, for a `shard_query`
 };
 /// For one of the node's members of a shared group.
 struct group_message {
@@ -128,7 +131,8 @@ using feed_item =
                group_message, unclaimed_message, client_fenced, metadata_answer,
                entry_outcome, feed_reset, metadata_snapshot, incarnation_seen,
                retained_presence, will_forwarded, outbox_confirmed,
-               metadata_change, forward_applied, lost_connection>;
+               metadata_change, forward_applied, lost_connection,
+               shard_totals_ptr>;
 
 /// About as many bytes as the item takes in memory or in a frame.
 std::size_t item_bytes(const feed_item& item);

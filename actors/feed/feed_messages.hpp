@@ -18,8 +18,8 @@ struct barrier_read {
   bool catches_up = true;
 };
 /// The `who` of a page read does not leave its node.
-using feed_query =
-  std::variant<barrier_read, shard::fetch_read, shard::retained_read>;
+using feed_query = std::variant<barrier_read, shard::fetch_read,
+                                shard::retained_read, shard_query>;
 struct feed_read {
   std::uint32_t id = 0;
   feed_query query;

@@ -71,7 +71,7 @@ bool feed_server::needs_summary() const {
 
 void feed_server::send(shard::time_point now) {
   for (auto& stream : streams_)
-    stream.second.send(summarize_, now);
+    stream.second.send(summarize_, totals_, now);
 }
 
 void feed_server::probe(std::uint32_t node, shard::time_point now) {

@@ -34,7 +34,14 @@ public:
   /// Nodes can attach only while this replica is the leader.
   void set_serving(bool serves);
   /// The nodes attach again when they next hear of it.
-  void close_streams() noexcept { streams_.clear(); }
+  void close_streams() noexcept {
+    streams_.clear();
+    totals_ = nullptr;
+  }
+  /// Each stream sends the latest totals once, ahead of its next entries.
+  void announce(shard_totals_ptr latest) { totals_ = std::move(latest); }
+  /// Null if none were announced since `close_streams`.
+  const shard_totals* totals() const noexcept { return totals_.get(); }
 
   bool is_attached(shard::node_life life) { return stream_of(life) != nullptr; }
   void receive(feed_request&& request, shard::time_point now);
@@ -66,6 +73,7 @@ private:
   feed_summary summarize_;
   bool is_serving_ = false;
   feed_window window_;
+  shard_totals_ptr totals_;
   std::vector<feed_frame> frames_;
   std::map<std::uint32_t, feed_stream> streams_; ///< by node
 };

@@ -87,7 +87,8 @@ void feed_stream::answer(feed_place place, read_answer&& what) {
 
 // ---- frames ----------------------------------------------------------------
 
-void feed_stream::send(const feed_summary& summarize, shard::time_point now) {
+void feed_stream::send(const feed_summary& summarize,
+                       const shard_totals_ptr& totals, shard::time_point now) {
   if (window_.last() < sent_ || is_blocked()
       || (needs_summary() && window_.is_open()))
     return;
@@ -96,6 +97,10 @@ void feed_stream::send(const feed_summary& summarize, shard::time_point now) {
   has_begun_ = true;
   if (needs_summary())
     put_summary(summarize);
+  if (totals != nullptr && totals != sent_totals_) {
+    sent_totals_ = totals;
+    put(totals);
+  }
   for (auto& copy : std::exchange(late_, {}))
     put(std::move(copy));
   auto at = window_.after(sent_);

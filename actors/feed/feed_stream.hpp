@@ -52,7 +52,9 @@ public:
   bool needs_summary() const noexcept {
     return is_first_ || sent_ < window_.first();
   }
-  void send(const feed_summary& summarize, shard::time_point now);
+  /// @param totals  are sent unless they were sent before; may be null.
+  void send(const feed_summary& summarize, const shard_totals_ptr& totals,
+            shard::time_point now);
   /// Has the next `send` make a frame, even an empty one.
   void owe_frame() noexcept { owes_frame_ = true; }
   /// Sends an empty frame on each channel whose last frame is not confirmed, so
@@ -87,6 +89,7 @@ private:
   std::uint64_t requests_ = 0;
   shard::time_point heard_at_{};
 
+  shard_totals_ptr sent_totals_;
   route_set routes_;
   bool filters_ = false;
   /// Copies that no route wanted, until the node confirms their index.

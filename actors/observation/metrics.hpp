@@ -239,6 +239,10 @@ namespace troupe::actors {
     "Topics that were not in the match cache")                                 \
   X(shard_commands, "shard.commands", "Commands applied to shards")            \
   X(shard_entries, "shard.entries", "Log entries committed")                   \
+  X(shard_queries, "shard.queries",                                            \
+    "Queries about stored state that this node has sent to shards")            \
+  X(shard_queries_failed, "shard.queries.failed",                              \
+    "Queries that failed because their shard was unavailable")                 \
   X(shard_unlogged, "shard.commands.unlogged",                                 \
     "Commands applied to shards without a log entry")
 

@@ -3,7 +3,6 @@
 
 #include "base/result.hpp"
 #include "protocol/message.hpp"
-#include "shard/state/timer_window.hpp"
 #include "shard/time_base.hpp"
 
 #include <cstdint>
@@ -27,8 +26,8 @@ struct delayed_message {
   protocol::message_ptr message;
 };
 
-/// Reads this node's replicas after they have caught up, so every method fails
-/// with `unavailable` without a quorum. Blocks; not on a reactor.
+/// Asks the shards' leaders, so every method fails with `unavailable` without a
+/// quorum. Blocks; not on a reactor.
 class delayed_messages {
 public:
   explicit delayed_messages(node& of);

@@ -3,7 +3,6 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/node.hpp"
-#include "actors/operations/shard_barrier.hpp"
 #include "actors/shards/shard_actor.hpp"
 
 #include <future>
@@ -29,25 +28,34 @@ void run_on(reactor& on, const std::function<void()>& f) {
 
 shard::client_ref find_client(shared_state& of, const std::string& client_id) {
   const auto shard = shard::shard_of(client_id, of.options.actors.shards);
-  await_local_rows(of, shard);
   shard::client_ref who;
   run_on(*of.reactors[shard % of.reactors.size()],
          [&] { who = of.shard_actors[shard]->owner_of(client_id); });
-  if (who || !of.clustered())
+  if (!of.clustered())
     return who;
-  // The row of its session is no longer in memory as soon as the disk has it.
+  const auto is_client = [&](const connection* x) {
+    return x != nullptr && x->its_session() != nullptr
+           && x->its_session()->client_id() == client_id;
+  };
+  // A replica only gives a hint: this node may have none, it may lag, and a
+  // session's row leaves the memory when the disk has it.
+  if (who) {
+    auto& on = *of.reactors[who.reactor];
+    run_on(on, [&] {
+      if (!is_client(on.clients().connection_of(who)))
+        who = {};
+    });
+  }
   constexpr std::size_t at_once = 2'048;
   for (const auto& on : of.reactors) {
     bool more = !who;
     for (std::size_t from = 0; more; from += at_once)
       run_on(*on, [&] {
-        more = on->clients().for_each_connection(
-                 from, at_once,
-                 [&](const connection& x) {
-                   if (x.its_session() != nullptr
-                       && x.its_session()->client_id() == client_id)
-                     who = x.self();
-                 })
+        more = on->clients().for_each_connection(from, at_once,
+                                                 [&](const connection& x) {
+                                                   if (is_client(&x))
+                                                     who = x.self();
+                                                 })
                && !who;
       });
   }

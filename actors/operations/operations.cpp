@@ -2,7 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/operations/outside_messages.hpp"
-#include "actors/shards/shard_actor.hpp"
+#include "actors/operations/shard_queries.hpp"
 #include "shard/state/retained_scan.hpp"
 
 #include <algorithm>
@@ -107,19 +107,14 @@ std::optional<client_event> operations::ask(
 }
 
 bool operations::may_have_clients(std::uint32_t node_number) const {
-  std::atomic<bool> found{false};
-  on_all([&](reactor& on) {
-    for (const auto& its : shared_.shard_actors) {
-      if (&its->here() != &on)
-        continue;
-      // An incarnation that has proposed nothing has claimed no session.
-      for (const auto& proposer : its->state().proposers())
-        if (shard::node_of(proposer.life) == node_number
-            && (proposer.number != 0 || proposer.ending))
-          found = true;
-    }
+  // The caller has waited for the silent node already.
+  constexpr std::chrono::milliseconds timeout{300};
+  const auto all = shard_queries{shared_, {freshness::recent, timeout}}.ask_all(
+    status_query{});
+  return std::any_of(all.begin(), all.end(), [&](const auto& status) {
+    return !status
+           || std::ranges::count(status->client_nodes, node_number) != 0;
   });
-  return found;
 }
 
 // ---- retained messages -----------------------------------------------------

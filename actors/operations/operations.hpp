@@ -3,6 +3,8 @@
 
 #include "actors/node.hpp"
 #include "actors/operations/client_messages.hpp"
+#include "actors/queries/shard_query.hpp"
+#include "base/result.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -13,6 +15,12 @@
 #include <vector>
 
 namespace troupe::actors {
+
+/// A stored subscription as a connected client would show it.
+inline subscription_info info_of(const shard::subscription_record& stored) {
+  return {stored.exclusive ? "$exclusive" : stored.share_name, stored.filter,
+          stored.options, stored.identifier};
+}
 
 /// Each call waits on the caller's thread, which is no reactor, ten seconds for
 /// a shard at most. Reactors are asked for so many clients at a time that these
@@ -76,7 +84,7 @@ public:
                                   std::size_t most);
 
   /// Whether the node with this number may have clients. It has none once every
-  /// shard has applied the end of its last incarnation.
+  /// shard has applied the end of its last incarnation. It is true in doubt.
   bool may_have_clients(std::uint32_t node_number) const;
 
   /// Ends the connection; with `discard` its session, too.
@@ -98,9 +106,9 @@ public:
   /// @param client_id  empty: of all.
   /// @param which  of the filter, `$share/…` included; may be empty.
   using subscription_filter = std::function<bool(std::string_view filter)>;
-  subscriptions_found subscriptions(const std::string& client_id,
-                                    const subscription_filter& which,
-                                    std::size_t most, whose of = whose::all);
+  base::result<subscriptions_found>
+  subscriptions(const std::string& client_id, const subscription_filter& which,
+                std::size_t most, whose of = whose::all);
 
   struct filter_count {
     std::string filter; ///< with `$share/…`
@@ -111,26 +119,18 @@ public:
     std::vector<filter_count> rows; ///< by filter
     std::size_t all = 0;
   };
-  filters_found filters(std::string_view like, std::size_t most,
-                        whose of = whose::all);
+  base::result<filters_found> filters(std::string_view like, std::size_t most,
+                                      whose of = whose::all);
 
   // ---- durable sessions without a connection -------------------------------
 
-  struct offline_session {
-    std::string client_id;
-    std::string user_name;
-    std::uint32_t expiry_interval = 0;
-    /// Until it ends; nullopt: never.
-    std::optional<std::chrono::seconds> expires_in;
-    std::vector<shard::subscription_record> subscriptions;
-    std::uint64_t in_flight = 0; ///< sent, not acknowledged
-    std::vector<shard::cursor> cursors;
-    std::uint64_t kept = 0; ///< of its record: in flight or waiting
-    std::vector<open_message> kept_messages; ///< these; of `offline` only
-    bool has_will = false;
-  };
-  /// @throws storage::storage_error, cluster::record_error
-  std::optional<offline_session> offline(const std::string& client_id);
+  // A shard's leader answers these. A node without a majority reads its own
+  // replica, and the error is `unavailable` if it has none.
+
+  /// @param with_messages  fills in `kept_messages`, for `messages_for`.
+  base::result<std::optional<offline_session>>
+  offline(const std::string& client_id, bool with_messages = false);
+  base::result<std::uint64_t> count_offline();
   /// Messages that wait for it in shards. @param most  that are counted there.
   struct waiting_messages {
     std::uint64_t count = 0;
@@ -143,10 +143,11 @@ public:
                std::size_t most);
   /// Calls `use` for each session, by shard and then by client id, until it
   /// returns false.
-  /// @param after  a client id; the sessions up to it are not read.
-  /// @throws as above
-  void for_each_offline(const std::function<bool(offline_session&&)>& use,
-                        const std::string& after = {});
+  /// @param query  its cursor is a client id of any shard, and its limit is the
+  ///               size of the first page.
+  base::result<void>
+  for_each_offline(const std::function<bool(offline_session&&)>& use,
+                   sessions_query query = {});
 
   enum class outcome : std::uint8_t {
     done, ///< and committed
@@ -242,8 +243,6 @@ private:
   /// Reads what a shard has for a session. Null: no answer in time.
   fetched_page_ptr fetch(const std::string& client_id, std::uint16_t shard,
                          std::uint64_t after, std::size_t limit) const;
-  offline_session describe(const std::string& client_id,
-                           const shard::session_row& row) const;
 
   node& of_;
   shared_state& shared_;

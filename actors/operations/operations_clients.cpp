@@ -96,7 +96,7 @@ void operations::wait_for_shard_of(const std::string& client_id,
 
 // ---- subscriptions ---------------------------------------------------------
 
-operations::subscriptions_found
+base::result<operations::subscriptions_found>
 operations::subscriptions(const std::string& client_id,
                           const subscription_filter& which, std::size_t most,
                           whose of) {
@@ -123,23 +123,25 @@ operations::subscriptions(const std::string& client_id,
   });
   const auto add_offline = [&](offline_session&& x) {
     for (auto& one : x.subscriptions)
-      add(x.client_id, false,
-          {one.exclusive ? "$exclusive" : one.share_name, one.filter,
-           one.options, one.identifier});
+      add(x.client_id, false, info_of(one));
     return true;
   };
-  if (of == whose::all) {
-    if (client_id.empty())
-      for_each_offline(add_offline);
-    else if (auto one = offline(client_id))
-      add_offline(std::move(*one));
+  if (of == whose::all && client_id.empty()) {
+    if (const auto read = for_each_offline(add_offline); !read)
+      return read.error();
+  } else if (of == whose::all && found.all == 0) {
+    auto session = offline(client_id);
+    if (!session)
+      return session.error();
+    if (*session)
+      add_offline(std::move(**session));
   }
   keep_first(found.rows, most, by_client, true);
   return found;
 }
 
-operations::filters_found operations::filters(std::string_view like,
-                                              std::size_t most, whose of) {
+base::result<operations::filters_found>
+operations::filters(std::string_view like, std::size_t most, whose of) {
   std::map<std::string, filter_count> all;
   std::mutex guard;
   const auto add = [&](std::string&& filter,
@@ -155,14 +157,16 @@ operations::filters_found operations::filters(std::string_view like,
         add(whole_filter(what.share_name, what.filter),
             &filter_count::connected);
   });
+  const auto add_offline = [&](offline_session&& x) {
+    for (auto& one : x.subscriptions)
+      add(
+        whole_filter(one.exclusive ? "$exclusive" : one.share_name, one.filter),
+        &filter_count::offline);
+    return true;
+  };
   if (of == whose::all)
-    for_each_offline([&](offline_session&& x) {
-      for (auto& one : x.subscriptions)
-        add(whole_filter(one.exclusive ? "$exclusive" : one.share_name,
-                         one.filter),
-            &filter_count::offline);
-      return true;
-    });
+    if (const auto read = for_each_offline(add_offline); !read)
+      return read.error();
   filters_found found;
   found.all = all.size();
   for (auto& [filter, x] : all) {

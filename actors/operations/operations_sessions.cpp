@@ -1,39 +1,18 @@
 // Durable sessions that nobody is connected with.
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/session.hpp"
 #include "actors/operations/operations.hpp"
-#include "actors/operations/shard_barrier.hpp"
-#include "actors/shards/node_storage.hpp"
-#include "actors/shards/shard_actor.hpp"
-#include "shard/state/row_codec.hpp"
-#include "storage/keys.hpp"
+#include "actors/operations/shard_queries.hpp"
 
 #include <algorithm>
 #include <map>
-#include <mutex>
-#include <unordered_set>
 
 namespace troupe::actors {
 
 namespace {
 
-/// One session's row of the state database.
-struct session_target final : shard::row_target {
-  std::string client_id;
-  std::optional<shard::session_row> row;
-  void load_session(const std::string& id, shard::session_row&& x) override {
-    client_id = id;
-    row = std::move(x);
-  }
-};
-
-constexpr auto session_family =
-  static_cast<std::uint8_t>(shard::row_family::session);
-
 /// Where it would go on reading, in each shard that keeps messages for it.
-std::map<std::uint16_t, std::uint64_t>
-cursors_of(const operations::offline_session& who, std::uint16_t shards) {
+std::map<std::uint16_t, std::uint64_t> cursors_of(const offline_session& who,
+                                                  std::uint16_t shards) {
   std::map<std::uint16_t, std::uint64_t> all;
   for (const auto& x : who.subscriptions)
     if (x.held() && x.share_name.empty())
@@ -54,132 +33,64 @@ void keep_oldest(std::vector<open_message>& all, std::size_t most) {
 
 } // namespace
 
-operations::offline_session
-operations::describe(const std::string& client_id,
-                     const shard::session_row& row) const {
-  offline_session x;
-  x.client_id = client_id;
-  if (row.user)
-    x.user_name = row.user->name;
-  x.expiry_interval = row.expiry_interval;
-  if (row.expires != shard::never)
-    x.expires_in = std::max(std::chrono::seconds{0},
-                            std::chrono::duration_cast<std::chrono::seconds>(
-                              row.expires - shared_.options.world.now()));
-  x.has_will = row.will != nullptr;
-  if (row.record) {
-    x.subscriptions = row.record->subscriptions;
-    x.cursors = row.record->cursors;
-    x.kept = row.record->kept.size();
-    x.in_flight = row.record->outbound.size();
-    for (const auto& one : row.record->kept)
-      if (one.packet_identifier != 0)
-        ++x.in_flight;
+base::result<std::optional<offline_session>>
+operations::offline(const std::string& client_id, bool with_messages) {
+  const shard_queries queries{shared_, {freshness::current_or_isolated}};
+  const auto index = shard::shard_of(client_id, shared_.options.actors.shards);
+  const session_query query{client_id, with_messages};
+  auto found = queries.ask(index, query);
+  if (found && !found->offline && !shared_.cut_off.load()) {
+    // The client may have left this node just now. Its release is then on the
+    // way to the shard, and is committed when a later read is answered.
+    const auto owner = shared_.clustered() ? found->owner : find(client_id);
+    if (owner && owner.life == shared_.options.life)
+      wait_for_shard_of(client_id, owner.reactor);
+    if (!shared_.clustered() || owner.life == shared_.options.life)
+      found = queries.ask(index, query);
   }
-  return x;
+  if (!found)
+    return found.error();
+  return std::move(found->offline);
 }
 
-std::optional<operations::offline_session>
-operations::offline(const std::string& client_id) {
-  const auto with_messages = [&](const shard::session_row& row) {
-    auto made = describe(client_id, row);
-    if (row.record)
-      for (const auto& x : row.record->kept)
-        if (x.what.message)
-          made.kept_messages.push_back(
-            {x.what.message, x.what.qos, x.packet_identifier});
-    return made;
-  };
-  const auto look = [&]() -> std::optional<offline_session> {
-    const auto shard =
-      shard::shard_of(client_id, shared_.options.actors.shards);
-    await_local_rows(shared_, shard);
-    std::optional<offline_session> found;
-    bool known = false;
-    on_all([&](reactor& on) {
-      const auto& its = *shared_.shard_actors[shard];
-      if (&its.here() != &on)
-        return;
-      const auto row = its.state().resident_session(client_id);
-      known = row.has_value();
-      if (row && *row != nullptr && !(*row)->owned)
-        found = with_messages(**row);
-    });
-    if (known || of_.storage() == nullptr)
-      return found;
-    const auto key = shard::session_key(shard, client_id);
-    const auto value = of_.storage()->state().get(session_family, key);
-    if (!value)
-      return std::nullopt;
-    session_target one;
-    shard::load_row(shard::row_family::session, key, *value, shard,
-                    of_.storage()->times(), one);
-    if (one.row && !one.row->owned)
-      found = with_messages(*one.row);
-    return found;
-  };
-  if (auto found = look())
-    return found;
-  // Its client may have left just now: then the release is on its way to the
-  // shard, in front of this question, and committed when that is answered.
-  if (const auto who = find(client_id))
-    wait_for_shard_of(client_id, who.reactor);
-  return look();
+base::result<std::uint64_t> operations::count_offline() {
+  std::uint64_t sum = 0;
+  if (!shared_.clustered()) { // the gauges are current, and cost no query
+    for (const auto& on : shared_.reactors)
+      sum += static_cast<std::uint64_t>(on->numbers().offline_sessions.load());
+    return sum;
+  }
+  const shard_queries queries{shared_, {freshness::current_or_isolated}};
+  for (const auto& status : queries.ask_all(status_query{})) {
+    if (!status)
+      return status.error();
+    sum += status->offline_sessions;
+  }
+  return sum;
 }
 
-void operations::for_each_offline(
-  const std::function<bool(offline_session&&)>& use, const std::string& after) {
-  const auto shards = shared_.shard_actors.size();
-  const std::size_t first = after.empty() ? 0 : shard::shard_of(after, shards);
-  for (auto i = first; i < shards; ++i) {
-    const auto shard = static_cast<std::uint16_t>(i);
-    const auto behind = i == first ? after : std::string{};
-    await_local_rows(shared_, shard);
-    std::vector<offline_session> here;
-    std::unordered_set<std::string> known;
-    on_all([&](reactor& on) {
-      const auto& its = *shared_.shard_actors[shard];
-      if (&its.here() != &on)
-        return;
-      its.state().for_each_resident_session(
-        [&](const std::string& id, const shard::session_row* row) {
-          if (id <= behind)
-            return;
-          if (of_.storage() != nullptr)
-            known.insert(id);
-          if (row != nullptr && !row->owned)
-            here.push_back(describe(id, *row));
-        });
-    });
-    std::sort(here.begin(), here.end(), [](const auto& a, const auto& b) {
-      return a.client_id < b.client_id;
-    });
-    auto next = here.begin();
-    if (of_.storage() != nullptr) {
-      // What is in memory is newer than what the disk has.
-      const shard::stored_rows disk(of_.storage()->state());
-      const auto prefix = storage::key_of(shard);
-      const auto rows = disk.open(shard::row_family::session, prefix);
-      for (rows->seek(prefix + behind); rows->valid(); rows->next()) {
-        if (shared_.no_more_questions.load())
-          return;
-        session_target one;
-        shard::load_row(shard::row_family::session, rows->key(), rows->value(),
-                        shard, of_.storage()->times(), one);
-        if (!one.row || one.row->owned || one.client_id == behind
-            || known.contains(one.client_id))
-          continue;
-        for (; next != here.end() && next->client_id < one.client_id; ++next)
-          if (!use(std::move(*next)))
-            return;
-        if (!use(describe(one.client_id, *one.row)))
-          return;
-      }
-    }
-    for (; next != here.end(); ++next)
-      if (!use(std::move(*next)))
-        return;
+base::result<void>
+operations::for_each_offline(const std::function<bool(offline_session&&)>& use,
+                             sessions_query query) {
+  const shard_queries queries{shared_, {freshness::current_or_isolated}};
+  const auto shards = shared_.options.actors.shards;
+  std::size_t index =
+    query.after.empty() ? 0 : shard::shard_of(query.after, shards);
+  for (std::size_t used = 0; index < shards;) {
+    auto page = queries.ask(static_cast<std::uint16_t>(index), query);
+    if (!page)
+      return page.error();
+    for (auto& session : page->rows)
+      if (!use(std::move(session)))
+        return {};
+    used += page->rows.size();
+    if (used >= query.limit)
+      query.limit = page_limits::rows;
+    query.after = std::move(page->next);
+    if (query.after.empty())
+      ++index;
   }
+  return {};
 }
 
 fetched_page_ptr operations::fetch(const std::string& client_id,
@@ -243,8 +154,8 @@ operations::messages_for(const offline_session& who, open_messages which,
 }
 
 operations::outcome operations::end_session(const std::string& client_id) {
-  if (!offline(client_id))
-    return outcome::none;
+  if (const auto session = offline(client_id); !session || !*session)
+    return session ? outcome::none : outcome::late;
   // As a CONNECT with Clean Start that leaves at once. It goes on by itself,
   // so a late answer does not leave an owner that nobody knows.
   const auto said = ask(

@@ -1,7 +1,6 @@
 #include "actors/operations/shard_barrier.hpp"
 
 #include "actors/operations/operations.hpp"
-#include "actors/shards/shard_actor.hpp"
 
 #include <future>
 
@@ -10,7 +9,7 @@ namespace troupe::actors {
 namespace {
 
 /// The answer to a read of retained messages follows everything that was
-/// proposed or committed before it, in the feed and in the local replica.
+/// proposed or committed before it in the feed.
 void propose_then(node& of, std::uint16_t index,
                   std::vector<shard::command> commands,
                   std::function<void()> then) {
@@ -32,20 +31,6 @@ void propose_then(node& of, std::uint16_t index,
 }
 
 } // namespace
-
-void await_local_rows(shared_state& of, std::uint16_t index) {
-  // A replica whose disk stalls must not hold up an operator's query.
-  constexpr std::chrono::milliseconds timeout{100};
-  if (!of.clustered())
-    return;
-  const auto level = std::make_shared<std::promise<void>>();
-  const auto done = level->get_future();
-  auto* const actor = of.shard_actors[index];
-  actor->here().post([actor, level] {
-    actor->when_replica_is_level([level] { level->set_value(); });
-  });
-  done.wait_for(timeout);
-}
 
 void when_shard_is_current(node& of, std::string_view topic,
                            std::function<void()> then) {

@@ -19,6 +19,7 @@ shared_state::shared_state(caf::actor_system& actors,
     credits(settings.actors.reactors),
     route_seed(clustered() ? settings.world.random() : 0),
     retained_in_shard(settings.actors.shards),
+    event_groups(settings.actors.shards),
     admission(settings.admission),
     tracer({settings.trace_directory},
            [this](const std::shared_ptr<const trace_set>& now) {

@@ -74,6 +74,8 @@ struct shared_state {
   /// before a message is routed; a subscriber reads it after it joined the
   /// index, so either of the two sees the other. In a cluster it is 0 or 1.
   std::vector<std::atomic<std::int64_t>> retained_in_shard;
+  /// `shard_totals::has_event_group` by shard.
+  std::vector<std::atomic<bool>> event_groups;
   node_quota retained_quota;
   node_quota delayed_quota;
 

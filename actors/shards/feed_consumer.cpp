@@ -50,6 +50,8 @@ void feed_consumer::finish_pending() {
 }
 
 void feed_consumer::tick() {
+  queries_.expire(reactor_.shared().cut_off.load() ? shard::never
+                                                   : reactor_.now());
   client_.tick(proposer_.pending() != nullptr, reactor_.now());
 }
 
@@ -114,6 +116,12 @@ void feed_consumer::take(const retained_presence& x) {
   reactor_.shared().retained_in_shard[access_.number()].store(x.any ? 1 : 0);
 }
 
+void feed_consumer::take(const shard_totals_ptr& x) {
+  access_.set_totals(*x);
+  has_totals_ = true;
+  reactor_.shared().event_groups[access_.number()].store(x->has_event_group);
+}
+
 // ---- answers ---------------------------------------------------------------
 
 void feed_consumer::take(client_answer& x) {
@@ -142,12 +150,8 @@ void feed_consumer::take(read_answer& x) {
   const auto* fetch = std::get_if<shard::fetch_read>(&asked->query);
   if (fetch != nullptr && !fetch->share_name.empty())
     pass_on(groups_.supply(*fetch, *std::get<fetched_page_ptr>(x.what)));
-  else if (operator_questions::is_one(who)
-           && std::holds_alternative<retained_page_ptr>(x.what))
-    // Operators use this read as a barrier before they look at local rows.
-    when_replica_is_level([this, who, page = std::move(x.what)] {
-      reactor_.router().to_client(who, client_event{page});
-    });
+  else if (std::holds_alternative<shard_query>(asked->query))
+    queries_.finish(x.id, std::move(x.of_query));
   else
     reactor_.router().to_client(who, std::move(x.what));
 }

@@ -3,6 +3,7 @@
 
 #include "actors/feed/feed_client.hpp"
 #include "actors/feed/group_arrivals.hpp"
+#include "actors/feed/open_queries.hpp"
 #include "actors/shards/proposer.hpp"
 #include "actors/shards/shard_access.hpp"
 #include "actors/shards/will_barrier.hpp"
@@ -25,6 +26,7 @@ public:
   feed_consumer(shard_access& access, proposer& proposals);
 
   feed_client& client() noexcept { return client_; }
+  open_queries& queries() noexcept { return queries_; }
   /// Takes the routes and barriers of a reactor's batch.
   void receive(const command_batch& in);
   /// Has the proposer make its next entry. None may be pending.
@@ -35,6 +37,8 @@ public:
   bool deliver();
   /// Whether a logged entry has stopped being pending since the last call.
   bool take_settled() noexcept { return std::exchange(has_settled_, false); }
+  /// Whether `shard_access::totals` has changed since the last call.
+  bool take_new_totals() noexcept { return std::exchange(has_totals_, false); }
   void tick();
 
   /// Whether the feed has reported an entry of this incarnation, so that the
@@ -65,6 +69,10 @@ public:
   void replica_reached(shard::log_index index);
   /// Nobody waits for the local replica any more.
   void replica_closed() { replica_reached(no_replica); }
+  /// Whether the replica has reached the feed's present position.
+  bool is_replica_level() const noexcept {
+    return has_started_ && replica_index_ >= client_.position();
+  }
   /// Calls `then` when the replica has reached the feed's present position.
   void when_replica_is_level(std::function<void()> then);
 
@@ -85,6 +93,7 @@ private:
   void take(const metadata_snapshot& x);
   void take(const incarnation_seen& x);
   void take(const retained_presence& x);
+  void take(const shard_totals_ptr& x);
   void take(const will_forwarded& x);
   void take(const outbox_confirmed& x);
   void take(const metadata_change& x);
@@ -100,10 +109,12 @@ private:
   shard_access& access_;
   proposer& proposer_;
   feed_client client_;
+  open_queries queries_{client_};
   will_barrier wills_;
   group_arrivals groups_;
   bool has_started_ = false; ///< the first summary has been delivered
   bool has_settled_ = false;
+  bool has_totals_ = false;
   /// After a gap: the reactors that have not closed their connections yet.
   std::shared_ptr<std::atomic<std::size_t>> closing_;
   /// The entry and number of the first change that the metadata lacks.

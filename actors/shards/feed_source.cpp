@@ -1,6 +1,8 @@
 #include "actors/shards/feed_source.hpp"
 
 #include "actors/feed/waiters.hpp"
+#include "actors/queries/replica_queries.hpp"
+#include "actors/shards/node_storage.hpp"
 #include "protocol/hash.hpp"
 #include "shard/rules.hpp"
 
@@ -25,9 +27,11 @@ std::optional<will_forwarded> will_in(std::uint16_t to,
 
 } // namespace
 
-feed_source::feed_source(shard_replica& replica, applier& entries)
+feed_source::feed_source(shard_replica& replica, applier& entries,
+                         query_runner& queries)
   : replica_(replica),
     applier_(entries),
+    queries_(queries),
     server_(replica.life(), [this](shard::node_life of, bool is_gap) {
       return summarize(of, is_gap);
     }) {}
@@ -35,6 +39,7 @@ feed_source::feed_source(shard_replica& replica, applier& entries)
 void feed_source::state_loaded() {
   close_streams();
   server_.window().restart(replica_.applied());
+  queries_.reached(replica_.applied());
   lives_.clear();
   for (const auto& x : replica_.state().proposers())
     lives_.push_back(x.life);
@@ -42,6 +47,7 @@ void feed_source::state_loaded() {
 
 void feed_source::close_streams() {
   server_.close_streams();
+  queries_.abandon();
   readers_.drop_waiting();
 }
 
@@ -65,6 +71,7 @@ void feed_source::end_entry(const shard::log_entry& entry) {
     replica_.applied(), entry.number, entry.fences, applier_.counts(),
     replica_.state().is_over(entry.from), entry.at});
   server_.window().close();
+  queries_.reached(replica_.applied());
   if (server_.needs_summary()) // under load, the next entry begins at once
     server_.send(replica_.here().now());
 }
@@ -157,6 +164,29 @@ std::vector<feed_item> feed_source::summarize(shard::node_life of,
   return items;
 }
 
+void feed_source::announce_totals(bool is_tick) {
+  if (!server_.is_serving())
+    return;
+  const auto* known = server_.totals();
+  const auto counts = counts_of(replica_.state());
+  if (known != nullptr && !is_tick && counts.retained == known->counts.retained
+      && counts.delayed == known->counts.delayed
+      && counts.offline_sessions == known->counts.offline_sessions)
+    return;
+  shard_totals next{counts};
+  if (auto* disk = replica_.storage();
+      disk->space() != storage::space_level::enough)
+    next.full_filters = disk->shares().full_in(replica_.number());
+  if (known == nullptr || (is_tick && groups_seen_at_ != replica_.applied())) {
+    next.has_event_group = has_event_group(replica_.state());
+    groups_seen_at_ = server_.window().last();
+  } else {
+    next.has_event_group = known->has_event_group;
+  }
+  if (known == nullptr || next != *known)
+    server_.announce(std::make_shared<const shard_totals>(std::move(next)));
+}
+
 // ---- reads -----------------------------------------------------------------
 
 bool feed_source::needs_read_index(const feed_query& query) const {
@@ -207,6 +237,14 @@ void feed_source::serve(std::vector<node_read>&& reads,
                  std::get_if<shard::retained_read>(&one.read.query)) {
       scan->who = who;
       pages.emplace_back(std::move(*scan));
+    } else if (auto* query = std::get_if<shard_query>(&one.read.query)) {
+      queries_.run_after(index, std::move(*query),
+                         [this, who](shard_answer_ptr answer) {
+                           if (answer) // otherwise the streams were closed
+                             server_.answer(who.life, server_.window().place(),
+                                            {who.slot, subscription_committed{},
+                                             std::move(answer)});
+                         });
     } else {
       server_.answer(one.from, place, {one.read.id, subscription_committed{}});
     }

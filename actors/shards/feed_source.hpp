@@ -3,6 +3,7 @@
 
 #include "actors/feed/feed_server.hpp"
 #include "actors/shards/applier.hpp"
+#include "actors/shards/query_runner.hpp"
 #include "actors/shards/read_barrier.hpp"
 #include "actors/shards/shard_replica.hpp"
 
@@ -17,7 +18,7 @@ namespace troupe::actors {
 /// record the same. A single node never uses it.
 class feed_source {
 public:
-  feed_source(shard_replica& replica, applier& entries);
+  feed_source(shard_replica& replica, applier& entries, query_runner& queries);
 
   feed_server& server() noexcept { return server_; }
   /// The replica has a state from its disk or from a snapshot.
@@ -49,6 +50,10 @@ public:
   /// @param who  as `begin_reads` has put it into the read.
   void answer_read(client_ref who, client_event&& page);
 
+  /// On the leader, has the streams send the shard's totals if they changed.
+  /// @param is_tick  also looks at those that may be a moment late.
+  void announce_totals(bool is_tick);
+
 private:
   std::vector<feed_item> summarize(shard::node_life of, bool is_gap) const;
   void note_incarnations();
@@ -58,9 +63,11 @@ private:
 
   shard_replica& replica_;
   applier& applier_;
+  query_runner& queries_;
   feed_server server_;
   read_barrier readers_;
   std::vector<shard::node_life> lives_; ///< as the window has reported them
+  shard::log_index groups_seen_at_ = 0; ///< by `announce_totals`
   // Of the open entry:
   shard::node_life proposer_ = shard::node_life::alone;
   std::uint32_t metadata_changes_ = 0;

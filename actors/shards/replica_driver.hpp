@@ -6,6 +6,7 @@
 #include "actors/shards/flusher.hpp"
 #include "actors/shards/forwarder.hpp"
 #include "actors/shards/node_failures.hpp"
+#include "actors/shards/query_runner.hpp"
 #include "actors/shards/session_claims.hpp"
 #include "actors/shards/shard_feed.hpp"
 #include "actors/shards/shard_replica.hpp"
@@ -34,6 +35,7 @@ public:
 
   const shard_replica& replica() const noexcept { return replica_; }
   session_claims& claims() noexcept { return claims_; }
+  query_runner& queries() noexcept { return queries_; }
 
   /// Loads the stored state. A single node also replays its log.
   /// @throws storage::storage_error, cluster::record_error
@@ -109,7 +111,11 @@ private:
   shard_replica replica_;
   applier applier_{replica_, proposer_};
   session_claims claims_{replica_, proposer_};
-  feed_source source_{replica_, applier_};
+  query_runner queries_{replica_, [this] {
+                          if (replica_.clustered())
+                            feed_.run();
+                        }};
+  feed_source source_{replica_, applier_, queries_};
   forwarder forwarder_{replica_, source_};
   node_failures failures_{replica_, proposer_, source_};
   effect_runner effects_{replica_,  proposer_, claims_,  forwarder_,

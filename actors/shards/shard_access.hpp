@@ -1,6 +1,7 @@
 #pragma once
 // What every node has of a shard, with or without a replica.
 
+#include "actors/queries/shard_totals.hpp"
 #include "actors/routing/reactor.hpp"
 #include "actors/shards/shard_clock.hpp"
 #include "shard/log/replicated_log.hpp"
@@ -13,6 +14,11 @@
 namespace troupe::actors {
 
 class node_storage;
+
+inline shard_counts counts_of(const shard::shard_state_machine& state) {
+  return {state.retained_count(), state.delayed_count(), state.offline_count(),
+          state.stored_count()};
+}
 
 /// Owns a shard's clock and the log that this node proposes to. All parts of a
 /// `shard_actor` refer to it. Belongs to its reactor.
@@ -46,6 +52,13 @@ public:
   shard::shard_state_machine* local_state() const noexcept { return state_; }
   void set_local_state(shard::shard_state_machine* to) noexcept { state_ = to; }
 
+  /// In a cluster, what the leader has announced last.
+  const shard_totals& totals() const noexcept { return totals_; }
+  void set_totals(const shard_totals& to) { totals_ = to; }
+  shard_counts counts() const {
+    return clustered() ? totals_.counts : counts_of(state());
+  }
+
   /// The shard's current time.
   shard::time_point time() const;
   shard_clock& clock() noexcept { return clock_; }
@@ -59,6 +72,7 @@ private:
   std::unique_ptr<shard::replicated_log> log_;
   node_storage* storage_ = nullptr;
   shard::shard_state_machine* state_ = nullptr;
+  shard_totals totals_;
   shard_clock clock_;
 };
 

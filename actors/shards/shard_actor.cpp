@@ -171,6 +171,10 @@ void shard_actor::lost(const shard::entry_ptr& entry) {
 }
 
 void shard_actor::feed_advanced() {
+  if (consumer_.take_new_totals()) {
+    quota_.count_kept(false);
+    update_gauges();
+  }
   const bool has_settled = consumer_.take_settled();
   if (replica_) {
     if (has_settled) // the timer did not run for the pending entry
@@ -197,6 +201,43 @@ void shard_actor::resume_proposals() {
   net::timing_wheel::disarm(pause_);
   if (!ended())
     propose();
+}
+
+// ---- queries ---------------------------------------------------------------
+
+bool shard_actor::may_answer_locally(freshness wanted) const {
+  if (wanted == freshness::current || !replica_ || !has_replica()
+      || replica_->is_installing())
+    return false;
+  return here().shared().cut_off.load()
+         || (wanted == freshness::recent && consumer_.is_replica_level());
+}
+
+void shard_actor::ask(shard_query query, freshness wanted,
+                      std::chrono::milliseconds timeout, query_callback done) {
+  if (ended())
+    return done(nullptr);
+  count(here().numbers().shard_queries);
+  if (!access_.clustered())
+    return replica_->queries().run(query, std::move(done));
+  const bool is_local = may_answer_locally(wanted);
+  query_callback finish = [this, query, wanted, timeout, is_local,
+                           tell = std::move(done)](shard_answer_ptr answer) {
+    if (!answer && is_local) // the replica has moved away, or got a snapshot
+      return ask(query, freshness::current, timeout, tell);
+    if (!answer && may_answer_locally(wanted)) // the node has lost its majority
+      return ask(query, wanted, timeout, tell);
+    if (!answer)
+      count(here().numbers().shard_queries_failed);
+    tell(std::move(answer));
+  };
+  if (is_local)
+    return replica_->queries().run(query, std::move(finish));
+  if (here().shared().cut_off.load())
+    return finish(nullptr);
+  consumer_.queries().add(std::move(query), here().now() + timeout,
+                          std::move(finish));
+  feed_.run();
 }
 
 // ---- the replica -----------------------------------------------------------

@@ -59,7 +59,10 @@ public:
   void propose_held_commands();
   /// Whether commands wait to be committed or applied.
   bool busy() const noexcept;
-  void update_gauges() { gauges_.update(state(), here().numbers()); }
+  void update_gauges() { gauges_.update(access_, here().numbers()); }
+  /// Has the leader or this node's replica answer; see `ask_shard`.
+  void ask(shard_query query, freshness wanted,
+           std::chrono::milliseconds timeout, query_callback done);
 
   // For the disk. Without a replica, these do nothing.
   /// The log's store has the shard's entries up to `index`.
@@ -134,6 +137,7 @@ private:
   void lost(const shard::entry_ptr& entry);
   /// Goes on with what the feed has delivered or asked for.
   void feed_advanced();
+  bool may_answer_locally(freshness wanted) const;
 
   shard_access access_;
   shard_quota quota_{access_};

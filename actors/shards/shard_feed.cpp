@@ -71,8 +71,10 @@ void shard_feed::link_came_up(std::uint32_t node) {
 
 void shard_feed::tick() {
   consumer_.tick();
-  if (source_ != nullptr)
+  if (source_ != nullptr) {
+    source_->announce_totals(true);
     source_->server().tick(access_.state().proposers(), access_.here().now());
+  }
   run();
 }
 
@@ -116,6 +118,7 @@ void shard_feed::send_requests() {
 
 void shard_feed::send_frames() {
   auto& here = access_.here();
+  source_->announce_totals(false);
   source_->server().send(here.now());
   for (auto& frame : source_->server().take_frames())
     if (const auto node = shard::node_of(frame.life); node == self()) {

@@ -2,24 +2,27 @@
 // A shard's part in the gauges of its reactor.
 
 #include "actors/observation/metrics.hpp"
-#include "shard/state/shard_state_machine.hpp"
+#include "actors/shards/shard_access.hpp"
 
 #include <array>
 #include <cstdint>
 
 namespace troupe::actors {
 
-/// Shards share their reactor's gauges, so each adds only its own changes.
+/// Shards share their reactor's gauges, so each adds only its own changes. The
+/// counts are those of the whole shard. Bytes and resident rows are those of
+/// this node's replica, and 0 without one.
 class shard_gauges {
 public:
-  void update(const shard::shard_state_machine& state, metrics& numbers) {
+  void update(const shard_access& access, metrics& numbers) {
+    const auto counts = access.counts();
     const std::array<std::int64_t, 6> now{
-      static_cast<std::int64_t>(state.retained_count()),
-      static_cast<std::int64_t>(state.delayed_count()),
-      static_cast<std::int64_t>(state.stored_count()),
-      static_cast<std::int64_t>(state.offline_count()),
-      static_cast<std::int64_t>(state.backlog_bytes()),
-      static_cast<std::int64_t>(state.resident_count())};
+      static_cast<std::int64_t>(counts.retained),
+      static_cast<std::int64_t>(counts.delayed),
+      static_cast<std::int64_t>(counts.stored),
+      static_cast<std::int64_t>(counts.offline_sessions),
+      static_cast<std::int64_t>(access.state().backlog_bytes()),
+      static_cast<std::int64_t>(access.state().resident_count())};
     count(numbers.retained, now[0] - shown_[0]);
     count(numbers.delayed, now[1] - shown_[1]);
     count(numbers.stored, now[2] - shown_[2]);

@@ -2,16 +2,28 @@
 
 #include "actors/shards/node_storage.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::actors {
 
+std::vector<std::uint32_t> shard_quota::full_filters() const {
+  auto full = access_.totals().full_filters;
+  auto* const disk = access_.storage();
+  if (disk == nullptr || disk->space() == storage::space_level::enough)
+    return full;
+  const auto own = disk->shares().full_in(access_.number());
+  full.insert(full.end(), own.begin(), own.end());
+  std::sort(full.begin(), full.end());
+  full.erase(std::unique(full.begin(), full.end()), full.end());
+  return full;
+}
+
 void shard_quota::put_limits(std::vector<shard::command>& next) {
   const auto wanted = access_.state().room_for(next);
   std::vector<std::uint32_t> full;
-  if (access_.storage() != nullptr && (wanted.stores || wanted.limited)
-      && access_.storage()->space() != storage::space_level::enough)
-    full = access_.storage()->shares().full_in(access_.number());
+  if (wanted.stores || wanted.limited)
+    full = full_filters();
   // A log may be read again from any entry on, so each one tells it.
   if (!wanted.limited && full.empty() && access_.state().full_filters().empty())
     return;
@@ -32,11 +44,11 @@ void shard_quota::put_limits(std::vector<shard::command>& next) {
   };
   if (const auto most = limits.retainer_max_messages; most != 0)
     x.retained_max =
-      access_.state().retained_count()
+      access_.counts().retained
       + room(node.retained_quota, wanted.retained, most, room_.retained);
   if (const auto most = limits.delayed_max_messages; most != 0)
     x.delayed_max =
-      access_.state().delayed_count()
+      access_.counts().delayed
       + room(node.delayed_quota, wanted.delayed, most, room_.delayed);
   next.emplace(next.begin(), std::move(x));
 }
@@ -44,9 +56,9 @@ void shard_quota::put_limits(std::vector<shard::command>& next) {
 void shard_quota::count_kept(bool gives_room_back) {
   const auto room =
     gives_room_back ? std::exchange(room_, {}) : kept_messages{};
-  const kept_messages now{
-    static_cast<std::int64_t>(access_.state().retained_count()),
-    static_cast<std::int64_t>(access_.state().delayed_count())};
+  const auto counts = access_.counts();
+  const kept_messages now{static_cast<std::int64_t>(counts.retained),
+                          static_cast<std::int64_t>(counts.delayed)};
   auto& node = reactor_.shared();
   node.retained_quota.add(now.retained - counted_.retained - room.retained);
   node.delayed_quota.add(now.delayed - counted_.delayed - room.delayed);

@@ -28,6 +28,9 @@ private:
     std::int64_t delayed = 0;
   };
 
+  /// Those with more than their share of this node's disk, or of the leader's.
+  std::vector<std::uint32_t> full_filters() const;
+
   reactor& reactor_;
   shard_access& access_;
   kept_messages counted_; ///< as the node's quotas know them

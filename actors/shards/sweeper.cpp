@@ -49,6 +49,7 @@ void sweeper::finish(std::uint64_t kept_bytes) {
 }
 
 void sweeper::update_shares(shard_backlog&& kept) {
+  users_.complete(kept.pins);
   const auto free = replica_.storage()->free_bytes();
   const auto full = replica_.storage()->options().full_space;
   const auto fresh = replica_.storage()->shares().update(

@@ -2,6 +2,7 @@
 // Schedules the search for rows of a shard that can be deleted.
 
 #include "actors/shards/backlog_shares.hpp"
+#include "actors/shards/remote_users.hpp"
 #include "actors/shards/shard_replica.hpp"
 
 #include <chrono>
@@ -38,6 +39,7 @@ private:
 
   reactor& reactor_;
   shard_replica& replica_;
+  remote_users users_{reactor_};
   std::chrono::steady_clock::time_point sweep_at_;
   std::chrono::steady_clock::time_point sweep_began_;
 };

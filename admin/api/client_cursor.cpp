@@ -76,12 +76,15 @@ clients_by_cursor(api_server& api, const api_request& request,
   }
   if (!with_offline)
     return page;
-  // Every node has a replica of the offline sessions.
   const auto connected = page.rows.size();
   query.offline = true;
   query.after = start->offline ? start->name : "";
   query.limit = request.limit() - connected;
-  if (query.stream(api.node(), take).at("more").as_bool())
+  const auto offline = query.stream(api.node(), take);
+  // The rows so far are returned, and the next request tries the shard again.
+  if (!offline && page.rows.empty())
+    return offline.error();
+  if (!offline || offline->at("more").as_bool())
     page.next =
       client_position{
         true, page.rows.size() == connected

@@ -144,7 +144,7 @@ void response_topic_locks::locked(const ticket_ptr& lock,
   lock->revision = revision;
   if (lock->released)
     return release(lock);
-  // This node's replica may not have applied the previous answer yet, and would
+  // This node's feed may not have brought the previous answer yet, and would
   // deliver it to a subscription that is made now.
   actors::when_shard_is_current(node_, lock->topic, [&io = io_, lock] {
     boost::asio::post(io, [lock] { lock->tell({}); });

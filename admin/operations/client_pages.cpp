@@ -38,20 +38,15 @@ bool takes_away(const operations::client_query& x) {
   return names.takes_all();
 }
 
-std::int64_t count_away(actors::node& of) {
-  std::int64_t all = 0;
-  for (const auto& x : of.shared().reactors)
-    all += x->numbers().offline_sessions.load();
-  return all;
-}
-
-json::object away_page(actors::node& of, const operations::client_query& which,
-                       std::size_t skip, std::size_t most, bool counts,
-                       const std::string& after, const client_row_taker& take) {
+base::result<json::object> away_page(actors::node& of,
+                                     const operations::client_query& which,
+                                     std::size_t skip, std::size_t most,
+                                     bool counts, const std::string& after,
+                                     const client_row_taker& take) {
   operations ask(of);
   std::size_t found = 0;
   const bool to_the_end = counts && !which.takes_all();
-  const auto look_at = [&](const operations::offline_session& x) {
+  const auto look_at = [&](const actors::offline_session& x) {
     actors::client_info names;
     names.client_id = x.client_id;
     names.user_name = x.user_name;
@@ -61,22 +56,34 @@ json::object away_page(actors::node& of, const operations::client_query& which,
       take(client_row(x));
     return to_the_end || found <= skip + most;
   };
-  // A search is a turn of the reactors for each shard: not where the counter
-  // has the answer.
-  const auto away =
-    static_cast<std::size_t>(std::max<std::int64_t>(0, count_away(of)));
+  const auto& ids = which.client_ids;
+  std::size_t away = 0;
+  if (ids.empty() && takes_away(which)) { // it may spare a search
+    const auto counted = ask.count_offline();
+    if (!counted)
+      return counted.error();
+    away = *counted;
+  }
   if (which.takes_all() && most == 0 && skip == 0) {
     found = away;
+  } else if (away != 0) {
+    const actors::sessions_query query{
+      after,
+      skip + most + 1,
+      {which.like_client_id, which.like_user_name, which.user_names}};
+    if (const auto read = ask.for_each_offline(look_at, query); !read)
+      return read.error();
   } else if (takes_away(which)) {
-    const auto& ids = which.client_ids;
     const auto last =
       after.empty() ? ids.end() : std::find(ids.begin(), ids.end(), after);
     for (auto id = last == ids.end() ? ids.begin() : last + 1; id != ids.end();
-         ++id)
-      if (const auto x = ask.offline(*id))
-        look_at(*x);
-    if (which.client_ids.empty() && away > 0)
-      ask.for_each_offline(look_at, after);
+         ++id) {
+      const auto session = ask.offline(*id);
+      if (!session)
+        return session.error();
+      if (*session)
+        look_at(**session);
+    }
   }
   json::object made{{"passed", std::min(found, skip)},
                     {"more", found > skip + most}};
@@ -195,7 +202,7 @@ json::object client_row(const actors::client_info& x, const std::string& node) {
   return made;
 }
 
-json::object client_row(const operations::offline_session& x) {
+json::object client_row(const actors::offline_session& x) {
   json::value left_at; // only the end of a session is stored
   if (x.expires_in)
     left_at = base::print_time(
@@ -214,8 +221,8 @@ json::object client_row(const operations::offline_session& x) {
           {"inflight_cnt", x.in_flight}};
 }
 
-json::object query_clients::stream(actors::node& node,
-                                   const client_row_taker& take) const {
+base::result<json::object>
+query_clients::stream(actors::node& node, const client_row_taker& take) const {
   const auto filter = filter_of(*this);
   if (offline)
     return away_page(node, filter, skip, limit, count, after, take);
@@ -241,8 +248,10 @@ operation_result query_clients::run(const operation_context& context) const {
   json::array rows;
   auto page =
     stream(context.node, [&](const json::object& row) { rows.push_back(row); });
-  page["data"] = std::move(rows);
-  return json::value(std::move(page));
+  if (!page)
+    return page.error();
+  (*page)["data"] = std::move(rows);
+  return json::value(std::move(*page));
 }
 
 } // namespace troupe::admin::ops

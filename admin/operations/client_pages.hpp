@@ -11,7 +11,7 @@ namespace troupe::admin::ops {
 /// The keys are those of EMQX's client objects where the meaning is the same.
 boost::json::object client_row(const actors::client_info& x,
                                const std::string& node);
-boost::json::object client_row(const actors::operations::offline_session& x);
+boost::json::object client_row(const actors::offline_session& x);
 
 /// Receives one row, which is valid only during the call.
 using client_row_taker = std::function<void(const boost::json::object&)>;
@@ -39,8 +39,8 @@ struct query_clients {
   std::string after{};    ///< with `offline`: the client id to go on behind
   operation_result run(const operation_context& context) const;
   /// Passes each row to `take`, and returns the reply without `data`.
-  boost::json::object stream(actors::node& node,
-                             const client_row_taker& take) const;
+  base::result<boost::json::object> stream(actors::node& node,
+                                           const client_row_taker& take) const;
 };
 BOOST_DESCRIBE_STRUCT(query_clients, (),
                       (client_ids, user_names, like_client_id, like_user_name,

@@ -23,9 +23,8 @@ base::error no_such_client(std::string_view id) {
     + " is connected; troupe ctl clients list shows the connected clients");
 }
 
-json::object
-offline_details(actors::operations& ask,
-                const actors::operations::offline_session& session) {
+json::object offline_details(actors::operations& ask,
+                             const actors::offline_session& session) {
   constexpr std::size_t counted_max = 1'000;
   const auto waiting = ask.waiting_for(session, counted_max);
   auto row = client_row(session);
@@ -46,13 +45,16 @@ find_messages(const operation_context& context,
   if (auto found = actors::messages_of(context.node, request.id, which,
                                        request.position, request.limit))
     return std::move(*found);
+  if (context.connected_only)
+    return no_such_session(request.id);
   actors::operations ask(context.node);
-  const auto session =
-    context.connected_only ? std::nullopt : ask.offline(request.id);
+  const auto session = ask.offline(request.id, true);
   if (!session)
+    return session.error();
+  if (!*session)
     return no_such_session(request.id);
   auto found = ask.messages_for(
-    *session, which, std::min(request.position + request.limit, offline_max));
+    **session, which, std::min(request.position + request.limit, offline_max));
   if (!found)
     return unavailable("a shard has not answered in time");
   const auto skipped = std::min(request.position, found->size());
@@ -80,16 +82,20 @@ operation_result list_clients::run(const operation_context& context) const {
 
 operation_result show_client::run(const operation_context& context) const {
   actors::operations ask(context.node);
-  json::object row;
-  if (const auto client = ask.client(id))
-    row = client_row(*client, context.node.options().name);
-  else if (context.connected_only)
+  if (const auto client = ask.client(id)) {
+    auto row = client_row(*client, context.node.options().name);
+    row["subscriptions"] = subscriptions_of(context.node, id);
+    return json::value(std::move(row));
+  }
+  if (context.connected_only)
     return no_such_client(id);
-  else if (const auto session = ask.offline(id))
-    row = offline_details(ask, *session);
-  else
+  const auto session = ask.offline(id);
+  if (!session)
+    return session.error();
+  if (!*session)
     return no_such_session(id);
-  row["subscriptions"] = subscriptions_of(context.node, id);
+  auto row = offline_details(ask, **session);
+  row["subscriptions"] = subscriptions_of(**session);
   return json::value(std::move(row));
 }
 
@@ -143,17 +149,20 @@ disconnect_client::run(const operation_context& context) const {
       {"clientid", id}, {"kicked", true}, {"discarded", discard}};
   if (context.connected_only)
     return no_such_client(id);
-  if (!discard)
-    return ask.offline(id)
-             ? not_found("client " + in_quotes(id)
-                         + " is offline and has a stored session: use "
-                           "--discard to end the session")
-             : no_such_client(id);
+  if (!discard) {
+    const auto session = ask.offline(id);
+    if (!session)
+      return session.error();
+    return *session ? not_found("client " + in_quotes(id)
+                                + " is offline and has a stored session: use "
+                                  "--discard to end the session")
+                    : no_such_client(id);
+  }
   switch (ask.end_session(id)) {
   case outcome::none:
     return no_such_session(id);
   case outcome::late:
-    return unavailable("the client's shard has not answered in ten seconds; "
+    return unavailable("the client's shard has not answered in time; "
                        "check troupe ctl clients show before you try again");
   case outcome::done:
     break;

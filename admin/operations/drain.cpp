@@ -117,6 +117,7 @@ operation_result local_drain_status(const operation_context& context) {
   const auto elapsed = progress.elapsed(std::chrono::steady_clock::now());
   json::object status{
     {"node", name},
+    {"role", context.node.options().is_edge ? "edge" : "storage"},
     {"process", nullptr},
     {"state", std::string{server::to_string(progress.state())}},
     {"active", progress.active()},

@@ -39,6 +39,7 @@ server::node_load load_of(const node_reply& reply) {
   const auto process = server::text_in(status, "process");
   if (!status.at("serving").as_bool())
     load.is = presence::absent;
+  load.is_edge = server::text_in(status, "role") == "edge";
   load.clients = server::number_in(status, "clients");
   load.starting = status.at("starting").as_bool();
   load.draining = (active && process == "drain")

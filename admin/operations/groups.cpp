@@ -1,5 +1,6 @@
 #include "admin/operations/groups.hpp"
 
+#include "actors/operations/backlogs.hpp"
 #include "actors/operations/operations.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
@@ -34,8 +35,11 @@ operation_result set_declared(actors::node& node,
 } // namespace
 
 operation_result list_groups::run(const operation_context& context) const {
+  const auto groups = actors::find_groups(context.node.shared());
+  if (!groups)
+    return groups.error();
   json::array rows;
-  for (const auto& x : context.node.groups())
+  for (const auto& x : *groups)
     rows.push_back(json::object{{"group", filter_text(x.name)},
                                 {"members", x.members},
                                 {"declared", x.declared},

@@ -159,7 +159,7 @@ json::object figures_of(actors::node& of) {
                        {"node_status", "running"},
                        {"version", TROUPE_VERSION},
                        {"edition", "Opensource"},
-                       {"role", "core"},
+                       {"role", of.options().is_edge ? "replicant" : "core"},
                        {"uptime", of.uptime().count() * 1'000},
                        {"connections", now.sessions},
                        {"live_connections", now.connections},

@@ -81,6 +81,9 @@ bool node_reply::is_inconclusive() const {
 operation_result merge_replies(operation_scope scope,
                                std::vector<node_reply>&& replies) {
   const bool lists = scope == operation_scope::list;
+  // The first node alone lists what the shards store.
+  if (lists && replies.front().is_inconclusive())
+    return std::move(replies.front().result);
   json::array rows;
   json::array nodes;
   std::vector<json::object> meta;

@@ -1,6 +1,7 @@
 #include "admin/operations/node_reports.hpp"
 
 #include "actors/observation/trace_event.hpp"
+#include "actors/operations/backlogs.hpp"
 #include "actors/operations/operations.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
@@ -231,16 +232,20 @@ operation_result show_top::run(const operation_context& context) const {
 }
 
 operation_result list_backlog::run(const operation_context& context) const {
+  const auto backlogs = actors::find_backlogs(
+    context.node.shared(), {actors::freshness::current_or_isolated});
+  if (backlogs.missing)
+    return *backlogs.missing;
   json::array rows;
-  for (const auto& x : context.node.pins())
+  for (const auto& x : backlogs.rows)
     rows.push_back(json::object{
-      {"clientid", x.what.client_id.empty()
+      {"clientid", x.client_id.empty()
                      ? json::value(nullptr)
-                     : json::value(shard::shown_holder(x.what.client_id))},
+                     : json::value(shard::shown_holder(x.client_id))},
       {"shard", x.shard},
-      {"filter", x.what.filter},
-      {"messages", x.what.messages},
-      {"bytes", x.what.bytes},
+      {"filter", x.filter},
+      {"messages", x.messages},
+      {"bytes", x.bytes},
       {"refused", x.refused}});
   return json::value(std::move(rows));
 }

@@ -57,8 +57,8 @@ struct operation_context {
   actors::node& node;
   node_services& services;
   const std::string& caller; ///< for example `uid 1000`
-  /// Whether to leave out sessions without a connection. Every node has a
-  /// replica of those, and only one node reports them.
+  /// Whether to leave out sessions without a connection. Every node can
+  /// list those, and only one node reports them.
   bool connected_only;
 };
 

@@ -7,6 +7,9 @@
 #include "admin/operations/node_replies.hpp"
 #include "protocol/topic.hpp"
 
+#include <algorithm>
+#include <tuple>
+
 namespace troupe::admin::ops {
 
 namespace json = boost::json;
@@ -78,8 +81,23 @@ operation_result subscription_result(actors::subscribed what,
 } // namespace
 
 json::array subscriptions_of(actors::node& node, const std::string& client_id) {
-  return rows_of(
-    actors::operations(node).subscriptions(client_id, {}, list_rows_max));
+  // Without offline sessions no shard is asked, so there is no error.
+  return rows_of(*actors::operations(node).subscriptions(
+    client_id, {}, list_rows_max, whose::live));
+}
+
+json::array subscriptions_of(const actors::offline_session& session) {
+  subscriptions_found found;
+  found.rows.reserve(session.subscriptions.size());
+  for (const auto& one : session.subscriptions)
+    found.rows.push_back({session.client_id, false, actors::info_of(one)});
+  std::sort(found.rows.begin(), found.rows.end(),
+            [](const auto& a, const auto& b) {
+              return std::tie(a.what.filter, a.what.share_name)
+                     < std::tie(b.what.filter, b.what.share_name);
+            });
+  found.rows.resize(std::min(found.rows.size(), list_rows_max));
+  return rows_of(found);
 }
 
 operation_result
@@ -91,28 +109,41 @@ list_subscriptions::run(const operation_context& context) const {
       in_quotes(match)
       + " is not a valid topic name: it must not be empty or contain + or #");
   actors::operations ask(context.node);
-  if (!client.empty() && !ask.client(client) && !ask.offline(client))
-    return no_such_session(client);
+  auto sessions = sessions_for(context);
+  if (!client.empty() && ask.client(client)) {
+    sessions = whose::live;
+  } else if (!client.empty()) {
+    const auto session = ask.offline(client);
+    if (!session)
+      return session.error();
+    if (!*session)
+      return no_such_session(client);
+  }
   const auto found = ask.subscriptions(
     client,
     [&](std::string_view filter) {
       return (topic.empty() || filter == topic)
              && (match.empty() || protocol::matches(plain(filter), match));
     },
-    limit, sessions_for(context));
-  return list_reply(rows_of(found), found.all, limit);
+    limit, sessions);
+  if (!found)
+    return found.error();
+  return list_reply(rows_of(*found), found->all, limit);
 }
 
 operation_result list_topics::run(const operation_context& context) const {
-  const auto found = actors::operations(context.node)
-                       .filters(like, limit, sessions_for(context));
+  const auto found =
+    actors::operations(context.node)
+      .filters(like, limit, with_offline ? sessions_for(context) : whose::live);
+  if (!found)
+    return found.error();
   json::array rows;
-  for (const auto& row : found.rows)
+  for (const auto& row : found->rows)
     rows.push_back(json::object{{"topic", row.filter},
                                 {"node", context.node.options().name},
                                 {"subscribers", row.connected},
                                 {"subscribers_offline", row.offline}});
-  return list_reply(std::move(rows), found.all, limit);
+  return list_reply(std::move(rows), found->all, limit);
 }
 
 operation_result subscribe_client::run(const operation_context& context) const {

@@ -3,6 +3,10 @@
 
 #include "admin/operations/operation.hpp"
 
+namespace troupe::actors {
+struct offline_session;
+} // namespace troupe::actors
+
 namespace troupe::admin::ops {
 
 /// An empty filter matches every subscription.
@@ -25,9 +29,10 @@ struct list_topics {
     .name = "topics", .scope = operation_scope::list, .everywhere = true};
   std::string like{};
   std::size_t limit = 100;
+  bool with_offline = true; ///< false spares reading all offline sessions
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(list_topics, (), (like, limit))
+BOOST_DESCRIBE_STRUCT(list_topics, (), (like, limit, with_offline))
 
 /// Subscribes on behalf of a connected client.
 struct subscribe_client {
@@ -58,8 +63,9 @@ struct unsubscribe_client {
 };
 BOOST_DESCRIBE_STRUCT(unsubscribe_client, (), (id, topic))
 
-/// The subscriptions of one client, connected or not.
+/// The subscriptions of a client that is connected to this node.
 boost::json::array subscriptions_of(actors::node& node,
                                     const std::string& client_id);
+boost::json::array subscriptions_of(const actors::offline_session& session);
 
 } // namespace troupe::admin::ops

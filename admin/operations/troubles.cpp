@@ -1,5 +1,6 @@
 #include "admin/operations/troubles.hpp"
 
+#include "actors/operations/backlogs.hpp"
 #include "actors/operations/operations.hpp"
 #include "server/monitoring/refused_logins.hpp"
 #include "server/text/json_fields.hpp"
@@ -21,6 +22,8 @@ constexpr std::size_t queued_least = 100;
 constexpr std::chrono::milliseconds blocked_least{1'000};
 constexpr std::size_t each_reactor = 1'000; ///< clients that are listed
 constexpr std::size_t found_max = 1'000;    ///< rows that are kept
+/// The control thread waits, so a shard that takes longer is left out.
+constexpr std::chrono::milliseconds backlog_timeout{300};
 
 /// What is known of a client.
 struct entry {
@@ -139,26 +142,28 @@ json::array troubles::find(actors::node& of,
     return to;
   };
   // Sessions whose client is away, as of the last sweep.
-  for (const auto& x : of.pins()) {
-    if (x.what.client_id.empty() || x.what.messages < queued_least
-        || shard::is_sink_holder(x.what.client_id))
+  const auto backlogs = actors::find_backlogs(
+    of.shared(), {actors::freshness::recent, backlog_timeout});
+  for (const auto& x : backlogs.rows) {
+    if (x.client_id.empty() || x.messages < queued_least
+        || shard::is_sink_holder(x.client_id))
       continue;
-    const auto count = std::to_string(x.what.messages);
-    auto& to = known(x.what.client_id).reasons;
+    const auto count = std::to_string(x.messages);
+    auto& to = known(x.client_id).reasons;
     if (x.refused)
       to.push_back(
-        {"refused", x.what.messages,
+        {"refused", x.messages,
          count
            + " messages are stored for this client, and no more are accepted",
          "Reconnect the client, or end its session with DELETE "
          "/clients/{clientid}",
-         1e9 + static_cast<double>(x.what.messages)});
+         1e9 + static_cast<double>(x.messages)});
     else
       to.push_back(
-        {"backlog", x.what.messages,
+        {"backlog", x.messages,
          count + " stored messages are waiting for this client",
          "Reconnect the client, or end its session if it will not return",
-         static_cast<double>(x.what.messages)});
+         static_cast<double>(x.messages)});
   }
   for (const auto& x : of.slow_subscribers()) {
     const auto ms = static_cast<std::uint64_t>(x.took.count());

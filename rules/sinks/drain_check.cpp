@@ -14,19 +14,21 @@ drain_check::drain_check(definition before, const definition& after,
         [&](std::uint16_t shard) { open_[x.client_id][shard]; });
 }
 
-bool drain_check::is_drained(shard_port& port, const std::stop_token& stop) {
+bool drain_check::is_drained(node_port& port, const std::stop_token& stop) {
+  if (!open_.empty() && last_.size() < port.shards())
+    last_.merge(port.last_sequences());
   for (auto& [holder, positions] : open_) {
     std::vector<shard_port::place> asked;
     asked.reserve(positions.size());
-    for (const auto& [shard, x] : positions)
-      asked.push_back({shard, x.checked_up_to});
+    for (const auto& [shard, done] : positions)
+      if (last_.contains(shard))
+        asked.push_back({shard, done});
     for (const auto& page : port.read(holder, asked, 1, stop)) {
-      auto& x = positions[page.shard];
-      x.last = x.last.value_or(page.last);
-      x.checked_up_to = page.messages.empty()
-                          ? page.up_to
-                          : page.messages.front().position.sequence - 1;
-      if (x.checked_up_to >= *x.last)
+      auto& done = positions[page.shard];
+      done = page.messages.empty()
+               ? page.up_to
+               : page.messages.front().position.sequence - 1;
+      if (done >= last_.at(page.shard))
         positions.erase(page.shard);
     }
   }

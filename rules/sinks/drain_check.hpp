@@ -2,7 +2,7 @@
 // Tells when the sinks that a change ends have sent their waiting messages.
 
 #include "rules/sinks/definitions/definition.hpp"
-#include "rules/sinks/delivery/shard_port.hpp"
+#include "rules/sinks/node_port.hpp"
 
 #include <map>
 
@@ -15,16 +15,13 @@ public:
 
   /// Whether these sinks are done with the messages that were stored at the
   /// first call. It waits for the shards' answers.
-  bool is_drained(shard_port& port, const std::stop_token& stop);
+  bool is_drained(node_port& port, const std::stop_token& stop);
 
 private:
-  struct position {
-    std::uint64_t checked_up_to = 0;
-    /// The shard's last message at the first call.
-    std::optional<std::uint64_t> last{};
-  };
-  /// By holder and shard.
-  std::map<std::string, std::map<std::uint16_t, position>> open_;
+  /// Up to where the sinks are done, by holder and shard.
+  std::map<std::string, std::map<std::uint16_t, std::uint64_t>> open_;
+  /// Each shard's last message when the shard first answered.
+  std::map<std::uint16_t, std::uint64_t> last_;
 };
 
 } // namespace troupe::rules::sinks

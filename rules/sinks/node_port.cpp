@@ -1,6 +1,7 @@
 #include "rules/sinks/node_port.hpp"
 
 #include "actors/operations/outside_messages.hpp"
+#include "actors/operations/shard_queries.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "protocol/hash.hpp"
@@ -97,13 +98,11 @@ std::vector<shard_port::page> node_port::read(const std::string& holder,
                                               std::stop_token stop) {
   const auto pages = std::make_shared<answers<page>>(from.size());
   for (const auto at : from)
-    at_shard(node_, at.shard, [=](reactor& on, const actors::shard_actor& its) {
-      const auto last = its.state().last_sequence();
+    at_shard(node_, at.shard, [=](reactor& on, const actors::shard_actor&) {
       const auto who = on.questions().add(
-        on.clients().whose(), [pages, last](actors::client_event& event) {
+        on.clients().whose(), [pages](actors::client_event& event) {
           auto& x = *std::get<actors::fetched_page_ptr>(event);
-          pages->add(
-            {x.shard, std::move(x.messages), x.up_to, last, x.complete});
+          pages->add({x.shard, std::move(x.messages), x.up_to, x.complete});
           return false;
         });
       on.outboxes().to_shard(at.shard,
@@ -163,32 +162,32 @@ base::result<void> node_port::return_to_group(
   const std::string& share_name, const std::string& filter,
   const protocol::message_ptr& message, const std::stop_token& stop) {
   const auto place_of_topic = shard::shard_of(message->topic(), shards());
-  const auto kept = std::make_shared<answers<bool>>(1);
-  at_shard(
-    node_, place_of_topic, [=](reactor& on, const actors::shard_actor& its) {
-      if (!its.state().keeps_for_group(share_name, filter))
-        return kept->add(false);
-      on.outboxes().to_shard(place_of_topic, shard::group_return_command{
-                                               share_name, filter, message, 0});
-      // A shard answers a read after it has applied the commands before it.
-      const auto who =
-        on.questions().add(on.clients().whose(), [kept](actors::client_event&) {
-          kept->add(true);
-          return false;
-        });
-      on.outboxes().to_shard(
-        place_of_topic,
-        shard::fetch_read{shard::sink_holder(shard::dead_letter_owner, {}),
-                          who});
-    });
-  const auto said = kept->wait(answer_within, stop);
-  if (said.empty())
-    return base::error{base::error_kind::unavailable,
-                       "the cluster has no majority"};
-  if (!said.front())
+  const auto groups = actors::shard_queries{node_.shared()}.ask(
+    place_of_topic, actors::groups_query{{share_name, filter}, 1});
+  if (!groups)
+    return groups.error();
+  if (groups->rows.empty() || groups->rows.front().name.share_name != share_name
+      || groups->rows.front().name.filter != filter)
     return base::error{base::error_kind::not_found,
                        "the group $share/" + share_name + '/' + filter
                          + " stores no messages: declare it first"};
+  const auto kept = std::make_shared<answers<bool>>(1);
+  at_shard(node_, place_of_topic, [=](reactor& on, const actors::shard_actor&) {
+    on.outboxes().to_shard(place_of_topic, shard::group_return_command{
+                                             share_name, filter, message, 0});
+    // A shard answers a read after it has applied the commands before it.
+    const auto who =
+      on.questions().add(on.clients().whose(), [kept](actors::client_event&) {
+        kept->add(true);
+        return false;
+      });
+    on.outboxes().to_shard(
+      place_of_topic,
+      shard::fetch_read{shard::sink_holder(shard::dead_letter_owner, {}), who});
+  });
+  if (kept->wait(answer_within, stop).empty())
+    return base::error{base::error_kind::unavailable,
+                       "the cluster has no majority"};
   return {};
 }
 
@@ -313,22 +312,19 @@ node_port::put_records(std::vector<shard::put_record_command> writes,
 }
 
 bool node_port::holds_are_in_force() {
-  const auto said = std::make_shared<answers<bool>>(1);
-  const auto look = [said](const actors::shard_actor& its) {
-    bool open = false;
-    its.state().for_each_forward(
-      [&](std::uint16_t, const shard::forward_command& x) {
-        const auto* hold = std::get_if<shard::hold_command>(&x.what->what);
-        open |= hold != nullptr && shard::is_sink_holder(hold->client_id);
-      });
-    said->add(!open);
-  };
-  // The rule's record may have come through the feed, ahead of the replica.
-  at_shard(node_, shard::shared_records::shard,
-           [look](reactor&, actors::shard_actor& its) {
-             its.when_replica_is_level([look, &its] { look(its); });
-           });
-  return said->wait(answer_within) == std::vector{true};
+  const auto status = actors::shard_queries{node_.shared()}.ask(
+    shard::shared_records::shard, actors::status_query{});
+  return status && !status->forwards_sink_holds;
+}
+
+std::map<std::uint16_t, std::uint64_t> node_port::last_sequences() {
+  const auto all =
+    actors::shard_queries{node_.shared()}.ask_all(actors::status_query{});
+  std::map<std::uint16_t, std::uint64_t> sequences;
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (all[i])
+      sequences.emplace(static_cast<std::uint16_t>(i), all[i]->last_sequence);
+  return sequences;
 }
 
 } // namespace troupe::rules::sinks

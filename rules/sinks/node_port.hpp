@@ -5,6 +5,7 @@
 #include "rules/sinks/delivery/shard_port.hpp"
 
 #include <atomic>
+#include <map>
 #include <memory>
 
 namespace troupe::actors {
@@ -68,6 +69,8 @@ public:
               const std::stop_token& stop);
   /// Whether each shard has committed the holds that records have led to.
   bool holds_are_in_force();
+  /// The sequence of the newest message of each shard that answers in time.
+  std::map<std::uint16_t, std::uint64_t> last_sequences();
 
 private:
   actors::node& node_;

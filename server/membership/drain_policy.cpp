@@ -19,10 +19,15 @@ base::error drain_conflict(std::string message) {
   return {base::error_kind::conflict, std::move(message)};
 }
 
+/// @param self  empty: every drain is in the way.
 base::result<void> check_no_other_drain(std::string_view self,
                                         const std::vector<node_load>& nodes) {
+  const auto own =
+    std::find_if(nodes.begin(), nodes.end(),
+                 [&](const node_load& node) { return node.name == self; });
   for (const auto& node : nodes)
-    if (node.draining && node.name != self)
+    if (node.draining && node.name != self
+        && (own == nodes.end() || own->is_edge == node.is_edge))
       return drain_conflict(fmt::format(
         "node {0} is draining or drained; restart it first, or run troupe ctl "
         "cluster drain {0} --cancel",
@@ -35,6 +40,23 @@ base::result<void> check_no_other_drain(std::string_view self,
                     "has been declared dead (cluster.node_timeout)",
                     node.name)};
   return {};
+}
+
+/// Load balancers usually send clients to the edge nodes alone, so storing
+/// nodes with few clients would only lower the mean.
+void drop_idle_storing_nodes(std::vector<const node_load*>& members) {
+  const auto is_edge = [](const node_load* node) { return node->is_edge; };
+  if (std::none_of(members.begin(), members.end(), is_edge))
+    return;
+  for (std::size_t dropped = 1; dropped != 0;) {
+    std::uint64_t total = 0;
+    for (const auto* node : members)
+      total += node->clients;
+    dropped = std::erase_if(
+      members, [total, count = members.size()](const node_load* node) {
+        return !node->is_edge && node->clients * count <= total;
+      });
+  }
 }
 
 bool has_usable_disk(const cluster_view::node* node) {
@@ -69,7 +91,8 @@ base::result<void> check_drain(std::string_view self,
   if (auto alone = check_no_other_drain(self, nodes); !alone)
     return alone;
   const auto takes_clients = [&](const node_load& node) {
-    return node.name != self && node.is == node_load::presence::serving;
+    return node.name != self && node.is == node_load::presence::serving
+           && !node.draining;
   };
   if (std::none_of(nodes.begin(), nodes.end(), takes_clients))
     return drain_conflict(fmt::format(
@@ -91,7 +114,6 @@ plan_rebalance(const std::vector<node_load>& nodes,
   if (const auto alone = check_no_other_drain({}, nodes); !alone)
     return alone.error();
   std::vector<const node_load*> members;
-  std::uint64_t total = 0;
   for (const auto& node : nodes) {
     if (node.rebalancing)
       return drain_conflict("a rebalance is in progress; wait for its end, or "
@@ -99,14 +121,17 @@ plan_rebalance(const std::vector<node_load>& nodes,
     if (node.is == node_load::presence::serving
         && (limits.nodes.empty()
             || std::count(limits.nodes.begin(), limits.nodes.end(), node.name)
-                 != 0)) {
+                 != 0))
       members.push_back(&node);
-      total += node.clients;
-    }
   }
-  const auto count = members.size();
-  if (count < 2)
+  if (members.size() < 2)
     return drain_conflict("a rebalance needs at least two running nodes");
+  if (limits.nodes.empty())
+    drop_idle_storing_nodes(members);
+  const auto count = members.size();
+  std::uint64_t total = 0;
+  for (const auto* node : members)
+    total += node->clients;
   const auto mean = (total + count - 1) / count;
   std::vector<rebalance_share> plan;
   for (const auto* node : members)

@@ -25,6 +25,7 @@ struct node_load {
   bool draining = false;
   bool rebalancing = false;
   bool overloaded = false;
+  bool is_edge = false;
 };
 
 /// The nodes take turns to start a drain or rebalance. A node first shows that
@@ -37,7 +38,8 @@ enum class start_turn : std::uint8_t {
 };
 start_turn turn_of(std::string_view self, const std::vector<node_load>& nodes);
 
-/// Refuses a second drain, and the drain of the last node.
+/// Refuses a second drain of a node with the same role, and the drain of the
+/// last node that accepts clients.
 base::result<void> check_drain(std::string_view self,
                                const std::vector<node_load>& nodes);
 
@@ -53,7 +55,8 @@ struct rebalance_share {
   std::uint64_t clients = 0; ///< to disconnect
 };
 /// Brings the nodes above the threshold down to the mean. The plan is empty if
-/// the cluster is balanced.
+/// the cluster is balanced. Beside edge nodes, a storing node takes part only
+/// if it is named or has more clients than the mean.
 base::result<std::vector<rebalance_share>>
 plan_rebalance(const std::vector<node_load>& nodes,
                const rebalance_limits& limits);

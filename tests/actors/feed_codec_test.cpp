@@ -79,6 +79,7 @@ feed_frame sample_frame() {
   items.emplace_back(metadata_snapshot{41, records});
   items.emplace_back(incarnation_seen{receiver});
   items.emplace_back(retained_presence{true});
+  items.emplace_back(std::make_shared<const shard_totals>());
   items.emplace_back(will_forwarded{39, {1, 40}});
   items.emplace_back(outbox_confirmed{{1, 40}});
   items.emplace_back(

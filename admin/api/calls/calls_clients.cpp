@@ -164,26 +164,25 @@ public:
       skip_((request.page() - 1) * request.limit()),
       counts_(!request.has("like_clientid") && !request.has("like_username")) {}
 
-  void add(const std::string& node, bool is_here, bool away) {
+  /// A failure is also listed in `meta.missing`.
+  base::result<void> add(const std::string& node, bool is_here, bool away) {
     if (!counts_ && more_)
-      return; // nothing is missing
+      return {}; // nothing is missing
     query_.skip = skip_;
     query_.limit = request_.limit() - rows_;
     query_.count = counts_;
     query_.offline = away;
-    if (is_here)
-      return note(
-        query_.stream(api_.node(), [this](const json::object& x) { take(x); }));
-    const auto said = api_.run_on(node, request_, query_);
-    if (!said) {
+    const auto part =
+      is_here
+        ? query_.stream(api_.node(), [this](const auto& row) { take(row); })
+        : ask_node(node);
+    if (!part) {
       missing_.push_back(
-        json::object{{"node", node}, {"reason", said.error().message}});
-      return;
+        json::object{{"node", node}, {"reason", part.error().message}});
+      return part.error();
     }
-    const auto& x = said->as_object();
-    for (const auto& row : x.at("data").as_array())
-      take(row.as_object());
-    note(x);
+    note(*part);
+    return {};
   }
 
   api_result page() && {
@@ -199,6 +198,15 @@ public:
   }
 
 private:
+  base::result<json::object> ask_node(const std::string& node) {
+    auto said = api_.run_on(node, request_, query_);
+    if (!said)
+      return said.error();
+    for (const auto& row : said->at("data").as_array())
+      take(row.as_object());
+    return std::move(said->as_object());
+  }
+
   void take(const json::object& row) {
     if (rows_++ != 0)
       text_.push_back(',');
@@ -280,10 +288,11 @@ std::optional<api_result> gather_clients(api_server& api,
   gathered_clients all(api, request, std::move(*query));
   const auto& here = api.node().options().name;
   for (const auto& node : nodes)
-    all.add(node, node == here, false);
-  // Each node knows of all sessions without a client.
+    static_cast<void>(all.add(node, node == here, false));
+  // An unavailable shard must not hide the connected clients.
   if (with_offline)
-    all.add(here, true, true);
+    if (const auto added = all.add(here, true, true); !added && nodes.empty())
+      return to_api(added.error());
   return std::move(all).page();
 }
 

@@ -71,6 +71,7 @@ constexpr api_field options_body = object(option_fields);
 
 constexpr api_field status_fields[] = {
   text("node", "The name of the node").must(),
+  text("role", "The node's cluster.role").one_of("storage|edge").must(),
   text("process", "drain or rebalance: the last one since the node started")
     .or_null()
     .must(),

@@ -87,7 +87,7 @@ api_result list_groups(api_server& api, const api_request& request) {
   }
   // Those that are connected, durable or not.
   const auto live =
-    ask_all(api, request, ops::list_topics{"$share/", list_rows_max});
+    ask_all(api, request, ops::list_topics{"$share/", list_rows_max, false});
   for (const auto& one : live.rows) {
     const auto name = server::text_in(one.as_object(), "topic");
     if (!name.starts_with("$share/"))
@@ -104,7 +104,7 @@ api_result list_groups(api_server& api, const api_request& request) {
   return naming_missing(api_page(std::move(rows), request), live);
 }
 
-/// Every replica tells of the messages that wait for a client, and the node
+/// Every node tells of the messages that wait for a client, and the node
 /// that has the client knows it best.
 json::array each_once(json::array&& rows) {
   std::map<std::string, json::object> all;

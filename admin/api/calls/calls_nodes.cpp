@@ -31,7 +31,8 @@ constexpr api_field node_fields[] = {
   text("node_status", "running or stopped").must(),
   text("version", "The version of Troupe"),
   text("edition", "Present for compatibility with EMQX"),
-  text("role", "Present for compatibility with EMQX"),
+  text("role",
+       "core for a storing node and replicant for an edge node, as in EMQX"),
   integer("uptime", "Milliseconds"),
   integer("connections", "The number of sessions, including offline ones"),
   integer("live_connections", "Clients that are connected"),
@@ -155,8 +156,9 @@ api_result node_links(api_server& api, const api_request& request) {
   return json::value(std::move(rows));
 }
 
-/// Adds the figures of a node to those of others. Each has a replica of what is
-/// stored, which counts once: of sessions only the connected ones are its own.
+/// Adds the figures of a node to those of others. Each has the totals of what
+/// is stored, which count once: of sessions only the connected ones are its
+/// own.
 void add_numbers(json::object& to, const json::object& from) {
   for (const auto& one : from) {
     const std::string key{one.key()};

@@ -1,5 +1,5 @@
 #pragma once
-// What sinks ask of the shards of their node.
+// What sinks ask of the shards.
 
 #include "base/result.hpp"
 #include "protocol/client_session.hpp"
@@ -25,7 +25,6 @@ public:
     std::uint16_t shard = 0;
     std::vector<protocol::outbound> messages{};
     std::uint64_t up_to = 0; ///< all up to here has been looked at
-    std::uint64_t last = 0;  ///< the newest sequence of the shard
     bool complete = false;   ///< nothing waits behind it
   };
   struct publication {

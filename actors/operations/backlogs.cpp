@@ -1,0 +1,52 @@
+#include "actors/operations/backlogs.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+
+namespace troupe::actors {
+
+base::result<std::vector<group_summary>> find_groups(shared_state& node) {
+  const shard_queries queries{node, {freshness::current_or_isolated}};
+  std::map<std::pair<std::string, std::string>, group_summary> merged;
+  auto pages = queries.ask_all(groups_query{});
+  for (std::size_t i = 0; i < pages.size(); ++i)
+    for (auto& page = pages[i];;) {
+      if (!page)
+        return page.error();
+      for (const auto& group : page->rows) {
+        auto& sum = merged[{group.name.share_name, group.name.filter}];
+        sum.name = group.name;
+        // Each shard of a wildcard filter knows all members.
+        sum.members = std::max(sum.members, group.members);
+        sum.declared = sum.declared || group.declared;
+        sum.leased += group.leased;
+        sum.backlog += group.backlog;
+      }
+      if (!page->next)
+        break;
+      page =
+        queries.ask(static_cast<std::uint16_t>(i), groups_query{*page->next});
+    }
+  std::vector<group_summary> groups;
+  groups.reserve(merged.size());
+  for (auto& entry : merged)
+    groups.push_back(std::move(entry.second));
+  return groups;
+}
+
+backlog_list find_backlogs(shared_state& node, const query_options& options) {
+  backlog_list list;
+  for (auto& answer : shard_queries{node, options}.ask_all(backlogs_query{}))
+    if (answer)
+      std::move(answer->rows.begin(), answer->rows.end(),
+                std::back_inserter(list.rows));
+    else if (!list.missing)
+      list.missing = answer.error();
+  std::stable_sort(
+    list.rows.begin(), list.rows.end(),
+    [](const auto& a, const auto& b) { return a.bytes > b.bytes; });
+  return list;
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,71 @@
+#pragma once
+// Asks any shard, whether this node has a replica of it or not.
+
+#include "actors/queries/shard_query.hpp"
+#include "base/result.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace troupe::actors {
+
+struct shared_state;
+
+struct query_options {
+  freshness wanted = freshness::current;
+  /// By default it is long enough for an election.
+  std::chrono::milliseconds timeout{5'000};
+};
+
+/// Does not wait, and may be called on any thread. `done` is called once,
+/// unless the node stops first.
+void ask_shard(shared_state& node, std::uint16_t shard, shard_query query,
+               const query_options& options, query_callback done);
+
+/// The calls block, so they are not for reactors. Their error is `unavailable`
+/// if a shard has no leader that answers, and `internal` if its disk fails.
+class shard_queries {
+public:
+  explicit shard_queries(shared_state& node, const query_options& options = {})
+    : node_(node),
+      options_(options) {}
+
+  template <class Query>
+  base::result<typename Query::answer> ask(std::uint16_t shard,
+                                           const Query& query) const {
+    return typed<typename Query::answer>(shard, collect(shard, 1, query)[0]);
+  }
+
+  /// Asks all shards at once, and returns the results by shard number.
+  template <class Query>
+  std::vector<base::result<typename Query::answer>>
+  ask_all(const Query& query) const {
+    const auto answers = collect(0, shard_count(), query);
+    std::vector<base::result<typename Query::answer>> results;
+    results.reserve(answers.size());
+    for (const auto& answer : answers)
+      results.push_back(typed<typename Query::answer>(results.size(), answer));
+    return results;
+  }
+
+private:
+  template <class Answer>
+  base::result<Answer> typed(std::size_t shard,
+                             const shard_answer_ptr& answer) const {
+    if (auto* found = std::get_if<Answer>(answer.get()))
+      return std::move(*found);
+    return error_of(shard, answer.get());
+  }
+  std::size_t shard_count() const;
+  /// An answer is null if it has not come in time.
+  std::vector<shard_answer_ptr> collect(std::size_t first, std::size_t count,
+                                        const shard_query& query) const;
+  base::error error_of(std::size_t shard, const shard_answer* answer) const;
+
+  shared_state& node_;
+  query_options options_;
+};
+
+} // namespace troupe::actors

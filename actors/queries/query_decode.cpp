@@ -1,0 +1,192 @@
+// Each pointer is read once, because the reader stops when it has read more
+// than the message has.
+
+#include "actors/queries/query_codec.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::actors {
+
+namespace {
+
+std::string query_string(capnp::Data::Reader bytes) {
+  return std::string{shard::chars_of(bytes)};
+}
+
+/// Returns `read_one(element)` for each element of a list.
+template <class List, class Read>
+auto read_each(List from, const shard::source& in, Read&& read_one) {
+  std::vector<decltype(read_one(from[0]))> all;
+  all.reserve(shard::checked(from, in).size());
+  for (const auto one : from)
+    all.push_back(read_one(one));
+  return all;
+}
+
+std::vector<std::uint32_t>
+read_numbers(capnp::List<std::uint32_t>::Reader from) {
+  std::vector<std::uint32_t> all;
+  all.reserve(from.size());
+  for (const auto one : from)
+    all.push_back(one);
+  return all;
+}
+
+delayed_position
+read_delayed_position(query_wire::DelayedPosition::Reader from) {
+  return {from.getDueMs(), from.getNumber()};
+}
+
+shard::filter_name read_group_name(query_wire::GroupName::Reader from) {
+  return {query_string(from.getShareName()), query_string(from.getFilter())};
+}
+
+offline_session read_offline_session(query_wire::OfflineSession::Reader from,
+                                     const shard::source& in) {
+  offline_session session;
+  session.client_id = query_string(from.getClientId());
+  session.user_name = query_string(from.getUserName());
+  session.expiry_interval = from.getExpiryInterval();
+  if (from.getExpiresIn() >= 0)
+    session.expires_in = std::chrono::seconds{
+      std::min<std::int64_t>(from.getExpiresIn(), 0xFFFF'FFFF)};
+  session.subscriptions = read_each(
+    from.getSubscriptions(), in,
+    [](shard::wire::Subscription::Reader one) { return shard::read(one); });
+  session.in_flight = from.getInFlight();
+  session.cursors = shard::read(from.getCursors(), in);
+  session.kept = from.getKept();
+  session.kept_messages = read_each(
+    from.getKeptMessages(), in, [&](query_wire::OpenMessage::Reader one) {
+      return open_message{shard::read_message_of(one, in),
+                          shard::read_qos(one.getQos()),
+                          one.getPacketIdentifier()};
+    });
+  session.has_will = from.getHasWill();
+  return session;
+}
+
+session_answer read_session_answer(query_wire::Answer::Session::Reader from,
+                                   const shard::source& in) {
+  session_answer found;
+  if (from.hasOffline())
+    found.offline = read_offline_session(from.getOffline(), in);
+  if (from.hasOwner())
+    found.owner = shard::read(from.getOwner());
+  return found;
+}
+
+delayed_page read_delayed_page(query_wire::Answer::Delayed::Reader from,
+                               const shard::source& in) {
+  delayed_page page;
+  page.rows =
+    read_each(from.getRows(), in, [&](query_wire::DelayedMessage::Reader one) {
+      return delayed_page::row{read_delayed_position(one.getAt()),
+                               shard::read_message_of(one, in)};
+    });
+  if (from.hasNext())
+    page.next = read_delayed_position(from.getNext());
+  page.total = from.getTotal();
+  return page;
+}
+
+group_page read_group_page(query_wire::Answer::Groups::Reader from,
+                           const shard::source& in) {
+  group_page page;
+  page.rows =
+    read_each(from.getRows(), in, [](query_wire::SharedGroup::Reader one) {
+      return group_summary{read_group_name(one.getName()), one.getMembers(),
+                           one.getDeclared(), one.getLeased(),
+                           one.getBacklog()};
+    });
+  if (from.hasNext())
+    page.next = read_group_name(from.getNext());
+  return page;
+}
+
+filter_backlog read_filter_backlog(query_wire::Backlog::Reader from) {
+  return {
+    from.getShard(),    from.getFilter(), query_string(from.getClientId()),
+    from.getMessages(), from.getBytes(),  from.getRefused()};
+}
+
+} // namespace
+
+shard_query read_shard_query(query_wire::Query::Reader from,
+                             const shard::source& in) {
+  switch (from.which()) {
+  case query_wire::Query::STATUS:
+    return status_query{};
+  case query_wire::Query::SESSION: {
+    const auto at = from.getSession();
+    return session_query{query_string(at.getClientId()), at.getWithMessages()};
+  }
+  case query_wire::Query::SESSIONS: {
+    const auto at = from.getSessions();
+    return sessions_query{query_string(at.getAfter()),
+                          from.getLimit(),
+                          {query_string(at.getLikeClientId()),
+                           query_string(at.getLikeUserName()),
+                           read_each(at.getUserNames(), in, query_string)}};
+  }
+  case query_wire::Query::USERS:
+    return users_query{read_each(from.getUsers(), in, query_string)};
+  case query_wire::Query::DELAYED: {
+    const auto at = from.getDelayed();
+    return delayed_query{read_delayed_position(at.getFirst()), from.getLimit(),
+                         at.getWithPayloads(), query_string(at.getTopic())};
+  }
+  case query_wire::Query::GROUPS:
+    return groups_query{read_group_name(from.getGroups()), from.getLimit()};
+  case query_wire::Query::BACKLOGS:
+    return backlogs_query{};
+  }
+  throw shard::record_error{"a feed request has a query of an unknown kind"};
+}
+
+shard_answer read_shard_answer(query_wire::Answer::Reader from,
+                               const shard::source& in) {
+  switch (from.which()) {
+  case query_wire::Answer::FAILURE:
+    return query_failure{query_string(from.getFailure())};
+  case query_wire::Answer::STATUS: {
+    const auto at = from.getStatus();
+    return shard_status{at.getLastSequence(), at.getOfflineSessions(),
+                        at.getForwardsSinkHolds(),
+                        read_numbers(at.getClientNodes())};
+  }
+  case query_wire::Answer::SESSION:
+    return read_session_answer(from.getSession(), in);
+  case query_wire::Answer::SESSIONS: {
+    const auto at = from.getSessions();
+    const auto read_row = [&](query_wire::OfflineSession::Reader one) {
+      return read_offline_session(one, in);
+    };
+    return session_page{read_each(at.getRows(), in, read_row),
+                        query_string(at.getNext())};
+  }
+  case query_wire::Answer::USERS:
+    return session_users{read_each(from.getUsers(), in, query_string)};
+  case query_wire::Answer::DELAYED:
+    return read_delayed_page(from.getDelayed(), in);
+  case query_wire::Answer::GROUPS:
+    return read_group_page(from.getGroups(), in);
+  case query_wire::Answer::BACKLOGS:
+    return largest_backlogs{
+      read_each(from.getBacklogs(), in, read_filter_backlog)};
+  }
+  throw shard::record_error{"a feed frame has an answer of an unknown kind"};
+}
+
+shard_totals read_shard_totals(query_wire::Totals::Reader from) {
+  shard_totals totals{{from.getRetained(), from.getDelayed(),
+                       from.getOfflineSessions(), from.getStored()},
+                      read_numbers(from.getFullFilters()),
+                      from.getHasEventGroup()};
+  if (!std::is_sorted(totals.full_filters.begin(), totals.full_filters.end()))
+    throw shard::record_error{"the full filters of a shard are not in order"};
+  return totals;
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,198 @@
+#include "actors/queries/query_codec.hpp"
+
+#include <algorithm>
+
+namespace troupe::actors {
+
+namespace {
+
+capnp::Data::Reader query_data(const std::string& bytes) {
+  return {reinterpret_cast<const capnp::byte*>(bytes.data()), bytes.size()};
+}
+
+void write_part(capnp::List<capnp::Data>::Builder to,
+                const std::vector<std::string>& texts) {
+  for (unsigned i = 0; i < to.size(); ++i)
+    to.set(i, query_data(texts[i]));
+}
+
+void write_part(capnp::List<std::uint32_t>::Builder to,
+                const std::vector<std::uint32_t>& numbers) {
+  for (unsigned i = 0; i < to.size(); ++i)
+    to.set(i, numbers[i]);
+}
+
+void write_part(query_wire::DelayedPosition::Builder to,
+                const delayed_position& at) {
+  to.setDueMs(at.due_ms);
+  to.setNumber(at.number);
+}
+
+void write_part(query_wire::GroupName::Builder to,
+                const shard::filter_name& name) {
+  to.setShareName(query_data(name.share_name));
+  to.setFilter(query_data(name.filter));
+}
+
+void write_session(query_wire::OfflineSession::Builder to,
+                   const offline_session& session,
+                   const shard::time_base& times) {
+  to.setClientId(query_data(session.client_id));
+  to.setUserName(query_data(session.user_name));
+  to.setExpiryInterval(session.expiry_interval);
+  if (session.expires_in)
+    to.setExpiresIn(session.expires_in->count());
+  auto subscriptions =
+    to.initSubscriptions(shard::size_of(session.subscriptions));
+  for (unsigned i = 0; i < subscriptions.size(); ++i)
+    shard::write(subscriptions[i], session.subscriptions[i]);
+  to.setInFlight(session.in_flight);
+  shard::write(to.initCursors(shard::size_of(session.cursors)),
+               session.cursors);
+  to.setKept(session.kept);
+  auto messages = to.initKeptMessages(shard::size_of(session.kept_messages));
+  for (unsigned i = 0; i < messages.size(); ++i) {
+    const auto& kept = session.kept_messages[i];
+    shard::write(messages[i].initMessage(), *kept.what, times);
+    messages[i].setQos(static_cast<std::uint8_t>(kept.qos));
+    messages[i].setPacketIdentifier(kept.packet_identifier);
+  }
+  to.setHasWill(session.has_will);
+}
+
+struct shard_query_writer {
+  query_wire::Query::Builder to;
+
+  void set_limit(std::size_t limit) {
+    to.setLimit(static_cast<std::uint32_t>(std::min(limit, page_limits::rows)));
+  }
+  void operator()(const status_query&) { to.setStatus(); }
+  void operator()(const session_query& query) {
+    auto at = to.initSession();
+    at.setClientId(query_data(query.client_id));
+    at.setWithMessages(query.with_messages);
+  }
+  void operator()(const sessions_query& query) {
+    set_limit(query.limit);
+    auto at = to.initSessions();
+    at.setAfter(query_data(query.after));
+    at.setLikeClientId(query_data(query.filter.like_client_id));
+    at.setLikeUserName(query_data(query.filter.like_user_name));
+    write_part(at.initUserNames(shard::size_of(query.filter.user_names)),
+               query.filter.user_names);
+  }
+  void operator()(const users_query& query) {
+    write_part(to.initUsers(shard::size_of(query.client_ids)),
+               query.client_ids);
+  }
+  void operator()(const delayed_query& query) {
+    set_limit(query.limit);
+    auto at = to.initDelayed();
+    write_part(at.initFirst(), query.first);
+    at.setWithPayloads(query.with_payloads);
+    at.setTopic(query_data(query.topic));
+  }
+  void operator()(const groups_query& query) {
+    set_limit(query.limit);
+    write_part(to.initGroups(), query.first);
+  }
+  void operator()(const backlogs_query&) { to.setBacklogs(); }
+};
+
+struct shard_answer_writer {
+  query_wire::Answer::Builder to;
+  const shard::time_base& times;
+
+  void operator()(const query_failure& failure) {
+    to.setFailure(query_data(failure.message));
+  }
+  void operator()(const shard_status& status) {
+    auto at = to.initStatus();
+    at.setLastSequence(status.last_sequence);
+    at.setOfflineSessions(status.offline_sessions);
+    at.setForwardsSinkHolds(status.forwards_sink_holds);
+    write_part(at.initClientNodes(shard::size_of(status.client_nodes)),
+               status.client_nodes);
+  }
+  void operator()(const session_answer& found) {
+    auto at = to.initSession();
+    if (found.offline)
+      write_session(at.initOffline(), *found.offline, times);
+    if (found.owner && shard::node_of(found.owner.life) != 0)
+      shard::write(at.initOwner(), found.owner);
+  }
+  void operator()(const session_page& page) {
+    auto at = to.initSessions();
+    auto rows = at.initRows(shard::size_of(page.rows));
+    for (unsigned i = 0; i < rows.size(); ++i)
+      write_session(rows[i], page.rows[i], times);
+    at.setNext(query_data(page.next));
+  }
+  void operator()(const session_users& users) {
+    write_part(to.initUsers(shard::size_of(users.names)), users.names);
+  }
+  void operator()(const delayed_page& page) {
+    auto at = to.initDelayed();
+    auto rows = at.initRows(shard::size_of(page.rows));
+    for (unsigned i = 0; i < rows.size(); ++i) {
+      write_part(rows[i].initAt(), page.rows[i].at);
+      shard::write(rows[i].initMessage(), *page.rows[i].message, times);
+    }
+    if (page.next)
+      write_part(at.initNext(), *page.next);
+    at.setTotal(page.total);
+  }
+  void operator()(const group_page& page) {
+    auto at = to.initGroups();
+    auto rows = at.initRows(shard::size_of(page.rows));
+    for (unsigned i = 0; i < rows.size(); ++i) {
+      const auto& group = page.rows[i];
+      write_part(rows[i].initName(), group.name);
+      rows[i].setMembers(group.members);
+      rows[i].setDeclared(group.declared);
+      rows[i].setLeased(group.leased);
+      rows[i].setBacklog(group.backlog);
+    }
+    if (page.next)
+      write_part(at.initNext(), *page.next);
+  }
+  void operator()(const largest_backlogs& backlogs) {
+    auto rows = to.initBacklogs(shard::size_of(backlogs.rows));
+    for (unsigned i = 0; i < rows.size(); ++i) {
+      const auto& backlog = backlogs.rows[i];
+      rows[i].setShard(backlog.shard);
+      rows[i].setFilter(backlog.filter);
+      rows[i].setClientId(query_data(backlog.client_id));
+      rows[i].setMessages(backlog.messages);
+      rows[i].setBytes(backlog.bytes);
+      rows[i].setRefused(backlog.refused);
+    }
+  }
+};
+
+} // namespace
+
+void write_shard_query(query_wire::Query::Builder to,
+                       const shard_query& query) {
+  std::visit(shard_query_writer{to}, query);
+}
+
+void write_shard_answer(query_wire::Answer::Builder to,
+                        const shard_answer& answer,
+                        const shard::time_base& times) {
+  std::visit(shard_answer_writer{to, times}, answer);
+}
+
+void write_shard_totals(query_wire::Totals::Builder to,
+                        const shard_totals& totals) {
+  to.setRetained(totals.counts.retained);
+  to.setDelayed(totals.counts.delayed);
+  to.setOfflineSessions(totals.counts.offline_sessions);
+  to.setStored(totals.counts.stored);
+  if (!totals.full_filters.empty())
+    write_part(to.initFullFilters(shard::size_of(totals.full_filters)),
+               totals.full_filters);
+  to.setHasEventGroup(totals.has_event_group);
+}
+
+} // namespace troupe::actors

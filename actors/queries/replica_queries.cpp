@@ -1,0 +1,170 @@
+#include "actors/queries/replica_queries.hpp"
+
+#include "actors/queries/delayed_scan.hpp"
+#include "actors/queries/session_scan.hpp"
+#include "shard/sink_names.hpp"
+
+#include <algorithm>
+#include <map>
+#include <string_view>
+#include <utility>
+
+namespace troupe::actors {
+
+namespace {
+
+using query_progress = std::variant<shard_answer, disk_lookup>;
+
+std::optional<shard::session_row> read_session(const shard::shard_reader& disk,
+                                               const std::string& client_id) {
+  shard::last_row row;
+  disk.get(shard::row_family::session,
+           shard::session_key(disk.shard(), client_id), row);
+  return std::move(row.session);
+}
+
+std::string user_name_in(const shard::session_row* row) {
+  return row != nullptr && row->user ? row->user->name : std::string{};
+}
+
+query_progress begin_one(const replica_view& replica, const status_query&) {
+  const auto& state = replica.state;
+  shard_status status{state.last_sequence(), state.offline_count()};
+  state.for_each_forward([&](std::uint16_t, const shard::forward_command& x) {
+    const auto* hold = std::get_if<shard::hold_command>(&x.what->what);
+    if (hold != nullptr && shard::is_sink_holder(hold->client_id))
+      status.forwards_sink_holds = true;
+  });
+  // An incarnation that has proposed nothing has claimed no session.
+  for (const auto& proposer : state.proposers())
+    if (proposer.number != 0 || proposer.ending)
+      status.client_nodes.push_back(shard::node_of(proposer.life));
+  return shard_answer{std::move(status)};
+}
+
+query_progress begin_one(const replica_view& replica,
+                         const session_query& query) {
+  if (const auto row = replica.state.resident_session(query.client_id);
+      row || !replica.has_disk)
+    return shard_answer{
+      describe_session(query, row.value_or(nullptr), replica.now)};
+  return disk_lookup{
+    [query, now = replica.now](const shard::shard_reader& disk) {
+      const auto row = read_session(disk, query.client_id);
+      return shard_answer{describe_session(query, row ? &*row : nullptr, now)};
+    }};
+}
+
+query_progress begin_one(const replica_view& replica,
+                         const sessions_query& query) {
+  if (replica.state.offline_count() == 0)
+    return shard_answer{session_page{}};
+  auto scan = std::make_shared<session_scan>(replica.state, query, replica.now);
+  if (!replica.has_disk)
+    return shard_answer{scan->finish(nullptr)};
+  return disk_lookup{[scan](const shard::shard_reader& disk) {
+    return shard_answer{scan->finish(&disk)};
+  }};
+}
+
+query_progress begin_one(const replica_view& replica,
+                         const users_query& query) {
+  session_users users;
+  users.names.resize(std::min(query.client_ids.size(), page_limits::rows));
+  std::map<std::size_t, std::string> stored; // client ids by their place
+  for (std::size_t i = 0; i < users.names.size(); ++i)
+    if (const auto row = replica.state.resident_session(query.client_ids[i]))
+      users.names[i] = user_name_in(*row);
+    else
+      stored.emplace(i, query.client_ids[i]);
+  if (stored.empty() || !replica.has_disk)
+    return shard_answer{std::move(users)};
+  return disk_lookup{[users, stored](const shard::shard_reader& disk) mutable {
+    for (const auto& [i, client_id] : stored) {
+      const auto row = read_session(disk, client_id);
+      users.names[i] = user_name_in(row ? &*row : nullptr);
+    }
+    return shard_answer{std::move(users)};
+  }};
+}
+
+query_progress begin_one(const replica_view& replica,
+                         const delayed_query& query) {
+  auto scan =
+    std::make_shared<delayed_scan>(replica.state, query, replica.times);
+  if (!replica.has_disk || !scan->needs_disk())
+    return shard_answer{scan->finish(nullptr)};
+  return disk_lookup{[scan](const shard::shard_reader& disk) {
+    return shard_answer{scan->finish(&disk)};
+  }};
+}
+
+query_progress begin_one(const replica_view& replica,
+                         const groups_query& query) {
+  using group_key = std::pair<std::string, std::string>;
+  const auto limit = std::clamp<std::size_t>(query.limit, 1, page_limits::rows);
+  const group_key first{query.first.share_name, query.first.filter};
+  std::map<group_key, group_summary> groups; // one more than fit on the page
+  replica.state.for_each_group([&](const shard::filter_name& name,
+                                   std::uint64_t members, bool declared,
+                                   std::uint64_t leased) {
+    group_key key{name.share_name, name.filter};
+    if (key < first)
+      return;
+    groups.emplace(std::move(key),
+                   group_summary{name, members, declared, leased});
+    if (groups.size() > limit + 1)
+      groups.erase(std::prev(groups.end()));
+  });
+  for (const auto& pin : replica.state.pins())
+    if (const auto* name = replica.state.filter_of(pin.filter))
+      if (const auto at = groups.find({name->share_name, name->filter});
+          at != groups.end())
+        at->second.backlog += pin.messages;
+  group_page page;
+  std::size_t bytes = 0;
+  for (auto& [key, group] : groups) {
+    if (page.rows.size() == limit || bytes >= page_limits::bytes) {
+      page.next = std::move(group.name);
+      break;
+    }
+    bytes += sizeof group + key.first.size() + key.second.size();
+    page.rows.push_back(std::move(group));
+  }
+  return shard_answer{std::move(page)};
+}
+
+query_progress begin_one(const replica_view& replica, const backlogs_query&) {
+  constexpr std::size_t rows_max = 10;
+  const auto& full = replica.state.full_filters();
+  largest_backlogs backlogs;
+  for (const auto& pin : replica.state.pins()) {
+    if (backlogs.rows.size() == rows_max)
+      break;
+    backlogs.rows.push_back(
+      {replica.shard, pin.filter, pin.client_id, pin.messages, pin.bytes,
+       std::binary_search(full.begin(), full.end(), pin.filter)});
+  }
+  return shard_answer{std::move(backlogs)};
+}
+
+} // namespace
+
+std::variant<shard_answer, disk_lookup> begin_query(const replica_view& replica,
+                                                    const shard_query& query) {
+  return std::visit([&](const auto& one) { return begin_one(replica, one); },
+                    query);
+}
+
+bool has_event_group(const shard::shard_state_machine& state) {
+  bool found = false;
+  state.for_each_group([&](const shard::filter_name& name, const auto&...) {
+    found = found
+            || (name.filter.starts_with("$SYS/brokers/")
+                && name.filter.find("/clients/") != std::string::npos
+                && !protocol::has_wildcard(name.filter));
+  });
+  return found;
+}
+
+} // namespace troupe::actors

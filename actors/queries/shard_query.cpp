@@ -1,0 +1,96 @@
+#include "actors/queries/shard_query.hpp"
+
+namespace troupe::actors {
+
+namespace {
+
+std::size_t text_bytes(const std::vector<std::string>& texts) {
+  std::size_t sum = 0;
+  for (const auto& text : texts)
+    sum += sizeof text + text.size();
+  return sum;
+}
+
+struct answer_bytes {
+  std::size_t operator()(const shard_status& status) const {
+    return status.client_nodes.size() * sizeof(std::uint32_t);
+  }
+  std::size_t operator()(const session_answer& found) const {
+    return found.offline ? size_in_bytes(*found.offline) : 0;
+  }
+  std::size_t operator()(const session_page& page) const {
+    auto sum = page.next.size();
+    for (const auto& row : page.rows)
+      sum += size_in_bytes(row);
+    return sum;
+  }
+  std::size_t operator()(const session_users& users) const {
+    return text_bytes(users.names);
+  }
+  std::size_t operator()(const delayed_page& page) const {
+    std::size_t sum = 0;
+    for (const auto& row : page.rows)
+      sum += sizeof row + row.message->memory();
+    return sum;
+  }
+  std::size_t operator()(const group_page& page) const {
+    std::size_t sum = 0;
+    for (const auto& row : page.rows)
+      sum += sizeof row + row.name.share_name.size() + row.name.filter.size();
+    return sum;
+  }
+  std::size_t operator()(const largest_backlogs& backlogs) const {
+    std::size_t sum = 0;
+    for (const auto& row : backlogs.rows)
+      sum += sizeof row + row.client_id.size();
+    return sum;
+  }
+  std::size_t operator()(const query_failure& failure) const {
+    return failure.message.size();
+  }
+};
+
+struct query_bytes {
+  std::size_t operator()(const session_query& query) const {
+    return query.client_id.size();
+  }
+  std::size_t operator()(const sessions_query& query) const {
+    return query.after.size() + query.filter.like_client_id.size()
+           + query.filter.like_user_name.size()
+           + text_bytes(query.filter.user_names);
+  }
+  std::size_t operator()(const users_query& query) const {
+    return text_bytes(query.client_ids);
+  }
+  std::size_t operator()(const delayed_query& query) const {
+    return query.topic.size();
+  }
+  std::size_t operator()(const groups_query& query) const {
+    return query.first.share_name.size() + query.first.filter.size();
+  }
+  std::size_t operator()(const status_query&) const { return 0; }
+  std::size_t operator()(const backlogs_query&) const { return 0; }
+};
+
+} // namespace
+
+std::size_t size_in_bytes(const offline_session& session) {
+  auto sum = sizeof session + session.client_id.size()
+             + session.user_name.size()
+             + session.cursors.size() * sizeof(shard::cursor);
+  for (const auto& one : session.subscriptions)
+    sum += sizeof one + one.share_name.size() + one.filter.size();
+  for (const auto& one : session.kept_messages)
+    sum += sizeof one + one.what->memory();
+  return sum;
+}
+
+std::size_t size_in_bytes(const shard_answer& answer) {
+  return sizeof answer + std::visit(answer_bytes{}, answer);
+}
+
+std::size_t size_in_bytes(const shard_query& query) {
+  return sizeof query + std::visit(query_bytes{}, query);
+}
+
+} // namespace troupe::actors

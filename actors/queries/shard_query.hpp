@@ -1,0 +1,176 @@
+#pragma once
+// The queries about a shard's state, and their answers.
+
+#include "actors/operations/client_messages.hpp"
+#include "shard/client_ref.hpp"
+#include "shard/state/rows.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace troupe::actors {
+
+/// A page ends at whichever limit comes first, so it may be empty although more
+/// rows follow. Its cursor is a key, which is valid on every replica.
+namespace page_limits {
+inline constexpr std::size_t rows = 1'000;
+inline constexpr std::size_t examined_rows = 8'192;
+/// The row that reaches this size is the last one of its page.
+inline constexpr std::size_t bytes = std::size_t{256} << 10;
+} // namespace page_limits
+
+struct shard_status {
+  std::uint64_t last_sequence = 0; ///< of the shard's newest message
+  std::uint64_t offline_sessions = 0;
+  /// Another shard may still lack a subscription of a sink.
+  bool forwards_sink_holds = false;
+  std::vector<std::uint32_t> client_nodes{}; ///< nodes that may own sessions
+};
+struct status_query {
+  using answer = shard_status;
+};
+
+/// A durable session without a connection.
+struct offline_session {
+  std::string client_id;
+  std::string user_name;
+  std::uint32_t expiry_interval = 0;
+  std::optional<std::chrono::seconds> expires_in; ///< nullopt: never
+  std::vector<shard::subscription_record> subscriptions;
+  std::uint64_t in_flight = 0; ///< sent, and not acknowledged
+  std::vector<shard::cursor> cursors;
+  std::uint64_t kept = 0; ///< messages in its record, in flight or waiting
+  std::vector<open_message> kept_messages; ///< see `with_messages`
+  bool has_will = false;
+};
+struct session_answer {
+  std::optional<offline_session> offline{};
+  shard::client_ref owner{}; ///< in a cluster, if the session has one
+};
+struct session_query {
+  using answer = session_answer;
+  std::string client_id;
+  bool with_messages = false;
+};
+
+/// Empty members match every session.
+struct session_filter {
+  std::string like_client_id{}; ///< a part of it
+  std::string like_user_name{};
+  std::vector<std::string> user_names{};
+};
+struct session_page {
+  std::vector<offline_session> rows{}; ///< by client id
+  std::string next{};                  ///< the next `after`; empty at the end
+};
+struct sessions_query {
+  using answer = session_page;
+  std::string after{}; ///< a client id
+  std::size_t limit = page_limits::rows;
+  session_filter filter{};
+};
+
+struct session_users {
+  std::vector<std::string> names{}; ///< one for each client id; may be empty
+};
+struct users_query {
+  using answer = session_users;
+  std::vector<std::string> client_ids{};
+};
+
+struct delayed_position {
+  std::int64_t due_ms = 0; ///< in stored time
+  std::uint64_t number = 0;
+  /// Only a node without storage has due times between two milliseconds.
+  std::chrono::nanoseconds fraction{0};
+};
+struct delayed_page {
+  struct row {
+    delayed_position at;
+    protocol::message_ptr message;
+  };
+  std::vector<row> rows{}; ///< the earliest first
+  std::optional<delayed_position> next{};
+  std::uint64_t total = 0; ///< all delayed messages of the shard
+};
+struct delayed_query {
+  using answer = delayed_page;
+  delayed_position first{};
+  std::size_t limit = page_limits::rows;
+  bool with_payloads = false;
+  std::string topic{}; ///< empty: all topics
+};
+
+/// A durable shared group.
+struct group_summary {
+  shard::filter_name name;
+  std::uint64_t members = 0; ///< durable sessions, connected or not
+  bool declared = false;
+  std::uint64_t leased = 0; ///< messages that connected members have
+  /// Stored messages as of the last sweep; 0 if ten other filters have more.
+  std::uint64_t backlog = 0;
+};
+struct group_page {
+  std::vector<group_summary> rows{}; ///< by share name, then by filter
+  std::optional<shard::filter_name> next{};
+};
+struct groups_query {
+  using answer = group_page;
+  shard::filter_name first{};
+  std::size_t limit = page_limits::rows;
+};
+
+/// A filter with many stored messages, as of the last sweep.
+struct filter_backlog {
+  std::uint16_t shard = 0;
+  std::uint32_t filter = 0;
+  std::string client_id; ///< the subscriber furthest behind; empty: a group
+  std::uint64_t messages = 0;
+  std::uint64_t bytes = 0;
+  bool refused = false; ///< nothing more is stored for the filter
+};
+struct largest_backlogs {
+  std::vector<filter_backlog> rows{}; ///< ten at most, the largest first
+};
+struct backlogs_query {
+  using answer = largest_backlogs;
+};
+
+/// The replica could not read its disk.
+struct query_failure {
+  std::string message;
+};
+
+using shard_query =
+  std::variant<status_query, session_query, sessions_query, users_query,
+               delayed_query, groups_query, backlogs_query>;
+using shard_answer =
+  std::variant<shard_status, session_answer, session_page, session_users,
+               delayed_page, group_page, largest_backlogs, query_failure>;
+using shard_answer_ptr = std::shared_ptr<shard_answer>;
+/// Is called on the shard's reactor, with null if the shard is unavailable.
+using query_callback = std::function<void(shard_answer_ptr)>;
+
+/// Which replica may answer a query in a cluster.
+enum class freshness : std::uint8_t {
+  /// The leader, after a read index. No acknowledged change is missing.
+  current,
+  /// The same, but a node without a majority reads its own replica.
+  current_or_isolated,
+  /// This node's replica if it has caught up with the feed, else the leader.
+  recent,
+};
+
+/// About as many bytes as the value takes in a peer message.
+std::size_t size_in_bytes(const offline_session& session);
+std::size_t size_in_bytes(const shard_answer& answer);
+std::size_t size_in_bytes(const shard_query& query);
+
+} // namespace troupe::actors

@@ -1,0 +1,63 @@
+#include "actors/shards/query_runner.hpp"
+
+#include "actors/queries/replica_queries.hpp"
+#include "actors/shards/node_storage.hpp"
+
+namespace troupe::actors {
+
+namespace {
+
+shard_answer_ptr look_up(const disk_lookup& lookup, node_storage& disk,
+                         std::uint16_t index) try {
+  const shard::stored_rows rows{disk.state()};
+  return std::make_shared<shard_answer>(
+    lookup(shard::shard_reader{rows, index, disk.times()}));
+} catch (const std::exception& failure) {
+  return std::make_shared<shard_answer>(query_failure{failure.what()});
+}
+
+} // namespace
+
+void query_runner::run(const shard_query& query, query_callback done) {
+  auto* const disk = replica_.storage();
+  auto progress = begin_query({replica_.state(), replica_.number(),
+                               disk != nullptr ? disk->times() : unstored_times,
+                               replica_.time(), disk != nullptr},
+                              query);
+  if (auto* answer = std::get_if<shard_answer>(&progress))
+    return done(std::make_shared<shard_answer>(std::move(*answer)));
+  disk->run_later([disk, on = &replica_.here(), index = replica_.number(),
+                   lookup = std::get<disk_lookup>(std::move(progress)),
+                   answered = std::weak_ptr{answered_},
+                   tell = std::move(done)] {
+    on->post([answered, tell, found = look_up(lookup, *disk, index)] {
+      const auto then = answered.lock();
+      tell(then ? found : nullptr);
+      if (then)
+        (*then)();
+    });
+  });
+}
+
+void query_runner::run_after(shard::log_index index, shard_query&& query,
+                             query_callback done) {
+  if (index <= finished_)
+    run(query, std::move(done));
+  else
+    waiting_.emplace(index, std::pair{std::move(query), std::move(done)});
+}
+
+void query_runner::reached(shard::log_index index) {
+  finished_ = index;
+  while (!waiting_.empty() && waiting_.begin()->first <= index) {
+    auto next = waiting_.extract(waiting_.begin());
+    run(next.mapped().first, std::move(next.mapped().second));
+  }
+}
+
+void query_runner::abandon() {
+  answered_ = std::make_shared<std::function<void()>>(*answered_);
+  waiting_.clear();
+}
+
+} // namespace troupe::actors
