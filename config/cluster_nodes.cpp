@@ -78,6 +78,8 @@ problems discovery_problems(const settings& s) {
   if (!of.nodes.texts.empty())
     found.emplace_back("cluster.discovery",
                        "is set, and so is cluster.nodes: remove one of them");
+  if (of.role == node_role::edge) // it is not in the DNS
+    return found;
   const auto number = number_in_name(s.node.name);
   if (!number)
     found.emplace_back("node.name",
@@ -91,6 +93,42 @@ problems discovery_problems(const settings& s) {
                          + quoted(s.node.name) + ", which is "
                          + std::to_string(*number)
                          + " with cluster.discovery: remove this setting");
+  return found;
+}
+
+/// @param listed  the nodes of `cluster.nodes`.
+problems edge_problems(const settings& s,
+                       const std::vector<cluster_node>& listed) {
+  problems found;
+  const auto own = own_cluster_node(s);
+  if (!own)
+    found.emplace_back(
+      "cluster.number",
+      "is missing: give this edge node a number from 1 to 4095 that no other "
+      "node has, or end node.name with a number from 0 to "
+        + std::to_string(most_cluster_nodes - first_edge_number)
+        + ", such as edge-0");
+  if (!is_name(s.node.name))
+    found.emplace_back("node.name",
+                       quoted(s.node.name)
+                         + " is not the name of a cluster node: use up to 64 "
+                           "letters, digits and . _ @ -");
+  for (const auto& x : listed)
+    if (x.name == s.node.name)
+      found.emplace_back(
+        "cluster.role",
+        "is edge, but cluster.nodes lists this node. An edge node stores "
+        "nothing, so it cannot found a cluster or vote: list only the storing "
+        "nodes, or set cluster.role = \"storage\"");
+    else if (own && x.number == own->number)
+      found.emplace_back("cluster.number",
+                         std::to_string(x.number) + " is the number of "
+                           + quoted(x.name)
+                           + " in cluster.nodes: choose another one");
+  if (s.cluster.nodes.texts.empty() && s.cluster.discovery.empty())
+    found.emplace_back("cluster.nodes",
+                       "is missing: an edge node needs storing nodes, such as "
+                       "[\"1 a 192.0.2.1:7883\", \"2 b 192.0.2.2:7883\"]");
   return found;
 }
 
@@ -123,6 +161,15 @@ std::optional<std::uint32_t> number_in_name(std::string_view name) {
 }
 
 std::optional<cluster_node> own_cluster_node(const settings& s) {
+  if (s.cluster.role == node_role::edge) {
+    const auto in_name = number_in_name(s.node.name);
+    const auto number = s.cluster.node != 0 ? s.cluster.node
+                        : in_name           ? *in_name - 1 + first_edge_number
+                                            : 0;
+    if (number == 0 || number > most_cluster_nodes)
+      return std::nullopt;
+    return cluster_node{number, s.node.name, {}};
+  }
   if (s.cluster.nodes.texts.empty() && !s.cluster.discovery.empty())
     if (const auto number = number_in_name(s.node.name))
       return cluster_node{*number, s.node.name, {}};
@@ -139,6 +186,10 @@ std::vector<std::pair<std::string, std::string>>
 cluster_problems(const settings& s) {
   problems found;
   const auto& of = s.cluster;
+  if (!of.enable && of.role == node_role::edge)
+    found.emplace_back("cluster.role",
+                       "is edge, but an edge node needs a cluster: set "
+                       "cluster.enable = true, or remove this setting");
   if (!of.enable)
     return found;
   const auto wrong = [&](const char* name, std::string text) {
@@ -170,7 +221,10 @@ cluster_problems(const settings& s) {
                            "needs its own");
     all.push_back(*x);
   }
-  if (of.nodes.texts.empty() && of.discovery.empty())
+  if (of.role == node_role::edge)
+    for (auto& [key, text] : edge_problems(s, all))
+      found.emplace_back(std::move(key), std::move(text));
+  else if (of.nodes.texts.empty() && of.discovery.empty())
     wrong("nodes", "is missing: name all nodes of the cluster, this one "
                    "included, such as [\"1 a 192.0.2.1:7883\", \"2 b "
                    "192.0.2.2:7883\", \"3 c 192.0.2.3:7883\"]");

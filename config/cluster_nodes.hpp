@@ -18,6 +18,8 @@ struct cluster_node {
   std::string address; ///< `HOST:PORT`
 };
 inline constexpr std::uint32_t most_cluster_nodes = 4'095;
+/// The number of an edge node whose name ends with 0, unless it has one set.
+inline constexpr std::uint32_t first_edge_number = 1'001;
 
 std::optional<cluster_node> read_cluster_node(const std::string& text);
 
@@ -26,7 +28,8 @@ std::optional<cluster_node> read_cluster_node(const std::string& text);
 std::optional<std::uint32_t> number_in_name(std::string_view name);
 
 /// The entry of this node, by `cluster.number` or, where that is 0, by
-/// `node.name`. Without an address if the DNS has it (`cluster.discovery`).
+/// `node.name`. Without an address if the DNS has it (`cluster.discovery`),
+/// or if this is an edge node.
 /// @returns none if there is none.
 std::optional<cluster_node> own_cluster_node(const settings& s);
 

@@ -24,16 +24,24 @@ inline const auto fields<cluster> = field_list{
         reload::cold,
         "Name of the cluster, equal on all nodes. It cannot be changed later. "
         "Letters, digits and . _ @ -"},
+  field{
+    &cluster::role, "role", reload::cold,
+    "A `storage` node serves clients and stores shards. An `edge` node only "
+    "serves clients: it is not listed in cluster.nodes, enters the cluster "
+    "by itself, and counts in no quorum. A data directory keeps its role."},
   field{&cluster::node,
         "number",
         {0, 4'095},
         reload::cold,
         "Number of this node in cluster.nodes. With 0 the node finds its "
-        "number by node.name, so that all nodes can use the same file."},
+        "number by node.name, so that all nodes can use the same file. An edge "
+        "node is not in cluster.nodes; with 0 it takes 1001 plus the number "
+        "that ends its name."},
   field{
     &cluster::nodes, "nodes", reload::cold,
-    "The initial members, including this node. Each has a number, its "
-    "node.name and its address, such as `\"1 a 192.0.2.1:7883\"`. The first "
+    "The initial storing nodes, including this node unless it is an edge node. "
+    "Each has a number, its node.name and its address, such as `\"1 a "
+    "192.0.2.1:7883\"`. The first "
     "node founds the cluster, with its existing data if it has any, and the "
     "others join. After that the cluster keeps its own member list (`troupe "
     "ctl cluster join`), and this list only says which nodes to contact first. "

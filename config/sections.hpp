@@ -32,6 +32,12 @@ template <>
 inline constexpr std::array choices<ack_policy> =
   std::to_array<std::string_view>({"quorum-fsync", "quorum-memory"});
 
+/// Whether a member of a cluster stores shards.
+enum class node_role : std::uint8_t { storage, edge };
+template <>
+inline constexpr std::array
+  choices<node_role> = std::to_array<std::string_view>({"storage", "edge"});
+
 /// When a connection's output is written to its socket.
 enum class flush_policy : std::uint8_t { turn, message };
 template <>
@@ -164,6 +170,7 @@ struct shards {
 struct cluster {
   bool enable = false;
   std::string name = "troupe";
+  node_role role = node_role::storage;
   std::uint32_t node = 0; ///< 0: by node.name
   text_list nodes;        ///< see `read_cluster_node`
   std::string discovery;  ///< a DNS name; empty: `nodes` has them all

@@ -29,7 +29,8 @@ if(TROUPE_RAFT)
   target_link_libraries(troupe_server PUBLIC troupe::members resolv)
   troupe_batch(troupe_server membership/cluster_entry.cpp membership/recover_command.cpp
     membership/srv_lookup.cpp membership/node_discovery.cpp membership/membership.cpp
-    membership/compared_settings.cpp membership/superseded_file.cpp)
+    membership/compared_settings.cpp membership/superseded_file.cpp
+    membership/member_list_file.cpp)
 else()
   target_sources(troupe_server PRIVATE membership/no_membership.cpp)
 endif()

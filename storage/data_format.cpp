@@ -50,6 +50,8 @@ std::optional<member_identity> read_member(std::istream& in,
       found += words >> x.starts ? 1 : 0;
     else if (word == "voters")
       words >> x.voters;
+    else if (word == "edge")
+      x.is_edge = true;
   }
   if (found == 0)
     return std::nullopt;
@@ -129,6 +131,8 @@ void data_format::write(const std::filesystem::path& directory) const {
     text << "cluster " << member->cluster << ' ' << member->cluster_name
          << "\nnode " << member->node << "\nstarts " << member->starts
          << "\nvoters " << member->voters << '\n';
+  if (member && member->is_edge)
+    text << "edge\n";
   const auto bytes = text.str();
   const int fd =
     ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);

@@ -17,6 +17,7 @@ struct member_identity {
   std::uint32_t node = 0;   ///< its number
   std::uint64_t starts = 0; ///< of the node, the one under way included
   std::uint32_t voters = 0; ///< nodes that counted when it ran last; 0: unknown
+  bool is_edge = false; ///< the node has the role `edge`, and stores no shard
 };
 
 /// The file `format` beside the databases.

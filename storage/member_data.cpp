@@ -35,6 +35,12 @@ data_owner owner_of(const std::filesystem::path& directory,
   if (!format.member)
     return has_data(directory) ? data_owner::alone : data_owner::nobody;
   const auto& its = *format.member;
+  if (its.is_edge != own.is_edge)
+    throw storage_error(
+      directory.string() + " belongs to " + text_of(its) + ", which is "
+      + (its.is_edge ? "an edge node" : "a storing node")
+      + ": set cluster.role as it was. To change the role, remove the node "
+        "with troupe ctl cluster remove, and start it with an empty directory");
   if (its.node != own.node || its.cluster_name != own.cluster_name)
     throw storage_error(
       directory.string() + " has the data of " + text_of(its) + ", and this is "

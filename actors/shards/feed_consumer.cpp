@@ -203,7 +203,7 @@ void feed_consumer::take(const incarnation_seen& x) {
   proposer_.note_incarnation(x.life);
 }
 
-void feed_consumer::take(const lost_connection& x) {
+void feed_consumer::report(const lost_connection& x) {
   const auto node = node_name_ ? node_name_(x.node) : std::to_string(x.node);
   const lost_client event{.node = node,
                           .client_id = x.client_id,

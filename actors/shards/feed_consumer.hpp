@@ -48,6 +48,8 @@ public:
   bool is_handing_over() const noexcept {
     return reactor_.now() < hands_over_until_;
   }
+  /// Tells the log, `$SYS` and the rules that the connection has ended.
+  void report(const lost_connection& x);
   /// @param name_of  returns the name of the node with that number.
   void name_nodes_by(std::function<std::string(std::uint32_t)> name_of) {
     node_name_ = std::move(name_of);
@@ -98,7 +100,7 @@ private:
   void take(const outbox_confirmed& x);
   void take(const metadata_change& x);
   void take(const forward_applied& x);
-  void take(const lost_connection& x);
+  void take(const lost_connection& x) { report(x); }
 
   /// Ends the pending entry, and asks for its reads.
   void finish_pending();

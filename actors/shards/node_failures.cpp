@@ -77,13 +77,18 @@ void node_failures::report_lost_owners(const shard::log_entry& entry) {
       lost_owners_.released(entry.from, release->epoch);
   const auto now = replica_.time();
   for (const auto& [life, owners] : ended)
-    for (const auto& [epoch, owner] : owners)
-      feed_.add_for_proposer(lost_connection{
+    for (const auto& [epoch, owner] : owners) {
+      lost_connection lost{
         shard::node_of(life), owner.client_id,
         owner.user != nullptr ? owner.user->name : std::string{},
         owner.taken_over,
-        std::chrono::duration_cast<std::chrono::milliseconds>(
-          now - owner.lost_at)});
+        std::chrono::duration_cast<std::chrono::milliseconds>(now
+                                                              - owner.lost_at)};
+      if (feed_.may_lack_replicas())
+        feed_.add_for_proposer(std::move(lost));
+      else if (feed_.is_own_entry())
+        consumer_.report(lost);
+    }
 }
 
 } // namespace troupe::actors

@@ -1,6 +1,7 @@
 #pragma once
 // What a shard does when other nodes are slow, silent or dead.
 
+#include "actors/shards/feed_consumer.hpp"
 #include "actors/shards/feed_source.hpp"
 #include "actors/shards/lost_owners.hpp"
 #include "actors/shards/proposer.hpp"
@@ -19,11 +20,13 @@ namespace troupe::actors {
 /// the commands. A single node never needs it.
 class node_failures {
 public:
-  node_failures(shard_replica& replica, proposer& proposals, feed_source& feed)
+  node_failures(shard_replica& replica, proposer& proposals, feed_source& feed,
+                feed_consumer& consumer)
     : reactor_(replica.here()),
       replica_(replica),
       proposer_(proposals),
-      feed_(feed) {}
+      feed_(feed),
+      consumer_(consumer) {}
 
   /// On the leader, ends the wait of claims whose owner's node is silent.
   void serve_without(const std::function<bool(shard::node_life)>& is_silent);
@@ -57,6 +60,7 @@ private:
   shard_replica& replica_;
   proposer& proposer_;
   feed_source& feed_;
+  feed_consumer& consumer_;
   std::map<std::uint32_t, outbox_mark> marks_; ///< by node
   lost_owners lost_owners_;
 };

@@ -117,7 +117,7 @@ private:
                         }};
   feed_source source_{replica_, applier_, queries_};
   forwarder forwarder_{replica_, source_};
-  node_failures failures_{replica_, proposer_, source_};
+  node_failures failures_{replica_, proposer_, source_, consumer_};
   effect_runner effects_{replica_,  proposer_, claims_,  forwarder_,
                          failures_, source_,   consumer_};
   flusher flusher_{replica_};

@@ -94,6 +94,7 @@ void write(wire::Hello::Builder to, const hello& x) {
   to.setOldestAttempt(x.oldest_attempt);
   to.setWindow(x.window);
   to.setMessageMax(x.message_max);
+  to.setIsEdge(x.is_edge);
   assert(x.settings.size() <= settings_max);
   write_text(x.settings, [&](unsigned size) { return to.initSettings(size); });
 }
@@ -133,6 +134,7 @@ hello read(wire::Hello::Reader from) {
   x.oldest_attempt = from.getOldestAttempt();
   x.window = from.getWindow();
   x.message_max = from.getMessageMax();
+  x.is_edge = from.getIsEdge();
   const auto settings = from.getSettings();
   if (settings.size() > settings_max)
     throw frame_error{"its settings have " + std::to_string(settings.size())

@@ -40,6 +40,8 @@ std::string_view name_of(cause x) noexcept {
     return "other_settings";
   case cause::superseded:
     return "superseded";
+  case cause::edge_refused:
+    return "edge_refused";
   case cause::duplicate:
     return "duplicate";
   case cause::stopped:

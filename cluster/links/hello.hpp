@@ -49,6 +49,7 @@ struct hello {
   /// The settings that must be equal on all nodes (`setting_list.hpp`), in up
   /// to `settings_max` bytes.
   std::string settings{};
+  bool is_edge = false; ///< it serves clients and stores no shard
 };
 inline constexpr std::size_t name_max = 255;
 inline constexpr std::size_t settings_max = 2'048;
@@ -69,6 +70,7 @@ enum class cause : std::uint16_t {
   wrong_certificate = 10, ///< not of the cluster's CA, or another node's
   other_settings = 11,    ///< a setting differs that must be equal
   superseded = 15,        ///< a recovery has replaced one node's cluster
+  edge_refused = 16,      ///< an edge node's number, name or peer is wrong
   // These pass.
   duplicate = 20,          ///< the pair has another connection for this lane
   stopped = 21,            ///< in order

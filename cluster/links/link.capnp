@@ -54,6 +54,7 @@ struct Hello {
   messageMax @13 :UInt64;    # bytes of the longest message that is accepted
   settings @14 :Text;
   # Lines of "name = value" that must be equal on all nodes; up to 2,048 bytes.
+  isEdge @15 :Bool;          # the sender stores no shard, and nobody dials it
 }
 
 struct Ending {

@@ -133,6 +133,14 @@ ending removed(const hello& own, const hello& theirs) {
               "after troupe ctl cluster join"};
 }
 
+ending edge_meets_edge(const hello& own, const hello& theirs) {
+  return {cause::edge_refused,
+          who(theirs) + " and " + who(own)
+            + " are both edge nodes, which store nothing and cannot form a "
+              "cluster: cluster.nodes and cluster.discovery must name storing "
+              "nodes only"};
+}
+
 ending start_taken(const hello& own, const hello& theirs, std::uint64_t next) {
   return {cause::start_taken,
           who(own) + " knows earlier starts of " + who(theirs)

@@ -42,5 +42,7 @@ ending older_incarnation(const hello& own, const hello& theirs,
                          std::uint64_t seen);
 /// Another process says the same of itself.
 ending clone(const hello& own, const hello& theirs);
+/// An edge node has dialed another one.
+ending edge_meets_edge(const hello& own, const hello& theirs);
 
 } // namespace troupe::cluster::links

@@ -15,6 +15,8 @@ troupe_batch(troupe_members growth.cpp introduction.cpp kept_entries.cpp lives.c
   life_watch.cpp replicas.cpp member.cpp node_roster.cpp state_sender.cpp)
 troupe_batch(troupe_members clock_sync.cpp leader_balancer.cpp leader_spread.cpp
   membership_planner.cpp node_list.cpp reports.cpp start_gate.cpp)
+troupe_batch(troupe_members edge_relay.cpp peer_gate.cpp replica_set.cpp
+  status_exchange.cpp)
 troupe_batch(troupe_members reachability.cpp reachability_watch.cpp)
 troupe_batch(troupe_members disk_guard.cpp)
 troupe_batch(troupe_members disk_policy.cpp slow_disk_detector.cpp)

@@ -16,7 +16,8 @@ namespace troupe::cluster::members {
 /// and tells them whenever its own state changes. Thread-safe.
 class clock_sync {
 public:
-  /// @param voters     how many nodes voted when this node last ran.
+  /// @param voters     how many nodes voted when this node last ran; 0 on an
+  /// edge node.
   /// @param transport  outlives this object.
   clock_sync(links::node_id self, std::size_t voters, post& transport);
 

@@ -47,7 +47,8 @@ void cluster_clock::decide() {
     lowest_seen() == self_
     && std::none_of(others_.begin(), others_.end(),
                     [&](const auto& x) { return x.second.lowest < self_; });
-  if (known_ || !begun_ || !lowest || others_.size() + 1 <= nodes_ / 2)
+  if (known_ || !begun_ || nodes_ == 0 || !lowest
+      || others_.size() + 1 <= nodes_ / 2)
     return;
   known_ = true;
   // Nothing that is stored anywhere may lie in the future.
@@ -59,7 +60,7 @@ void cluster_clock::decide() {
 
 std::optional<cluster_clock::telling>
 cluster_clock::tells(time_point now) const {
-  if (!begun_ && !known_)
+  if (!known_ && (!begun_ || nodes_ == 0))
     return std::nullopt;
   return telling{known_, known_ ? 0 : lowest_seen(), at(now), greatest_};
 }

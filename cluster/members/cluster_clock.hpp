@@ -30,7 +30,9 @@ public:
     friend bool operator==(const telling&, const telling&) = default;
   };
 
-  /// @param nodes  of the cluster.
+  /// @param nodes  the storing nodes of the cluster. With 0, this node has no
+  /// say
+  ///               and only takes the time of the others.
   cluster_clock(std::uint32_t self, std::size_t nodes)
     : self_(self),
       nodes_(nodes) {}

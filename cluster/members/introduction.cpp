@@ -55,6 +55,8 @@ public:
     std::unique_lock lock(mutex_);
     std::optional<clock::time_point> answered;
     for (std::string told;;) {
+      if (!refusal_.empty())
+        throw std::runtime_error{refusal_};
       const auto found = cluster_of_others();
       const auto now = clock::now();
       if (!answered && (found != links::cluster_id{} || next_start_ != 0))
@@ -110,6 +112,8 @@ private:
           !there && why != unreached_.end())
         to += " (" + why->second + ')';
     }
+    if (options_.own.is_edge && !missing.empty())
+      return "this edge node waits until a storing node admits it: " + missing;
     if (missing.empty())
       return "no node has data yet: waiting for " + options_.nodes.front().name
              + " to bootstrap the cluster";
@@ -121,6 +125,9 @@ private:
 
   std::optional<links::ending> admit(const links::hello& own,
                                      const links::hello& theirs) override {
+    if (theirs.is_edge)
+      return own.is_edge ? links::edge_meets_edge(own, theirs)
+                         : links::not_ready(own, theirs);
     const bool known = std::any_of(
       options_.nodes.begin(), options_.nodes.end(), [&](const known_node& x) {
         return x.number == theirs.node && x.name == theirs.node_name;
@@ -145,6 +152,8 @@ private:
   /// What a node has said counts while it is there.
   void heed(links::node_id peer, links::lane x, const links::ending& why) {
     const std::lock_guard lock(mutex_);
+    if (why.why == links::cause::edge_refused && why.by_peer)
+      refusal_ = why.text;
     if (why.by_peer && why.why == links::cause::start_taken)
       next_start_ =
         std::max({next_start_, why.next_start, options_.own.incarnation + 1});
@@ -179,6 +188,7 @@ private:
   /// The channels on which a peer has judged this start number; likewise.
   std::set<std::pair<links::node_id, links::lane>> answers_;
   std::uint64_t next_start_ = 0; ///< likewise
+  std::string refusal_;          ///< of this edge node, for good; likewise
 };
 
 } // namespace

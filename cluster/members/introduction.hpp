@@ -12,7 +12,7 @@ struct introduction_options {
   links::hello own; ///< of no cluster that has begun
   std::string bind;
   links::certificate_files certificates;
-  std::vector<known_node> nodes; ///< this one included
+  std::vector<known_node> nodes; ///< this one included, unless it is an edge
   /// Whether this node begins the cluster if none of `nodes` has data. Only one
   /// of them may.
   bool may_begin = false;

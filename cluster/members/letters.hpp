@@ -15,24 +15,29 @@ enum class letter_kind : std::uint8_t {
   state,    ///< a part of a shard's rows, for `state_receiver::take`
   answer,   ///< to a part, for `state_sender::take`
   // Of no shard:
-  time,        ///< `cluster_clock::telling`
-  question,    ///< for `questions::take`
-  reply,       ///< to a question, likewise
-  report,      ///< for `reports::take`
-  notice,      ///< `notice`
-  heartbeat,   ///< for `reachability_watch::receive`
+  time,      ///< `cluster_clock::telling`
+  question,  ///< for `questions::take`
+  reply,     ///< to a question, likewise
+  report,    ///< for `reports::take`
+  notice,    ///< `notice`
+  heartbeat, ///< for `reachability_watch::receive`
+  // Of a shard:
+  feed_request, ///< `actors::feed_request`
+  feed_frame,   ///< `actors::feed_frame`
+  leader,       ///< `leader_message`
+  // Of no shard:
   member_list, ///< `member_list_copy`
   relayed,     ///< `relayed_message`
   // Of a shard:
-  feed_request,   ///< `actors::feed_request`
-  feed_frame,     ///< `actors::feed_frame`
-  leader,         ///< `leader_message`
   backup_request, ///< `actors::backup_request`
   backup_reply,   ///< `actors::backup_reply`
 };
 
 constexpr bool belongs_to_shard(letter_kind kind) noexcept {
-  return kind < letter_kind::time || kind >= letter_kind::feed_request;
+  return kind < letter_kind::time
+         || (kind >= letter_kind::feed_request
+             && kind != letter_kind::member_list
+             && kind != letter_kind::relayed);
 }
 
 constexpr std::uint16_t shard_bits = 10; ///< as `actors.shards` allows

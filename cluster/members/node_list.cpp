@@ -10,8 +10,8 @@ namespace troupe::cluster::members {
 
 namespace {
 
-constexpr std::array<std::string_view, 4> words{"member", "leaving", "removed",
-                                                "lost"};
+constexpr std::array<std::string_view, 5> words{"member", "leaving", "removed",
+                                                "lost", "edge"};
 
 std::string name_all(const std::vector<known_node>& nodes) {
   std::string made;
@@ -88,6 +88,11 @@ void node_list::join(const known_node& x) {
                            "cluster status does not list it any more"};
     if (is == standing::removed || is == standing::lost)
       continue;
+    if (is == standing::edge && (who.number == x.number || who.name == x.name))
+      throw list_refusal{"the edge node " + who.name + " has the number "
+                         + links::to_string(who.number)
+                         + ": choose another number and name, or first remove "
+                           "it with troupe ctl cluster remove"};
     if (who == x)
       throw list_refusal{
         "node " + who.name
@@ -148,7 +153,46 @@ void node_list::left(links::node_id x) {
       one.is = standing::removed;
 }
 
+std::string node_list::edge_conflict(links::node_id number,
+                                     std::string_view name) const {
+  for (const auto& [who, is] : all_) {
+    const bool has_number = who.number == number && is != standing::removed;
+    const bool has_name =
+      who.name == name && is != standing::removed && is != standing::lost;
+    if (has_number && has_name && is != standing::edge)
+      return "node " + who.name
+             + " is a storing member of the cluster: to make it an edge node, "
+               "first remove it with troupe ctl cluster remove";
+    if (has_number != has_name)
+      return "node " + who.name + " has the number "
+             + links::to_string(who.number) + ", so the edge node "
+             + std::string{name} + " cannot enter with the number "
+             + links::to_string(number)
+             + ": give it its own node.name and cluster.number, or remove the "
+               "other node with troupe ctl cluster remove";
+  }
+  return {};
+}
+
+void node_list::add_edge(links::node_id number, const std::string& name) {
+  if (const auto conflict = edge_conflict(number, name); !conflict.empty())
+    throw list_refusal{conflict};
+  std::erase_if(all_, [&](const entry& y) { return y.who.number == number; });
+  const auto at = std::find_if(all_.begin(), all_.end(), [&](const entry& y) {
+    return y.who.number > number;
+  });
+  all_.insert(
+    at, {{.number = number, .name = name, .address = "-"}, standing::edge});
+}
+
+void node_list::remove_edge(links::node_id number) {
+  std::erase_if(all_, [&](const entry& y) {
+    return y.who.number == number && y.is == standing::edge;
+  });
+}
+
 void node_list::recover(links::node_id survivor) {
+  std::erase_if(all_, [](const entry& y) { return y.is == standing::edge; });
   for (auto& one : all_)
     if (one.who.number == survivor)
       one.is = standing::member;

@@ -39,6 +39,7 @@ public:
     /// Left out by a recovery. It is no member, but it is still dialed, so that
     /// it stops serving if it returns with its old data.
     lost,
+    edge, ///< It has no replicas and no address, and leaves no trace.
   };
   struct entry {
     known_node who;
@@ -70,7 +71,14 @@ public:
   void leave(std::string_view name, const std::set<links::node_id>& up);
   /// No shard has a replica there any more.
   void left(links::node_id x);
-  /// Makes `survivor` the only member, and marks the other members as lost.
+  /// Says why an edge node cannot have this number and name; empty if it can.
+  std::string edge_conflict(links::node_id number, std::string_view name) const;
+  /// Does nothing if the edge node is listed already.
+  /// @throws list_refusal
+  void add_edge(links::node_id number, const std::string& name);
+  void remove_edge(links::node_id number);
+  /// Makes `survivor` the only member, marks the other members as lost, and
+  /// drops the edge nodes.
   void recover(links::node_id survivor);
 
 private:

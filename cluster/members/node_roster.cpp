@@ -52,10 +52,19 @@ std::vector<links::peer_address> node_roster::peers() const {
   auto known = list();
   if (known.all().empty())
     known = node_list{configured_};
+  // An edge node dials the storing nodes, and has no link with another one.
+  const bool is_storing =
+    std::any_of(configured_.begin(), configured_.end(),
+                [&](const known_node& node) { return node.number == self_; });
   for (const auto& entry : known.all()) {
     const auto& node = entry.who;
     if (node.number == self_ || entry.is == node_list::standing::removed)
       continue;
+    if (entry.is == node_list::standing::edge) {
+      if (is_storing)
+        found.push_back({node.number, {}});
+      continue;
+    }
     // This node may reach a peer at another address than the others do.
     const auto own = std::find_if(
       configured_.begin(), configured_.end(), [&](const known_node& other) {
@@ -77,31 +86,70 @@ std::vector<shard::node_id> node_roster::voters() const {
   return found;
 }
 
+std::vector<shard::node_id> node_roster::contacts() const {
+  std::vector<shard::node_id> found;
+  for (const auto& node : nodes())
+    if (!is_edge(node.number))
+      found.push_back(static_cast<shard::node_id>(node.number));
+  return found;
+}
+
+bool node_roster::is_edge(links::node_id node) const {
+  const std::lock_guard lock(mutex_);
+  const auto* found = list_.find(node);
+  return found != nullptr && found->is == node_list::standing::edge;
+}
+
 std::optional<links::ending>
 node_roster::refusal(const links::hello& own,
                      const links::hello& theirs) const {
   const std::lock_guard lock(mutex_);
   const auto known = list_.all().empty() ? node_list{configured_} : list_;
+  if (theirs.is_edge) {
+    auto conflict = known.edge_conflict(theirs.node, theirs.node_name);
+    if (conflict.empty())
+      return std::nullopt;
+    return links::ending{links::cause::edge_refused, std::move(conflict)};
+  }
   const auto* found = known.find(theirs.node);
   if (found == nullptr || found->who.name != theirs.node_name
-      || found->is == node_list::standing::lost)
+      || found->is == node_list::standing::lost
+      || found->is == node_list::standing::edge)
     return links::not_a_member(own, theirs);
   if (found->is == node_list::standing::removed)
     return links::removed(own, theirs);
   return std::nullopt;
 }
 
-base::result<void> node_roster::update(std::string_view record) {
+base::result<void> node_roster::update(std::string_view record,
+                                       std::uint64_t revision) {
   try {
     node_list read{record};
     const std::lock_guard lock(mutex_);
-    list_ = std::move(read);
+    if (revision >= revision_) {
+      list_ = std::move(read);
+      revision_ = revision;
+    }
     return {};
   } catch (const std::invalid_argument& e) {
     return base::error{base::error_kind::invalid,
                        std::string{"the cluster's member list cannot be read: "}
                          + e.what()};
   }
+}
+
+member_list_copy node_roster::copy() const {
+  const std::lock_guard lock(mutex_);
+  return {revision_, list_.text()};
+}
+
+bool node_roster::lists_this_edge() const {
+  const auto record = node_.load()->records.find(node_list::key);
+  if (!record)
+    return false;
+  const node_list listed{record->value};
+  const auto* found = listed.find(self_);
+  return found != nullptr && found->is == node_list::standing::edge;
 }
 
 bool node_roster::is_resting(links::node_id node,

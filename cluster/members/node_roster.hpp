@@ -4,6 +4,7 @@
 #include "base/result.hpp"
 #include "cluster/links/hub.hpp"
 #include "cluster/members/node_list.hpp"
+#include "cluster/members/node_messages.hpp"
 #include "shard/log/members.hpp"
 
 #include <atomic>
@@ -26,10 +27,11 @@ namespace troupe::cluster::members {
 /// the list arrives from the cluster metadata. Thread-safe.
 class node_roster {
 public:
-  /// @param configured  the nodes of the configuration, including `self`.
+  /// @param configured  the nodes of the configuration, including `self` unless
+  /// it is an edge node.
   node_roster(links::node_id self, std::vector<known_node> configured);
 
-  /// Returns the members, including those that are leaving.
+  /// Returns the members, including edge nodes and those that are leaving.
   std::vector<known_node> nodes() const;
   /// Returns the whole list with removed nodes. It is empty until it is known.
   node_list list() const;
@@ -37,17 +39,26 @@ public:
   std::vector<links::peer_address> peers() const;
   /// Returns the nodes that should have replicas.
   std::vector<shard::node_id> voters() const;
-  /// Returns why a peer must not connect, or nothing if it is a member.
+  /// Returns the storing nodes, also before the list is known.
+  std::vector<shard::node_id> contacts() const;
+  bool is_edge(links::node_id node) const;
+  /// Returns why a peer must not connect, or nothing if it is a member or an
+  /// edge node that may become one.
   std::optional<links::ending> refusal(const links::hello& own,
                                        const links::hello& theirs) const;
-  /// Replaces the copy with the value of the metadata record.
-  base::result<void> update(std::string_view record);
+  /// Replaces the copy with the value of the metadata record, unless the copy
+  /// has a later revision.
+  base::result<void> update(std::string_view record,
+                            std::uint64_t revision = 0);
+  member_list_copy copy() const;
   /// Whether an operator has told this incarnation of a node not to lead.
   bool is_resting(links::node_id node, std::uint64_t incarnation) const;
 
   /// Gives access to the cluster metadata, which the methods below need.
   /// @param node  stays alive while they are called.
   void attach(actors::shared_state& node) noexcept { node_.store(&node); }
+  /// Whether the cluster metadata lists this node as an edge node.
+  bool lists_this_edge() const;
   /// Writes the first list, and marks leaving nodes as removed once no shard
   /// has them. One thread calls it regularly while this node leads shard 0.
   /// @param replicating  the nodes with a replica of any shard, or null if
@@ -69,7 +80,8 @@ private:
   std::atomic<actors::shared_state*> node_{nullptr};
   std::chrono::steady_clock::time_point maintain_at_{};
   mutable std::mutex mutex_;
-  node_list list_; ///< guarded by mutex_
+  node_list list_;             ///< guarded by mutex_
+  std::uint64_t revision_ = 0; ///< of `list_`; likewise
 };
 
 } // namespace troupe::cluster::members

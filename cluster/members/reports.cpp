@@ -40,6 +40,12 @@ std::vector<links::node_id> reports::heard_of(time_point now) const {
   return made;
 }
 
+void reports::renew(links::node_id from, time_point now) {
+  auto& its = all_[from];
+  its.at = now;
+  its.gone = false;
+}
+
 void reports::forget(links::node_id from) {
   if (const auto found = all_.find(from); found != all_.end())
     found->second.gone = true;

@@ -35,6 +35,8 @@ public:
             std::int64_t wall_ms);
   /// For `node_report::hears`.
   std::vector<links::node_id> heard_of(time_point now) const;
+  /// Another node hears that one, so its last report still holds.
+  void renew(links::node_id from, time_point now);
   /// Its process has ended, or there is no way to it.
   void forget(links::node_id from);
 

@@ -6,6 +6,7 @@
 #include "config/cluster_nodes.hpp"
 #include "net/pem_files.hpp"
 #include "server/membership/compared_settings.hpp"
+#include "server/membership/member_list_file.hpp"
 #include "storage/error.hpp"
 #include "storage/member_data.hpp"
 
@@ -73,6 +74,7 @@ cluster::links::hello introduce(const config::settings& from) {
   made.node =
     cluster::links::node_id{config::own_cluster_node(from).value().number};
   made.node_name = from.node.name;
+  made.is_edge = from.cluster.role == config::node_role::edge;
   made.instance = random_number();
   made.settings = settings_that_must_match(from);
   return made;
@@ -88,7 +90,14 @@ bool enter_cluster(const config::settings& from,
   const auto& first = as.nodes.front();
   const bool may_begin = first.number == as.own.node;
   storage::member_identity identity{{}, from.cluster.name, number, 0, 0};
+  identity.is_edge = as.own.is_edge;
   const auto owner = storage::owner_of(directory, shards, identity);
+  if (owner == storage::data_owner::alone && as.own.is_edge)
+    throw storage::storage_error(
+      directory
+      + " holds the data of a single node, and an edge node stores none: "
+        "choose an empty directory with --data-dir, or remove the setting "
+        "cluster.role");
   if (owner == storage::data_owner::alone && !may_begin)
     throw storage::storage_error(
       directory
@@ -120,6 +129,8 @@ bool enter_cluster(const config::settings& from,
                              : "no data"}
              + "; the other nodes join it");
   }
+  if (as.own.is_edge) // an older program would take it for a storing node
+    storage::raise_format(directory, base::features::edge_nodes.since);
   identity.cluster = cluster::links::to_string(as.own.cluster);
   const auto data = storage::begin_life(directory, shards, identity);
   const auto id = read_cluster_id(data.cluster);
@@ -128,6 +139,7 @@ bool enter_cluster(const config::settings& from,
       directory + "/format contains no cluster identifier: restore that file");
   as.data_version = storage::data_format::read(directory).cluster_version();
   as.own.cluster = *id;
+  as.saved_list = read_member_list(directory, *id);
   as.own.incarnation = data.starts;
   as.voters = data.voters != 0 ? data.voters : as.nodes.size();
   return begins && owner == storage::data_owner::nobody;

@@ -7,6 +7,7 @@
 #include "config/text.hpp"
 #include "server/membership/cluster_entry.hpp"
 #include "server/membership/compared_settings.hpp"
+#include "server/membership/member_list_file.hpp"
 #include "server/membership/node_discovery.hpp"
 #include "server/membership/superseded_file.hpp"
 #include "server/monitoring/cluster_rules.hpp"
@@ -40,6 +41,17 @@ nodes_of(const config::settings& from) {
   return all;
 }
 
+std::string edge_waits_for(const std::vector<node_in_reach>& storing) {
+  std::string missing;
+  for (const auto& x : storing)
+    if (!x.reached)
+      missing += (missing.empty() ? "; cannot reach " : ", ") + x.name
+                 + (x.why.empty() ? "" : " (" + x.why + ')');
+  return "this edge node waits until every shard has a leader among the "
+         "storing nodes"
+         + missing;
+}
+
 } // namespace
 
 struct membership::state {
@@ -49,6 +61,9 @@ struct membership::state {
       log(writer),
       timer(on),
       here(options.own.node),
+      id(options.own.cluster),
+      is_edge(options.own.is_edge),
+      saved_revision(options.saved_list.revision),
       counted(options.voters),
       data_version(options.data_version),
       its(std::move(options)) {}
@@ -72,7 +87,7 @@ struct membership::state {
     const auto links = its.link_status();
     std::vector<node_in_reach> all;
     for (const auto& x : its.nodes()) {
-      if (x.number == here)
+      if (x.number == here || its.is_edge(x.number))
         continue;
       auto& one = all.emplace_back(node_in_reach{x.name, false, {}});
       for (const auto& link : links)
@@ -81,8 +96,21 @@ struct membership::state {
           one.why = lane.last_end.text;
         }
     }
+    if (is_edge)
+      return edge_waits_for(all);
     // What the directory has may be older than the last nodes that joined.
     return waits_for(all, std::max<std::size_t>(counted, its.voters()));
+  }
+
+  /// Lets the next start find the cluster without a replica of shard 0, even if
+  /// none of the configured nodes is a member any more.
+  void save_member_list() {
+    const auto list = its.list_to_save();
+    if (list.revision <= saved_revision)
+      return;
+    saved_revision = list.revision;
+    if (const auto written = write_member_list(directory, id, list); !written)
+      log.warning("cluster", written.error().message);
   }
 
   /// Logs a line whenever the differences from another node change.
@@ -111,7 +139,10 @@ struct membership::state {
   log_writer& log;
   boost::asio::steady_timer timer;
   cluster::links::node_id here;
-  const std::size_t counted; ///< for majorities, when this node ran last
+  const cluster::links::cluster_id id;
+  const bool is_edge;
+  std::uint64_t saved_revision; ///< of the member list in the data directory
+  const std::size_t counted;    ///< for majorities, when this node ran last
   base::cluster_version data_version; ///< as the data directory has it
   cluster::members::member its;
   std::string directory;
@@ -206,6 +237,7 @@ void membership::wait_for_place() const {
   if (!state_)
     return;
   state_->its.wait_for_place(state_->begins);
+  state_->save_member_list();
   state_->its.await_reports(state_->settings);
 }
 
@@ -229,6 +261,7 @@ void membership::look_around() {
     return;
   state_->its.look_around(state_->settings);
   state_->compare_settings();
+  state_->save_member_list();
   try { // A node that joins after a finalization learns of it only now.
     raise_data_version(state_->its.required_version());
   } catch (const storage::storage_error& failure) {
@@ -320,6 +353,13 @@ void membership::join_node(const config::cluster_node& x) {
 
 bool membership::remove_node(const std::string& name) {
   const auto list = its().list();
+  if (const auto* x = list.find(name);
+      x != nullptr && x->is == cluster::members::node_list::standing::edge) {
+    its().change_nodes([&](cluster::members::node_list& all) {
+      all.remove_edge(x->who.number);
+    });
+    return true;
+  }
   if (const auto* x = list.find(name);
       x != nullptr && x->is != cluster::members::node_list::standing::member
       && x->is != cluster::members::node_list::standing::lost)

@@ -40,7 +40,11 @@ std::vector<srv_record> hosts_under(const std::string& name,
                                     const dns_client& dns,
                                     const config::settings& of) {
   const auto& own = of.node.name;
-  const auto begin = own.substr(0, own.find_last_not_of("0123456789") + 1);
+  auto begin = own.substr(0, own.find_last_not_of("0123456789") + 1);
+  // The storing nodes of `troupe-edge-0` are `troupe-0` and so on.
+  if (constexpr std::string_view mark = "edge-";
+      of.cluster.role == config::node_role::edge && begin.ends_with(mark))
+    begin.resize(begin.size() - mark.size());
   std::vector<srv_record> found;
   for (std::uint32_t i = 0; i < of.cluster.discovery_nodes; ++i)
     if (auto host = begin + std::to_string(i) + '.' + name;
@@ -146,6 +150,8 @@ std::string missing_in(const found_nodes& found, const config::settings& of) {
              + config::read_cluster_node(text).value().name;
   const auto has = "the DNS name " + of.cluster.discovery + " has "
                    + (names.empty() ? "no node" : names);
+  if (of.cluster.role == config::node_role::edge) // one node names the others
+    return found.empty() ? has : std::string{};
   const auto own = found.find(config::own_cluster_node(of).value().number);
   if (own == found.end()
       || config::read_cluster_node(own->second)->name != of.node.name)

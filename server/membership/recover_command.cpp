@@ -144,7 +144,7 @@ int recover_cluster(const config::settings& from,
     throw std::runtime_error{
       "this node is not in a cluster: cluster.enable is false; pass its "
       "configuration file with --config"};
-  if (from.cluster.role == "edge")
+  if (from.cluster.role == config::node_role::edge)
     throw std::runtime_error{"an edge node stores no shard: run this command "
                              "on a storing node"};
   const auto& directory = from.node.data_dir;

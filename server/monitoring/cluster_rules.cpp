@@ -40,6 +40,12 @@ cluster_fault missing(const view::node& x) {
     return made;
   }
   made.message = name_of(x) + " is missing";
+  if (x.is_edge) {
+    made.message += ": start it again, or remove this edge node with troupe "
+                    "ctl cluster remove "
+                    + x.name;
+    return made;
+  }
   if (!x.link.of.front().up && !end.text.empty())
     made.message += " (" + end.text + ')';
   made.message += ": start it again, or see whether " + x.address

@@ -1,0 +1,54 @@
+#pragma once
+// What a member of a cluster is told when it is made.
+
+#include "cluster/links/hub.hpp"
+#include "cluster/members/node_list.hpp"
+#include "cluster/members/node_messages.hpp"
+#include "cluster/members/questions.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::cluster::members {
+
+struct member_options {
+  /// Cluster, node, names, and how often the node has started: on the disk
+  /// already, so that no two processes say the same.
+  links::hello own;
+  std::string bind; ///< `ADDRESS:PORT`
+  links::certificate_files certificates;
+  /// The cluster begins with them; later its own list counts, and these are
+  /// whom a start asks first. This one is included, unless it is an edge node.
+  std::vector<known_node> nodes;
+  /// So many counted when this node ran last: a majority of them has to agree
+  /// on the time if none of them runs.
+  std::size_t voters = 1;
+  std::chrono::milliseconds election_timeout{1'000};
+  std::string version; ///< of this program, for the others
+  /// Answers what other nodes ask, on any thread; must not wait.
+  questions::answerer answer;
+  std::chrono::milliseconds node_timeout{10'000};     ///< see `replica_options`
+  std::chrono::milliseconds slow_disk_threshold{200}; ///< 0: no disk is slow
+  std::function<void(links::severity how, std::string_view line)> log;
+  /// Called on any thread when this process must not go on: says why, and what
+  /// to do. Does not return.
+  std::function<void(std::string_view what)> on_failure;
+  /// Called instead of `on_failure`, if it is set, when the node learns that it
+  /// was removed from the cluster.
+  std::function<void(std::string_view why)> on_removed;
+  /// The node that told an earlier start of a recovery; see `on_superseded`.
+  std::string superseded_by{};
+  /// Called once on the links' thread when the node `by` reports that a
+  /// recovery has replaced this cluster. This node has stopped serving by then.
+  std::function<void(const std::string& by)> on_superseded{};
+  /// The cluster version that the data directory requires.
+  base::cluster_version data_version = base::oldest_cluster_version;
+  /// The member list as this node saved it when it ran last.
+  member_list_copy saved_list{};
+};
+
+} // namespace troupe::cluster::members

@@ -1,0 +1,172 @@
+#include "cluster/members/peer_gate.hpp"
+
+#include "actors/operations/cluster_versions.hpp"
+#include "cluster/links/beginning.hpp"
+#include "cluster/links/refusals.hpp"
+#include "cluster/members/notice.hpp"
+#include "cluster/members/start_numbers.hpp"
+#include "protocol/safe_text.hpp"
+
+#include <algorithm>
+
+namespace troupe::cluster::members {
+
+peer_gate::peer_gate(const member_options& options, const node_roster& roster,
+                     const replica_set& shards, post& transport)
+  : options_(options),
+    roster_(roster),
+    shards_(shards),
+    transport_(transport),
+    starts_(options.voters),
+    recovery_(options.superseded_by),
+    data_version_(options.data_version) {}
+
+base::cluster_version peer_gate::required_version() const {
+  const auto stored = data_version_.load();
+  const auto* node = shards_.node();
+  return node == nullptr
+           ? stored
+           : std::max(stored, actors::read_version_record(*node).target);
+}
+
+// ---- admission -------------------------------------------------------------
+
+std::optional<links::ending> peer_gate::admit(const links::hello& own,
+                                              const links::hello& theirs) {
+  // A node without data must join the recovered cluster and not the old one.
+  if (recovery_.is_superseded() && !links::has_data(theirs))
+    return links::superseded(own);
+  const auto known = knowledge_of(theirs);
+  if (auto refused = theirs.is_edge ? check_edge(own, theirs, known.current)
+                                    : roster_.refusal(own, theirs))
+    return refused;
+  const auto* node = shards_.node();
+  const bool has_metadata =
+    node != nullptr && node->records.find(node_list::key).has_value();
+  if (auto refused =
+        links::check_version(own, theirs, required_version(), has_metadata))
+    return refused;
+  return own.is_edge ? std::nullopt : starts_.check(own, theirs, known);
+}
+
+/// Links forget the peer's starts when this node restarts; shard 0 does not.
+start_gate::knowledge
+peer_gate::knowledge_of(const links::hello& theirs) const {
+  const auto all = shards_.figures();
+  start_gate::knowledge known;
+  known.current = all.starts_are_current;
+  if (const auto seen =
+        all.starts.find(static_cast<std::uint32_t>(theirs.node));
+      seen != all.starts.end()) {
+    // A node without data must not take a number that may be in use.
+    const bool skips_one = all.starts_may_lag && !links::has_data(theirs);
+    known.last_start = (seen->second + (skips_one ? 1 : 0)) % start_cycle;
+  }
+  return known;
+}
+
+std::optional<links::ending> peer_gate::check_edge(const links::hello& own,
+                                                   const links::hello& theirs,
+                                                   bool is_current) const {
+  if (own.is_edge)
+    return links::edge_meets_edge(own, theirs);
+  // A refusal ends the edge node, so an outdated member list must not cause it.
+  if (auto refused = roster_.refusal(own, theirs))
+    return is_current ? refused : links::not_ready(own, theirs);
+  if (links::has_data(theirs))
+    return std::nullopt;
+  if (!is_current)
+    return links::not_ready(own, theirs);
+  if (const auto allowed =
+        actors::require_feature(*shards_.node(), base::features::edge_nodes);
+      !allowed)
+    return links::ending{links::cause::not_a_member,
+                         links::who(own) + " does not admit "
+                           + links::who(theirs) + " yet, because "
+                           + allowed.error().message};
+  return std::nullopt;
+}
+
+// ---- links -----------------------------------------------------------------
+
+void peer_gate::link_up(links::lane x, const links::hello& theirs) {
+  auto& its = peers_[theirs.node];
+  its.up[static_cast<std::size_t>(x)] = true;
+  its.is_edge = theirs.is_edge;
+  its.life = links::has_data(theirs) ? shard::life_of(
+               static_cast<std::uint32_t>(theirs.node), theirs.incarnation)
+                                     : shard::node_life::alone;
+  recovery_.rejoined(theirs.node_name);
+  send_notice(theirs.node);
+}
+
+void peer_gate::link_down(links::node_id node, links::lane x) {
+  peers_[node].up[static_cast<std::size_t>(x)] = false;
+}
+
+bool peer_gate::reaches_majority() const {
+  const auto voters = roster_.voters();
+  const auto reached =
+    std::count_if(voters.begin(), voters.end(), [&](shard::node_id voter) {
+      const auto number = static_cast<links::node_id>(voter);
+      const auto found = peers_.find(number);
+      return number == options_.own.node
+             || (found != peers_.end() && found->second.any_up());
+    });
+  return 2 * static_cast<std::size_t>(reached) > voters.size();
+}
+
+// ---- nodes that must stop serving ------------------------------------------
+
+void peer_gate::on_recovery(const links::hello& own,
+                            const links::hello& theirs) {
+  if (links::supersedes(own.cluster, theirs.cluster))
+    recovery_.met_superseded(protocol::printable(theirs.node_name),
+                             std::chrono::steady_clock::now());
+  else if (!roster_.refusal(own, theirs)) // only a member can stop this node
+    supersede(theirs.node_name);
+}
+
+void peer_gate::supersede(const std::string& by) {
+  if (!recovery_.supersede(by))
+    return;
+  if (auto* node = shards_.node())
+    node->withdrawn.store(true);
+  for (const auto& [number, its] : peers_)
+    if (its.any_up())
+      send_notice(number);
+  if (options_.on_superseded)
+    options_.on_superseded(by);
+}
+
+void peer_gate::send_notice(links::node_id node) {
+  const auto& to = peers_[node];
+  notice message{.superseded_by = recovery_.superseded_by()};
+  if (const auto* state = shards_.node())
+    if (const auto first = first_live_incarnation(
+          state->records, static_cast<std::uint32_t>(node));
+        first && shard::is_before(to.life, *first))
+      message.ended_before = *first;
+  if (message.superseded_by.empty()
+      && message.ended_before == shard::node_life::alone)
+    return;
+  std::vector<links::letter> letters;
+  for (const auto lane : {links::lane::consensus, links::lane::bulk})
+    if (to.up[static_cast<std::size_t>(lane)])
+      letters.push_back(
+        {node, lane, channel_of(letter_kind::notice, 0), encode(message)});
+  transport_.send(letters);
+}
+
+void peer_gate::take_notice(links::bytes_view bytes) {
+  const auto message = decode_notice(bytes);
+  auto* node = shards_.node();
+  if (!message.superseded_by.empty())
+    supersede(message.superseded_by);
+  // The log would tell the same, but only after this node has caught up.
+  else if (node != nullptr
+           && shard::is_before(node->options.life, message.ended_before))
+    node->given_up();
+}
+
+} // namespace troupe::cluster::members

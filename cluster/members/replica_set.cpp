@@ -1,0 +1,40 @@
+#include "cluster/members/replica_set.hpp"
+
+#include <utility>
+
+namespace troupe::cluster::members {
+
+std::unique_ptr<shard::replicated_log>
+replica_set::make_log(actors::log_parts&& parts, const replica_options& how,
+                      post& out) {
+  of_reactor_.resize(parts.on.shared().reactors.size());
+  of_shard_.resize(parts.on.dials().shards);
+  auto& its = of_reactor_[parts.on.index()];
+  if (its == nullptr)
+    its = std::make_unique<replicas>(parts.on, how, out);
+  of_shard_[parts.shard] = its.get();
+  ++logs_;
+  return its->make_log(std::move(parts));
+}
+
+replicas::figures replica_set::figures() const {
+  replicas::figures all;
+  for_each([&](const replicas& its) {
+    auto one = its.look();
+    all.replicas.insert(all.replicas.end(), one.replicas.begin(),
+                        one.replicas.end());
+    all.members.merge(one.members);
+    all.starts.merge(one.starts);
+    all.starts_are_current |= one.starts_are_current;
+    all.starts_may_lag |= one.starts_may_lag;
+    all.counters.elections += one.counters.elections;
+    all.counters.terms += one.counters.terms;
+    all.counters.states_sent += one.counters.states_sent;
+    all.counters.states_received += one.counters.states_received;
+    all.counters.outstanding += one.counters.outstanding;
+    all.counters.transfers += one.counters.transfers;
+  });
+  return all;
+}
+
+} // namespace troupe::cluster::members
