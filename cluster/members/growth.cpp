@@ -50,6 +50,11 @@ void begin_with_own_data(actors::node_options as, shard::node_id self) {
         "the cluster version was not written in time; check the disk, and "
         "start the node again"};
   }
+  write_log_starts(as, self);
+}
+
+void write_log_starts(const actors::node_options& as, shard::node_id self) {
+  const auto shards = static_cast<std::uint16_t>(as.actors.shards);
   actors::node_storage disk{*as.storage, as.world, shards};
   std::vector<storage::row> starts;
   for (std::uint16_t i = 0; i < shards; ++i) {

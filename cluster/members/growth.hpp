@@ -18,4 +18,9 @@ namespace troupe::cluster::members {
 /// @throws storage::storage_error, cluster::record_error
 void begin_with_own_data(actors::node_options as, shard::node_id self);
 
+/// The last step of `begin_with_own_data`, for a single node that has shut down
+/// gracefully. The simulator runs that node itself.
+/// @throws storage::storage_error, cluster::record_error
+void write_log_starts(const actors::node_options& as, shard::node_id self);
+
 } // namespace troupe::cluster::members

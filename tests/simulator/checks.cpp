@@ -33,15 +33,49 @@ void history::check_lost() {
       continue;
     for (const auto& s : to.subscriptions) {
       if (s.granted == not_yet || s.withdrawn != not_yet
-          || s.qos == qos::at_most_once)
+          || (s.qos == qos::at_most_once && !to.keeps_up))
         continue;
-      for (const auto& x : publications)
-        if (due(x) && x.sent > s.granted && matches(s.filter, x.topic)
-            && !to.got.contains(x.index))
+      for (const auto& x : publications) {
+        if (!due(x) || x.sent <= s.granted || !matches(s.filter, x.topic))
+          continue;
+        if (counted_.emplace(&to, x.index).second)
+          ++(to.durable ? judged.durable
+                        : judged.transient[static_cast<std::size_t>(s.qos)]);
+        if (!to.got.contains(x.index))
           violated(to.durable ? "I1" : "I6", to.name + " never got it, whose "
                                                + s.filter + " was granted at "
                                                + std::to_string(s.granted)
                                                + ": " + say(x));
+      }
+    }
+  }
+}
+
+void history::check_skipped(const member& to) {
+  if (!to.share.empty())
+    return;
+  for (const auto& s : to.subscriptions) {
+    if (s.granted == not_yet || s.withdrawn != not_yet
+        || (s.qos == qos::at_most_once && !to.keeps_up))
+      continue;
+    for (const auto& x : publications) {
+      if (!due(x) || x.resent != 0 || x.delay.count() >= 0
+          || x.sent <= s.granted || !matches(s.filter, x.topic))
+        continue;
+      const auto later = std::find_if(
+        to.got.upper_bound(x.index), to.got.end(), [&](const auto& one) {
+          const auto& y = publications[one.first];
+          return y.publisher == x.publisher && y.topic == x.topic
+                 && y.qos == x.qos && !one.second.empty()
+                 && !one.second.front().retain
+                 && one.second.front().qos == std::min(x.qos, s.qos);
+        });
+      if (later == to.got.end())
+        continue;
+      ++judged.before_close;
+      if (!to.got.contains(x.index))
+        violated("I6", to.name + " got " + std::to_string(later->first)
+                         + " and skipped " + say(x));
     }
   }
 }
@@ -74,6 +108,7 @@ void history::check_groups() {
       // QoS 2 ends with the session of the member it was given to.
       if (std::min(x.qos, its.qos) == qos::exactly_once && its.ended > x.sent)
         continue;
+      judged.shared += counted_.emplace(nullptr, x.index).second ? 1 : 0;
       const auto found = groups_.find({name, x.index});
       if (found == groups_.end() || !found->second.acknowledged)
         violated("I9", "no member of " + name + " acknowledged "
@@ -137,6 +172,7 @@ void history::will_came(std::size_t number) {
     return;
   }
   auto& x = wills[number];
+  ++judged.wills;
   if (++x.came > 1)
     violated("I7", "published twice: " + say(x));
   if (!x.ended)

@@ -1,6 +1,7 @@
 #include "tests/simulator/client.hpp"
 
 #include <algorithm>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -398,6 +399,12 @@ bool client::watch_ghosts() {
              return ended;
            })
          != 0;
+}
+
+void client::notice_close() {
+  pollfd watched{fd_, POLLRDHUP, 0};
+  if (open() && ::poll(&watched, 1, 0) == 1)
+    pump();
 }
 
 bool client::pump() {

@@ -67,6 +67,9 @@ public:
   void be_slow(bool slow);
   /// Moves bytes both ways. @returns whether there were any.
   bool pump();
+  /// Pumps if the node has closed the connection, so that the client knows it
+  /// before another client can receive its Will.
+  void notice_close();
   /// The connection breaks.
   /// @param sent  bytes of its output that still reach the node.
   /// @param reads  whether it reads what the node has sent.

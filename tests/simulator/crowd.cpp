@@ -56,13 +56,26 @@ crowd::crowd(random_source& random, history& seen, trace& notes,
     seen_.members.back().may_lose = true;
   }
   watcher_ = add({.id = "watcher", .expiry = hours});
+  if (!shape.transient)
+    return;
+  for (const auto* id : {"listener0", "listener1", "listener2"}) {
+    add({.id = id});
+    seen_.members.back().keeps_up = true;
+  }
+  first_sender_ = add({.id = "sender0"});
+  add({.id = "sender1"});
+  add({.id = "sender2", .expiry = hours});
+  visitor_ = add({.id = "visitor", .expiry = hours});
 }
 
 void crowd::act() {
-  const auto at = one_of(static_cast<std::uint32_t>(clients_.size()));
+  const auto size = static_cast<std::uint32_t>(clients_.size());
+  const auto added = size - static_cast<std::uint32_t>(watcher_) - 1;
+  const auto at =
+    added != 0 && chance(25) ? size - 1 - one_of(added) : one_of(size);
   auto& x = *clients_[at];
   if (!x.open()) {
-    if (at == watcher_ || chance(50))
+    if (at >= watcher_ || chance(50))
       come(x);
   } else if (!x.connected() || x.leaves()) {
     if (chance(10))
@@ -70,6 +83,13 @@ void crowd::act() {
   } else if (at == watcher_) {
     if (chance(5))
       break_connection(x);
+  } else if (at > watcher_) {
+    if (at == visitor_)
+      visitor_acts(x);
+    else if (at >= first_sender_)
+      sender_acts(x);
+    else
+      listener_acts(x);
   } else if (at == reader_) {
     reader_acts(x);
   } else if (large_ && at == hoarder_) {
@@ -126,6 +146,38 @@ void crowd::reader_acts(client& x) {
                 retain_handling::send_on_subscribe);
   else if (chance(20))
     x.disconnect(reason_code::normal_disconnection);
+}
+
+/// The last character of a listener's identifier is the QoS of its filters.
+void crowd::listener_acts(client& x) {
+  constexpr std::array wanted{"u/+", "s/#", "u/live", "s/live"};
+  const auto* filter = wanted[one_of(chance(80) ? 2 : 4)];
+  if (chance(90))
+    x.subscribe(filter, static_cast<protocol::qos>(x.shape().id.back() - '0'),
+                retain_handling::do_not_send);
+  else
+    x.unsubscribe(filter);
+}
+
+/// No durable session subscribes to "u/". On "s/", a publisher changes between
+/// the log and the path without it, even within one burst.
+void crowd::sender_acts(client& x) {
+  if (chance(4))
+    return come(x);
+  const bool alternates = chance(50);
+  const auto topic =
+    std::string{alternates ? "s/" : "u/"} + (chance(50) ? "live" : "other");
+  const auto level = static_cast<protocol::qos>(one_of(3));
+  for (auto left = 1 + one_of(6); left != 0 && x.under_way() <= 12; --left)
+    x.publish(topic, {.qos = level, .retain = alternates && chance(40)});
+}
+
+void crowd::visitor_acts(client& x) {
+  const auto* filter = chance(50) ? "s/live" : "s/+";
+  if (chance(40))
+    x.subscribe(filter, qos::at_least_once, retain_handling::do_not_send);
+  else
+    x.unsubscribe(filter);
 }
 
 void crowd::general_acts(client& x) {

@@ -14,6 +14,9 @@ struct crowd_shape {
   bool groups = true; ///< some are members of shared groups
   /// Large messages to `l/#`, and a client that need not get all of them.
   bool large = false;
+  /// Adds transient clients that seldom leave: subscribers at each QoS, and
+  /// publishers. Durable filters for some of their topics come and go.
+  bool transient = false;
 };
 
 /// Clients that publish, subscribe, are slow, and come and go as they like;
@@ -35,6 +38,9 @@ private:
   void member_acts(client& x);
   void hoarder_acts(client& x);
   void reader_acts(client& x);
+  void listener_acts(client& x);
+  void sender_acts(client& x);
+  void visitor_acts(client& x);
   void general_acts(client& x);
   void publish(client& x);
   void break_connection(client& x);
@@ -48,6 +54,9 @@ private:
   std::size_t watcher_ = 0;
   std::size_t reader_ = 0;
   std::size_t first_member_ = 0; ///< and up to `reader_`
+  // The clients of `crowd_shape::transient` follow the watcher, in this order.
+  std::size_t first_sender_ = 0;
+  std::size_t visitor_ = 0;
 };
 
 } // namespace troupe::simulator

@@ -37,6 +37,18 @@ bool matches(std::string_view filter, std::string_view topic) {
   return wanted == there;
 }
 
+judged_counts& judged_counts::operator+=(const judged_counts& other) {
+  durable += other.durable;
+  for (std::size_t i = 0; i < transient.size(); ++i)
+    transient[i] += other.transient[i];
+  before_close += other.before_close;
+  ordered += other.ordered;
+  wills += other.wills;
+  retained += other.retained;
+  shared += other.shared;
+  return *this;
+}
+
 void history::violated(const char* invariant, const std::string& text) {
   violations.push_back(std::string{invariant} + ": " + text);
 }
@@ -99,6 +111,8 @@ void history::connected(std::size_t who, bool session_present) {
 
 void history::closed(std::size_t who, bool session_ends) {
   auto& x = members[who];
+  if (!x.durable)
+    check_skipped(x);
   x.connected = false;
   ++x.connection;
   x.reads = not_yet;
@@ -262,6 +276,7 @@ void history::check_order(member& to, const publication& x,
   if (std::any_of(to.got[x.index].begin(), to.got[x.index].end(),
                   [](const arrival& one) { return !one.retain; }))
     return; // not the first time
+  ++judged.ordered;
   auto& newest = to.newest[{x.publisher, x.topic, how.qos}];
   const bool owed_at_first =
     std::any_of(to.subscriptions.begin(), to.subscriptions.end(),
@@ -292,6 +307,7 @@ bool history::overwritten(const publication& x, moment before) const {
 }
 
 void history::check_fresh(const member& to, const publication& x) {
+  judged.retained += to.reads != not_yet ? 1 : 0;
   if (to.reads != not_yet && overwritten(x, to.reads))
     violated("I8", to.name + " asked at " + std::to_string(to.reads)
                      + " and got as retained what is older than the last "

@@ -3,6 +3,7 @@
 
 #include "protocol/types.hpp"
 
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -65,6 +66,8 @@ struct member {
   std::string name;
   bool durable = false;
   bool may_lose = false; ///< what is stored for it has limits
+  /// It reads at once, so it is owed acknowledged messages at QoS 0 too.
+  bool keeps_up = false;
   bool connected = false;
   std::size_t connection = 0; ///< counts its connections
   std::string share;          ///< of the group that it is in, if it is
@@ -97,6 +100,21 @@ struct will {
   milliseconds noticed_at{-1}; ///< the node knew by then
   milliseconds back_at{0};
   std::size_t came = 0;
+};
+
+/// How many obligations the checks have judged. A test asserts that these are
+/// not zero, since a check that had nothing to judge proves nothing.
+struct judged_counts {
+  std::uint64_t durable = 0; ///< messages owed to durable sessions (I1)
+  /// Messages owed to connected transient sessions (I6), by subscription QoS.
+  std::array<std::uint64_t, 3> transient{};
+  std::uint64_t before_close = 0; ///< messages owed to sessions that ended (C5)
+  std::uint64_t ordered = 0;      ///< first deliveries (I3)
+  std::uint64_t wills = 0;        ///< Wills that arrived (I7)
+  std::uint64_t retained = 0;     ///< retained messages that were read (I8)
+  std::uint64_t shared = 0;       ///< messages owed to shared groups (I9)
+
+  judged_counts& operator+=(const judged_counts& other);
 };
 
 /// What is not allowed is noted as a violation when it can be known: as it
@@ -150,6 +168,7 @@ public:
   std::deque<will> wills;
   std::vector<std::string> violations; ///< "I3: ..."
   std::size_t deliveries = 0;
+  judged_counts judged;
 
 private:
   /// What a shared group got of a publication.
@@ -166,6 +185,9 @@ private:
   bool overwritten(const publication& x, moment before) const;
   bool due(const publication& x) const;
   void check_lost();
+  /// A transient session may lose its last messages when it ends, but it must
+  /// not have skipped one.
+  void check_skipped(const member& to);
   void check_groups();
   void check_retained();
   void check_wills();
@@ -173,6 +195,8 @@ private:
   std::string say(const will& x) const;
 
   std::map<std::pair<std::string, std::size_t>, group_share> groups_;
+  /// The members and publications that `judged` has counted.
+  std::set<std::pair<const member*, std::size_t>> counted_;
 };
 
 } // namespace troupe::simulator

@@ -94,6 +94,13 @@ void machine::crash() {
   power_gone_ = false;
 }
 
+void machine::found_cluster(
+  const machine_shape& member,
+  const std::function<void(actors::node_options)>& begin) {
+  begin(options());
+  shape_ = member;
+}
+
 void machine::fail_at_next_sync() {
   disk_.on_sync(
     [this, here = std::this_thread::get_id()](std::string_view file) {

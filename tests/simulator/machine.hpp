@@ -50,6 +50,11 @@ public:
   /// Whatever no sync has confirmed may be lost. Sockets are the caller's to
   /// close before.
   void crash();
+  /// Makes the disk of a single node that has stopped the first one of a
+  /// cluster. From then on the node starts as a member.
+  /// @param begin  gets the options of the single node.
+  void found_cluster(const machine_shape& member,
+                     const std::function<void(actors::node_options)>& begin);
   bool up() const noexcept { return node_ != nullptr; }
   /// The power goes in the middle of the next sync; the machine does not
   /// notice, and has to be crashed right after what it did then.

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <stdexcept>
 #include <sys/socket.h>
 
@@ -24,8 +25,11 @@ struct three_nodes::member final : cluster::members::post {
   void send(std::vector<cluster::links::letter>& letters) override {
     if (killed)
       return;
-    for (const auto& x : letters)
+    for (const auto& x : letters) {
       ++all.sent_[cluster::members::kind_in(x.channel)];
+      all.members_.at(static_cast<std::size_t>(x.to) - 1)->bytes_in +=
+        x.bytes.size();
+    }
     for (auto& x : letters) {
       if (all.loses_ && all.loses_(number, x))
         continue;
@@ -40,6 +44,7 @@ struct three_nodes::member final : cluster::members::post {
   actors::node_options options() {
     actors::node_options made;
     made.life = shard::life_of(number, ++starts);
+    made.is_edge = all.is_edge(number);
     made.actors.reactors = 2;
     made.actors.shards = 4;
     made.actors.wheel_tick = 5ms;
@@ -83,7 +88,9 @@ struct three_nodes::member final : cluster::members::post {
       if (its == nullptr) {
         auto how = all.how_;
         how.self = node->options().life;
-        for (std::uint32_t i = 1; i <= count; ++i)
+        if (all.shape_)
+          configure_member(how, *all.shape_, number);
+        for (std::uint32_t i = 1; i <= count && !all.shape_; ++i)
           if (all.survivor_ == 0 || all.survivor_ == i)
             how.voters.push_back(static_cast<shard::node_id>(i));
         its =
@@ -98,6 +105,8 @@ struct three_nodes::member final : cluster::members::post {
     killed = given_up = false;
     node =
       std::make_unique<actors::node>(options(), [](const actors::log_line&) {});
+    if (all.shape_)
+      follow_member_list(node->shared(), replicas);
     node->start();
   }
 
@@ -119,10 +128,10 @@ struct three_nodes::member final : cluster::members::post {
   bool log_stalled = false;
   bool given_up = false;
   std::chrono::milliseconds slow_by{0};
+  std::size_t bytes_in = 0;
   temporary_directory directory;
   std::unique_ptr<actors::node> node;
-  std::map<actors::reactor*, std::unique_ptr<cluster::members::replicas>>
-    replicas;
+  replicas_by_reactor replicas;
   std::vector<std::unique_ptr<client>> clients;
 };
 
@@ -133,7 +142,7 @@ three_nodes::three_nodes(cluster::members::replica_options how,
     configures_(std::move(configures)),
     apart_(apart) {
   for (std::uint32_t i = 0; i < count; ++i)
-    members_[i] = std::make_unique<member>(*this, i + 1);
+    members_.push_back(std::make_unique<member>(*this, i + 1));
   start_all();
   place_leaders();
 }
@@ -144,9 +153,46 @@ three_nodes::three_nodes(one_node, cluster::members::replica_options how,
     configures_(std::move(configures)),
     alone_(true) {
   for (std::uint32_t i = 0; i < count; ++i)
-    members_[i] = std::make_unique<member>(*this, i + 1);
+    members_.push_back(std::make_unique<member>(*this, i + 1));
   members_.front()->start();
   elect();
+}
+
+three_nodes::three_nodes(const cluster_shape& shape,
+                         cluster::members::replica_options how,
+                         configuration configures)
+  : how_(std::move(how)),
+    configures_(std::move(configures)),
+    shape_(shape) {
+  for (std::uint32_t i = 0; i < shape.size(); ++i)
+    members_.push_back(std::make_unique<member>(*this, i + 1));
+  try {
+    found_with_first_node();
+    for (std::uint32_t i = 0; i < shape.storing + shape.edges; ++i) {
+      members_[i]->start();
+      advance(how_.tick / shape.size());
+    }
+    settle_placement();
+    elect();
+  } catch (...) {
+    for (auto& x : members_) // a node must end before its replicas
+      if (x->node != nullptr)
+        x->end();
+    throw;
+  }
+}
+
+void three_nodes::found_with_first_node() {
+  alone_ = true;
+  auto as = members_.front()->options();
+  for (std::size_t i = 1; i < members_.size(); ++i)
+    as.max_version =
+      std::min(as.max_version, members_[i]->options().max_version);
+  const auto wall = as.world.wall_ms;
+  as.world = {}; // it has threads, and their clock
+  as.world.wall_ms = wall;
+  cluster::members::begin_with_own_data(as, shard::node_id{1});
+  alone_ = false;
 }
 
 void three_nodes::grow(const std::filesystem::path& data) {
@@ -190,9 +236,9 @@ void three_nodes::elect() {
   for (int tries = 0; tries < 100; ++tries) {
     advance(100ms);
     std::size_t ready_ones = 0;
-    for (std::uint32_t i = 1; i <= count; ++i)
+    for (std::uint32_t i = 1; i <= size(); ++i)
       ready_ones += members_[i - 1]->node == nullptr || ready(i) ? 1 : 0;
-    if (ready_ones == count)
+    if (ready_ones == size())
       return;
   }
   throw std::runtime_error("the nodes are never ready");
@@ -202,21 +248,155 @@ void three_nodes::place_leaders() {
   const auto& shards = members_.front()->node->shared().shard_actors;
   for (std::size_t i = 0; i < shards.size(); ++i) {
     const auto shard = static_cast<std::uint16_t>(i);
-    const std::uint32_t wanted = shard == 0 ? 1 : 3 - shard % 2;
-    if (leader(shard) == wanted)
-      continue;
-    auto& from = *members_[leader(shard) - 1];
-    from.replicas.at(&from.node->shared().shard_actors[shard]->here())
-      ->transfer(shard, static_cast<shard::node_id>(wanted));
-    const auto* to = members_[wanted - 1]->node->shared().shard_actors[shard];
-    run_until([to] { return to->is_led_here(); });
+    lead(shard == 0 ? 1 : 3 - shard % 2, shard);
   }
   // A new leader proposes an entry with its time as soon as it leads. That
   // entry must be in all logs before a test begins to count entries.
   run_until_idle();
 }
 
+void three_nodes::lead(std::uint32_t node, std::uint16_t shard) {
+  const auto* to = running_node(node).shared().shard_actors[shard];
+  auto again_at = now_;
+  run_until([&] {
+    // A transfer is refused while the node is a new voter, and may time out.
+    if (const auto* from = find_leader(shard);
+        from != nullptr && from->number != node && now_ >= again_at) {
+      replicas_on(from->number, shard)
+        .transfer(shard, static_cast<shard::node_id>(node));
+      again_at = now_ + 2s;
+    }
+    return to->is_led_here();
+  });
+}
+
+three_nodes::member* three_nodes::find_leader(std::uint16_t shard) const {
+  for (const auto& x : members_)
+    if (x->node != nullptr && !x->paused && !x->is_cut && !x->killed
+        && x->node->shared().shard_actors[shard]->is_led_here())
+      return x.get();
+  return nullptr;
+}
+
+void three_nodes::maintain() {
+  if (!shape_ || now_ < maintain_at_)
+    return;
+  maintain_at_ = now_ + 500ms;
+  if (auto* first = find_leader(shard::shared_records::shard))
+    maintain_member_list(first->node->shared(), *shape_);
+}
+
+void three_nodes::change_nodes(
+  const std::function<void(cluster::members::node_list&)>& edit) {
+  using actors::record_board;
+  using cluster::members::node_list;
+  for (std::optional<record_board::outcome> outcome;
+       outcome != record_board::outcome::done;) {
+    run_until([this] { return find_leader(0) != nullptr; });
+    auto& records = find_leader(0)->node->shared().records;
+    const auto record = records.find(node_list::key).value();
+    node_list edited{record.value};
+    edit(edited);
+    outcome.reset();
+    records.put(std::string{node_list::key}, edited.text(), record.revision,
+                [&](record_board::answer x) { outcome = x.what; });
+    run_until([&] { return outcome.has_value(); });
+  }
+}
+
+void three_nodes::join(std::uint32_t node) {
+  change_nodes([&](auto& list) { list.join(modelled_node(node)); });
+  start(node);
+}
+
+void three_nodes::leave(std::uint32_t node) {
+  std::set<cluster::links::node_id> up;
+  for (const auto& x : members_)
+    if (x->node != nullptr)
+      up.insert(cluster::links::node_id{x->number});
+  change_nodes([&](auto& list) { list.leave(modelled_node(node).name, up); });
+}
+
+bool three_nodes::is_placed() const {
+  const auto* first = find_leader(0);
+  if (first == nullptr)
+    return false;
+  const auto& shared = first->node->shared();
+  const auto placed = cluster::members::read_placement(shared.records);
+  if (!shared.records.find(cluster::members::node_list::key)
+      || (placed && placed->is_moving()))
+    return false;
+  for (std::size_t i = 0; i < shared.shard_actors.size(); ++i) {
+    const auto shard = static_cast<std::uint16_t>(i);
+    if (find_leader(shard) == nullptr)
+      return false;
+    const auto now = voters(shard);
+    if (now.size()
+        != (placed ? placed->shards[i].nodes.size() : shape_->storing))
+      return false;
+    for (const auto& x : members_)
+      if (x->node != nullptr && !x->paused && !x->is_cut
+          && has_replica(x->number, shard)
+               != std::binary_search(now.begin(), now.end(), x->number))
+        return false;
+  }
+  return true;
+}
+
+void three_nodes::settle_placement() {
+  // The policy takes a while to begin the next move.
+  constexpr int quiet_steps = 30;
+  for (int quiet = 0, steps = 0; quiet < quiet_steps; ++steps) {
+    advance(100ms);
+    quiet = is_placed() ? quiet + 1 : 0;
+    if (steps == 2'000)
+      throw std::runtime_error("the replicas never stop moving");
+  }
+}
+
+std::uint32_t three_nodes::size() const noexcept {
+  return static_cast<std::uint32_t>(members_.size());
+}
+
+bool three_nodes::is_edge(std::uint32_t node) const {
+  return shape_ && shape_->is_edge(node);
+}
+
+std::vector<std::uint32_t> three_nodes::voters(std::uint16_t shard) const {
+  const auto* reachable = find_leader(shard);
+  const auto node = reachable != nullptr ? reachable->number : leader(shard);
+  std::vector<std::uint32_t> found;
+  for (const auto x : replicas_on(node, shard).raft(shard)->members().voters)
+    found.push_back(static_cast<std::uint32_t>(x));
+  std::sort(found.begin(), found.end());
+  return found;
+}
+
+bool three_nodes::has_replica(std::uint32_t node, std::uint16_t shard) const {
+  const auto& shared = members_.at(node - 1)->node->shared();
+  return shared.shard_actors[shard]->has_replica();
+}
+
+std::uint32_t three_nodes::without_replica(std::uint16_t shard) const {
+  for (const auto& x : members_)
+    if (x->node != nullptr && !is_edge(x->number)
+        && !has_replica(x->number, shard))
+      return x->number;
+  throw std::runtime_error("every storing node has the shard");
+}
+
+cluster::members::replicas&
+three_nodes::replicas_on(std::uint32_t node, std::uint16_t shard) const {
+  const auto& at = *members_.at(node - 1);
+  return *at.replicas.at(&at.node->shared().shard_actors[shard]->here());
+}
+
+std::size_t three_nodes::bytes_to(std::uint32_t node) const {
+  return members_.at(node - 1)->bytes_in;
+}
+
 bool three_nodes::take_turns() {
+  maintain();
   bool worked = false;
   for (auto& x : members_) {
     if (x->node == nullptr)
@@ -249,7 +429,8 @@ bool three_nodes::take_turns() {
     auto& to = *members_.at(static_cast<std::size_t>(next.what.to) - 1);
     const auto& from = *members_.at(static_cast<std::size_t>(next.from) - 1);
     worked = true;
-    if (to.paused || to.is_cut || from.is_cut)
+    if (to.paused || to.is_cut || from.is_cut
+        || (is_edge(to.number) && is_edge(from.number))) // they have no link
       continue;
     const auto bytes = protocol::bytes_view{
       reinterpret_cast<const std::uint8_t*>(next.what.bytes.data()),
@@ -327,6 +508,8 @@ void three_nodes::subscribe(client& who, const std::string& filter,
 void three_nodes::kill(std::uint32_t node) {
   members_.at(node - 1)->killed = true;
   members_.at(node - 1)->end();
+  if (is_edge(node)) // nobody dials it
+    return;
   for (auto& x : members_)
     for (auto& [on, its] : x->replicas)
       its->connection_refused(static_cast<shard::node_id>(node));
@@ -352,8 +535,8 @@ void three_nodes::reject(std::uint32_t node) {
   cut(node);
   for (auto& x : members_)
     for (auto& [on, its] : x->replicas)
-      for (std::uint32_t peer = 1; peer <= count; ++peer)
-        if ((x->number == node) != (peer == node))
+      for (std::uint32_t peer = 1; peer <= size(); ++peer)
+        if ((x->number == node) != (peer == node) && !is_edge(peer))
           its->connection_refused(static_cast<shard::node_id>(peer),
                                   x->number != node);
 }

@@ -1,10 +1,11 @@
 #pragma once
-// Three whole nodes of a cluster, on one thread and one clock.
+// Whole nodes of a cluster, three by default, on one thread and one clock.
 
 #include "actors/node.hpp"
 #include "cluster/members/replicas.hpp"
 #include "cluster/members/shard_alignment.hpp"
 #include "tests/actors/client.hpp"
+#include "tests/cluster/members/cluster_shape.hpp"
 #include "tests/support/seed.hpp"
 #include "tests/support/temporary_directory.hpp"
 
@@ -14,6 +15,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
@@ -43,6 +45,11 @@ public:
   struct one_node {};
   three_nodes(one_node, cluster::members::replica_options how,
               configuration configures = {});
+  /// The nodes form a cluster as real ones do. On return all but the spare
+  /// nodes are ready, and the shards are placed. Leaders are on any node.
+  explicit three_nodes(const cluster_shape& shape,
+                       cluster::members::replica_options how = {},
+                       configuration configures = {});
   ~three_nodes();
   three_nodes(const three_nodes&) = delete;
   three_nodes& operator=(const three_nodes&) = delete;
@@ -118,6 +125,33 @@ public:
     std::function<bool(std::uint32_t from, const cluster::links::letter&)>;
   void lose(letter_filter which) { loses_ = std::move(which); }
 
+  // These need a `cluster_shape`.
+  /// Adds a spare node to the member list, starts it, and waits until it is
+  /// ready. Replicas move there afterwards.
+  void join(std::uint32_t node);
+  /// Marks the node as leaving. It keeps running.
+  void leave(std::uint32_t node);
+  /// Changes the member list, and waits for the commit.
+  void
+  change_nodes(const std::function<void(cluster::members::node_list&)>& edit);
+  /// Runs until no replica moves, and none is left where it has no vote.
+  void settle_placement();
+
+  std::uint32_t size() const noexcept;
+  bool is_edge(std::uint32_t node) const;
+  /// Transfers the leadership of the shard to one of its voters, and waits.
+  void lead(std::uint32_t node, std::uint16_t shard);
+  /// The sorted numbers of the shard's voters, as its leader has them.
+  std::vector<std::uint32_t> voters(std::uint16_t shard) const;
+  bool has_replica(std::uint32_t node, std::uint16_t shard) const;
+  /// A running storing node that has no replica of the shard.
+  std::uint32_t without_replica(std::uint16_t shard) const;
+  /// Those of the reactor on which the shard lives.
+  cluster::members::replicas& replicas_on(std::uint32_t node,
+                                          std::uint16_t shard) const;
+  /// The bytes of the peer messages that were sent to the node.
+  std::size_t bytes_to(std::uint32_t node) const;
+
   /// A node that leads the shard.
   std::uint32_t leader(std::uint16_t shard = 0) const;
   /// Letters of that kind that any node has sent.
@@ -142,9 +176,17 @@ private:
   void elect();
   /// Gives tests the same leaders, whichever nodes have won the elections.
   void place_leaders();
+  void found_with_first_node();
+  /// Does twice a second what the server does for a cluster with a shape.
+  void maintain();
+  /// A running node that leads the shard and reaches others, or else null.
+  member* find_leader(std::uint16_t shard) const;
+  bool is_placed() const;
 
   cluster::members::replica_options how_;
   configuration configures_;
+  std::optional<cluster_shape> shape_;
+  std::chrono::steady_clock::time_point maintain_at_{};
   std::chrono::milliseconds apart_{0};
   bool alone_ = false;         ///< before `grow`
   std::uint32_t survivor_ = 0; ///< the only voter after `recover`
@@ -155,7 +197,7 @@ private:
   std::uint32_t behind_ = 0; ///< see `hold_back`
   std::deque<letter> held_back_;
   letter_filter loses_;
-  std::array<std::unique_ptr<member>, count> members_;
+  std::vector<std::unique_ptr<member>> members_;
 };
 
 } // namespace troupe::test

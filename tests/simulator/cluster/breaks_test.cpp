@@ -60,18 +60,22 @@ void finds(rule what, std::initializer_list<const char*> expected,
 } // namespace
 
 BOOST_AUTO_TEST_CASE(a_leader_whose_own_disk_is_enough_is_noticed) {
-  finds(cluster_options{.nodes = {.acts_early = early::leader}},
+  finds(cluster_options{.nodes = {.short_logs = false,
+                                  .acts_early = early::leader}},
         {"I", "node", "replicas", "session"}, 4);
 }
 
 BOOST_AUTO_TEST_CASE(applying_before_the_commit_is_noticed) {
-  finds(cluster_options{.nodes = {.acts_early = early::everybody}},
+  finds(cluster_options{.nodes = {.short_logs = false,
+                                  .acts_early = early::everybody}},
         {"I", "node", "replicas", "session"}, 2);
 }
 
 BOOST_AUTO_TEST_CASE(an_acknowledgement_before_a_majority_has_it_is_noticed) {
   finds({.disk_faults = true,
-         .nodes = {.acts_early = early::leader, .faulty_nodes = 1}},
+         .nodes = {.short_logs = false,
+                   .acts_early = early::leader,
+                   .faulty_nodes = 1}},
         {"I", "replicas"}, 2);
 }
 

@@ -1,6 +1,7 @@
-// Three nodes, clients on each, and what may happen to them.
+// The nodes of a cluster, clients on each, and what may happen to them.
 
 #include "tests/simulator/cluster/run.hpp"
+#include "tests/simulator/cluster/stories.hpp"
 #include "tests/simulator/replay_line.hpp"
 #include "tests/support/seed.hpp"
 
@@ -44,11 +45,49 @@ cluster_result find_nothing(cluster_options how, std::uint32_t first,
             << sum.letters << " letters over " << sum.connections << " links, "
             << sum.replicas.committed << " entries, " << sum.replicas.leaders
             << " leaders, " << sum.replicas.compared << " states compared, "
-            << sum.elapsed.count() / 1'000 << " simulated seconds\n";
+            << sum.elapsed.count() / 1'000 << " simulated seconds\n"
+            << "  " << sum.joins << " joins, " << sum.removals << " removals, "
+            << sum.abandoned << " nodes and " << sum.zones_lost
+            << " zones lost, " << sum.voters.removed << " voters removed, "
+            << sum.drains << " drains, " << sum.finalizations
+            << " finalizations, " << sum.counted["cluster.unlogged.sent"]
+            << " unlogged publications, " << sum.counted["claims.early"]
+            << " early claims\n";
   return sum;
 }
 
 const cluster_options with_all_faults{.disk_faults = true, .maintenance = true};
+const cluster_options newest_version{
+  .disk_faults = true, .maintenance = true, .nodes = {.is_finalized = true}};
+
+/// Four storing nodes in three zones, two edge nodes, and two that may join.
+cluster_options placed_shards(bool heals) {
+  return {.disk_faults = true,
+          .maintenance = true,
+          .changes_cluster = true,
+          .heals = heals,
+          .nodes = {.node_timeout = 10s,
+                    .is_finalized = true,
+                    .cluster = test::cluster_shape{
+                      .storing = 4,
+                      .edges = 2,
+                      .spare = 2,
+                      .zones = {"x", "y", "z", "x", "", "", "y", "z"}}}};
+}
+
+/// The edge node enters, and the shards are placed, after the finalization.
+cluster_options upgraded_in_the_run() {
+  return {.maintenance = true,
+          .changes_cluster = true,
+          .nodes = {.node_timeout = 10s,
+                    .cluster = test::cluster_shape{.storing = 4, .edges = 1}}};
+}
+
+/// The tier `long` runs other seeds than the tier `quick`, and more of them.
+cluster_result find_nothing_in_tier(const cluster_options& how) {
+  return is_long_test() ? find_nothing(how, 100, 0s, 3)
+                        : find_nothing(how, 1, 0s);
+}
 
 } // namespace
 
@@ -61,6 +100,9 @@ BOOST_AUTO_TEST_CASE(a_seed_has_the_same_run_again) {
   how.events = 1'000;
   how.seed = 3;
   BOOST_TEST(simulate(how).hash == simulate(how).hash);
+  how = placed_shards(true);
+  how.events = 100;
+  BOOST_TEST(simulate(how).hash == simulate(how).hash);
 }
 
 BOOST_AUTO_TEST_CASE(clients_everywhere_without_faults) {
@@ -68,13 +110,13 @@ BOOST_AUTO_TEST_CASE(clients_everywhere_without_faults) {
                 .breaks_links = false,
                 .moves_leaders = false,
                 .loses_minorities = false},
-               1, 5s);
+               1, 0s);
 }
 
-BOOST_AUTO_TEST_CASE(what_was_promised_is_kept) { find_nothing({}, 1, 20s); }
+BOOST_AUTO_TEST_CASE(what_was_promised_is_kept) { find_nothing({}, 1, 0s, 3); }
 
 BOOST_AUTO_TEST_CASE(promises_are_kept_with_disk_faults_and_maintenance) {
-  const auto all = find_nothing(with_all_faults, 1, 10s, 3);
+  const auto all = find_nothing(with_all_faults, 1, 0s, 3);
   if (test::given_seed())
     return;
   // Else the checks had nothing to look at.
@@ -86,12 +128,51 @@ BOOST_AUTO_TEST_CASE(promises_are_kept_with_disk_faults_and_maintenance) {
   BOOST_TEST(all.replicas.compared > 20U);
 }
 
+BOOST_AUTO_TEST_CASE(promises_are_kept_on_the_path_without_a_log) {
+  auto all = find_nothing_in_tier(newest_version);
+  if (test::given_seed())
+    return;
+  for (const auto* name : {"cluster.unlogged.sent", "cluster.unlogged.repeated",
+                           "cluster.unlogged.returned", "claims.early"})
+    BOOST_TEST(all.counted[name] > 0U, name);
+  for (const auto owed : all.judged.transient)
+    BOOST_TEST(owed > 0U);
+  BOOST_TEST(all.judged.durable > 0U);
+  BOOST_TEST(all.judged.wills > 0U);
+}
+
+BOOST_AUTO_TEST_CASE(promises_are_kept_while_nodes_come_and_go) {
+  const auto all = find_nothing_in_tier(placed_shards(true));
+  if (test::given_seed())
+    return;
+  BOOST_TEST(all.joins + all.removals > 0U);
+  BOOST_TEST(all.voters.removed > 0U);
+  BOOST_TEST(all.judged.durable > 0U);
+  BOOST_TEST(all.replicas.compared > 20U);
+}
+
+BOOST_AUTO_TEST_CASE(promises_are_kept_when_a_node_never_returns) {
+  const auto all = find_nothing_in_tier(placed_shards(false));
+  if (is_long_test() && !test::given_seed())
+    BOOST_TEST(all.abandoned > 0U);
+}
+
+BOOST_AUTO_TEST_CASE(promises_are_kept_during_an_upgrade) {
+  auto all = find_nothing_in_tier(upgraded_in_the_run());
+  if (test::given_seed())
+    return;
+  BOOST_TEST(all.finalizations > 0U);
+  BOOST_TEST(all.counted["cluster.unlogged.sent"] > 0U);
+}
+
 /// Only by name, as `./dev chaos` does.
 BOOST_AUTO_TEST_CASE(chaos, *boost::unit_test::disabled()) {
   const auto seed = test::test_seed();
   std::cout << "from " << test::say_seed(seed) << " on\n";
-  find_nothing({}, seed, test::chaos_time() / 2);
-  find_nothing(with_all_faults, seed, test::chaos_time() / 2);
+  for (const auto& how :
+       {cluster_options{}, with_all_faults, newest_version, placed_shards(true),
+        placed_shards(false), upgraded_in_the_run()})
+    find_nothing(how, seed, test::chaos_time() / 6);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -67,12 +67,14 @@ struct network::stream {
   bool broken = false;
 };
 
-network::network(random_source& random, network_events& events)
+network::network(random_source& random, network_events& events,
+                 std::uint32_t count)
   : draws(random),
-    events_(events) {
+    events_(events),
+    count_(count) {
   limits_.window = 1 + one_of(200'000);
   for (std::uint32_t i = 0; i < count; ++i) {
-    auto& own = nodes_[i].own;
+    auto& own = nodes_.at(i).own;
     own.cluster.fill(7);
     own.cluster_name = "simulated";
     own.node = cluster::links::node_id{i + 1U};
@@ -209,12 +211,13 @@ void network::tick(std::chrono::milliseconds now) {
     for (auto& end : x->ends)
       if (!end->closed && !nodes_[end->node].held)
         end->its.tick(now_);
-  for (std::uint32_t from = 0; from < count; ++from)
-    for (std::uint32_t to = 0; to < count; ++to)
+  for (std::uint32_t from = 0; from < count_; ++from)
+    for (std::uint32_t to = 0; to < count_; ++to)
       for (const auto by :
            {cluster::links::lane::consensus, cluster::links::lane::bulk}) {
         auto& next = nodes_[from].next_dial[to][static_cast<std::size_t>(by)];
-        if (from == to || !nodes_[from].up || nodes_[from].held || next > now)
+        if (from == to || nodes_[to].is_edge || !nodes_[from].up
+            || nodes_[from].held || next > now)
           continue;
         const bool under_way =
           std::any_of(streams_.begin(), streams_.end(), [&](const auto& x) {

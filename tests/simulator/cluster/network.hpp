@@ -1,5 +1,5 @@
 #pragma once
-// The links of three nodes, over byte streams that break anywhere.
+// The links between nodes, over byte streams that break anywhere.
 
 #include "cluster/links/hub.hpp"
 #include "cluster/links/pairing.hpp"
@@ -32,11 +32,13 @@ protected:
 /// production ones; streams, their delays and their ends are drawn.
 class network : private draws {
 public:
-  static constexpr std::uint32_t count = 3;
+  static constexpr std::uint32_t nodes_max = 9;
 
-  network(random_source& random, network_events& events);
+  network(random_source& random, network_events& events, std::uint32_t count);
   ~network();
 
+  /// Nobody dials an edge node, so two of them have no link.
+  void make_edge(std::uint32_t node) { nodes_[node].is_edge = true; }
   void node_starts(std::uint32_t node);
   /// @param refuses  others that dial are told that nobody listens.
   void node_ends(std::uint32_t node, bool refuses);
@@ -70,13 +72,14 @@ private:
     bool up = false;
     bool refuses = false;
     bool held = false;
+    bool is_edge = false;
     cluster::links::hello own;
-    std::array<cluster::links::pairing, count> pairs;
+    std::array<cluster::links::pairing, nodes_max> pairs;
     std::array<std::array<std::chrono::milliseconds, cluster::links::lanes>,
-               count>
+               nodes_max>
       next_dial{};
   };
-  using matrix = std::array<std::array<bool, count>, count>;
+  using matrix = std::array<std::array<bool, nodes_max>, nodes_max>;
 
   bool reaches(std::uint32_t a, std::uint32_t b) const {
     return !cut_[a][b] && !cut_[b][a];
@@ -90,7 +93,8 @@ private:
   network_events& events_;
   cluster::links::link_limits limits_;
   cluster::links::time_point now_{};
-  std::array<process, count> nodes_;
+  std::uint32_t count_;
+  std::array<process, nodes_max> nodes_;
   std::vector<std::unique_ptr<stream>> streams_;
   matrix cut_{};
   matrix slow_{};

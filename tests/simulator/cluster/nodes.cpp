@@ -1,6 +1,7 @@
 #include "tests/simulator/cluster/nodes.hpp"
 
 #include "actors/shards/shard_actor.hpp"
+#include "cluster/members/life_watch.hpp"
 #include "shard/log_codec.hpp"
 #include "shard/state/checksum_scan.hpp"
 #include "tests/simulator/cluster/early_log.hpp"
@@ -28,6 +29,18 @@ constexpr node_id id_of(std::uint32_t node) noexcept {
 bool releases_a_stored_session(const shard::command& command) {
   const auto* release = std::get_if<shard::release_command>(&command);
   return release != nullptr && release->record != nullptr;
+}
+
+bool has_rows(const storage::state_store& state, std::uint16_t shard) {
+  const std::string prefix{'\0', static_cast<char>(shard)};
+  bool found = false;
+  for (std::size_t i = 0; i < shard::row_family_names.size(); ++i)
+    state.scan(static_cast<std::uint8_t>(i), prefix,
+               [&](std::string_view, std::string_view) {
+                 found = true;
+                 return false;
+               });
+  return found;
 }
 
 } // namespace
@@ -68,10 +81,11 @@ machine_shape nodes::member::shape() {
 /// Only of `l/#` enough is kept for these limits.
 void nodes::member::configure(actors::node_options& made) {
   made.on_given_up = [this] { given_up = true; };
+  made.is_edge = all.is_edge(number);
   if (!all.shape_.settings_differ)
     return;
   made.storage->sweep_interval = 1s;
-  if (number == 0) // as in the middle of a rolling upgrade
+  if (number == 0 && !all.is_upgraded_) // as in the middle of a rolling upgrade
     made.max_version = base::oldest_cluster_version;
   if (number == 0)
     made.mqtt.retainer_max_payload_size = 100;
@@ -94,8 +108,11 @@ nodes::member::make_log(actors::log_parts&& parts) {
   if (its == nullptr) {
     cluster::members::replica_options how;
     how.self = life;
-    for (std::uint32_t i = 0; i < count; ++i)
-      how.voters.push_back(id_of(i));
+    if (all.shape_.cluster)
+      test::configure_member(how, all.layout_, number + 1);
+    else
+      how.voters = {id_of(0), id_of(1), id_of(2)};
+    how.placement.replace_after = replace_after;
     how.kept_bytes = all.kept_bytes_;
     how.feed_bytes = 2 * all.kept_bytes_;
     how.state_part_bytes = 4'000;
@@ -106,6 +123,8 @@ nodes::member::make_log(actors::log_parts&& parts) {
     };
     its = std::make_unique<cluster::members::replicas>(parts.on, how, *this);
   }
+  if (all.shape_.cluster && parts.shard == shards - 1)
+    test::follow_member_list(parts.on.shared(), replicas);
   const bool acts_early = all.shape_.acts_early != nodes_shape::early::none
                           && number < all.shape_.faulty_nodes;
   parts.committed = [this, shard = parts.shard, &times = parts.times,
@@ -114,7 +133,9 @@ nodes::member::make_log(actors::log_parts&& parts) {
                       shard::log_index index, const shard::entry_ptr& entry) {
     if (!crashing) {
       // What begins a term is no entry of anybody's, and has no time.
-      const bool empty = entry->from == shard::node_life::alone;
+      const bool empty =
+        entry->from == shard::node_life::alone && entry->commands.empty();
+      committed[shard] = index;
       all.agreed_.applied(id_of(number), shard, index,
                           empty ? "" : shard::encode_entry(*entry, times));
       if (!acts_early) // else Raft does not know the entry's term yet
@@ -144,6 +165,25 @@ void nodes::member::process_ended() {
   stalled_until.clear();
   unsent.clear();
   reported = {};
+  committed = {};
+}
+
+cluster::raft_log* nodes::member::raft(std::uint16_t shard) const {
+  for (const auto& its : replicas)
+    if (auto* found = its.second->raft(shard))
+      return found;
+  return nullptr;
+}
+
+bool nodes::member::has_replica(std::uint16_t shard) const {
+  return on->node().shared().shard_actors[shard]->has_replica();
+}
+
+void nodes::member::add_counters(counter_sums& sums) const {
+  for (const auto& reactor : on->node().shared().reactors)
+    for (const auto& counter : actors::counter_descriptions)
+      if (const auto value = (reactor->numbers().*counter.member).load())
+        sums[std::string{counter.dotted}] += value;
 }
 
 bool nodes::member::has_fault(unsynced fault) const {
@@ -201,22 +241,27 @@ void nodes::member::count_situations(std::uint16_t shard,
 nodes::nodes(random_source& random, const nodes_shape& shape)
   : random_(random),
     shape_(shape),
+    layout_(shape.cluster.value_or(test::cluster_shape{})),
+    is_upgraded_(shape.is_finalized),
+    finalizes_(shape.is_finalized),
     kept_bytes_(shape.short_logs
                   ? 5'000 + random() % 50'000
                   : cluster::members::replica_options{}.kept_bytes),
-    agreed_(shards,
-            [this](const std::string& what) {
-              if (wrong_.empty())
-                wrong_ = what;
-            }),
-    network_(random, *this) {
+    agreed_(shards, [this](const std::string& what) { found_wrong(what); }),
+    network_(random, *this, size()) {
   cluster::raft_engine::seed(random_());
-  for (std::uint32_t i = 0; i < count; ++i)
-    members_[i] = std::make_unique<member>(*this, i);
+  for (std::uint32_t i = 0; i < size(); ++i) {
+    auto& made = *members_.emplace_back(std::make_unique<member>(*this, i));
+    made.is_wanted = made.is_listed = i < layout_.storing;
+    if (is_edge(i))
+      network_.make_edge(i);
+  }
+  if (shape.cluster)
+    found();
 }
 
 nodes::~nodes() {
-  for (std::uint32_t i = 0; i < count; ++i)
+  for (std::uint32_t i = 0; i < size(); ++i)
     if (up(i))
       crash(i, false);
 }
@@ -228,6 +273,7 @@ void nodes::start(std::uint32_t node) {
 }
 
 void nodes::crash(std::uint32_t node, bool refuses) {
+  members_[node]->add_counters(counted_);
   network_.node_ends(node, refuses);
   members_[node]->crashing = true;
   members_[node]->on->crash();
@@ -235,6 +281,7 @@ void nodes::crash(std::uint32_t node, bool refuses) {
 }
 
 void nodes::stop(std::uint32_t node) {
+  members_[node]->add_counters(counted_);
   members_[node]->on->stop();
   network_.node_ends(node, true);
   members_[node]->process_ended();
@@ -243,6 +290,16 @@ void nodes::stop(std::uint32_t node) {
 void nodes::hold(std::uint32_t node, bool held) {
   members_[node]->held = held;
   network_.hold(node, held);
+}
+
+bool nodes::is_declared_dead(std::uint32_t node) const {
+  return std::any_of(members_.begin(), members_.end(), [&](const auto& x) {
+    if (!x->on->up())
+      return false;
+    const auto first = cluster::members::first_live_incarnation(
+      x->on->node().shared().records, node + 1);
+    return first && shard::is_before(members_[node]->life, *first);
+  });
 }
 
 void nodes::stall(std::uint32_t node, node_storage::work which,
@@ -263,10 +320,17 @@ void nodes::damage(std::uint32_t node) {
     << "MANIFEST-0000\x01";
 }
 
-void nodes::replace_disk(std::uint32_t node) {
+void nodes::wipe(std::uint32_t node) {
   auto& x = *members_[node];
   x.wall_ahead += x.on->elapsed();
   x.on = std::make_unique<machine>(x.shape(), random_);
+}
+
+void nodes::replace_disk(std::uint32_t node) {
+  wipe(node);
+  if (is_edge(node))
+    return;
+  voters_.disk_lost(node);
   for (auto& other : members_)
     for (auto& [on, its] : other->replicas)
       its->disk_lost(id_of(node));
@@ -320,6 +384,7 @@ void nodes::pass(std::chrono::milliseconds most) {
   for (auto& x : members_)
     x->let_pass(most);
   network_.tick(elapsed_);
+  maintain();
 }
 
 void nodes::campaign(std::uint32_t node, std::uint16_t shard) {
@@ -328,6 +393,12 @@ void nodes::campaign(std::uint32_t node, std::uint16_t shard) {
       on->adopt_this_thread();
       x->campaign();
     }
+}
+
+void nodes::suspect(std::uint32_t node) {
+  for (std::uint32_t i = 0; i < size(); ++i)
+    if (i != node)
+      on_process_ended(i, node);
 }
 
 void nodes::hand_over(std::uint32_t node, std::uint16_t shard) {
@@ -343,6 +414,17 @@ bool nodes::leads(std::uint32_t node, std::uint16_t shard) const {
               .shared()
               .shard_actors[shard]
               ->is_led_here();
+}
+
+std::optional<std::uint32_t> nodes::leader(std::uint16_t shard) const {
+  std::optional<std::uint32_t> found;
+  for (std::uint32_t i = 0; i < size(); ++i)
+    if (runs(i) && leads(i, shard)
+        && (!found
+            || members_[i]->raft(shard)->term()
+                 > members_[*found]->raft(shard)->term()))
+      found = i;
+  return found;
 }
 
 void nodes::on_letter(std::uint32_t at, std::uint32_t from,
@@ -363,8 +445,23 @@ void nodes::on_process_ended(std::uint32_t at, std::uint32_t peer) {
 
 // ---- what must be true -----------------------------------------------------
 
+void nodes::found_wrong(const std::string& what) {
+  if (wrong_.empty())
+    wrong_ = what;
+}
+
+counter_sums nodes::counted() const {
+  auto sums = counted_;
+  for (const auto& x : members_)
+    if (x->on->up())
+      x->add_counters(sums);
+  return sums;
+}
+
 void nodes::watch() {
-  for (std::uint32_t i = 0; i < count; ++i)
+  for (std::uint16_t shard = 0; shard < shards; ++shard)
+    watch_voters(shard);
+  for (std::uint32_t i = 0; i < size(); ++i)
     for (auto& [on, its] : members_[i]->replicas)
       for (std::uint16_t shard = 0; shard < shards; ++shard)
         if (const auto* x = its->raft(shard);
@@ -386,12 +483,18 @@ bool nodes::settled() const {
 }
 
 void nodes::compare() {
-  for (std::uint32_t i = 0; i < count; ++i) {
+  for (std::uint32_t i = 0; i < size(); ++i) {
     auto& on = *members_[i]->on;
     if (!on.up())
       continue;
     on.write_rows();
     for (std::uint16_t shard = 0; shard < shards; ++shard) {
+      if (!members_[i]->has_replica(shard)) {
+        if (has_rows(on.node().storage()->state(), shard))
+          found_wrong(text("shard ", shard, ": node ", i + 1,
+                           " has no replica, and has kept rows"));
+        continue;
+      }
       const auto rows = stored_rows(on.node().storage()->state(), shard);
       if (const auto last = agreed_.last(shard);
           rows.at.index != last && wrong_.empty())

@@ -1,14 +1,17 @@
 #pragma once
-// Three whole nodes of a cluster, each on its machine.
+// The whole nodes of a cluster, each on its machine.
 
 #include "cluster/members/replicas.hpp"
+#include "tests/cluster/members/cluster_shape.hpp"
 #include "tests/cluster/raft/agreement.hpp"
 #include "tests/simulator/cluster/network.hpp"
+#include "tests/simulator/cluster/voter_watch.hpp"
 #include "tests/simulator/machine.hpp"
 
 #include <array>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -41,7 +44,12 @@ struct nodes_shape {
     applied,  ///< Raft's messages wait for the sync, but entries are applied
   } before_sync = unsynced::none;
   /// `acts_early` and `before_sync` apply to this many nodes, from node 0 on.
-  std::uint32_t faulty_nodes = network::count;
+  std::uint32_t faulty_nodes = network::nodes_max;
+  /// The cluster begins at the newest version. Otherwise it runs the oldest one
+  /// until `nodes::finalize`.
+  bool is_finalized = false;
+  /// Without it, three nodes begin together and keep every shard.
+  std::optional<test::cluster_shape> cluster{};
 };
 
 /// How often the logs met the situations that the checks are about.
@@ -54,16 +62,56 @@ struct log_situations {
   std::uint64_t repeated_releases = 0;
 };
 
+/// Sums of the nodes' counters over all their incarnations, by dotted name.
+using counter_sums = std::map<std::string, std::uint64_t>;
+
 /// Nodes are numbered from 0. As a machine, they do nothing by themselves.
 class nodes final : private network_events {
 public:
-  static constexpr std::uint32_t count = network::count;
+  /// Of a cluster without `nodes_shape::cluster`.
+  static constexpr std::uint32_t count = 3;
   static constexpr std::uint16_t shards = 4;
+  /// `placement_options::replace_after`, beyond the longest pause of a node.
+  static constexpr std::chrono::seconds replace_after{25};
 
   nodes(random_source& random, const nodes_shape& shape);
   ~nodes();
   nodes(const nodes&) = delete;
   nodes& operator=(const nodes&) = delete;
+
+  std::uint32_t size() const noexcept { return layout_.size(); }
+  bool is_edge(std::uint32_t node) const { return layout_.is_edge(node + 1); }
+  std::string zone_of(std::uint32_t node) const {
+    return layout_.zone_of(node + 1);
+  }
+
+  // ---- what an operator does -----------------------------------------------
+  // Each call is repeated until it has taken effect.
+
+  /// From now on, every node that starts offers the newest version.
+  void upgrade() noexcept { is_upgraded_ = true; }
+  void finalize() noexcept { finalizes_ = true; }
+  void join(std::uint32_t node) { members_[node]->is_wanted = true; }
+  void leave(std::uint32_t node) { members_[node]->is_wanted = false; }
+  /// The node stays a member, and never starts again.
+  void abandon(std::uint32_t node) { members_[node]->is_abandoned = true; }
+  /// Gives a node that was removed and has stopped an empty disk.
+  void wipe(std::uint32_t node);
+  /// Refuses new clients until the node restarts, and sends its clients away.
+  void drain(std::uint32_t node);
+
+  /// Whether some node has seen the newest version become active.
+  bool is_finalized() const noexcept { return is_finalized_; }
+  /// Whether the node is to run. Spare, removed and abandoned nodes are not,
+  /// and edge nodes are not before the version that has them.
+  bool belongs(std::uint32_t node) const;
+  /// The storing nodes that are not abandoned and not asked to leave.
+  std::vector<std::uint32_t> wanted_storing() const;
+  /// The nodes that vote in the shard, in ascending order.
+  std::vector<std::uint32_t> voters(std::uint16_t shard) const;
+  /// Says what has to happen until the member list and the replicas are as the
+  /// operator wants them. It is empty if they are.
+  std::string unfinished_change() const;
 
   // ---- lives ---------------------------------------------------------------
   void start(std::uint32_t node);
@@ -83,6 +131,8 @@ public:
   bool given_up(std::uint32_t node) const {
     return up(node) && members_[node]->given_up;
   }
+  /// The others have ended its life, whether it knows that or not.
+  bool is_declared_dead(std::uint32_t node) const;
   /// One database of the node does no work for `time`, or until a crash.
   void stall(std::uint32_t node, actors::node_storage::work which,
              std::chrono::milliseconds time);
@@ -107,9 +157,14 @@ public:
   std::chrono::milliseconds elapsed() const noexcept { return elapsed_; }
   /// The node wants to lead the shard.
   void campaign(std::uint32_t node, std::uint16_t shard);
+  /// The other nodes find that the node refuses connections, as behind a
+  /// firewall. They replace it as a leader at once.
+  void suspect(std::uint32_t node);
   /// Whoever leads the shard has the node do so.
   void hand_over(std::uint32_t node, std::uint16_t shard);
   bool leads(std::uint32_t node, std::uint16_t shard) const;
+  /// A running node that leads the shard.
+  std::optional<std::uint32_t> leader(std::uint16_t shard) const;
 
   // ---- what must be true ---------------------------------------------------
   /// Notes who leads.
@@ -124,12 +179,18 @@ public:
     return agreed_.counters();
   }
   const log_situations& situations() const noexcept { return situations_; }
+  const voter_changes& changes() const noexcept { return voters_.changes(); }
+  counter_sums counted() const;
 
 private:
   struct member final : cluster::members::post {
     member(nodes& in, std::uint32_t which);
     void send(std::vector<cluster::links::letter>& letters) override;
     machine_shape shape();
+    /// Null if the node has no replica of the shard.
+    cluster::raft_log* raft(std::uint16_t shard) const;
+    bool has_replica(std::uint16_t shard) const;
+    void add_counters(counter_sums& sums) const;
     void configure(actors::node_options& made);
     void let_pass(std::chrono::milliseconds time);
     std::unique_ptr<shard::replicated_log> make_log(actors::log_parts&& parts);
@@ -151,8 +212,12 @@ private:
     std::uint64_t starts = 0;
     shard::node_life life{};
     /// After the node, whose logs are in them.
-    std::map<actors::reactor*, std::unique_ptr<cluster::members::replicas>>
-      replicas;
+    test::replicas_by_reactor replicas;
+    bool is_wanted = false; ///< as a storing member
+    bool is_listed = false; ///< likewise, in the newest member list
+    bool is_abandoned = false;
+    /// By shard, the last entry that this process was told is committed.
+    std::array<shard::log_index, shards> committed{};
     std::chrono::milliseconds wall_ahead{0};
     std::int64_t fast = 0; ///< its clock: microseconds in a second
     std::int64_t left = 0; ///< nanoseconds that its clock has yet to show
@@ -171,6 +236,15 @@ private:
     std::unique_ptr<machine> on;
   };
 
+  /// Runs node 0 alone, and makes its data the beginning of the cluster.
+  void found();
+  /// Does what the server and the operator do once in a while.
+  void maintain();
+  void change_member_list(actors::shared_state& leader);
+  void watch_metadata(const actors::shared_state& node);
+  void watch_voters(std::uint16_t shard);
+  void found_wrong(const std::string& what);
+
   void on_letter(std::uint32_t at, std::uint32_t from, std::uint16_t channel,
                  cluster::links::bytes_view bytes) override;
   void on_link_up(std::uint32_t at, std::uint32_t peer) override;
@@ -178,6 +252,14 @@ private:
 
   random_source& random_;
   nodes_shape shape_;
+  test::cluster_shape layout_;
+  bool is_upgraded_;
+  bool finalizes_;
+  bool is_finalized_ = false;
+  std::uint64_t list_revision_ = 0; ///< of the newest member list seen
+  std::chrono::milliseconds maintain_at_{0};
+  counter_sums counted_; ///< by processes that have ended
+  voter_watch voters_{shards};
   std::size_t kept_bytes_; ///< of logs
   std::chrono::milliseconds elapsed_{0};
   std::string wrong_;
@@ -186,7 +268,7 @@ private:
   /// By shard and index, the term of entries that were seen uncommitted.
   std::array<std::map<shard::log_index, std::uint64_t>, shards> uncommitted_;
   network network_;
-  std::array<std::unique_ptr<member>, count> members_;
+  std::vector<std::unique_ptr<member>> members_;
 };
 
 } // namespace troupe::simulator

@@ -1,5 +1,6 @@
 #include "tests/simulator/cluster/run.hpp"
 
+#include <algorithm>
 #include <exception>
 
 namespace troupe::simulator {
@@ -12,8 +13,12 @@ cluster_run::cluster_run(const cluster_options& options)
     random_(options.seed),
     notes_(options.lines),
     nodes_(random_, options.nodes),
-    crowd_(random_, seen_, notes_, {.groups = true, .large = true},
-           [this](const client& x) { return attach(x); }) {}
+    crowd_(random_, seen_, notes_,
+           {.groups = true,
+            .large = true,
+            .transient = options.nodes.is_finalized || options.changes_cluster},
+           [this](const client& x) { return attach(x); }),
+    is_upgraded_(options.nodes.is_finalized) {}
 
 void cluster_run::note(std::string text) {
   notes_.note(std::to_string(seen_.now) + " at "
@@ -24,8 +29,8 @@ void cluster_run::note(std::string text) {
 /// Any node that is up, whatever else may be wrong with it.
 int cluster_run::attach(const client& x) {
   std::vector<std::uint32_t> there;
-  for (std::uint32_t i = 0; i < nodes::count; ++i)
-    if (nodes_.runs(i) && lost_ != i)
+  for (std::uint32_t i = 0; i < nodes_.size(); ++i)
+    if (nodes_.runs(i) && !lost_.contains(i))
       there.push_back(i);
   if (there.empty())
     return -1;
@@ -43,10 +48,11 @@ cluster_result cluster_run::run() {
     while (seen_.now < options_.events && seen_.sound()) {
       ++seen_.now;
       event();
+      notice_ends();
       look();
       if (--until_quiet == 0) {
         if (options_.loses_minorities && chance(50))
-          lose_one();
+          lose_minority();
         quiet();
         until_quiet = 100 + one_of(300);
       }
@@ -66,6 +72,9 @@ cluster_result cluster_run::run() {
   result_.elapsed = nodes_.elapsed();
   result_.replicas = nodes_.counters();
   result_.situations = nodes_.situations();
+  result_.voters = nodes_.changes();
+  result_.judged = seen_.judged;
+  result_.counted = nodes_.counted();
   if (seen_.sound())
     return result_;
   result_.report = "seed " + std::to_string(options_.seed) + ", event "
@@ -78,9 +87,10 @@ cluster_result cluster_run::run() {
 /// From the beginning somebody is to get all Wills.
 void cluster_run::begin() {
   seen_.is_member = true;
-  for (std::uint32_t i = 0; i < nodes::count; ++i)
-    start(i);
+  follow_member_list();
   advance(5s);
+  finish_changes();
+  result_.joins = 0; // the first members do not count
   auto& watcher = crowd_.watcher();
   crowd_.come(watcher);
   advance(1s);
@@ -96,6 +106,8 @@ void cluster_run::event() {
     return trouble_disks();
   if (options_.maintenance && one_of(300) == 0)
     return maintain();
+  if (options_.changes_cluster && one_of(200) == 0)
+    return change_cluster();
   const auto what = one_of(1'000);
   if (what < 250) {
     crowd_.act();
@@ -117,7 +129,7 @@ void cluster_run::event() {
 void cluster_run::work_some() {
   note("work");
   nodes_.between().carry(false);
-  for (std::uint32_t i = 0; i < nodes::count; ++i) {
+  for (std::uint32_t i = 0; i < nodes_.size(); ++i) {
     auto& on = nodes_.on(i);
     if (!nodes_.runs(i) || chance(30))
       continue;
@@ -132,11 +144,11 @@ void cluster_run::work_some() {
 
 void cluster_run::something_rare() {
   const auto what = one_of(100);
-  const auto node = one_of(nodes::count);
+  const auto node = one_of(nodes_.size());
   if (what < 20 && options_.crashes) {
     if (nodes_.up(node))
       crash(node);
-    else
+    else if (members_.contains(node))
       start(node);
   } else if (what < 27 && options_.crashes && nodes_.runs(node)) {
     pause(node, milliseconds{1 + one_of(15'000)});
@@ -153,8 +165,8 @@ void cluster_run::something_rare() {
 
 void cluster_run::trouble_links() {
   auto& between = nodes_.between();
-  const auto from = one_of(nodes::count);
-  const auto to = (from + 1 + one_of(nodes::count - 1)) % nodes::count;
+  const auto from = one_of(nodes_.size());
+  const auto to = (from + 1 + one_of(nodes_.size() - 1)) % nodes_.size();
   const auto ways = std::to_string(from + 1) + " to " + std::to_string(to + 1);
   const auto what = one_of(100);
   if (what < 40) {
@@ -177,7 +189,7 @@ void cluster_run::trouble_links() {
 }
 
 void cluster_run::trouble_disks() {
-  const auto node = one_of(nodes::count);
+  const auto node = one_of(nodes_.size());
   if (!nodes_.runs(node))
     return;
   const auto name = "node " + std::to_string(node + 1);
@@ -201,14 +213,14 @@ void cluster_run::trouble_disks() {
     nodes_.on(node).fail_at_next_sync();
   } else {
     note("the power of several nodes fails");
-    for (std::uint32_t i = 0; i < nodes::count; ++i)
+    for (std::uint32_t i = 0; i < nodes_.size(); ++i)
       if (nodes_.up(i) && (i == node || chance(70)))
         restart_after_crash(i);
   }
 }
 
 void cluster_run::maintain() {
-  const auto node = one_of(nodes::count);
+  const auto node = one_of(nodes_.size());
   if (!nodes_.runs(node))
     return;
   if (chance(70)) {
@@ -216,14 +228,67 @@ void cluster_run::maintain() {
     nodes_.hand_over(node, static_cast<std::uint16_t>(one_of(nodes::shards)));
     return;
   }
+  stop(node);
+  start(node);
+}
+
+void cluster_run::change_cluster() {
+  if (!is_upgraded_)
+    return upgrade();
+  const auto node = one_of(nodes_.size());
+  const auto name = "node " + std::to_string(node + 1);
+  const auto storing = nodes_.wanted_storing();
+  const bool is_wanted =
+    std::find(storing.begin(), storing.end(), node) != storing.end();
+  if (nodes_.runs(node) && chance(25)) {
+    note("drain " + name);
+    ++result_.drains;
+    nodes_.drain(node);
+    advance(milliseconds{1 + one_of(1'500)});
+    if (nodes_.runs(node)) {
+      stop(node);
+      start(node);
+    }
+  } else if (!options_.nodes.cluster || !nodes_.is_finalized()
+             || nodes_.is_edge(node)) {
+    return;
+  } else if (is_wanted && members_.contains(node) && storing.size() > 3) {
+    note(name + " is asked to leave");
+    nodes_.leave(node);
+  } else if (!is_wanted && !members_.contains(node)) {
+    note(name + " is asked to join");
+    nodes_.join(node);
+  }
+}
+
+/// Node 0 is the last one with the old program.
+void cluster_run::upgrade() {
+  if (nodes_.up(0) && !nodes_.runs(0))
+    return;
+  note("upgrade the last node, and finalize");
+  ++result_.finalizations;
+  is_upgraded_ = true;
+  nodes_.upgrade();
+  if (nodes_.up(0)) {
+    stop(0);
+    start(0);
+  }
+  nodes_.finalize();
+}
+
+void cluster_run::cut_clients(std::uint32_t node,
+                              std::uint32_t percent_reading) {
+  for (auto& x : crowd_.all())
+    if (x->open() && at_[x.get()] == node)
+      x->cut(0, chance(percent_reading));
+}
+
+void cluster_run::stop(std::uint32_t node) {
   note("stop node " + std::to_string(node + 1));
   ++result_.stops;
   nodes_.stop(node);
-  for (auto& x : crowd_.all())
-    if (x->open() && at_[x.get()] == node)
-      x->cut(0, chance(80));
+  cut_clients(node, 80);
   seen_.node_ended();
-  start(node);
 }
 
 void cluster_run::start(std::uint32_t node) {
@@ -235,13 +300,11 @@ void cluster_run::start(std::uint32_t node) {
 void cluster_run::crash(std::uint32_t node) {
   note("crash node " + std::to_string(node + 1));
   ++result_.crashes;
-  for (auto& x : crowd_.all())
-    if (x->open() && at_[x.get()] == node)
-      x->cut(0, chance(50));
+  cut_clients(node, 50);
   paused_[node].reset();
   nodes_.crash(node, chance(70));
   seen_.node_ended();
-  if (chance(40))
+  if (chance(40) && members_.contains(node))
     start(node);
 }
 
@@ -258,9 +321,29 @@ void cluster_run::pause(std::uint32_t node, milliseconds time) {
   paused_[node] = nodes_.elapsed() + time;
 }
 
+void cluster_run::follow_member_list() {
+  for (std::uint32_t i = 0; i < nodes_.size(); ++i) {
+    if (nodes_.belongs(i) && members_.insert(i).second) {
+      result_.joins += nodes_.is_edge(i) ? 0 : 1;
+      start(i);
+    } else if (!nodes_.belongs(i) && members_.erase(i) != 0) {
+      note("node " + std::to_string(i + 1) + " was removed");
+      ++result_.removals;
+      if (nodes_.runs(i))
+        stop(i);
+      else if (nodes_.up(i))
+        crash(i);
+      if (damaged_ == i)
+        damaged_.reset();
+      nodes_.wipe(i);
+    }
+  }
+}
+
 void cluster_run::wake() {
-  for (std::uint32_t i = 0; i < nodes::count; ++i) {
-    if (nodes_.given_up(i)) {
+  follow_member_list();
+  for (std::uint32_t i = 0; i < nodes_.size(); ++i) {
+    if (nodes_.given_up(i) && !paused_[i]) {
       note("node " + std::to_string(i + 1) + " was given up");
       restart_after_crash(i);
     }
@@ -274,161 +357,6 @@ void cluster_run::wake() {
   }
 }
 
-// ---- until nothing happens any more ----------------------------------------
-
-void cluster_run::settle() {
-  for (int idle = 0, rounds = 0; idle < 3 && seen_.sound(); ++rounds) {
-    bool worked = nodes_.work();
-    for (auto& x : crowd_.all())
-      worked |= x->pump();
-    idle = worked ? 0 : idle + 1;
-    if (rounds == 100'000)
-      throw std::runtime_error("the nodes never become idle");
-  }
-  look();
-}
-
-void cluster_run::advance(milliseconds time) {
-  const auto target = nodes_.elapsed() + time;
-  settle();
-  while (nodes_.elapsed() < target && seen_.sound()) {
-    nodes_.pass(target - nodes_.elapsed());
-    seen_.time = nodes_.elapsed();
-    wake();
-    settle();
-  }
-}
-
-void cluster_run::everybody_comes() {
-  for (auto& x : crowd_.all()) {
-    x->be_slow(false);
-    if (x->durable() && !x->open())
-      crowd_.come(*x);
-  }
-}
-
-void cluster_run::cut_off(std::uint32_t node) {
-  note("node " + std::to_string(node + 1) + " is cut off");
-  const bool in = chance(70);
-  const bool out = !in || chance(70);
-  for (std::uint32_t i = 0; i < nodes::count; ++i)
-    if (i != node) {
-      if (in)
-        nodes_.between().cut(i, node);
-      if (out)
-        nodes_.between().cut(node, i);
-    }
-}
-
-void cluster_run::break_for_good(std::uint32_t node) {
-  const auto how = one_of(4);
-  if (how == 0 && nodes_.up(node)) {
-    cut_off(node);
-    return;
-  }
-  if (how == 1 && nodes_.up(node)) {
-    pause(node, 1h);
-    return;
-  }
-  while (nodes_.up(node)) // it may come back at once
-    crash(node);
-  if (how != 2)
-    return;
-  note("a file of it is damaged");
-  damaged_ = node;
-  nodes_.damage(node);
-  try {
-    start(node);
-    seen_.violated("node", "it does not notice that a file is damaged");
-  } catch (const std::exception& e) {
-    note("it refuses: " + std::string{e.what()}.substr(0, 20));
-    nodes_.between().node_ends(node, true);
-  }
-}
-
-void cluster_run::heal() {
-  nodes_.between().heal();
-  nodes_.heal_disks();
-  for (std::uint32_t i = 0; i < nodes::count; ++i)
-    if (nodes_.on(i).has_failed())
-      restart_after_crash(i);
-}
-
-void cluster_run::lose_one() {
-  const auto node = one_of(nodes::count);
-  ++result_.minorities;
-  heal();
-  for (std::uint32_t i = 0; i < nodes::count; ++i) {
-    paused_[i].reset();
-    nodes_.hold(i, false);
-    if (i != node && !nodes_.up(i))
-      start(i);
-  }
-  break_for_good(node);
-  note("node " + std::to_string(node + 1) + " stays broken");
-  lost_ = node;
-  for (auto& x : crowd_.all())
-    if (x->open() && at_[x.get()] == node)
-      x->cut(0, false);
-  for (int i = 0; i < 5; ++i) {
-    everybody_comes();
-    advance(2s);
-  }
-  for (auto& x : crowd_.all()) {
-    x->check_answered();
-    if (x->durable() && !x->connected())
-      seen_.violated("live", x->shape().id + " is not served");
-  }
-  lost_.reset();
-}
-
-void cluster_run::quiet() {
-  if (!seen_.sound())
-    return;
-  note("quiet");
-  heal();
-  for (std::uint32_t i = 0; i < nodes::count; ++i) {
-    paused_[i].reset();
-    nodes_.hold(i, false);
-    if (!nodes_.up(i) && damaged_ != i)
-      start(i);
-  }
-  if (damaged_) {
-    note("it gets another disk");
-    nodes_.replace_disk(*damaged_);
-    advance(3s);
-    start(*std::exchange(damaged_, std::nullopt));
-  }
-  for (int round = 0; round < 4; ++round) {
-    everybody_comes();
-    advance(2s);
-  }
-  const auto idle = [&] {
-    if (!seen_.sound())
-      return;
-    if (!nodes_.settled())
-      seen_.violated("live", "the nodes have not done what they were asked");
-    for (auto& x : crowd_.all())
-      x->node_is_idle();
-    seen_.node_is_idle();
-  };
-  idle();
-  everybody_comes();
-  advance(7s);
-  idle();
-  if (!seen_.sound())
-    return;
-  seen_.check_quiet();
-  nodes_.compare();
-  look();
-}
-
-void cluster_run::look() {
-  nodes_.watch();
-  if (!nodes_.wrong().empty() && seen_.sound())
-    seen_.violated("replicas", nodes_.wrong());
-}
-
 // ---- results ---------------------------------------------------------------
 
 cluster_result& cluster_result::operator+=(const cluster_result& x) {
@@ -437,6 +365,12 @@ cluster_result& cluster_result::operator+=(const cluster_result& x) {
   stops += x.stops;
   stalls += x.stalls;
   minorities += x.minorities;
+  zones_lost += x.zones_lost;
+  abandoned += x.abandoned;
+  joins += x.joins;
+  removals += x.removals;
+  drains += x.drains;
+  finalizations += x.finalizations;
   publications += x.publications;
   deliveries += x.deliveries;
   letters += x.letters;
@@ -448,6 +382,11 @@ cluster_result& cluster_result::operator+=(const cluster_result& x) {
   situations.foreign += x.situations.foreign;
   situations.replaced += x.situations.replaced;
   situations.repeated_releases += x.situations.repeated_releases;
+  voters.added += x.voters.added;
+  voters.removed += x.voters.removed;
+  judged += x.judged;
+  for (const auto& [name, sum] : x.counted)
+    counted[name] += sum;
   return *this;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
-// One run: three nodes, clients on all of them, and what happens to them.
+// One run: the nodes of a cluster, clients on all of them, and what happens to
+// them.
 
 #include "tests/simulator/cluster/nodes.hpp"
 #include "tests/simulator/crowd.hpp"
@@ -7,6 +8,7 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,6 +26,11 @@ struct cluster_options {
   bool disk_faults = false;
   /// Nodes restart gracefully, and leaders hand their shards over.
   bool maintenance = false;
+  /// Nodes join, leave and are drained, and the cluster is upgraded.
+  bool changes_cluster = false;
+  /// Otherwise a storing node that stays broken never returns, if three are
+  /// left without it.
+  bool heals = true;
   nodes_shape nodes{};
 };
 
@@ -36,6 +43,12 @@ struct cluster_result {
   std::size_t stops = 0;      ///< graceful ones
   std::size_t stalls = 0;     ///< of a database
   std::size_t minorities = 0; ///< that stayed broken while others served
+  std::size_t zones_lost = 0; ///< of those minorities
+  std::size_t abandoned = 0;  ///< likewise, the nodes that never returned
+  std::size_t joins = 0;
+  std::size_t removals = 0;
+  std::size_t drains = 0;
+  std::size_t finalizations = 0;
   std::size_t publications = 0;
   std::size_t deliveries = 0;
   std::uint64_t letters = 0;
@@ -43,6 +56,9 @@ struct cluster_result {
   std::chrono::milliseconds elapsed{0};
   test::agreement_counters replicas;
   log_situations situations;
+  voter_changes voters;
+  judged_counts judged;
+  counter_sums counted;
   std::string report; ///< seed, event, violations and what happened last
 
   cluster_result& operator+=(const cluster_result& x);
@@ -69,25 +85,37 @@ private:
   void trouble_links();
   void trouble_disks();
   void maintain();
+  void change_cluster();
+  void upgrade();
+  /// Shuts the node down gracefully.
+  void stop(std::uint32_t node);
   void start(std::uint32_t node);
+  void cut_clients(std::uint32_t node, std::uint32_t percent_reading);
   void crash(std::uint32_t node);
   void restart_after_crash(std::uint32_t node);
   void pause(std::uint32_t node, milliseconds time);
   /// Those whose pause is over go on; those without power restart.
   void wake();
+  /// Starts the nodes that have joined, and ends those that were removed.
+  void follow_member_list();
 
   // ---- until nothing happens any more --------------------------------------
   void settle();
   void advance(std::chrono::milliseconds time);
   void everybody_comes();
-  /// Links and disks work again.
+  /// Links and disks work again, and no node is paused.
   void heal();
+  /// Waits until all moves, joins and removals are complete.
+  void finish_changes();
   /// All faults end, and everything that is due comes.
   void quiet();
-  /// One node stays broken, and the others have to serve.
-  void lose_one();
-  void break_for_good(std::uint32_t node);
+  /// One node or zone stays broken, and the others have to serve.
+  void lose_minority();
+  std::vector<std::uint32_t> draw_minority();
+  void break_for_good(std::uint32_t node, bool may_damage);
   void cut_off(std::uint32_t node);
+  /// Clients learn that their connections have ended, before their Wills come.
+  void notice_ends();
   void look();
 
   cluster_options options_;
@@ -97,9 +125,13 @@ private:
   nodes nodes_;
   crowd crowd_;
   std::map<const client*, std::uint32_t> at_; ///< the node it has dialed last
-  std::optional<std::uint32_t> lost_;         ///< no client goes there
-  std::optional<std::uint32_t> damaged_;      ///< to get another disk
-  std::array<std::optional<milliseconds>, nodes::count> paused_; ///< until
+  std::set<std::uint32_t> lost_;              ///< no client goes there
+  std::set<std::uint32_t>
+    members_; ///< the nodes that belonged at the last look
+  bool is_upgraded_ = false;
+  std::optional<std::uint32_t> damaged_; ///< to get another disk
+  /// Until when each node is paused.
+  std::array<std::optional<milliseconds>, network::nodes_max> paused_;
   cluster_result result_;
 };
 

@@ -11,9 +11,9 @@ stage::stage(std::uint32_t seed, const nodes_shape& shape)
     random_(seed),
     nodes_(random_, shape) {
   seen_.is_member = true;
-  for (std::uint32_t i = 0; i < nodes::count; ++i)
-    nodes_.start(i);
+  begin_again();
   advance(5s);
+  finish_changes();
 }
 
 void stage::note(const std::string& text) {
@@ -31,6 +31,7 @@ std::string stage::report() const {
 
 client& stage::add(const client_shape& shape) {
   clients_.push_back({std::make_unique<client>(seen_, notes_, shape)});
+  seen_.members.back().keeps_up = shape.expiry == 0;
   return *clients_.back().its;
 }
 
@@ -63,6 +64,35 @@ void stage::lead(std::uint32_t node, std::string_view key) {
   }
 }
 
+std::string stage::in_another_shard(const std::string& prefix,
+                                    std::string_view other) {
+  for (int i = 0;; ++i)
+    if (auto name = prefix + std::to_string(i); !same_shard(name, other))
+      return name;
+}
+
+std::vector<std::uint32_t> stage::voters(std::string_view key) const {
+  return nodes_.voters(shard::shard_of(key, nodes::shards));
+}
+
+void stage::finish_changes() {
+  const auto finished = [this] { return nodes_.unfinished_change().empty(); };
+  // The policy takes a while to begin the next move.
+  do
+    if (!wait(nodes::replace_after + 60s, finished) && sound())
+      seen_.violated("live", nodes_.unfinished_change());
+  while (sound() && nodes_.size() > nodes::count
+         && wait(3s, [&] { return !finished(); }));
+}
+
+void stage::isolate(std::uint32_t node) {
+  for (std::uint32_t other = 0; other < nodes_.size(); ++other)
+    if (other != node) {
+      cut(node, other);
+      cut(other, node);
+    }
+}
+
 void stage::cut(std::uint32_t from, std::uint32_t to) {
   note("cut from " + std::to_string(from + 1) + " to "
        + std::to_string(to + 1));
@@ -89,8 +119,15 @@ void stage::crash(std::uint32_t node, bool refuses) {
 }
 
 void stage::begin_again() {
-  for (std::uint32_t i = 0; i < nodes::count; ++i)
-    if (nodes_.given_up(i)) {
+  for (std::uint32_t i = 0; i < nodes_.size(); ++i)
+    if (nodes_.belongs(i) && members_.insert(i).second) {
+      nodes_.start(i);
+    } else if (!nodes_.belongs(i) && members_.erase(i) != 0) {
+      note("node " + std::to_string(i + 1) + " is no member any more");
+      if (nodes_.up(i))
+        crash(i, true);
+      nodes_.wipe(i);
+    } else if (nodes_.given_up(i)) {
       note("node " + std::to_string(i + 1) + " was given up");
       crash(i);
       nodes_.start(i);
@@ -99,13 +136,22 @@ void stage::begin_again() {
 
 // ---- time ------------------------------------------------------------------
 
+bool stage::work_once() {
+  ++seen_.now;
+  bool worked = nodes_.work();
+  for (auto& x : clients_)
+    worked |= x.its->pump();
+  return worked;
+}
+
+void stage::work(std::uint32_t rounds) {
+  for (; rounds != 0; --rounds)
+    work_once();
+}
+
 void stage::settle() {
   for (int idle = 0, rounds = 0; idle < 3 && sound(); ++rounds) {
-    ++seen_.now;
-    bool worked = nodes_.work();
-    for (auto& x : clients_)
-      worked |= x.its->pump();
-    idle = worked ? 0 : idle + 1;
+    idle = work_once() ? 0 : idle + 1;
     if (rounds == 100'000)
       throw std::runtime_error("the nodes never become idle");
   }
@@ -139,10 +185,13 @@ void stage::expect(const std::string& what,
 void stage::end(std::uint32_t node) {
   heal();
   note("all is well again");
-  for (std::uint32_t i = 0; i < nodes::count; ++i)
+  for (const auto i : members_) {
+    nodes_.hold(i, false);
     if (!nodes_.up(i))
       nodes_.start(i);
+  }
   advance(5s);
+  finish_changes();
   for (auto& x : clients_)
     if (x.its->durable() && !x.its->open() && sound())
       come(*x.its, node);

@@ -1,5 +1,5 @@
 #pragma once
-// Three whole nodes, and a few clients that do what a story says.
+// The nodes of a cluster, and a few clients that do what a story says.
 
 #include "tests/simulator/client.hpp"
 #include "tests/simulator/cluster/nodes.hpp"
@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,7 +20,7 @@ namespace troupe::simulator {
 /// what takes several things in a row. Nodes are numbered from 0.
 class stage : public draws {
 public:
-  /// All nodes are up, and each shard has a leader.
+  /// All members are up, the shards are placed, and each has a leader.
   explicit stage(std::uint32_t seed, const nodes_shape& shape = {});
 
   client& add(const client_shape& shape);
@@ -33,8 +34,19 @@ public:
   static bool same_shard(std::string_view a, std::string_view b);
   /// Waits until the node leads the shard of one.
   void lead(std::uint32_t node, std::string_view key);
+  /// Returns `prefix` with a number, which is not in the shard of `other`.
+  static std::string in_another_shard(const std::string& prefix,
+                                      std::string_view other);
+  /// The nodes that vote in the shard of a topic or Client Identifier.
+  std::vector<std::uint32_t> voters(std::string_view key) const;
+  /// For what an operator does, and to look at the nodes.
+  nodes& cluster() noexcept { return nodes_; }
+  /// Waits until all moves, joins and removals are complete.
+  void finish_changes();
   /// Nothing passes this way until `heal`.
   void cut(std::uint32_t from, std::uint32_t to);
+  /// Nothing passes between the node and any other until `heal`.
+  void isolate(std::uint32_t node);
   void heal() { nodes_.between().heal(); }
   /// The node's log is not written for `time`.
   void stall_log(std::uint32_t node, milliseconds time);
@@ -44,6 +56,9 @@ public:
   /// Stops the node's process, or lets it continue.
   void pause(std::uint32_t node, bool paused);
 
+  /// Each message takes one step in a round, and no time passes. A fault after
+  /// a drawn number of rounds thus meets every point of an exchange.
+  void work(std::uint32_t rounds);
   /// Everybody does what there is to do; who was given up begins again.
   void advance(milliseconds time);
   /// @returns whether it came to hold within `most`.
@@ -69,6 +84,7 @@ private:
     std::uint32_t node = 0; ///< it has dialed last
   };
   void note(const std::string& text);
+  bool work_once();
   void settle();
   void begin_again();
 
@@ -77,6 +93,8 @@ private:
   trace notes_{150};
   nodes nodes_;
   std::vector<actor> clients_;
+  std::set<std::uint32_t>
+    members_; ///< the nodes that belonged at the last look
 };
 
 } // namespace troupe::simulator

@@ -1,19 +1,12 @@
 // Short stories of three nodes: nothing is wrong in them, and each finds a rule
 // that is broken, which a run would seldom do.
 
-#include "tests/simulator/cluster/broken.hpp"
-#include "tests/simulator/cluster/stage.hpp"
-#include "tests/simulator/replay_line.hpp"
-#include "tests/support/seed.hpp"
+#include "tests/simulator/cluster/stories.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 #include <algorithm>
-#include <ctime>
-#include <exception>
-#include <iostream>
 #include <string>
-#include <string_view>
 #include <vector>
 
 BOOST_AUTO_TEST_SUITE(stories_test)
@@ -23,65 +16,6 @@ using troupe::protocol::retain_handling;
 using troupe::shard::rule;
 
 namespace {
-
-using story = void (*)(stage& on);
-
-struct ending {
-  std::vector<std::string> violations; ///< empty: all is well
-  std::string report;
-  std::uint64_t hash = 0; ///< of all that happened
-};
-
-ending tell(story of, std::uint32_t seed, const nodes_shape& shape) {
-  try {
-    stage on{seed, shape};
-    try {
-      of(on);
-    } catch (const std::exception& e) {
-      return {{std::string{"node: "} + e.what()}, on.report() + e.what()};
-    }
-    return {on.seen().violations, on.report(), on.hash()};
-  } catch (const std::exception& e) {
-    return {{std::string{"node: "} + e.what()}, e.what()};
-  }
-}
-
-/// With the rules as they are, however chance has it.
-void ends_well(story of, const nodes_shape& shape = {}) {
-  const auto given = troupe::test::given_seed();
-  const auto told = troupe::test::run_seeds(
-    given.value_or(1), given ? 1 : 5, given ? 0s : 5s, [&](auto seed) {
-      const auto x = tell(of, seed, shape);
-      BOOST_REQUIRE_MESSAGE(x.violations.empty(),
-                            replay_line(seed) + '\n' + x.report);
-    });
-  std::cout << "told " << told << " times\n";
-  const auto hash = tell(of, 1, shape).hash;
-  BOOST_TEST(hash == tell(of, 1, shape).hash);
-}
-
-/// Tells it again and again until something is wrong, for a minute at most.
-/// @param expected  what is wrong first.
-void notices(rule what, story of, std::string_view expected,
-             const nodes_shape& shape = {}) {
-  if (!troupe::shard::rules_can_break) {
-    std::cout << "a program without assertions has no rules to break\n";
-    return;
-  }
-  const broken one{what};
-  // Of this process: others may be busy as well.
-  const auto began = std::clock();
-  for (auto seed = troupe::test::given_seed().value_or(1);
-       std::clock() - began < 60 * CLOCKS_PER_SEC; ++seed) {
-    const auto x = tell(of, seed, shape);
-    if (x.violations.empty())
-      continue;
-    std::cout << "seed " << seed << ": " << x.violations.front() << '\n';
-    BOOST_TEST(x.violations.front().starts_with(expected), x.report);
-    return;
-  }
-  BOOST_ERROR("nothing was found");
-}
 
 /// The node of somebody who subscribes does not reach the leader of the topic's
 /// shard. Whoever sees the SUBACK publishes, and that node ends before it has
@@ -351,6 +285,8 @@ void a_route_returns(stage& on) {
 }
 
 const nodes_shape with_leases{.node_timeout = 10s};
+/// The differing settings have a limit that large messages would exceed.
+const nodes_shape without_limits{.settings_differ = false};
 
 } // namespace
 
@@ -400,11 +336,11 @@ BOOST_AUTO_TEST_CASE(missing_copies_for_an_unattached_node_are_noticed) {
 }
 
 BOOST_AUTO_TEST_CASE(a_gap_in_a_feed_loses_no_stored_message) {
-  ends_well(a_feed_overflows);
+  ends_well(a_feed_overflows, without_limits);
 }
 
 BOOST_AUTO_TEST_CASE(an_ignored_gap_is_noticed) {
-  notices(rule::gaps_end_clients, a_feed_overflows, "I1");
+  notices(rule::gaps_end_clients, a_feed_overflows, "I1", without_limits);
 }
 
 BOOST_AUTO_TEST_CASE(a_route_that_returns_stays_with_the_leader) {

@@ -1,0 +1,233 @@
+// Founding a simulated cluster, and changing its version, members and voters.
+
+#include "actors/clients/connection.hpp"
+#include "actors/shards/shard_actor.hpp"
+#include "cluster/members/growth.hpp"
+#include "tests/simulator/cluster/nodes.hpp"
+#include "tests/simulator/stored_rows.hpp"
+
+#include <algorithm>
+#include <set>
+#include <stdexcept>
+
+namespace troupe::simulator {
+
+using cluster::members::node_list;
+
+namespace {
+
+bool has_newest_version(const actors::shared_state& node) {
+  return actors::read_version_record(node).active
+         == base::newest_cluster_version;
+}
+
+void advance_to_newest_version(actors::shared_state& node) {
+  actors::propose_target_version(node, base::newest_cluster_version);
+  actors::advance_version(node);
+}
+
+void run_alone(machine& alone) {
+  for (bool worked = true; worked;) {
+    worked = false;
+    for (std::size_t i = 0; i < alone.reactors(); ++i)
+      worked |= alone.turn(i);
+    for (const auto which : actors::node_storage::all_work)
+      worked |= alone.step(which);
+  }
+}
+
+} // namespace
+
+void nodes::found() {
+  auto& first = *members_.front();
+  const auto as_member = first.shape();
+  auto single = as_member;
+  single.next_life = {};
+  single.make_log = {};
+  first.on = std::make_unique<machine>(single, random_);
+  auto& alone = *first.on;
+  alone.start();
+  for (int step = 0; finalizes_ && !has_newest_version(alone.node().shared());
+       ++step) {
+    if (step == 100)
+      throw std::runtime_error("the founder never has the newest version");
+    advance_to_newest_version(alone.node().shared());
+    run_alone(alone);
+  }
+  is_finalized_ = finalizes_;
+  alone.stop();
+  alone.found_cluster(as_member, [this](const actors::node_options& as) {
+    cluster::members::write_log_starts(as, shard::node_id{1});
+    // No replica reports the entries of the single node again.
+    actors::node_storage disk{*as.storage, as.world, shards};
+    for (std::uint16_t shard = 0; shard < shards; ++shard)
+      for (auto last = stored_rows(disk.state(), shard).at.index;
+           agreed_.last(shard) < last;)
+        agreed_.applied(shard::node_id{1}, shard, agreed_.last(shard) + 1, "");
+  });
+}
+
+// ---- the operator ----------------------------------------------------------
+
+void nodes::maintain() {
+  if (elapsed_ < maintain_at_)
+    return;
+  maintain_at_ = elapsed_ + 500ms;
+  for (std::uint32_t i = 0; i < size(); ++i) {
+    if (!runs(i))
+      continue;
+    auto& node = on(i).node().shared();
+    watch_metadata(node);
+    if (finalizes_)
+      advance_to_newest_version(node);
+    if (shape_.cluster && leads(i, shard::shared_records::shard)) {
+      test::maintain_member_list(node, layout_);
+      change_member_list(node);
+    }
+  }
+}
+
+void nodes::watch_metadata(const actors::shared_state& node) {
+  is_finalized_ = is_finalized_ || has_newest_version(node);
+  const auto record = node.records.find(node_list::key);
+  if (!record || record->revision <= list_revision_)
+    return;
+  list_revision_ = record->revision;
+  const node_list list{record->value};
+  for (auto& x : members_) {
+    const auto* entry = list.find(cluster::links::node_id{x->number + 1});
+    x->is_listed = entry != nullptr && !entry->is_gone();
+  }
+}
+
+void nodes::change_member_list(actors::shared_state& leader) {
+  const auto record = leader.records.find(node_list::key);
+  if (!record || !cluster::members::read_placement(leader.records))
+    return;
+  node_list list{record->value};
+  std::set<cluster::links::node_id> answering;
+  for (std::uint32_t i = 0; i < size(); ++i)
+    if (runs(i))
+      answering.insert(cluster::links::node_id{i + 1});
+  for (const auto& x : members_) {
+    const auto who = test::modelled_node(x->number + 1);
+    const auto* entry = list.find(who.number);
+    try {
+      if (x->is_wanted && !x->on->up() && (!entry || entry->is_gone()))
+        list.join(who);
+      else if (!x->is_wanted && entry != nullptr
+               && entry->is == node_list::standing::member)
+        list.leave(who.name, answering);
+    } catch (const cluster::members::list_refusal&) {
+      // The operator tries again when more nodes are up.
+    }
+  }
+  if (list.text() != record->value)
+    leader.records.put(std::string{node_list::key}, list.text(),
+                       record->revision, {});
+}
+
+void nodes::drain(std::uint32_t node) {
+  auto& shared = on(node).node().shared();
+  shared.drain.refuses_clients.store(true);
+  for (auto& reactor : shared.reactors)
+    reactor->post([&on = *reactor] {
+      std::vector<actors::connection*> all;
+      on.clients().for_each_connection(
+        [&](actors::connection& x) { all.push_back(&x); });
+      for (auto* x : all)
+        if (x->its_session() != nullptr)
+          x->redirect(false);
+    });
+}
+
+bool nodes::belongs(std::uint32_t node) const {
+  const auto& x = *members_[node];
+  return !x.is_abandoned && (is_edge(node) ? is_finalized_ : x.is_listed);
+}
+
+std::vector<std::uint32_t> nodes::wanted_storing() const {
+  std::vector<std::uint32_t> found;
+  for (const auto& x : members_)
+    if (x->is_wanted && !x->is_abandoned)
+      found.push_back(x->number);
+  return found;
+}
+
+// ---- voters ----------------------------------------------------------------
+
+std::vector<std::uint32_t> nodes::voters(std::uint16_t shard) const {
+  return voters_.voters(shard);
+}
+
+void nodes::watch_voters(std::uint16_t shard) {
+  for (const auto& x : members_) {
+    const auto* log = x->on->up() ? x->raft(shard) : nullptr;
+    if (log == nullptr || log->members().voters.empty()
+        || x->committed[shard] != agreed_.last(shard))
+      continue;
+    std::vector<std::uint32_t> now;
+    for (const auto voter : log->members().voters)
+      now.push_back(static_cast<std::uint32_t>(voter) - 1);
+    // No run goes below three storing nodes, or changes `replicas`.
+    const auto wanted = std::clamp<std::size_t>(wanted_storing().size(), 3,
+                                                std::max(3U, layout_.replicas));
+    if (const auto wrong = voters_.observe(shard, std::move(now), wanted);
+        !wrong.empty())
+      found_wrong(wrong);
+    break;
+  }
+  for (const auto& x : members_)
+    if (shape_.cluster && x->on->up() && x->raft(shard) == nullptr
+        && voters_.must_have_replica(x->number, shard))
+      found_wrong(test::text("C8: node ", x->number + 1, " votes in shard ",
+                             shard, ", and has closed its replica"));
+}
+
+std::string nodes::unfinished_change() const {
+  using test::text;
+  if (finalizes_ && !is_finalized_)
+    return "the newest version is not active";
+  if (!shape_.cluster)
+    return {};
+  const auto first = leader(shard::shared_records::shard);
+  if (!first || list_revision_ == 0)
+    return "there is no member list";
+  const auto placed = cluster::members::read_placement(
+    members_[*first]->on->node().shared().records);
+  if (is_finalized_ && (!placed || placed->is_moving()))
+    return "replicas are moving: " + (placed ? placed->text() : "");
+  for (const auto& x : members_)
+    if (x->is_wanted != x->is_listed && !x->is_abandoned)
+      return text("node ", x->number + 1, " has not joined or left");
+  const auto storing = wanted_storing();
+  const auto wanted =
+    placed && layout_.replicas != 0
+      ? std::min<std::size_t>(layout_.replicas, storing.size())
+      : storing.size();
+  std::set<std::string> zones;
+  for (const auto node : storing)
+    zones.insert(zone_of(node));
+  for (std::uint16_t shard = 0; shard < shards; ++shard) {
+    std::size_t found = 0;
+    std::set<std::string> used;
+    for (const auto node : storing)
+      if (voters_.must_have_replica(node, shard)) {
+        ++found;
+        used.insert(zone_of(node));
+      }
+    if (found < wanted || (found > wanted && shard != 0))
+      return text("shard ", shard, " has ", found, " voters, not ", wanted);
+    if (used.size() < std::min(wanted, zones.size()))
+      return text("shard ", shard, " is in only ", used.size(), " zones");
+    for (const auto& x : members_)
+      if (x->on->up()
+          && (x->raft(shard) != nullptr)
+               != voters_.must_have_replica(x->number, shard))
+        return text("node ", x->number + 1, " has a replica of shard ", shard,
+                    " without a vote");
+  }
+  return {};
+}
+
+} // namespace troupe::simulator

@@ -1,0 +1,220 @@
+// Stories of edge nodes, and of replicas that move between storing nodes.
+
+#include "tests/simulator/cluster/stories.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <functional>
+#include <string>
+#include <vector>
+
+BOOST_AUTO_TEST_SUITE(placed_test)
+
+using namespace troupe::simulator;
+using troupe::protocol::retain_handling;
+using troupe::shard::rule;
+using troupe::test::cluster_shape;
+
+namespace {
+
+nodes_shape placed(const cluster_shape& cluster) {
+  return {.node_timeout = 10s, .is_finalized = true, .cluster = cluster};
+}
+
+/// Node 3 is the edge node.
+const auto with_an_edge = placed({.edges = 1});
+const auto with_a_spare = placed({.edges = 1, .spare = 1});
+/// Node 4 is the edge node.
+const auto four_storing = placed({.storing = 4, .edges = 1});
+
+std::uint32_t edge_node(stage& on) {
+  std::uint32_t node = 0;
+  while (!on.cluster().is_edge(node))
+    ++node;
+  return node;
+}
+
+/// Clients on the edge node, whose messages use every shard, with and without
+/// the log.
+struct edge_load {
+  explicit edge_load(stage& on)
+    : edge(edge_node(on)),
+      writer(on.add({.id = "writer", .expiry = 3'600})) {
+    auto& durable = on.add({.id = "durable", .expiry = 3'600});
+    auto& transient = on.add({.id = "transient"});
+    for (auto* x : {&writer, &durable, &transient})
+      on.come(*x, edge);
+    durable.subscribe("stored/+", qos::exactly_once,
+                      retain_handling::do_not_send);
+    transient.subscribe("+/+", qos::at_least_once,
+                        retain_handling::do_not_send);
+    on.advance(1s);
+  }
+  /// Publishes about five times a second until `holds`, or for `most`.
+  void run(stage& on, milliseconds most,
+           const std::function<bool()>& holds = {}) {
+    for (; most > 0ms && on.sound() && !(holds && holds()); most -= 200ms) {
+      const auto level = std::to_string(on.one_of(8));
+      if (writer.connected() && writer.under_way() < 10) {
+        writer.publish("stored/" + level, {.qos = qos::exactly_once});
+        writer.publish("live/" + level, {.qos = qos::at_least_once});
+      }
+      on.wait(200ms, [&] { return holds && holds(); });
+    }
+  }
+
+  std::uint32_t edge;
+  client& writer;
+};
+
+/// Kills or pauses a storing node at some point of the moves that have begun.
+void fail_during_moves(stage& on, edge_load& load) {
+  auto& cluster = on.cluster();
+  load.run(on, 10s, [&] { return !cluster.unfinished_change().empty(); });
+  load.run(on, milliseconds{on.one_of(4'000)});
+  on.advance(milliseconds{on.one_of(200)});
+  on.work(on.one_of(6));
+  auto victim = on.one_of(cluster.size());
+  if (on.chance(50))
+    victim =
+      cluster.leader(static_cast<std::uint16_t>(on.one_of(nodes::shards)))
+        .value_or(victim);
+  if (cluster.is_edge(victim) || !cluster.runs(victim))
+    return;
+  if (on.chance(60))
+    on.crash(victim, on.chance(70));
+  else
+    on.pause(victim, true);
+  load.run(on, milliseconds{on.one_of(6'000)});
+}
+
+void a_node_joins(stage& on) {
+  edge_load load{on};
+  const auto spare = on.cluster().size() - 1;
+  const auto before = on.cluster().changes();
+  on.cluster().join(spare);
+  fail_during_moves(on, load);
+  on.end(load.edge);
+  on.expect("replicas move",
+            [&] { return on.cluster().changes().removed > before.removed; });
+}
+
+void a_node_leaves(stage& on) {
+  edge_load load{on};
+  const auto leaving = on.one_of(4);
+  on.cluster().leave(leaving);
+  fail_during_moves(on, load);
+  on.end(load.edge);
+  on.expect("the node is removed", [&] { return !on.cluster().up(leaving); });
+}
+
+/// A storing node never returns. When its replicas have been replaced, the
+/// cluster serves without a second one.
+void a_lost_node_is_replaced(stage& on) {
+  edge_load load{on};
+  const auto lost = on.one_of(4);
+  on.crash(lost, on.chance(50));
+  on.cluster().abandon(lost);
+  load.run(on, 5s);
+  on.finish_changes();
+  on.crash((lost + 1 + on.one_of(3)) % 4, on.chance(50));
+  load.writer.publish("stored/last", {.qos = qos::exactly_once});
+  load.run(on, 2s);
+  on.expect("the cluster serves", [&] { return load.writer.under_way() == 0; });
+  on.end(load.edge);
+}
+
+/// The only client of an edge node is silent while its shard changes leaders.
+void an_idle_edge_node_finds_the_next_leader(stage& on) {
+  const auto first = on.one_of(nodes::count);
+  const auto next = (first + 1 + on.one_of(2)) % nodes::count;
+  auto& reader = on.add({.id = "reader"});
+  auto& writer = on.add({.id = "writer"});
+  on.lead(first, "t");
+  on.come(reader, edge_node(on));
+  on.come(writer, next);
+  reader.subscribe("t", qos::at_least_once, retain_handling::do_not_send);
+  on.advance(milliseconds{2'000 + on.one_of(2'000)});
+  on.pause(first, true);
+  on.expect("another node leads", [&] {
+    return on.cluster()
+      .leader(troupe::shard::shard_of("t", nodes::shards))
+      .has_value();
+  });
+  writer.publish("t", {.qos = qos::at_least_once});
+  on.advance(700ms);
+  const bool has_arrived = on.seen().deliveries == 1;
+  on.expect("the message arrives within 700 ms", [&] { return has_arrived; });
+  on.end(next);
+}
+
+/// An edge node and the leader of shard 0 are cut off from the majority, which
+/// declares both dead.
+void an_edge_node_is_left_with_a_minority(stage& on) {
+  const auto edge = edge_node(on);
+  const auto alone = on.cluster().leader(0).value();
+  const auto other = (alone + 1 + on.one_of(2)) % nodes::count;
+  auto& watcher = on.add({.id = "watcher", .expiry = 3'600});
+  auto& device = on.add({.id = "device", .expiry = 3'600});
+  on.come(watcher, other);
+  watcher.subscribe("will/+", qos::exactly_once, retain_handling::do_not_send);
+  on.come(device, edge, 0);
+  on.advance(milliseconds{1 + on.one_of(3'000)});
+  for (std::uint32_t node = 0; node < nodes::count; ++node)
+    for (const auto minor : {alone, edge})
+      if (node != alone) {
+        on.cut(node, minor);
+        on.cut(minor, node);
+      }
+  on.cluster().suspect(alone);
+  on.advance(20s);
+  on.expect("the node ends its client", [&] { return !device.open(); });
+  on.expect("the Will comes",
+            [&] { return on.seen().wills.front().came == 1; });
+  on.end(other);
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(replicas_move_to_a_new_node_while_a_node_fails) {
+  const auto sums = ends_well(a_node_joins, with_a_spare);
+  BOOST_TEST(sums.judged.durable > 0U);
+  BOOST_TEST(sums.judged.transient[1] > 0U);
+}
+
+BOOST_AUTO_TEST_CASE(replicas_move_from_a_leaving_node_while_a_node_fails) {
+  ends_well(a_node_leaves, four_storing);
+}
+
+BOOST_AUTO_TEST_CASE(the_replicas_of_a_lost_node_are_replaced) {
+  ends_well(a_lost_node_is_replaced, four_storing);
+}
+
+BOOST_AUTO_TEST_CASE(a_move_that_removes_before_it_adds_is_noticed) {
+  notices(rule::moves_add_first, a_node_joins, "replicas: C8", with_a_spare);
+}
+
+BOOST_AUTO_TEST_CASE(a_voter_that_closes_its_replica_is_noticed) {
+  notices(rule::replicas_outlive_their_votes, a_node_joins, "replicas: C8",
+          with_a_spare);
+}
+
+BOOST_AUTO_TEST_CASE(a_new_leader_announces_itself_to_an_edge_node) {
+  ends_well(an_idle_edge_node_finds_the_next_leader, with_an_edge);
+}
+
+BOOST_AUTO_TEST_CASE(a_leader_that_does_not_announce_itself_is_noticed) {
+  notices(rule::leaders_announce_themselves,
+          an_idle_edge_node_finds_the_next_leader, "live", with_an_edge);
+}
+
+BOOST_AUTO_TEST_CASE(an_edge_node_without_a_majority_ends_its_clients_first) {
+  ends_well(an_edge_node_is_left_with_a_minority, with_an_edge);
+}
+
+BOOST_AUTO_TEST_CASE(a_lease_from_a_deposed_leader_is_noticed) {
+  notices(rule::leases_need_a_majority, an_edge_node_is_left_with_a_minority,
+          "I7", with_an_edge);
+}
+
+BOOST_AUTO_TEST_SUITE_END()

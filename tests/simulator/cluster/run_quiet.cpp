@@ -1,0 +1,229 @@
+// The phases of a run in which time passes until nothing happens any more.
+
+#include "tests/simulator/cluster/run.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <stdexcept>
+
+namespace troupe::simulator {
+
+void cluster_run::settle() {
+  for (int idle = 0, rounds = 0; idle < 3 && seen_.sound(); ++rounds) {
+    bool worked = nodes_.work();
+    notice_ends();
+    for (auto& x : crowd_.all())
+      worked |= x->pump();
+    idle = worked ? 0 : idle + 1;
+    if (rounds == 100'000)
+      throw std::runtime_error("the nodes never become idle");
+  }
+  look();
+}
+
+void cluster_run::advance(milliseconds time) {
+  const auto target = nodes_.elapsed() + time;
+  settle();
+  while (nodes_.elapsed() < target && seen_.sound()) {
+    nodes_.pass(target - nodes_.elapsed());
+    seen_.time = nodes_.elapsed();
+    wake();
+    settle();
+  }
+}
+
+void cluster_run::everybody_comes() {
+  for (auto& x : crowd_.all()) {
+    x->be_slow(false);
+    if (x->durable() && !x->open())
+      crowd_.come(*x);
+  }
+}
+
+void cluster_run::cut_off(std::uint32_t node) {
+  note("node " + std::to_string(node + 1) + " is cut off");
+  const bool in = chance(70);
+  const bool out = !in || chance(70);
+  for (std::uint32_t i = 0; i < nodes_.size(); ++i)
+    if (i != node) {
+      if (in)
+        nodes_.between().cut(i, node);
+      if (out)
+        nodes_.between().cut(node, i);
+    }
+}
+
+void cluster_run::break_for_good(std::uint32_t node, bool may_damage) {
+  const auto how = one_of(4);
+  if (how == 0 && nodes_.up(node)) {
+    cut_off(node);
+    return;
+  }
+  if (how == 1 && nodes_.up(node)) {
+    pause(node, 1h);
+    return;
+  }
+  while (nodes_.up(node)) // it may come back at once
+    crash(node);
+  if (how != 2 || !may_damage)
+    return;
+  note("a file of it is damaged");
+  damaged_ = node;
+  nodes_.damage(node);
+  try {
+    start(node);
+    seen_.violated("node", "it does not notice that a file is damaged");
+  } catch (const std::exception& e) {
+    note("it refuses: " + std::string{e.what()}.substr(0, 20));
+    nodes_.between().node_ends(node, true);
+  }
+}
+
+void cluster_run::heal() {
+  nodes_.between().heal();
+  nodes_.heal_disks();
+  for (std::uint32_t i = 0; i < nodes_.size(); ++i) {
+    paused_[i].reset();
+    nodes_.hold(i, false);
+    if (nodes_.on(i).has_failed())
+      restart_after_crash(i);
+    if (!nodes_.up(i) && members_.contains(i) && damaged_ != i)
+      start(i);
+  }
+}
+
+void cluster_run::finish_changes() {
+  const auto deadline = nodes_.elapsed() + nodes::replace_after + 90s;
+  // The policy takes a while to begin the next move.
+  for (int calm = 0; calm < (options_.nodes.cluster ? 6 : 1) && seen_.sound();
+       ++calm) {
+    if (const auto what = nodes_.unfinished_change(); !what.empty()) {
+      if (nodes_.elapsed() > deadline)
+        return seen_.violated("live", what);
+      calm = -1;
+    } else if (!options_.nodes.cluster) {
+      return;
+    }
+    advance(500ms);
+  }
+}
+
+std::vector<std::uint32_t> cluster_run::draw_minority() {
+  const auto draw = [this] {
+    const auto size = static_cast<std::uint32_t>(members_.size());
+    return *std::next(members_.begin(), one_of(size));
+  };
+  const auto zone = nodes_.zone_of(draw());
+  if (zone.empty() || !options_.heals || chance(60))
+    return {draw()};
+  finish_changes(); // during a move, a zone may have two of four voters
+  std::vector<std::uint32_t> found;
+  for (const auto node : members_)
+    if (nodes_.zone_of(node) == zone)
+      found.push_back(node);
+  std::set<std::string> zones;
+  for (const auto node : nodes_.wanted_storing())
+    zones.insert(nodes_.zone_of(node));
+  // Shard 0 has five voters, which three unequal zones may not spread.
+  const auto first = nodes_.voters(0);
+  const auto lost = std::count_if(first.begin(), first.end(), [&](auto node) {
+    return nodes_.zone_of(node) == zone;
+  });
+  if (found.empty() || zones.size() < 3 || !nodes_.is_finalized()
+      || 2 * static_cast<std::size_t>(lost) >= first.size())
+    return {draw()};
+  ++result_.zones_lost;
+  return found;
+}
+
+void cluster_run::lose_minority() {
+  ++result_.minorities;
+  heal();
+  const auto broken = draw_minority();
+  for (const auto node : broken) {
+    break_for_good(node, broken.size() == 1 && options_.heals);
+    note("node " + std::to_string(node + 1) + " stays broken");
+    lost_.insert(node);
+    cut_clients(node, 0);
+  }
+  for (int i = 0; i < 5; ++i) {
+    everybody_comes();
+    advance(2s);
+  }
+  for (auto& x : crowd_.all()) {
+    x->check_answered();
+    if (x->durable() && !x->connected())
+      seen_.violated("live", x->shape().id + " is not served");
+  }
+  lost_.clear();
+  const auto node = broken.front();
+  const auto storing = nodes_.wanted_storing();
+  if (options_.heals || storing.size() <= 3 || result_.abandoned != 0
+      || !nodes_.is_finalized() || !members_.contains(node)
+      || std::find(storing.begin(), storing.end(), node) == storing.end())
+    return;
+  note("node " + std::to_string(node + 1) + " never returns");
+  ++result_.abandoned;
+  nodes_.abandon(node);
+  members_.erase(node);
+  if (nodes_.up(node))
+    crash(node);
+}
+
+void cluster_run::quiet() {
+  if (!seen_.sound())
+    return;
+  note("quiet");
+  heal();
+  if (damaged_) {
+    note("it gets another disk");
+    const auto node = *std::exchange(damaged_, std::nullopt);
+    nodes_.replace_disk(node);
+    advance(3s);
+    if (members_.contains(node))
+      start(node);
+  }
+  finish_changes();
+  // The clients of a node that is gone have ended when it is declared dead.
+  if (result_.removals + result_.abandoned != 0)
+    advance(options_.nodes.node_timeout);
+  for (int round = 0; round < 4; ++round) {
+    everybody_comes();
+    advance(2s);
+  }
+  const auto idle = [&] {
+    if (!seen_.sound())
+      return;
+    if (!nodes_.settled())
+      seen_.violated("live", "the nodes have not done what they were asked");
+    for (auto& x : crowd_.all())
+      x->node_is_idle();
+    seen_.node_is_idle();
+  };
+  idle();
+  everybody_comes();
+  advance(7s);
+  idle();
+  if (!seen_.sound())
+    return;
+  seen_.check_quiet();
+  nodes_.compare();
+  look();
+}
+
+void cluster_run::notice_ends() {
+  for (auto& x : crowd_.all())
+    x->notice_close();
+  // Its Keep Alive tells a client that its node has been paused for too long.
+  for (std::uint32_t i = 0; i < nodes_.size(); ++i)
+    if (paused_[i] && nodes_.is_declared_dead(i))
+      cut_clients(i, 0);
+}
+
+void cluster_run::look() {
+  nodes_.watch();
+  if (!nodes_.wrong().empty() && seen_.sound())
+    seen_.violated("replicas", nodes_.wrong());
+}
+
+} // namespace troupe::simulator
