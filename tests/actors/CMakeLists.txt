@@ -4,6 +4,7 @@ troupe_suites(actors backlog_shares_test.cpp busiest_test.cpp early_flushes_test
   ended_lives_test.cpp hops_test.cpp index_test.cpp login_test.cpp output_test.cpp
   overload_rules_test.cpp permissions_test.cpp reclaimer_test.cpp shard_clock_test.cpp
   proposal_pacer_test.cpp trace_rules_test.cpp waiting_messages_test.cpp)
+troupe_suites(actors query_codec_test.cpp)
 troupe_suites(actors session_parts_test.cpp)
 troupe_suites(actors feed_codec_test.cpp feed_parts_test.cpp feed_protocol_test.cpp)
 

@@ -56,6 +56,29 @@ BOOST_AUTO_TEST_CASE(
   BOOST_CHECK(turn_of("a", nodes) == start_turn::go);
 }
 
+BOOST_AUTO_TEST_CASE(one_node_of_each_role_may_drain_at_the_same_time) {
+  loads nodes{{"a"}, {"b"}, {"e"}, {"f"}};
+  nodes[2].is_edge = nodes[3].is_edge = true;
+  nodes[2].draining = true;
+  BOOST_TEST(static_cast<bool>(check_drain("a", nodes)));
+  BOOST_TEST(check_drain("f", nodes).error().message.starts_with("node e is"));
+  nodes[1].is = nodes[3].is = presence::absent;
+  BOOST_TEST(check_drain("a", nodes)
+               .error()
+               .message.starts_with("node a is the last running node"));
+}
+
+BOOST_AUTO_TEST_CASE(storing_nodes_beside_edge_nodes_only_give_clients_away) {
+  loads nodes{{"a", 2}, {"b", 0}, {"e", 100}, {"f", 100}};
+  nodes[2].is_edge = nodes[3].is_edge = true;
+  BOOST_TEST(plan_of(nodes).empty());
+  BOOST_TEST(plan_of(nodes, {.nodes = {"b", "e"}}) == "e:50");
+  nodes[3].clients = 0;
+  BOOST_TEST(plan_of(nodes) == "e:50");
+  nodes[0].clients = 200;
+  BOOST_TEST(plan_of(nodes) == "a:100");
+}
+
 BOOST_AUTO_TEST_CASE(a_drain_needs_another_node_and_no_other_drain) {
   loads nodes{{"a"}, {"b"}, {"c"}};
   nodes[1].rebalancing = true;
