@@ -82,6 +82,9 @@ feed_frame sample_frame() {
   items.emplace_back(std::make_shared<const shard_totals>());
   items.emplace_back(will_forwarded{39, {1, 40}});
   items.emplace_back(outbox_confirmed{{1, 40}});
+  items.emplace_back(forward_applied{{2, 42}});
+  items.emplace_back(
+    lost_connection{3, "client", "user", true, std::chrono::milliseconds{43}});
   items.emplace_back(
     metadata_change{41, 0, "key", shard::shared_record{1, ""}});
   items.emplace_back(metadata_change{41, 1, "key", std::nullopt});

@@ -4,6 +4,8 @@
 
 #include "actors/feed/feed_codec.hpp"
 #include "cluster/members/cluster_clock.hpp"
+#include "cluster/members/leader_message.hpp"
+#include "cluster/members/node_messages.hpp"
 #include "cluster/members/notice.hpp"
 #include "cluster/members/questions.hpp"
 #include "cluster/members/reachability.hpp"
@@ -101,6 +103,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data,
     break;
   case letter_kind::heartbeat:
     round_trip(input, decode_heartbeat);
+    break;
+  case letter_kind::leader:
+    round_trip(input, decode_leader_message);
+    break;
+  case letter_kind::member_list:
+    round_trip(input, decode_member_list);
+    break;
+  case letter_kind::relayed:
+    round_trip(input, decode_relayed);
     break;
   case letter_kind::notice:
     round_trip(input, [](links::bytes_view in) {

@@ -1,6 +1,8 @@
 // Writes the seeds of `fuzz_peer_message` below the given folder.
 
 #include "cluster/members/cluster_clock.hpp"
+#include "cluster/members/leader_message.hpp"
+#include "cluster/members/node_messages.hpp"
 #include "cluster/members/notice.hpp"
 #include "cluster/members/questions.hpp"
 #include "cluster/members/reachability.hpp"
@@ -55,6 +57,14 @@ int main(int argc, char** argv) {
         encode(state_answer{7, state_answer::what::has, 100}));
   write("notice", letter_kind::notice,
         encode(notice{troupe::shard::life_of(2, 5), "b"}));
+  write("leader", letter_kind::leader,
+        encode(leader_message{.is = leader_message::kind::notice,
+                              .term = 3,
+                              .settled = {troupe::shard::life_of(2, 5)}}));
+  write("members", letter_kind::member_list,
+        encode(member_list_copy{4, "member 1 a a:7883\n"}));
+  write("relayed", letter_kind::relayed,
+        encode(relayed_message{peer, links::node_id{3}, 5, "bytes"}));
   last_message sent;
   questions node{sent, [](links::node_id, const std::string&,
                           const questions::reply& done) { done("yes"); }};

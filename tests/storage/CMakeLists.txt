@@ -6,3 +6,4 @@ troupe_suites(storage data_format_test.cpp keys_test.cpp log_faults_test.cpp
   log_test.cpp member_data_test.cpp opening_test.cpp row_files_test.cpp
   space_guard_test.cpp space_test.cpp state_faults_test.cpp state_test.cpp
   wal_pages_test.cpp wal_tail_test.cpp)
+troupe_suites(storage erasing_test.cpp)
