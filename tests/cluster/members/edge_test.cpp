@@ -242,11 +242,16 @@ BOOST_AUTO_TEST_CASE(a_replica_is_deleted_and_added_again_under_its_clients) {
 BOOST_AUTO_TEST_CASE(a_start_finishes_an_interrupted_deletion) {
   with_edges all{0};
   const auto node = close_a_replica(all);
-  auto& log = all.running_node(node).storage()->log();
-  all.run_until([&] { return log.is_erasing(1); });
-  all.stall_state(node, true);
+  auto& disk = *all.running_node(node).storage();
+  const auto directory = disk.options().directory;
+  all.run_until([&] { return disk.log().is_erasing(1); });
+  BOOST_TEST_REQUIRE(stored_items(all, node, 1) > 1U); // the mark, and rows
+  const temporary_directory crashed;
+  constexpr auto whole = std::filesystem::copy_options::recursive;
+  std::filesystem::copy(directory, crashed.path(), whole);
   all.kill(node);
-  all.stall_state(node, false);
+  all.wipe(node, false);
+  std::filesystem::copy(crashed.path(), directory, whole);
   all.start(node, false);
   BOOST_TEST(stored_items(all, node, 1) == 0U);
   BOOST_TEST(!all.has_replica(node, 1));

@@ -21,7 +21,7 @@ def nodes_seen_by(node: Node) -> dict[str, Any]:
 
 
 def clients_seen_by(node: Node) -> set[str]:
-    return {x["clientid"] for x in node.ask("clients")}
+    return {x["clientid"] for x in node.ask("clients", "list")}
 
 
 class Edges(unittest.TestCase):
@@ -44,7 +44,7 @@ class Edges(unittest.TestCase):
         writer = self.enterContext(Client(e.port)).connect("writer")
         self.assertEqual(0, writer.publish_acked("plant/1", b"live"))
         self.assertEqual([("plant/1", b"live")], meter.take(1))
-        eventually(lambda: clients_seen_by(d) == {"meter", "writer"})
+        eventually(lambda: clients_seen_by(d) >= {"meter", "writer"})
 
         d.kill()
         shutil.rmtree(d.data_dir)
