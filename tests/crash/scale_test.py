@@ -20,6 +20,8 @@ from tests.support import placement
 from tests.support.packets import Message
 
 PAYLOAD_BYTES = 16_384
+# Each node reports its own vote, so the status can miss a new voter for some seconds.
+REPORT_DELAY = 2.0
 
 
 def state_bytes(member: Member, suffixes: tuple[str, ...] = (".sst", ".blob")) -> int:
@@ -81,10 +83,15 @@ class Scale(Scenario):
 
     async def until_placed(self, scene: Scene) -> None:
         """Checks the number of voters on the way, and the zones and the balance at the end."""
+        short_since: dict[int, float] = {}
+
         async def is_settled() -> bool:
-            status = await scene.status()
+            status, now = await scene.status(), self.history.now()
             for shard, voters in placement.voters(status).items():
-                self.expect(len(voters) >= 3, f"shard {shard} has only the voters {voters}")
+                if len(voters) >= 3:
+                    short_since.pop(shard, None)
+                elif now > short_since.setdefault(shard, now) + REPORT_DELAY:
+                    self.history.violated("C8", f"shard {shard} has only the voters {voters}")
             return placement.is_settled(status)
 
         await scene.until("the placement is settled", is_settled, PLACEMENT)
