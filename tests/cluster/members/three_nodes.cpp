@@ -508,8 +508,6 @@ void three_nodes::subscribe(client& who, const std::string& filter,
 void three_nodes::kill(std::uint32_t node) {
   members_.at(node - 1)->killed = true;
   members_.at(node - 1)->end();
-  if (is_edge(node)) // nobody dials it
-    return;
   for (auto& x : members_)
     for (auto& [on, its] : x->replicas)
       its->connection_refused(static_cast<shard::node_id>(node));

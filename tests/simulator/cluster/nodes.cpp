@@ -278,6 +278,8 @@ void nodes::crash(std::uint32_t node, bool refuses) {
   members_[node]->crashing = true;
   members_[node]->on->crash();
   members_[node]->process_ended();
+  if (refuses && is_edge(node)) // nobody dials it, but its links are closed
+    suspect(node);
 }
 
 void nodes::stop(std::uint32_t node) {
