@@ -27,6 +27,7 @@ struct feature {
 /// Ask with `shard_context::has` inside a state machine, and with
 /// `actors::has_feature` or `actors::require_feature` everywhere else.
 namespace features {
+inline constexpr feature remote_queries{"a query in the feed", 6};
 inline constexpr feature replica_checksums{"verifying replicas", 6};
 inline constexpr feature edge_nodes{"an edge node", 6};
 } // namespace features

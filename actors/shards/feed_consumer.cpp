@@ -152,6 +152,8 @@ void feed_consumer::take(read_answer& x) {
     pass_on(groups_.supply(*fetch, *std::get<fetched_page_ptr>(x.what)));
   else if (std::holds_alternative<shard_query>(asked->query))
     queries_.finish(x.id, std::move(x.of_query));
+  else if (queries_.contains(x.id))
+    queries_.finish(x.id, std::make_shared<shard_answer>());
   else
     reactor_.router().to_client(who, std::move(x.what));
 }

@@ -72,6 +72,7 @@ void feed_source::end_entry(const shard::log_entry& entry) {
     replica_.state().is_over(entry.from), entry.at});
   server_.window().close();
   queries_.reached(replica_.applied());
+  announce_totals(false);
   if (server_.needs_summary()) // under load, the next entry begins at once
     server_.send(replica_.here().now());
 }
@@ -165,7 +166,8 @@ std::vector<feed_item> feed_source::summarize(shard::node_life of,
 }
 
 void feed_source::announce_totals(bool is_tick) {
-  if (!server_.is_serving())
+  if (!server_.is_serving()
+      || !replica_.state().has(base::features::remote_queries))
     return;
   const auto* known = server_.totals();
   const auto counts = counts_of(replica_.state());

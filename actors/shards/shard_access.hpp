@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 
 namespace troupe::actors {
@@ -52,11 +53,12 @@ public:
   shard::shard_state_machine* local_state() const noexcept { return state_; }
   void set_local_state(shard::shard_state_machine* to) noexcept { state_ = to; }
 
-  /// In a cluster, what the leader has announced last.
-  const shard_totals& totals() const noexcept { return totals_; }
+  /// What the leader has announced last. There is none on a single node, and
+  /// before `features::remote_queries`, when every node has a replica.
+  const std::optional<shard_totals>& totals() const noexcept { return totals_; }
   void set_totals(const shard_totals& to) { totals_ = to; }
   shard_counts counts() const {
-    return clustered() ? totals_.counts : counts_of(state());
+    return totals_ ? totals_->counts : counts_of(state());
   }
 
   /// The shard's current time.
@@ -72,7 +74,7 @@ private:
   std::unique_ptr<shard::replicated_log> log_;
   node_storage* storage_ = nullptr;
   shard::shard_state_machine* state_ = nullptr;
-  shard_totals totals_;
+  std::optional<shard_totals> totals_;
   shard_clock clock_;
 };
 

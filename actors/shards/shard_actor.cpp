@@ -1,5 +1,6 @@
 #include "actors/shards/shard_actor.hpp"
 
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "shard/log/memory_log.hpp"
 
@@ -235,9 +236,31 @@ void shard_actor::ask(shard_query query, freshness wanted,
     return replica_->queries().run(query, std::move(finish));
   if (here().shared().cut_off.load())
     return finish(nullptr);
-  consumer_.queries().add(std::move(query), here().now() + timeout,
-                          std::move(finish));
+  const auto deadline = here().now() + timeout;
+  if (access_.totals()
+      || has_feature(here().shared(), base::features::remote_queries))
+    consumer_.queries().add(std::move(query), deadline, std::move(finish));
+  else
+    ask_after_barrier(query, deadline, finish);
   feed_.run();
+}
+
+void shard_actor::ask_after_barrier(const shard_query& query,
+                                    shard::time_point deadline,
+                                    const query_callback& done) {
+  const auto run = [this, query, done] {
+    if (replica_ && !replica_->is_installing())
+      replica_->queries().run(query, done);
+    else
+      done(nullptr);
+  };
+  consumer_.queries().add(barrier_read{}, deadline,
+                          [this, run, done](const shard_answer_ptr& passed) {
+                            if (passed)
+                              consumer_.when_replica_is_level(run);
+                            else
+                              done(nullptr);
+                          });
 }
 
 // ---- the replica -----------------------------------------------------------
@@ -307,13 +330,6 @@ void shard_actor::read_index(const shard::replicated_log::read_done& reply) {
     reply(std::nullopt);
   else
     access_.log().read_index(reply);
-}
-
-void shard_actor::when_replica_is_level(std::function<void()> then) {
-  if (access_.clustered())
-    consumer_.when_replica_is_level(std::move(then));
-  else
-    then();
 }
 
 } // namespace troupe::actors

@@ -114,10 +114,6 @@ public:
   std::optional<shard::log_index> flush_applied();
   void read_index(const shard::replicated_log::read_done& reply);
 
-  /// Calls `then` when `state` has every entry that this node's clients may
-  /// have heard of by now, or at once without a replica.
-  void when_replica_is_level(std::function<void()> then);
-
 private:
   enum class phase : std::uint8_t {
     recovered, ///< nothing is proposed before `begin`
@@ -138,6 +134,10 @@ private:
   /// Goes on with what the feed has delivered or asked for.
   void feed_advanced();
   bool may_answer_locally(freshness wanted) const;
+  /// Before `features::remote_queries`, the leader may not know queries. The
+  /// local replica answers when it has all that was committed before.
+  void ask_after_barrier(const shard_query& query, shard::time_point deadline,
+                         const query_callback& done);
 
   shard_access access_;
   shard_quota quota_{access_};

@@ -8,7 +8,9 @@
 namespace troupe::actors {
 
 std::vector<std::uint32_t> shard_quota::full_filters() const {
-  auto full = access_.totals().full_filters;
+  std::vector<std::uint32_t> full;
+  if (access_.totals())
+    full = access_.totals()->full_filters;
   auto* const disk = access_.storage();
   if (disk == nullptr || disk->space() == storage::space_level::enough)
     return full;

@@ -29,10 +29,12 @@ struct list_topics {
     .name = "topics", .scope = operation_scope::list, .everywhere = true};
   std::string like{};
   std::size_t limit = 100;
-  bool with_offline = true; ///< false spares reading all offline sessions
+  /// False spares reading all offline sessions. It is not sent to other nodes,
+  /// which leave them out anyway.
+  bool with_offline = true;
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(list_topics, (), (like, limit, with_offline))
+BOOST_DESCRIBE_STRUCT(list_topics, (), (like, limit))
 
 /// Subscribes on behalf of a connected client.
 struct subscribe_client {
