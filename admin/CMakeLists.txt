@@ -64,3 +64,5 @@ troupe_batch(troupe_admin api/calls/calls_backups.cpp ctl/ctl_backups.cpp
   operations/backups.cpp)
 troupe_batch(troupe_admin api/calls/calls_upgrade.cpp ctl/ctl_upgrade.cpp
   operations/upgrade.cpp operations/verification.cpp operations/verification_service.cpp)
+troupe_batch(troupe_admin api/calls/calls_placement.cpp ctl/ctl_placement.cpp
+  operations/replica_placement.cpp)

@@ -30,6 +30,7 @@ namespace features {
 inline constexpr feature remote_queries{"a query in the feed", 6};
 inline constexpr feature replica_checksums{"verifying replicas", 6};
 inline constexpr feature edge_nodes{"an edge node", 6};
+inline constexpr feature placement{"placing replicas", 6};
 } // namespace features
 
 } // namespace troupe::base

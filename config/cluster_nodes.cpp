@@ -202,6 +202,16 @@ cluster_problems(const settings& s) {
   if (!is_name(of.name))
     wrong("name", quoted(of.name)
                     + " has other characters than letters, digits and . _ @ -");
+  if (!of.zone.empty() && !is_name(of.zone))
+    wrong("zone", quoted(of.zone)
+                    + " has other characters than letters, digits and . _ @ -");
+  if (of.replicas == 1 || (of.replicas != 0 && of.replicas % 2 == 0))
+    wrong("replicas",
+          "is " + std::to_string(of.replicas)
+            + (of.replicas == 1 ? ", which tolerates no failure"
+                                : ", but an even number tolerates no more "
+                                  "failures than one replica less")
+            + ": choose 3, 5 or 7, or 0 for a replica on every storing node");
   for (auto& [key, text] : discovery_problems(s))
     found.emplace_back(std::move(key), std::move(text));
   std::vector<cluster_node> all;

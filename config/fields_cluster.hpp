@@ -9,10 +9,10 @@ namespace troupe::config {
 
 template <>
 inline constexpr std::string_view about<cluster> =
-  "A cluster is several nodes that act as one broker. Each node stores all "
-  "data, and a message is acknowledged once a quorum (a majority) of the nodes "
-  "has it. Acknowledged messages survive the loss of any minority of the "
-  "nodes.";
+  "A cluster is several nodes that act as one broker. Each shard has replicas "
+  "on several nodes, and a message is acknowledged once a quorum (a majority) "
+  "of its shard's replicas has it. Acknowledged messages survive the loss of "
+  "any minority of the replicas.";
 
 template <>
 inline const auto fields<cluster> = field_list{
@@ -44,8 +44,8 @@ inline const auto fields<cluster> = field_list{
     "192.0.2.1:7883\"`. The first "
     "node founds the cluster, with its existing data if it has any, and the "
     "others join. After that the cluster keeps its own member list (`troupe "
-    "ctl cluster join`), and this list only says which nodes to contact first. "
-    "Three nodes tolerate one failure, and five tolerate two."},
+    "ctl cluster join`), and this list only says which nodes to contact "
+    "first."},
   field{
     &cluster::discovery,
     "discovery",
@@ -104,6 +104,36 @@ inline const auto fields<cluster> = field_list{
                {0, 1'024, "bytes"},
                reload::cold,
                "Password of the key, if it is encrypted."}),
+  field{&cluster::zone,
+        "zone",
+        {0, 64, "characters"},
+        reload::cold,
+        "The availability zone, room or rack of this node. The replicas of a "
+        "shard are placed in different zones, so that a cluster in three zones "
+        "survives the loss of one. Letters, digits and . _ @ -"},
+  field{&cluster::replicas,
+        "replicas",
+        {0, 7},
+        reload::cold,
+        "How many replicas each shard of a new cluster has: 3, 5 or 7, or 0 "
+        "for one on every storing node. Three tolerate one failure, and five "
+        "tolerate two. Only the founding node reads it; `troupe ctl cluster "
+        "replicas` changes the number later."},
+  field{&cluster::move_rate,
+        "move_rate",
+        {64_KB, 16'384_MB},
+        reload::hot,
+        "How many bytes per second this node sends of a shard whose replica "
+        "moves to another node. A node receives one replica at a time, and at "
+        "most three move at once."},
+  field{&cluster::replace_after,
+        "replace_after",
+        {0ms, 720h},
+        reload::hot,
+        "The replicas of a node that is away for this long are created anew on "
+        "other nodes, unless the node was drained. With 0, that happens only "
+        "when the node is removed. The value of the node that leads shard 0 "
+        "counts."},
   field{&cluster::drain_rate,
         "drain_rate",
         {1, 1'000'000},

@@ -189,7 +189,11 @@ struct cluster {
   milliseconds drain_will_hold = 0s;
   milliseconds slow_disk_threshold = 200ms; ///< 0: no disk counts as slow
   std::uint32_t max_version = 0;            ///< 0: the newest one
-  milliseconds verify_interval = 24h;       ///< 0: only on request
+  std::string zone;
+  std::uint32_t replicas = 3;         ///< 0: every storing node has every shard
+  byte_size move_rate = 32_MB;        ///< per second
+  milliseconds replace_after = 15min; ///< 0: never
+  milliseconds verify_interval = 24h; ///< 0: only on request
 };
 
 /// `[durable]`: what is kept for sessions that are away.

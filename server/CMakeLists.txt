@@ -18,6 +18,7 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   text/json_fields.cpp text/table.cpp)
 troupe_batch(troupe_server monitoring/disk_alarms.cpp process/space_wait.cpp)
 troupe_batch(troupe_server membership/drain_policy.cpp membership/drain_progress.cpp)
+troupe_batch(troupe_server membership/placement_checks.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp

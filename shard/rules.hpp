@@ -19,6 +19,9 @@ enum class rule : std::uint8_t {
   windows_have_copies,  ///< also for nodes that are not attached to the replica
   gaps_end_clients,     ///< a node that has missed entries disconnects them
   routes_keep_order,    ///< a route's removal never overtakes a later addition
+  moves_add_first, ///< a move removes a voter only when its successor votes
+  /// A node deletes its replica only after the shard has removed it.
+  replicas_outlive_their_votes,
   /// A newer program writes no new field before the shard logs its version.
   fields_wait_for_their_version,
   /// A new leader tells the nodes that have no replica, also the idle ones.

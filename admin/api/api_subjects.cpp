@@ -33,6 +33,7 @@ std::span<const api_subject> api_subjects() {
     {"Cluster", cluster_calls()},
     {"Drain and rebalance", drain_calls()},
     {"Load rebalance of EMQX", load_rebalance_calls()},
+    {"Placement of replicas", placement_calls()},
     {"Upgrade and verification", upgrade_calls()},
     {"Backups", backup_calls()},
     {"Prometheus", prometheus_calls()},

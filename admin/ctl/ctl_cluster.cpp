@@ -1,5 +1,6 @@
 #include "admin/ctl/ctl_cluster.hpp"
 
+#include "admin/ctl/ctl_placement.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"
@@ -76,7 +77,7 @@ std::string print_cluster_status(const json::value& answer) {
     ++leads[server::text_in(one.as_object(), "leader")];
   server::table nodes({"node", "number", "address", "up", "for", "leads",
                        "starts", "version", "consensus link", "bulk link",
-                       "disk"});
+                       "disk", "role", "zone", "replicas"});
   for (const auto& one : x.at("nodes").as_array()) {
     const auto& node = one.as_object();
     const bool up = node.at("up").as_bool();
@@ -87,10 +88,11 @@ std::string print_cluster_status(const json::value& answer) {
        std::to_string(leads[server::text_in(node, "node")]),
        server::text_in(node, "starts"), server::text_in(node, "version"),
        print_lane(node, "consensus"), print_lane(node, "bulk"),
-       print_disk_state(node)});
+       print_disk_state(node), server::text_in(node, "role"),
+       server::text_in(node, "zone"), server::text_in(node, "replicas")});
   }
   server::table shards(
-    {"shard", "leader", "term", "applied", "majority", "behind"});
+    {"shard", "leader", "term", "applied", "majority", "placed on", "behind"});
   for (const auto& one : x.at("shards").as_array()) {
     const auto& shard = one.as_object();
     const auto leader = server::text_in(shard, "leader");
@@ -99,9 +101,11 @@ std::string print_cluster_status(const json::value& answer) {
                 led ? server::text_in(shard, "term") : "",
                 led ? server::text_in(shard, "applied") : "",
                 shard.at("majority").as_bool() ? "yes" : "no",
-                print_lag(shard)});
+                print_node_names(shard.at("placed_on")), print_lag(shard)});
   }
-  return text + '\n' + nodes.text() + '\n' + shards.text();
+  return text + '\n' + nodes.text() + '\n' + shards.text() + '\n'
+         + print_moves(x.at("placement").as_object(),
+                       x.at("warnings").as_array());
 }
 
 int see_to_end(const ctl_exchange& ask, const json::object& with,

@@ -14,6 +14,7 @@
 #include "admin/ctl/ctl_listeners.hpp"
 #include "admin/ctl/ctl_lists.hpp"
 #include "admin/ctl/ctl_messages.hpp"
+#include "admin/ctl/ctl_placement.hpp"
 #include "admin/ctl/ctl_rules.hpp"
 #include "admin/ctl/ctl_settings.hpp"
 #include "admin/ctl/ctl_status.hpp"
@@ -56,6 +57,9 @@ constexpr ctl_argument node_place[] = {
 constexpr ctl_argument transfer_places[] = {
   {"NAME", "name", "A node of the cluster"},
   {"--back", "back", "Allow the node to lead shards again", flag},
+};
+constexpr ctl_argument replicas_place[] = {
+  {"COUNT", "replicas", "3, 5 or 7, or all for one on every storing node"},
 };
 constexpr ctl_argument verify_arguments[] = {
   {"--last", "last", "Show the last result instead of verifying again", flag},
@@ -241,7 +245,14 @@ constexpr ctl_command commands[] = {
    {},
    runs<ops::cluster_status>,
    print_cluster_status},
-  {"cluster join", "Allow a new node to join the cluster and receive all data",
+  {"cluster shards",
+   "Show the nodes of each shard, and the replicas that are moving",
+   {},
+   runs<ops::show_placement>,
+   print_placement},
+  {"cluster replicas", "Set the number of replicas of each shard",
+   replicas_place, reads<&read_replicas>, print_cluster_change},
+  {"cluster join", "Allow a new node to join the cluster and receive replicas",
    join_places, runs<ops::join_node>, print_cluster_change},
   {"cluster remove", "Remove a node permanently, whether it runs or is lost",
    node_place, runs<ops::remove_node>, print_cluster_change, nullptr,

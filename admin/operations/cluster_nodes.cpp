@@ -5,9 +5,11 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
+#include "admin/operations/replica_placement.hpp"
 #include "base/wall_time.hpp"
 #include "config/cluster_nodes.hpp"
 #include "server/broker.hpp"
+#include "server/membership/placement_checks.hpp"
 #include "server/monitoring/cluster_rules.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/upgrade/upgrade_monitoring.hpp"
@@ -108,9 +110,12 @@ std::string learners_of(const view& now) {
   std::vector<std::string> names;
   for (const auto& node : now.nodes)
     if (const auto& all = node.says.replicas;
-        node.up && std::any_of(all.begin(), all.end(), [](const auto& replica) {
-          return !replica.votes;
-        }))
+        node.up
+        && std::any_of(all.begin(), all.end(), [&](const auto& replica) {
+             const auto* group = now.find_shard(replica.shard);
+             return !replica.votes && group != nullptr && !group->is_moving()
+                    && now.is_placed_on(*group, node);
+           }))
       names.push_back(node.name);
   if (names.empty())
     return {};
@@ -177,11 +182,13 @@ json::object describe(const view& now, std::int64_t wall_ms,
   json::array problems;
   for (const auto& x : server::faults_of(now, clock_differs))
     problems.push_back(json::object{{"name", x.name}, {"message", x.message}});
-  return {{"node", name_or_null(now, now.here)},
-          {"summary", summary_of(now)},
-          {"problems", std::move(problems)},
-          {"nodes", std::move(nodes)},
-          {"shards", std::move(shards)}};
+  json::object status{{"node", name_or_null(now, now.here)},
+                      {"summary", summary_of(now)},
+                      {"problems", std::move(problems)},
+                      {"nodes", std::move(nodes)},
+                      {"shards", std::move(shards)}};
+  add_placement(status, now);
+  return status;
 }
 
 operation_result cluster_status::run(const control_context& context) const {
@@ -224,13 +231,15 @@ std::string join_node::log_text() const {
 }
 
 operation_result remove_node::run(const operation_context& context) const {
-  const auto reply = [this](bool done) {
+  std::string warning;
+  const auto reply = [&](bool done) {
     return progress(done,
                     "node " + server::printable(name)
                       + (done ? " is removed; its process exits, and the other "
                                 "nodes refuse it from now on"
                               : " is leaving; troupe ctl cluster status lists "
-                                "it until it has no replica left"));
+                                "it until it has no replica left")
+                      + warning);
   };
   if (name == context.node.options().name
       && context.node.shared().drain.removed.load())
@@ -238,6 +247,11 @@ operation_result remove_node::run(const operation_context& context) const {
   auto& runner = *context.services.runner;
   const auto now = runner.on_control(
     [](server::broker& broker) { return broker.cluster().view(); });
+  if (now && !context.node.shared().cut_off.load()) {
+    if (const auto allowed = server::check_removal(*now, name); !allowed)
+      return allowed.error();
+    warning = server::removal_warning(*now, name);
+  }
   // Sessions can move only while the node still has its replicas.
   if (now && can_drain_and_leave(*now, name))
     if (const auto drain = drain_for_removal(context, name)) {

@@ -15,6 +15,7 @@
 #include "admin/operations/messages.hpp"
 #include "admin/operations/node_reports.hpp"
 #include "admin/operations/peer_protocol.hpp"
+#include "admin/operations/replica_placement.hpp"
 #include "admin/operations/rule_status.hpp"
 #include "admin/operations/subscriptions.hpp"
 #include "admin/operations/traces.hpp"
@@ -64,6 +65,8 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::start_listener>,
   entry_of<ops::stop_listener>,
   entry_of<ops::cluster_status>,
+  entry_of<ops::show_placement>,
+  entry_of<ops::set_replicas>,
   entry_of<ops::join_node>,
   entry_of<ops::remove_node>,
   entry_of<ops::transfer_leadership>,

@@ -18,6 +18,9 @@ troupe_batch(troupe_members clock_sync.cpp leader_balancer.cpp leader_spread.cpp
 troupe_batch(troupe_members edge_relay.cpp peer_gate.cpp replica_set.cpp
   status_exchange.cpp)
 troupe_batch(troupe_members reachability.cpp reachability_watch.cpp)
+troupe_batch(troupe_members placement.cpp placement_policy.cpp placement_view.cpp)
+troupe_batch(troupe_members placement_records.cpp placement_service.cpp
+  placement_watch.cpp shard_mover.cpp)
 troupe_batch(troupe_members disk_guard.cpp)
 troupe_batch(troupe_members disk_policy.cpp slow_disk_detector.cpp)
 troupe_batch(troupe_members offline_shards.cpp recovery.cpp shard_alignment.cpp

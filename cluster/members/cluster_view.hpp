@@ -4,7 +4,9 @@
 #include "cluster/links/hub.hpp"
 #include "cluster/members/disk_report.hpp"
 
+#include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -19,7 +21,8 @@ struct replica_figures {
   std::uint16_t voters = 0;                     ///< of the shard
   links::node_id leader = links::node_id::none; ///< that it follows
   std::uint64_t term = 0;
-  std::uint64_t applied = 0; ///< index of the last entry
+  std::uint64_t applied = 0;        ///< index of the last entry
+  std::uint64_t snapshot_bytes = 0; ///< received of its current or last one
 };
 
 /// What a node has counted since its start.
@@ -30,6 +33,7 @@ struct member_counters {
   std::uint64_t states_received = 0;
   std::uint64_t outstanding = 0; ///< proposals now, one a shard at most
   std::uint64_t transfers = 0;   ///< shards whose lead it gave away
+  std::uint64_t snapshot_bytes_sent = 0;
 };
 
 /// What each node tells the others once a second.
@@ -43,6 +47,7 @@ struct node_report {
   std::string settings{};
   disk_report disk{};
   bool draining = false; ///< It refuses clients and should lead no shard.
+  std::uint32_t cpu_percent = 0; ///< of its process; 100 is one core
 };
 
 struct cluster_view {
@@ -61,6 +66,8 @@ struct cluster_view {
     /// An operator has told this incarnation not to lead.
     bool resting = false;
     bool is_edge = false; ///< It serves clients and has no replicas.
+    bool is_leaving = false;
+    std::string zone{};
   };
   struct replica {
     links::node_id on = links::node_id::none;
@@ -80,6 +87,15 @@ struct cluster_view {
     std::uint64_t applied = 0; ///< there
     bool majority = false;     ///< of its voters follow the leader
     std::vector<replica> replicas;
+    // As in `shard_placement`. Without a placement, `placed` is empty, and
+    // every storing node has the shard.
+    std::vector<links::node_id> placed{};
+    std::vector<links::node_id> retiring{};
+    links::node_id arriving = links::node_id::none;
+
+    bool is_moving() const noexcept {
+      return arriving != links::node_id::none || !retiring.empty();
+    }
   };
 
   links::node_id here = links::node_id::none;
@@ -91,12 +107,47 @@ struct cluster_view {
   std::string superseded_by;
   /// Nodes that run with data from before a recovery of this cluster.
   std::vector<std::string> superseded_nodes;
+  /// The replicas that each shard should have; 0 means all storing nodes.
+  std::uint32_t replicas = 0;
+  bool is_settled = true; ///< No move is in progress or due.
 
   const node* find(links::node_id x) const noexcept {
     for (const auto& one : nodes)
       if (one.number == x)
         return &one;
     return nullptr;
+  }
+  const shard* find_shard(std::uint16_t number) const noexcept {
+    for (const auto& one : shards)
+      if (one.number == number)
+        return &one;
+    return nullptr;
+  }
+  /// Whether the node has, gets or gives up a replica of the shard.
+  bool is_placed_on(const shard& group, const node& host) const noexcept {
+    const auto lists_host = [&](const std::vector<links::node_id>& all) {
+      return std::find(all.begin(), all.end(), host.number) != all.end();
+    };
+    return group.placed.empty()
+             ? !host.is_edge
+             : lists_host(group.placed) || lists_host(group.retiring);
+  }
+  /// How many replicas the shard has once it has moved.
+  std::size_t replicas_of(const shard& group) const noexcept {
+    return !group.placed.empty()
+             ? group.placed.size()
+             : static_cast<std::size_t>(
+               std::count_if(nodes.begin(), nodes.end(),
+                             [](const node& one) { return !one.is_edge; }));
+  }
+  std::size_t replicas_on(const node& host) const noexcept {
+    return static_cast<std::size_t>(
+      std::count_if(shards.begin(), shards.end(), [&](const shard& group) {
+        return is_placed_on(group, host);
+      }));
+  }
+  bool has_replicas(const node& host) const noexcept {
+    return replicas_on(host) != 0;
   }
 };
 

@@ -12,43 +12,76 @@ constexpr unsigned calls_until_change = 3;
 constexpr unsigned calls_leaving_min = 2;
 constexpr unsigned calls_leaving_max = 4;
 
-/// A suspended node may not know the current members.
-std::size_t voter_count(const cluster_view& view) {
-  std::size_t most = 0;
-  for (const auto& node : view.nodes)
-    if (node.up && !node.says.disk.suspended)
-      for (const auto& replica : node.says.replicas)
-        most = std::max<std::size_t>(most, replica.voters);
-  return most == 0 ? view.nodes.size() : most;
+using shard_view = cluster_view::shard;
+using node_view = cluster_view::node;
+
+const replica_figures* replica_on(const node_view& node,
+                                  const shard_view& group) {
+  const auto& all = node.says.replicas;
+  const auto found = std::find_if(all.begin(), all.end(), [&](const auto& one) {
+    return one.shard == group.number;
+  });
+  return found == all.end() ? nullptr : &*found;
 }
 
-bool is_usable_voter(const cluster_view::node& node) {
-  const auto& all = node.says.replicas;
-  return node.up && node.says.disk.is_usable()
-         && std::all_of(all.begin(), all.end(),
-                        [](const auto& replica) { return replica.votes; });
+/// A suspended node may not know the current members.
+std::size_t voter_count(const cluster_view& view, const shard_view& group) {
+  std::size_t most = 0;
+  for (const auto& node : view.nodes)
+    if (node.up && !node.says.disk.suspended && view.is_placed_on(group, node))
+      if (const auto* replica = replica_on(node, group))
+        most = std::max<std::size_t>(most, replica->voters);
+  return most == 0 ? view.replicas_of(group) : most;
+}
+
+bool is_usable_voter(const node_view& node, const shard_view& group) {
+  const auto* replica = replica_on(node, group);
+  return node.up && node.says.disk.is_usable() && replica != nullptr
+         && replica->votes;
 }
 
 template <class Predicate>
-bool is_majority(const cluster_view& view, const Predicate& counts) {
-  const auto count =
-    std::count_if(view.nodes.begin(), view.nodes.end(), counts);
-  return 2 * static_cast<std::size_t>(count) > voter_count(view);
+bool is_majority(const cluster_view& view, const shard_view& group,
+                 const Predicate& counts) {
+  const auto count = std::count_if(
+    view.nodes.begin(), view.nodes.end(), [&](const node_view& node) {
+      return view.is_placed_on(group, node) && counts(node);
+    });
+  return 2 * static_cast<std::size_t>(count) > voter_count(view, group);
 }
 
-/// Whether one usable node hears enough other usable nodes to lead them.
-bool usable_majority_is_connected(const cluster_view& view) {
-  const auto can_lead = [&](const cluster_view::node& leader) {
+bool has_usable_majority(const cluster_view& view, const shard_view& group) {
+  return is_majority(view, group, [&](const node_view& node) {
+    return is_usable_voter(node, group);
+  });
+}
+
+/// Whether one usable voter hears enough other usable voters to lead them.
+bool usable_majority_is_connected(const cluster_view& view,
+                                  const shard_view& group) {
+  const auto can_lead = [&](const node_view& leader) {
     const auto& heard = leader.says.hears;
-    return is_usable_voter(leader)
-           && is_majority(view, [&](const cluster_view::node& node) {
-                return is_usable_voter(node)
+    return view.is_placed_on(group, leader) && is_usable_voter(leader, group)
+           && is_majority(view, group, [&](const node_view& node) {
+                return is_usable_voter(node, group)
                        && (node.number == leader.number
                            || std::find(heard.begin(), heard.end(), node.number)
                                 != heard.end());
               });
   };
   return std::any_of(view.nodes.begin(), view.nodes.end(), can_lead);
+}
+
+/// Whether `holds` is true for each shard with a replica on the node.
+bool holds_for_shards_of(const cluster_view& view, const node_view& node,
+                         bool (*holds)(const cluster_view&,
+                                       const shard_view&)) {
+  return !view.shards.empty()
+         && std::all_of(view.shards.begin(), view.shards.end(),
+                        [&](const shard_view& group) {
+                          return !view.is_placed_on(group, node)
+                                 || holds(view, group);
+                        });
 }
 
 bool leads_any_shard(const cluster_view::node& node) {
@@ -62,15 +95,18 @@ bool leads_any_shard(const cluster_view::node& node) {
 bool lacks_space(const cluster_view& view) {
   // Nothing reaches the disk of a suspended node, so a short outage of another
   // node refuses no message.
-  const auto is_full_replica = [](const auto& node) {
-    return node.up && node.says.disk.is_full() && !node.says.disk.suspended;
-  };
-  return std::any_of(view.nodes.begin(), view.nodes.end(), is_full_replica)
-         && !is_majority(view, is_usable_voter);
+  return std::any_of(
+    view.nodes.begin(), view.nodes.end(), [&](const node_view& node) {
+      return node.up && node.says.disk.is_full() && !node.says.disk.suspended
+             && !holds_for_shards_of(view, node, has_usable_majority);
+    });
 }
 
 bool majority_is_up(const cluster_view& view) {
-  return is_majority(view, [](const auto& node) { return node.up; });
+  return std::all_of(
+    view.shards.begin(), view.shards.end(), [&](const shard_view& group) {
+      return is_majority(view, group, [](const auto& node) { return node.up; });
+    });
 }
 
 participation disk_policy::decide(const cluster_view& view) {
@@ -80,13 +116,14 @@ participation disk_policy::decide(const cluster_view& view) {
   const auto state = self->says.disk.state;
   if (state == disk_state::failed)
     return enter(participation::suspended);
-  if (state == disk_state::ok || state == disk_state::slow
+  if (state == disk_state::ok || state == disk_state::slow || self->is_edge
       || (current_ != participation::suspended
-          && !is_majority(view, is_usable_voter)))
+          && !holds_for_shards_of(view, *self, has_usable_majority)))
     return enter(participation::serving);
   // One late report must neither disconnect clients nor resume the replicas.
   const bool serves = current_ == participation::serving;
-  const bool disagrees = usable_majority_is_connected(view) == serves;
+  const bool disagrees =
+    holds_for_shards_of(view, *self, usable_majority_is_connected) == serves;
   calls_disagreeing_ = disagrees ? calls_disagreeing_ + 1 : 0;
   if (calls_disagreeing_ >= calls_until_change)
     return enter(serves ? participation::leaving : participation::serving);
@@ -99,8 +136,14 @@ participation disk_policy::decide(const cluster_view& view) {
 
 bool disk_policy::refuses_writes(const cluster_view& view) {
   calls_lacking_space_ = lacks_space(view) ? calls_lacking_space_ + 1 : 0;
-  const bool most_have_space = is_majority(
-    view, [](const auto& node) { return !node.says.disk.is_full(); });
+  if (calls_lacking_space_ == 0)
+    return false;
+  const bool most_have_space = std::all_of(
+    view.shards.begin(), view.shards.end(), [&](const shard_view& group) {
+      return is_majority(view, group, [](const auto& node) {
+        return !node.says.disk.is_full();
+      });
+    });
   return calls_lacking_space_ >= (most_have_space ? calls_until_change : 1);
 }
 

@@ -7,10 +7,11 @@
 
 namespace troupe::cluster::members {
 
-/// Whether a node's disk is full and no majority is left without such nodes.
+/// Whether a node's disk is full, and one of its shards has no majority without
+/// such nodes.
 bool lacks_space(const cluster_view& view);
 
-/// Whether more than half of the voters are running.
+/// Whether more than half of the voters of each shard are running.
 bool majority_is_up(const cluster_view& view);
 
 enum class participation : std::uint8_t {
@@ -22,10 +23,10 @@ enum class participation : std::uint8_t {
   suspended,
 };
 
-/// A node with a full or stalled disk withdraws while a majority can go on
-/// without it. It returns when its disk recovers, or when the others need it.
-/// Quorums stay the same, so no decision here can lose acknowledged data. The
-/// class has no clock and is not thread-safe.
+/// A node with a full or stalled disk withdraws while each of its shards has a
+/// majority without it. It returns when its disk recovers, or when the others
+/// need it. Quorums stay the same, so no decision here can lose acknowledged
+/// data. The class has no clock and is not thread-safe.
 class disk_policy {
 public:
   /// Call it once a second, with this node's newest report in the view.

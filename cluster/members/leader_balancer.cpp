@@ -50,36 +50,66 @@ bool is_better_than(const cluster_view::node& peer,
   return peer.says.hears.size() >= self.says.hears.size();
 }
 
-/// Returns the nodes that take over the shards of an excluded node.
+/// Whether the node votes in the shard and stays there. Without a shard, it
+/// tells whether the node has any replica.
+bool is_candidate(const cluster_view& view, const cluster_view::node& node,
+                  const cluster_view::shard* group) {
+  if (!node.up)
+    return false;
+  if (group == nullptr)
+    return view.has_replicas(node);
+  return std::count(group->retiring.begin(), group->retiring.end(), node.number)
+           == 0
+         && std::any_of(group->replicas.begin(), group->replicas.end(),
+                        [&](const cluster_view::replica& replica) {
+                          return replica.on == node.number && replica.votes;
+                        });
+}
+
+/// Returns the nodes that can take over a shard, or any, of an excluded node.
 std::vector<links::node_id> successors_of(const cluster_view::node& self,
-                                          const cluster_view& view) {
+                                          const cluster_view& view,
+                                          const cluster_view::shard* group) {
   const bool by_disk = is_excluded_by_disk(self);
   std::vector<links::node_id> preferred;
   std::vector<links::node_id> fallback;
   for (const auto& node : view.nodes) {
-    if (node.up && may_lead(node) && (!by_disk || is_better_than(node, self)))
+    if (!is_candidate(view, node, group))
+      continue;
+    if (may_lead(node) && (!by_disk || is_better_than(node, self)))
       preferred.push_back(node.number);
-    else if (node.up && !by_disk && may_lead_if_needed(node))
+    else if (!by_disk && may_lead_if_needed(node))
       fallback.push_back(node.number);
   }
   return preferred.empty() ? fallback : preferred;
 }
 
+/// Whether every node with replicas has a working link with every running node.
 bool all_hear_each_other(const cluster_view& view) {
-  return std::all_of(view.nodes.begin(), view.nodes.end(),
-                     [&](const auto& node) {
-                       return node.says.hears.size() + 1 >= view.nodes.size();
-                     });
+  const auto hears = [](const cluster_view::node& listener,
+                        const cluster_view::node& speaker) {
+    const auto& heard = listener.says.hears;
+    return std::count(heard.begin(), heard.end(), speaker.number) != 0;
+  };
+  for (const auto& node : view.nodes)
+    if (view.has_replicas(node))
+      for (const auto& other : view.nodes)
+        if (other.up && other.number != node.number
+            && (!hears(node, other) || !hears(other, node)))
+          return false;
+  return true;
 }
 
 } // namespace
 
 links::node_id choose_leader(const cluster_view& view,
-                             const std::vector<links::node_id>& candidates) {
+                             const std::vector<links::node_id>& candidates,
+                             const cluster_view::shard* group) {
   for (const auto qualifies : {may_lead, may_lead_if_needed})
     for (const auto number : candidates)
       if (const auto* node = view.find(number);
-          node != nullptr && node->up && qualifies(*node))
+          node != nullptr && is_candidate(view, *node, group)
+          && qualifies(*node))
         return number;
   return links::node_id::none;
 }
@@ -87,13 +117,15 @@ links::node_id choose_leader(const cluster_view& view,
 leadership_plan leader_balancer::plan(const cluster_view& view,
                                       leader_spread::time_point at) {
   if (const auto* self = view.find(view.here);
-      self != nullptr && !may_lead(*self))
-    if (const auto targets = successors_of(*self, view); !targets.empty())
-      return hand_over_all(*self, targets);
+      self != nullptr && !may_lead(*self)
+      && !successors_of(*self, view, nullptr).empty())
+    return hand_over_all(*self, view);
   exclusion_logged_ = false;
   leadership_plan result;
   // An even spread would give shards back to the excluded node.
-  if (!std::all_of(view.nodes.begin(), view.nodes.end(), may_lead))
+  if (std::any_of(view.nodes.begin(), view.nodes.end(), [&](const auto& node) {
+        return view.has_replicas(node) && !may_lead(node);
+      }))
     return result;
   // A node with a cut link would have to hand the shard back.
   if (const auto next = spread_.look(view, at);
@@ -107,15 +139,19 @@ leadership_plan leader_balancer::plan(const cluster_view& view,
   return result;
 }
 
-leadership_plan
-leader_balancer::hand_over_all(const cluster_view::node& self,
-                               const std::vector<links::node_id>& targets) {
+leadership_plan leader_balancer::hand_over_all(const cluster_view::node& self,
+                                               const cluster_view& view) {
   leadership_plan result;
   result.defers_elections = self.says.disk.state != disk_state::ok;
-  for (const auto& replica : self.says.replicas)
-    if (replica.leads)
+  for (const auto& replica : self.says.replicas) {
+    const auto* group =
+      replica.leads ? view.find_shard(replica.shard) : nullptr;
+    if (group == nullptr)
+      continue;
+    if (const auto targets = successors_of(self, view, group); !targets.empty())
       result.transfers.push_back(
         {replica.shard, targets[replica.shard % targets.size()]});
+  }
   if (!result.transfers.empty() && !std::exchange(exclusion_logged_, true))
     result.message = "this node transfers the leadership of its shards, "
                      "because "

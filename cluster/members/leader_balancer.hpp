@@ -17,8 +17,10 @@ std::string_view leadership_exclusion(const cluster_view::node& node);
 
 /// Returns the first of `candidates` that is ready and may lead, or `none`. A
 /// node with a faulty disk is chosen only if there is no other.
+/// @param group  if it is given, only its voters are considered.
 links::node_id choose_leader(const cluster_view& view,
-                             const std::vector<links::node_id>& candidates);
+                             const std::vector<links::node_id>& candidates,
+                             const cluster_view::shard* group = nullptr);
 
 struct leadership_plan {
   std::vector<leader_spread::transfer> transfers;
@@ -42,7 +44,7 @@ public:
 
 private:
   leadership_plan hand_over_all(const cluster_view::node& self,
-                                const std::vector<links::node_id>& targets);
+                                const cluster_view& view);
 
   leader_spread spread_;
   bool exclusion_logged_ = false;

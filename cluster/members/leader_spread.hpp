@@ -19,10 +19,10 @@ struct spread_options {
   std::chrono::milliseconds late{3'000};
 };
 
-/// Decides for this node alone: it gives away one lead at a time, and only if
-/// it has the most and another one at least two less. So two nodes never do it
-/// at once, and it ends. While a node is missing or behind nothing moves: the
-/// others have enough to do. Has no clock; not thread-safe.
+/// Evens out the leaders among each shard's own voters. All nodes compute the
+/// same next transfer, and the node that leads the shard makes it, so two nodes
+/// never do it at once. Nothing is transferred while a node with replicas is
+/// missing or behind. The class has no clock and is not thread-safe.
 class leader_spread {
 public:
   using time_point = std::chrono::steady_clock::time_point;

@@ -1,6 +1,8 @@
 #include "cluster/members/member.hpp"
 
 #include "cluster/links/beginning.hpp"
+#include "cluster/members/placement_records.hpp"
+#include "cluster/members/placement_view.hpp"
 #include "shard/record_error.hpp"
 
 #include <algorithm>
@@ -82,6 +84,7 @@ member::make_log(actors::log_parts&& parts) {
   how.election_ticks =
     static_cast<std::uint32_t>(options_.election_timeout / tick);
   how.node_timeout = options_.node_timeout;
+  how.placement = options_.placement;
   how.on_failure = [this](std::string_view what) {
     options_.on_failure("the replicated log has failed: " + std::string{what});
   };
@@ -179,7 +182,19 @@ void member::keep_nodes() {
         return x.shard == shard::shared_records::shard && x.leads;
       }))
     roster_.maintain(all.replicas.size() == shards_.shards() ? &all.members
-                                                             : nullptr);
+                                                             : nullptr,
+                     options_.founding_replicas);
+}
+
+base::result<void> member::set_replicas(std::uint32_t count) {
+  const auto storing = roster_.contacts(); // with the nodes that are leaving
+  return write_replica_count(
+    shards_.node()->records,
+    placement::on_all(storing, shards_.shards(), count));
+}
+
+void member::set_placement_options(const placement_options& options) {
+  shards_.for_each([&](replicas& its) { its.set_placement_options(options); });
 }
 
 void member::enter_as_edge() {
@@ -422,26 +437,30 @@ void member::broadcast_report(std::string settings) {
 }
 
 void member::yield_leadership(const std::vector<links::node_id>& candidates) {
-  const auto target = candidates.empty() || is_superseded()
-                        ? links::node_id::none
-                        : choose_leader(view(), candidates);
-  if (target == links::node_id::none) {
-    yielded_to_ = target;
+  if (candidates.empty() || is_superseded()) {
+    yielded_to_ = links::node_id::none;
     return;
   }
-  const auto own = shards_.figures().replicas;
-  const auto led = std::count_if(
-    own.begin(), own.end(), [](const auto& replica) { return replica.leads; });
-  if (led != 0 && std::exchange(yielded_to_, target) != target)
+  const auto seen = view();
+  auto first_target = links::node_id::none;
+  std::size_t led = 0;
+  for (const auto& group : seen.shards) {
+    const auto target = choose_leader(seen, candidates, &group);
+    if (target == links::node_id::none || group.number >= shards_.shards())
+      continue;
+    // The view is up to a second old, so every replica is asked.
+    shards_.of(group.number)
+      .transfer(group.number, static_cast<shard::node_id>(target));
+    if (group.leader == seen.here && first_target == links::node_id::none)
+      first_target = target;
+    led += group.leader == seen.here && target == first_target ? 1 : 0;
+  }
+  if (led != 0 && std::exchange(yielded_to_, first_target) != first_target)
     log(links::severity::warning,
-        "node " + links::to_string(target) + " takes over the leadership of "
-          + std::to_string(led)
+        "node " + links::to_string(first_target)
+          + " takes over the leadership of " + std::to_string(led)
           + " shards from this node, because it reaches nodes that this node "
             "cannot reach");
-  // The figures are up to half a second old, so every replica is asked.
-  for (std::size_t i = 0; i < shards_.shards(); ++i)
-    shards_.of(i).transfer(static_cast<std::uint16_t>(i),
-                           static_cast<shard::node_id>(target));
 }
 
 void member::balance_leaders() {
@@ -463,6 +482,8 @@ cluster_view member::view() const {
   made.superseded_by = superseded_by();
   made.superseded_nodes = gate_.recovery().superseded_nodes(now());
   status_.describe(made, hub_->status());
+  if (const auto* node = shards_.node())
+    describe_placement(made, node->records, roster_.list());
   return made;
 }
 

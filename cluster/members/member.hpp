@@ -35,9 +35,9 @@ public:
 
   /// Makes the node that starts with `options` a part of the cluster.
   void join(actors::node_options& options);
-  /// When the node runs: waits until it is a voter in each shard, so that it
-  /// counts for majorities, and if `all` until all others are, too. An edge
-  /// node enters itself in the member list instead.
+  /// When the node runs: waits until it votes in each shard that is placed on
+  /// it, apart from moves, and if `all` until all others do, too. An edge node
+  /// enters itself in the member list instead.
   void wait_for_place(bool all);
   /// When the node has stopped, which takes the other nodes.
   void stop();
@@ -81,6 +81,10 @@ public:
   /// A node leads no shard from now on until it starts again, or `leads`.
   /// Likewise.
   void let_lead(const known_node& x, bool leads);
+  /// Sets the replicas of each shard, 0 for all, and waits for the commit.
+  base::result<void> set_replicas(std::uint32_t count);
+  /// Takes the settings that a reload has put in force.
+  void set_placement_options(const placement_options& options);
   /// See `peer_gate::required_version`.
   base::cluster_version required_version() const {
     return gate_.required_version();
@@ -132,8 +136,8 @@ private:
   void broadcast_report(std::string settings);
   /// Starts the leadership transfers that the balancer plans.
   void balance_leaders();
-  /// Transfers all shards that this node leads to one of the candidates. It
-  /// runs on the thread of `reachability_`.
+  /// Transfers each shard that this node leads to a candidate that votes in it.
+  /// It runs on the thread of `reachability_`.
   void yield_leadership(const std::vector<links::node_id>& candidates);
   /// Takes a peer message that belongs to no shard.
   /// @returns false if the message belongs to a shard.

@@ -4,6 +4,7 @@
 #include "cluster/links/hub.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/node_messages.hpp"
+#include "cluster/members/placement_options.hpp"
 #include "cluster/members/questions.hpp"
 
 #include <chrono>
@@ -49,6 +50,9 @@ struct member_options {
   base::cluster_version data_version = base::oldest_cluster_version;
   /// The member list as this node saved it when it ran last.
   member_list_copy saved_list{};
+  placement_options placement{};
+  /// The replicas of each shard, if this node founds the cluster; 0 means all.
+  std::uint32_t founding_replicas = 3;
 };
 
 } // namespace troupe::cluster::members

@@ -10,42 +10,67 @@ bool is_among(const std::vector<shard::node_id>& nodes, shard::node_id node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
-shard::node_id first_unwanted(const shard::log_members& current,
-                              const std::vector<shard::node_id>& wanted) {
-  for (const auto* nodes : {&current.learners, &current.voters})
-    for (const auto node : *nodes)
-      if (!is_among(wanted, node))
-        return node;
-  return shard::node_id::none;
-}
-
 } // namespace
+
+shard::node_id
+membership_planner::removable(const shard::log_members& current,
+                              const std::vector<shard::node_id>& wanted,
+                              const member_limits& limits) const {
+  for (const auto node : current.learners)
+    if (!is_among(wanted, node))
+      return node;
+  if (current.voters.size() <= std::max<std::size_t>(limits.voters_min, 1))
+    return shard::node_id::none;
+  auto found = shard::node_id::none;
+  std::size_t running = 0;
+  for (const auto node : current.voters) {
+    const bool is_silent = is_among(limits.silent, node);
+    running += is_silent ? 0U : 1U;
+    if (is_among(wanted, node))
+      continue;
+    if (is_silent)
+      return node;
+    if (found == shard::node_id::none || found == self_)
+      found = node;
+  }
+  const bool keeps_majority = 2 * running > current.voters.size() + 1;
+  return keeps_majority && !is_among(limits.silent, limits.arriving)
+           ? found
+           : shard::node_id::none;
+}
 
 membership_planner::step
 membership_planner::next(const shard::log_members& current,
-                         const std::vector<shard::node_id>& wanted) {
+                         const std::vector<shard::node_id>& wanted,
+                         const member_limits& limits) {
   using change = shard::member_change;
-  if (wanted.empty()) {
+  if (wanted.empty()
+      || (!is_among(current.voters, removing_)
+          && !is_among(current.learners, removing_)))
     reset();
+  if (wanted.empty())
     return {};
-  }
-  if (!is_among(current.voters, removing_)
-      && !is_among(current.learners, removing_))
-    removing_ = first_unwanted(current, wanted);
-  if (removing_ == self_) {
-    const auto successor = current.voters[rotation_++ % current.voters.size()];
-    if (successor == self_)
-      return {};
-    return transfer_leadership{successor};
-  }
-  if (is_removing())
-    return change{change::what::remove, removing_};
-  const auto node = wanted[rotation_++ % wanted.size()];
-  if (is_among(current.voters, node))
+  const auto leaving =
+    is_removing() ? removing_ : removable(current, wanted, limits);
+  if (leaving != shard::node_id::none && leaving != self_)
+    return change{change::what::remove, leaving};
+  std::vector<shard::node_id> successors;
+  std::vector<shard::node_id> missing;
+  for (const auto node : wanted)
+    if (!is_among(current.voters, node))
+      missing.push_back(node);
+    else if (node != self_)
+      successors.push_back(node);
+  if (leaving == self_ && !successors.empty())
+    return transfer_leadership{successors[rotation_++ % successors.size()]};
+  if (missing.empty())
     return {};
-  return change{is_among(current.learners, node) ? change::what::promote
-                                                 : change::what::add_learner,
-                node};
+  const auto node = missing[rotation_++ % missing.size()];
+  if (!is_among(current.learners, node))
+    return change{change::what::add_learner, node};
+  if (node == limits.arriving && !limits.may_promote_arriving)
+    return {};
+  return change{change::what::promote, node};
 }
 
 } // namespace troupe::cluster::members

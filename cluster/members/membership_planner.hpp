@@ -9,9 +9,20 @@
 
 namespace troupe::cluster::members {
 
+/// What a shard with a placement must respect while its members change.
+struct member_limits {
+  /// An unwanted voter stays unless this many voters remain without it.
+  std::size_t voters_min = 0;
+  /// The target of a move. No running voter is removed while it is silent.
+  shard::node_id arriving = shard::node_id::none;
+  bool may_promote_arriving = true;
+  /// The members that the leader does not hear.
+  std::vector<shard::node_id> silent{};
+};
+
 /// Leads a shard from its current members to the wanted ones, one change at a
-/// time, and removes before it adds. Raft refuses a change that comes too
-/// early, so the leader asks again on each tick. It has no clock and no I/O.
+/// time. Raft refuses a change that comes too early, so the leader asks again
+/// on each tick. It has no clock and no I/O.
 class membership_planner {
 public:
   /// The leader is to be removed, which only another leader can do.
@@ -27,7 +38,8 @@ public:
   /// Returns the next step of the shard's leader.
   /// @param wanted  the nodes that should vote. It is empty until it is known.
   step next(const shard::log_members& current,
-            const std::vector<shard::node_id>& wanted);
+            const std::vector<shard::node_id>& wanted,
+            const member_limits& limits = {});
   /// Has a member that lost its disk removed, so that it joins as a learner.
   void replace(shard::node_id node) noexcept { removing_ = node; }
   /// Forgets a pending removal, because this node does not lead the shard.
@@ -37,8 +49,13 @@ public:
   }
 
 private:
+  /// Returns an unwanted member that can go now, or `none`.
+  shard::node_id removable(const shard::log_members& current,
+                           const std::vector<shard::node_id>& wanted,
+                           const member_limits& limits) const;
+
   shard::node_id self_;
-  shard::node_id removing_ = shard::node_id::none;
+  shard::node_id removing_ = shard::node_id::none; ///< It has lost its disk.
   /// Rotates the candidates, so that one that is down does not block the rest.
   std::size_t rotation_ = 0;
 };

@@ -1,7 +1,9 @@
 #include "cluster/members/node_roster.hpp"
 
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/links/refusals.hpp"
+#include "cluster/members/placement_records.hpp"
 
 #include <algorithm>
 #include <stdexcept>
@@ -161,26 +163,37 @@ bool node_roster::is_resting(links::node_id node,
   return record && record->value == std::to_string(incarnation);
 }
 
-void node_roster::maintain(const std::set<shard::node_id>* replicating) {
+void node_roster::maintain(const std::set<shard::node_id>* replicating,
+                           std::uint32_t replicas) {
   const auto at = std::chrono::steady_clock::now();
   if (at < maintain_at_)
     return;
   maintain_at_ = at + std::chrono::milliseconds{500};
-  auto& records = node_.load()->records;
+  auto& node = *node_.load();
+  auto& records = node.records;
   const auto record = records.find(node_list::key);
+  const auto placed = records.find(placement::key);
   if (!record) {
+    // The placement comes first, or the shards would go to all listed nodes.
+    if (actors::has_feature(node, base::features::placement))
+      records.put(std::string{placement::key},
+                  placement::on_all({static_cast<shard::node_id>(self_)},
+                                    node.options.actors.shards, replicas)
+                    .text(),
+                  placed ? placed->revision : 0, {});
     records.put(std::string{node_list::key}, node_list{configured_}.text(), 0,
                 {});
     return;
   }
-  if (replicating == nullptr)
+  const auto current = placed ? placement::parse(placed->value) : std::nullopt;
+  if (placed ? !current : replicating == nullptr)
     return;
+  const auto hosts = current ? current->nodes() : *replicating;
   const auto before = list();
   auto after = before;
   for (const auto& entry : before.all())
     if (entry.is == node_list::standing::leaving
-        && !replicating->contains(
-          static_cast<shard::node_id>(entry.who.number)))
+        && !hosts.contains(static_cast<shard::node_id>(entry.who.number)))
       after.left(entry.who.number);
   if (after.all() != before.all() && before.text() == record->value)
     records.put(std::string{node_list::key}, after.text(), record->revision,

@@ -59,11 +59,16 @@ public:
   void attach(actors::shared_state& node) noexcept { node_.store(&node); }
   /// Whether the cluster metadata lists this node as an edge node.
   bool lists_this_edge() const;
-  /// Writes the first list, and marks leaving nodes as removed once no shard
-  /// has them. One thread calls it regularly while this node leads shard 0.
-  /// @param replicating  the nodes with a replica of any shard, or null if
-  ///                     some shards have not reported yet.
-  void maintain(const std::set<shard::node_id>* replicating);
+  /// Writes the first placement and list, and marks leaving nodes as removed
+  /// once no shard has them. One thread calls it regularly while this node
+  /// leads shard 0.
+  /// @param replicating  the members of this node's replicas, or null if it
+  /// does
+  ///                     not have all shards. Only a cluster without a
+  ///                     placement needs them.
+  /// @param replicas     of each shard of a new cluster.
+  void maintain(const std::set<shard::node_id>* replicating,
+                std::uint32_t replicas);
   /// Changes the list and waits for the commit, so a reactor must not call it.
   /// @param edit  may be called several times.
   /// @throws what `edit` throws, or std::runtime_error without a majority.

@@ -20,6 +20,7 @@ struct NodeReport {
   settings @5 :Text;      # lines of "name = value"
   disk @6 :DiskStatus;
   draining @7 :Bool; # the node refuses clients and should lead no shard
+  cpuPercent @8 :UInt32; # of its process; 100 is one core
 }
 
 struct DiskStatus {
@@ -45,6 +46,7 @@ struct ReplicaStatus {
   leader @4 :UInt64; # 0: unknown
   term @5 :UInt64;
   applied @6 :UInt64;
+  snapshotBytes @7 :UInt64; # received of its current or last snapshot
 }
 
 struct ClusterTime {

@@ -42,7 +42,7 @@ raft_replica::raft_replica(replicas& of, const actors::log_parts& parts,
     sender_(place_, log_.raft(), of.states_),
     receiver_(place_, log_, actor_, of.options_.state_memory_bytes),
     kept_(place_, log_.raft(), of.options_.kept_bytes),
-    planner_(of.self()),
+    mover_(shard_, of.self(), log_.raft(), sender_, of.placement_),
     committed_(is_blank ? 0 : parts.applied) {
   actor_.replica()->trim_by(
     [this](shard::log_index up_to) { kept_.stored(up_to); });
@@ -136,14 +136,12 @@ replica_figures raft_replica::figures() const {
   made.leader = static_cast<links::node_id>(raft().leader());
   made.term = raft().term();
   made.applied = std::max(committed_, raft().trimmed());
+  made.snapshot_bytes = receiver_.bytes_received();
   return made;
 }
 
 bool raft_replica::may_rest() const {
-  const auto& all = raft().members();
-  return of_.hears(raft().leader()) && !planner_.is_removing()
-         && all.learners.empty()
-         && all.voters.size() == of_.options_.voters.size();
+  return of_.hears(raft().leader()) && mover_.is_settled(of_.options_.voters);
 }
 
 void raft_replica::tick(const std::vector<std::uint32_t>& avoided) {
@@ -174,17 +172,12 @@ void raft_replica::end_lives() {
 }
 
 void raft_replica::change_members() {
-  if (!raft().leads())
-    return planner_.reset();
-  const auto step = planner_.next(raft().members(), of_.options_.voters);
-  if (const auto* change = std::get_if<shard::member_change>(&step))
-    raft().change(*change);
-  else if (const auto* successor =
-             std::get_if<membership_planner::transfer_leadership>(&step))
-    raft().transfer(successor->to);
-  else
-    return;
-  of_.schedule();
+  if (mover_.tick({.storing = of_.options_.voters,
+                   .move_rate = of_.options_.placement.move_rate,
+                   .feed_confirmed = actor_.feed().confirmed(),
+                   .hears = [this](node_id node) { return of_.hears(node); },
+                   .now = place_.on.now()}))
+    of_.schedule();
 }
 
 void raft_replica::count_status() {

@@ -2,7 +2,7 @@
 // This node's part in the Raft group of one shard.
 
 #include "cluster/members/kept_entries.hpp"
-#include "cluster/members/membership_planner.hpp"
+#include "cluster/members/shard_mover.hpp"
 #include "cluster/members/state_receiver.hpp"
 #include "cluster/members/state_sender.hpp"
 
@@ -43,7 +43,9 @@ public:
                std::span<const std::uint8_t> bytes);
   /// See `shard::replicated_log::take_size`.
   std::size_t take_size() noexcept;
-  void replace_member(shard::node_id x) noexcept { planner_.replace(x); }
+  void replace_member(shard::node_id x) noexcept { mover_.replace(x); }
+  /// Whether the shard has removed this replica, so that it can be deleted.
+  bool is_obsolete() const noexcept { return mover_.is_obsolete(); }
   void life_ended() noexcept { kept_.life_ended(raft().last_index()); }
 
   replica_figures figures() const;
@@ -58,7 +60,7 @@ private:
   cluster::member_callbacks callbacks(cluster::member_callbacks&& given);
   /// Tells the shard of lives that are over, where it is led and does not know.
   void end_lives();
-  /// Carries out the planner's next step, if this node leads the shard.
+  /// Lets the mover take its next step.
   void change_members();
   void count_status();
 
@@ -70,7 +72,7 @@ private:
   state_sender sender_;
   state_receiver receiver_;
   kept_entries kept_;
-  membership_planner planner_;
+  shard_mover mover_;
   shard::log_index committed_; ///< the last entry that the shard got
   std::uint64_t term_ = 0;     ///< as of the last change of status, like `led_`
   bool led_ = false;

@@ -32,6 +32,7 @@ replicas::figures replica_set::figures() const {
     all.counters.states_sent += one.counters.states_sent;
     all.counters.states_received += one.counters.states_received;
     all.counters.outstanding += one.counters.outstanding;
+    all.counters.snapshot_bytes_sent += one.counters.snapshot_bytes_sent;
     all.counters.transfers += one.counters.transfers;
   });
   return all;

@@ -1,6 +1,7 @@
 #include "cluster/members/replicas.hpp"
 
 #include "base/gathered_wake_ups.hpp"
+#include "cluster/members/placement_view.hpp"
 #include "cluster/members/shard_member.hpp"
 #include "shard/record_error.hpp"
 
@@ -32,7 +33,8 @@ replicas::replicas(actors::reactor& on, const replica_options& options,
     engine_(static_cast<node_id>(shard::node_of(options.self)), on.now(),
             options.tick),
     members_(on.dials().shards),
-    pace_(options.tick, options.election_ticks, on.now()) {}
+    pace_(options.tick, options.election_ticks, on.now()),
+    placement_(on.shared().records, on.dials().shards) {}
 
 std::unique_ptr<shard::replicated_log>
 replicas::make_log(actors::log_parts&& parts) {
@@ -151,6 +153,13 @@ void replicas::set_faulty_disks(std::vector<std::uint32_t> nodes) {
 replicas::figures replicas::look() const {
   const std::lock_guard lock(mutex_);
   return figures_;
+}
+
+void replicas::set_placement_options(const placement_options& options) {
+  on_.post([this, rate = options.move_rate, after = options.replace_after] {
+    options_.placement.move_rate = rate;
+    options_.placement.replace_after = after;
+  });
 }
 
 void replicas::set_voters(std::vector<node_id> all) {
@@ -355,14 +364,40 @@ void replicas::look_for_ended_lives() {
     for_each_replica([](raft_replica& x) { x.life_ended(); });
 }
 
+void replicas::count_joined_shards() {
+  const auto& storing = options_.voters;
+  const auto* current = storing.empty() ? nullptr : placement_.current();
+  std::size_t joined = 0;
+  std::size_t complete = 0;
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    if (members_[i] == nullptr)
+      continue;
+    const auto* replica = members_[i]->replica();
+    if (current != nullptr) {
+      const auto* group =
+        replica == nullptr ? nullptr : &replica->raft().members();
+      const auto awaits = [&](bool founds) {
+        return awaits_replica(current->shards[i], self(), storing.size(), group,
+                              founds);
+      };
+      joined += awaits(false) ? 0 : 1;
+      complete += awaits(true) ? 0 : 1;
+    } else if (replica != nullptr) {
+      joined += replica->has_voter(self()) ? 1 : 0;
+      complete += !storing.empty() && replica->has_voters(storing) ? 1 : 0;
+    }
+  }
+  joined_ = joined;
+  complete_ = complete;
+}
+
 void replicas::on_timer() { tick(); }
 
 void replicas::tick() {
   const auto now = on_.now();
-  std::size_t joined = 0;
-  std::size_t complete = 0;
   bool may_rest = !on_.shared().cut_off.load(); // a lease ends on time
   look_for_ended_lives();
+  placement_.refresh();
   auto avoided = faulty_disks_;
   avoided.insert(avoided.end(), refusing_.begin(), refusing_.end());
   for (auto* x : members_)
@@ -370,13 +405,10 @@ void replicas::tick() {
       x->tick(avoided);
       may_rest = may_rest && x->may_rest();
     }
-  for_each_replica([&](const raft_replica& x) {
-    joined += x.has_voter(self()) ? 1 : 0;
-    complete +=
-      !options_.voters.empty() && x.has_voters(options_.voters) ? 1 : 0;
-  });
-  joined_ = joined;
-  complete_ = complete;
+  if (const auto* first = member_of(shard::shared_records::shard))
+    placer_.tick(options_.placement, first->leads(),
+                 {options_.voters, heard_, faulty_disks_});
+  count_joined_shards();
   if (now >= look_at_) {
     look_at_ = now + between_looks;
     note_figures();

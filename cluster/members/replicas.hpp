@@ -5,6 +5,7 @@
 #include "cluster/members/cluster_view.hpp"
 #include "cluster/members/letters.hpp"
 #include "cluster/members/life_watch.hpp"
+#include "cluster/members/placement_service.hpp"
 #include "cluster/members/state_turns.hpp"
 #include "cluster/members/tick_pace.hpp"
 #include "cluster/raft/member_log.hpp"
@@ -56,6 +57,7 @@ struct replica_options {
   /// A storing node starts with a replica of every shard, and waits for their
   /// state. Otherwise it opens only those that it has stored.
   bool opens_all = true;
+  placement_options placement{};
 };
 
 /// Drives the Raft engine of a reactor: once in a turn in which something came
@@ -79,8 +81,8 @@ public:
   raft_replica* replica_of(std::uint16_t shard) const noexcept;
   cluster::raft_log* raft(std::uint16_t shard) const noexcept;
 
-  /// Shards in which this node is a voter, and in which all voters are. Any
-  /// thread.
+  /// The shards for which a starting node need not wait, and those for which
+  /// the founder of a cluster need not; see `awaits_replica`. Any thread.
   std::size_t joined() const noexcept { return joined_.load(); }
   std::size_t complete() const noexcept { return complete_.load(); }
 
@@ -108,8 +110,9 @@ public:
   /// thread.
   void set_faulty_disks(std::vector<std::uint32_t> nodes);
 
-  /// Who is to have replicas from now on: others join, or are taken out. Any
-  /// thread.
+  /// The zone stays as it is. Any thread.
+  void set_placement_options(const placement_options& options);
+  /// Sets the storing members, without those that are leaving. Any thread.
   void set_voters(std::vector<shard::node_id> all);
   /// See `replica_options::contacts`. Any thread.
   void set_contacts(std::vector<shard::node_id> all);
@@ -172,6 +175,7 @@ private:
   void tick();
   void tick_before_letters();
   void look_for_ended_lives();
+  void count_joined_shards();
   bool hears(shard::node_id leader) const;
 
   actors::reactor& on_;
@@ -182,6 +186,8 @@ private:
   std::vector<links::letter> letters_;
   state_turns states_; ///< to be sent
   tick_pace pace_;
+  placement_watch placement_;
+  placement_service placer_{on_, placement_}; ///< used where shard 0 is
   std::atomic<std::size_t> joined_{0};
   std::atomic<std::size_t> complete_{0};
   member_counters counted_;

@@ -35,6 +35,7 @@ void write_replica(wire::ReplicaStatus::Builder out,
   out.setLeader(static_cast<std::uint64_t>(replica.leader));
   out.setTerm(replica.term);
   out.setApplied(replica.applied);
+  out.setSnapshotBytes(replica.snapshot_bytes);
 }
 
 replica_figures read_replica(wire::ReplicaStatus::Reader in) {
@@ -46,6 +47,7 @@ replica_figures read_replica(wire::ReplicaStatus::Reader in) {
   replica.leader = links::node_id{in.getLeader()};
   replica.term = in.getTerm();
   replica.applied = in.getApplied();
+  replica.snapshot_bytes = in.getSnapshotBytes();
   return replica;
 }
 
@@ -73,6 +75,7 @@ void write_report(wire::NodeReport::Builder out, const node_report& report) {
   out.setStartedMs(report.started_ms);
   out.setWallMs(report.wall_ms);
   out.setDraining(report.draining);
+  out.setCpuPercent(report.cpu_percent);
   auto statuses =
     out.initReplicas(static_cast<unsigned>(report.replicas.size()));
   for (unsigned i = 0; i < statuses.size(); ++i)
@@ -89,6 +92,7 @@ node_report read_report(wire::NodeReport::Reader in) {
   report.started_ms = in.getStartedMs();
   report.wall_ms = in.getWallMs();
   report.draining = in.getDraining();
+  report.cpu_percent = in.getCpuPercent();
   for (const auto replica : in.getReplicas())
     report.replicas.push_back(read_replica(replica));
   report.hears = read_nodes(in.getHears());

@@ -319,8 +319,16 @@ void shard_member::tick(const std::vector<std::uint32_t>& avoided) {
   actor_.backup().tick();
   look_for_leader();
   announce();
-  if (replica_ != nullptr)
-    replica_->tick(avoided);
+  if (replica_ == nullptr)
+    return;
+  replica_->tick(avoided);
+  if (replica_->is_obsolete() && close_replica()) {
+    const auto text = "shard " + std::to_string(parts_.shard)
+                      + " is placed on other nodes, so its replica is deleted";
+    parts_.on.log({.level = actors::log_level::info,
+                   .cause = "cluster.placement",
+                   .text = text});
+  }
 }
 
 } // namespace troupe::cluster::members

@@ -46,6 +46,7 @@ void state_receiver::take(node_id from, const state_part& x) {
   }
   for (const auto& row : x.rows)
     now_->size += row.size();
+  bytes_received_ = now_->size;
   if (now_->size > memory_)
     return write(std::move(rows), x.last);
   auto& all = now_->rows->few;

@@ -33,6 +33,8 @@ public:
   void take(shard::node_id from, const state_part& x);
   /// About ten times a second.
   void tick();
+  /// The bytes of rows of the current or last snapshot that have arrived.
+  std::uint64_t bytes_received() const noexcept { return bytes_received_; }
 
 private:
   struct arrived_rows {
@@ -69,6 +71,7 @@ private:
   std::size_t memory_;
   std::optional<arrival> now_;
   std::uint64_t arrivals_ = 0;
+  std::uint64_t bytes_received_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -5,6 +5,7 @@
 #include "shard/state/row_codec.hpp"
 #include "storage/keys.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::cluster::members {
@@ -167,11 +168,29 @@ void state_sender::opened(node_id to, std::uint64_t number, log_index index) {
     return;
   }
   x.start = log_.at(index);
+  newest_index_ = std::max(newest_index_, index);
   read(to, x);
+}
+
+void state_sender::count_part(node_id to, transfer& x, std::size_t bytes) {
+  at_.counted.snapshot_bytes_sent += bytes;
+  if (to != throttled_ || rate_ == 0)
+    return;
+  // A part that is due leaves on the next tick, so that much delay is made up.
+  constexpr std::chrono::milliseconds burst{200};
+  const auto now = at_.on.now();
+  const std::chrono::microseconds cost{
+    static_cast<std::int64_t>(bytes * 1'000'000 / rate_)};
+  // The receiver must not time out behind a very large row.
+  x.next_part_at = std::min(std::max(x.next_part_at, now - burst) + cost,
+                            now + at_.patience / 2);
 }
 
 void state_sender::read(node_id to, transfer& x) {
   x.heard = at_.on.now();
+  x.awaits_rate = x.heard < x.next_part_at;
+  if (x.awaits_rate)
+    return;
   run(to, x, [this, to, number = x.number](reading& rows) {
     state_part made;
     made.rows = rows.next(at_.part_bytes, made.last);
@@ -180,7 +199,9 @@ void state_sender::read(node_id to, transfer& x) {
       part.transfer = number;
       part.number = its.parts++;
       part.start = shard::encode_log_start(its.start);
-      at_.send(to, letter_kind::state, encode(part));
+      const auto bytes = encode(part);
+      count_part(to, its, bytes.size());
+      at_.send(to, letter_kind::state, bytes);
     };
   });
 }
@@ -204,8 +225,10 @@ void state_sender::lose(node_id peer) {
 
 void state_sender::tick() {
   for (auto at = all_.begin(); at != all_.end();) {
-    const auto& [to, x] = *at++;
-    if (x.rows != nullptr && at_.on.now() - x.heard > at_.patience)
+    auto& [to, x] = *at++;
+    if (x.awaits_rate)
+      read(to, x);
+    else if (x.rows != nullptr && at_.on.now() - x.heard > at_.patience)
       end(to, std::nullopt);
   }
 }

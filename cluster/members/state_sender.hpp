@@ -49,6 +49,14 @@ public:
   void lose(shard::node_id peer);
   /// About ten times a second.
   void tick();
+  /// Limits the snapshots for one node, or for none, to so many bytes a second.
+  void throttle(shard::node_id to, std::uint64_t rate) noexcept {
+    throttled_ = to;
+    rate_ = rate;
+  }
+  bool is_sending_to(shard::node_id to) const { return all_.contains(to); }
+  /// The highest index of any snapshot that was begun.
+  shard::log_index newest_index() const noexcept { return newest_index_; }
 
 private:
   class reading;
@@ -60,11 +68,14 @@ private:
     shard::log_start start;
     std::uint32_t parts = 0; ///< sent
     std::chrono::steady_clock::time_point heard;
+    std::chrono::steady_clock::time_point next_part_at{}; ///< by the rate limit
+    bool awaits_rate = false; ///< The receiver has asked for the next part.
   };
 
   bool start(shard::node_id to, std::uint64_t number);
   void opened(shard::node_id to, std::uint64_t number, shard::log_index index);
   void read(shard::node_id to, transfer& x);
+  void count_part(shard::node_id to, transfer& x, std::size_t bytes);
   /// Without a word to the log.
   void forget(shard::node_id to);
   void end(shard::node_id to, std::optional<shard::log_index> has);
@@ -77,6 +88,9 @@ private:
   state_turns& turns_;
   std::map<shard::node_id, transfer> all_;
   std::uint64_t last_number_;
+  shard::node_id throttled_ = shard::node_id::none;
+  std::uint64_t rate_ = 0;
+  shard::log_index newest_index_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -3,6 +3,7 @@
 #include "base/wall_time.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace troupe::cluster::members {
@@ -29,11 +30,25 @@ void status_exchange::publish(node_report own) {
   {
     const std::lock_guard lock(mutex_);
     own.hears = reports_.heard_of(steady_clock::now());
+    own.cpu_percent = measure_cpu();
   }
   broadcast(letter_kind::report, encode(own), !options_.own.is_edge);
   const std::lock_guard lock(mutex_);
   reports_.take(options_.own.node, std::move(own), steady_clock::now(),
                 base::wall_ms());
+}
+
+std::uint32_t status_exchange::measure_cpu() {
+  const auto now = steady_clock::now();
+  const std::chrono::duration<double> passed = now - cpu_measured_at_;
+  if (passed >= std::chrono::milliseconds{1'500}) { // every second report
+    const auto before = std::exchange(cpu_time_, std::clock());
+    const auto used = static_cast<double>(cpu_time_ - before) / CLOCKS_PER_SEC;
+    cpu_percent_ =
+      static_cast<std::uint32_t>(std::lround(100 * used / passed.count()));
+    cpu_measured_at_ = now;
+  }
+  return cpu_percent_;
 }
 
 void status_exchange::broadcast(letter_kind kind, const std::string& bytes,

@@ -6,7 +6,9 @@
 #include "cluster/members/node_roster.hpp"
 #include "cluster/members/reports.hpp"
 
+#include <chrono>
 #include <cstdint>
+#include <ctime>
 #include <map>
 #include <mutex>
 #include <string>
@@ -43,6 +45,8 @@ public:
                 const std::vector<links::peer_status>& links_now) const;
 
 private:
+  /// Returns the CPU use of this process. The caller holds `mutex_`.
+  std::uint32_t measure_cpu();
   /// On an edge node: the storing node `via` hears these nodes.
   void follow_routes(links::node_id via,
                      const std::vector<links::node_id>& hears);
@@ -59,6 +63,10 @@ private:
   mutable std::mutex mutex_; ///< guards the members below
   reports reports_;
   std::map<links::node_id, std::uint64_t> refusals_;
+  std::chrono::steady_clock::time_point cpu_measured_at_ =
+    std::chrono::steady_clock::now();
+  std::clock_t cpu_time_ = std::clock();
+  std::uint32_t cpu_percent_ = 0;
 };
 
 } // namespace troupe::cluster::members

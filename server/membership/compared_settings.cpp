@@ -31,6 +31,7 @@ constexpr std::string_view should_match[] = {
   "auth.users.scram",
   "auth.users.unknown",
   "cluster.election_timeout",
+  "cluster.replace_after",
   "delayed.",
   "durability.max_clock_jump",
   "durable.",

@@ -63,11 +63,13 @@ bool has_usable_disk(const cluster_view::node* node) {
   return node != nullptr && node->says.disk.is_usable();
 }
 
-std::size_t voters_of(const cluster_view& view, std::uint16_t shard) {
+std::size_t voters_of(const cluster_view& view,
+                      const cluster_view::shard& shard) {
   std::size_t voters = 0;
   for (const auto& node : view.nodes)
     for (const auto& replica : node.says.replicas)
-      if (node.up && replica.shard == shard)
+      if (node.up && replica.shard == shard.number
+          && view.is_placed_on(shard, node))
         voters = std::max<std::size_t>(voters, replica.voters);
   return voters;
 }
@@ -145,11 +147,15 @@ stop_verdict judge_stop(const cluster_view& view) {
   stop_verdict verdict;
   std::size_t without_majority = 0; // even when all running replicas catch up
   std::size_t lagging = 0;
+  const auto* self = view.find(view.here);
   for (const auto& shard : view.shards) {
+    if (self != nullptr && !view.is_placed_on(shard, *self))
+      continue;
     std::size_t running = 0;
     std::size_t current = 0;
     for (const auto& replica : shard.replicas)
       if (replica.on != view.here && replica.up
+          && (replica.votes || replica.on != shard.arriving)
           && has_usable_disk(view.find(replica.on))) {
         ++running;
         current +=
@@ -157,7 +163,7 @@ stop_verdict judge_stop(const cluster_view& view) {
             ? 1U
             : 0U;
       }
-    const auto voters = voters_of(view, shard.number);
+    const auto voters = voters_of(view, shard);
     verdict.leaders += shard.leader == view.here ? 1U : 0U;
     without_majority += running * 2 <= voters ? 1U : 0U;
     lagging += current * 2 <= voters ? 1U : 0U;

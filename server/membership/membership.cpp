@@ -9,6 +9,7 @@
 #include "server/membership/compared_settings.hpp"
 #include "server/membership/member_list_file.hpp"
 #include "server/membership/node_discovery.hpp"
+#include "server/membership/placement_checks.hpp"
 #include "server/membership/superseded_file.hpp"
 #include "server/monitoring/cluster_rules.hpp"
 #include "storage/error.hpp"
@@ -39,6 +40,10 @@ nodes_of(const config::settings& from) {
     if (auto x = config::read_cluster_node(text))
       all.push_back({cluster::links::node_id{x->number}, x->name, x->address});
   return all;
+}
+
+cluster::members::placement_options placement_of(const config::cluster& from) {
+  return {from.zone, from.move_rate.count, from.replace_after};
 }
 
 std::string edge_waits_for(const std::vector<node_in_reach>& storing) {
@@ -113,6 +118,17 @@ struct membership::state {
       log.warning("cluster", written.error().message);
   }
 
+  /// Logs each warning once, until it has passed.
+  void warn_of_placement() {
+    std::set<std::string> current;
+    for (auto& warning : placement_warnings(its.view())) {
+      if (!placement_warned.contains(warning.name))
+        log.warning("cluster.placement", warning.message);
+      current.insert(std::move(warning.name));
+    }
+    placement_warned = std::move(current);
+  }
+
   /// Logs a line whenever the differences from another node change.
   void compare_settings() {
     for (const auto& node : its.view().nodes) {
@@ -148,6 +164,7 @@ struct membership::state {
   std::string directory;
   std::string settings; ///< see `settings_that_should_match`
   std::map<cluster::links::node_id, std::string> logged_differences;
+  std::set<std::string> placement_warned;
   std::uint32_t voters = 0; ///< as the data directory has it
   bool begins = false;      ///< the cluster, with nothing: all others are there
 };
@@ -179,6 +196,8 @@ membership::membership(const config::settings& given,
   made.nodes = nodes_of(from);
   made.election_timeout = from.cluster.election_timeout;
   made.node_timeout = from.cluster.node_timeout;
+  made.placement = placement_of(from.cluster);
+  made.founding_replicas = from.cluster.replicas;
   made.slow_disk_threshold = from.cluster.slow_disk_threshold;
   made.log = [&log](cluster::links::severity how, std::string_view line) {
     if (how == cluster::links::severity::warning)
@@ -252,8 +271,10 @@ void membership::reload_certificates(const config::settings& from) {
 }
 
 void membership::reloaded(const config::settings& configured) {
-  if (state_)
-    state_->settings = settings_that_should_match(configured);
+  if (!state_)
+    return;
+  state_->settings = settings_that_should_match(configured);
+  state_->its.set_placement_options(placement_of(configured.cluster));
 }
 
 void membership::look_around() {
@@ -261,6 +282,7 @@ void membership::look_around() {
     return;
   state_->its.look_around(state_->settings);
   state_->compare_settings();
+  state_->warn_of_placement();
   state_->save_member_list();
   try { // A node that joins after a finalization learns of it only now.
     raise_data_version(state_->its.required_version());
@@ -371,6 +393,10 @@ bool membership::remove_node(const std::string& name) {
   its().change_nodes(
     [&](cluster::members::node_list& all) { all.leave(name, up); });
   return false;
+}
+
+base::result<void> membership::set_replicas(std::uint32_t replicas) {
+  return its().set_replicas(replicas);
 }
 
 bool membership::let_lead(const std::string& name, bool leads) {

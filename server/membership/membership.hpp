@@ -2,6 +2,7 @@
 // The broker as a member of a cluster, if it is one.
 
 #include "actors/options.hpp"
+#include "base/result.hpp"
 #include "cluster/members/cluster_view.hpp"
 #include "config/cluster_nodes.hpp"
 #include "config/load.hpp"
@@ -104,6 +105,10 @@ public:
   /// Until it starts again, the node is to lead no shard, or it is after all.
   /// @returns whether it leads none now.
   bool let_lead(const std::string& name, bool leads);
+
+  /// Sets the replicas of each shard, 0 for all, and waits for the commit. The
+  /// node must be in a cluster.
+  base::result<void> set_replicas(std::uint32_t replicas);
 
 private:
   struct state;

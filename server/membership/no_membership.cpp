@@ -69,6 +69,10 @@ bool membership::let_lead(const std::string& /*name*/, bool /*leads*/) {
   refuse();
 }
 
+base::result<void> membership::set_replicas(std::uint32_t /*replicas*/) {
+  refuse();
+}
+
 int recover_cluster(const config::settings& /*from*/,
                     const recovery_request& /*request*/) {
   std::fputs("troupe: this program was built without clusters (TROUPE_RAFT)\n",

@@ -1,5 +1,6 @@
 #include "server/monitoring/cluster_rules.hpp"
 
+#include "server/membership/placement_checks.hpp"
 #include "server/monitoring/disk_alarms.hpp"
 
 #include <fmt/format.h>
@@ -111,7 +112,7 @@ std::vector<cluster_fault> faults_of(const view& now,
     if (!x.majority)
       leaderless.push_back(x.number);
     for (const auto& one : x.replicas)
-      if (one.up && one.late >= far_behind) {
+      if (one.up && one.late >= far_behind && one.on != x.arriving) {
         auto& [shards, late] = behind[one.on];
         shards.push_back(x.number);
         late = std::max(late, one.late);
@@ -164,6 +165,8 @@ std::vector<cluster_fault> faults_of(const view& now,
           {"seconds", fmt::format("{:+.1f}", seconds(x.clock_ahead))}},
          milliseconds{3'000}});
   }
+  if (auto fault = under_replication_fault(now))
+    all.push_back(std::move(*fault));
   for (const auto& [number, what] : behind) {
     const auto* x = now.find(number);
     if (x == nullptr)

@@ -2,6 +2,7 @@
 
 #include "base/version.hpp"
 #include "server/backup/backup_metrics.hpp"
+#include "server/membership/placement_checks.hpp"
 #include "server/monitoring/rule_metrics.hpp"
 #include "server/upgrade/upgrade_monitoring.hpp"
 
@@ -261,6 +262,13 @@ void add_cluster(metric_table& to) {
         return std::count_if(x.shards.begin(), x.shards.end(),
                              [](const auto& one) { return !one.majority; });
       });
+  add("shards_under_replicated", gauge,
+      "Shards with a replica on a node that is down",
+      [](const view& x) { return under_replicated_shards(x).size(); });
+  add("moves", gauge, "Shards whose replicas are moving", [](const view& x) {
+    return std::count_if(x.shards.begin(), x.shards.end(),
+                         [](const auto& one) { return one.is_moving(); });
+  });
   using counters = cluster::members::member_counters;
   counted("elections_total", counter, &counters::elections,
           "Elections that this node won");
@@ -271,6 +279,9 @@ void add_cluster(metric_table& to) {
           "Leadership transfers that this node made to balance the leaders");
   counted("states_sent_total", counter, &counters::states_sent,
           "Snapshots sent to replicas that were too far behind for the log");
+  counted(
+    "snapshot_bytes_sent_total", counter, &counters::snapshot_bytes_sent,
+    "Bytes of the snapshots that this node sent, including those of moves");
   counted("states_received_total", counter, &counters::states_received,
           "Snapshots that this node received");
   counted("proposals_outstanding", gauge, &counters::outstanding,
@@ -312,6 +323,9 @@ void add_cluster(metric_table& to) {
                    most = std::max(most, one.late);
              return static_cast<double>(most.count()) / 1e3;
            });
+  of_nodes(
+    "replicas", gauge, "Shards that are placed on this node",
+    [](const view& of, const view::node& x) { return of.replicas_on(x); });
   of_nodes("node_disk_full", gauge, "1 if the disk of this node is full",
            [](const view&, const view::node& x) {
              return x.up && x.says.disk.is_full() ? 1 : 0;

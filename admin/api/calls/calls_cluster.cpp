@@ -116,7 +116,7 @@ constexpr api_outcome shown[] = {{200, "The cluster", object(cluster_fields)}};
 constexpr api_outcome topology[] = {
   {200, "All nodes", object(topology_fields).many()}};
 constexpr api_outcome invited[] = {
-  {200, "The node may join, and then receives all data", object(change_fields)},
+  {200, "The node may join, and then receives replicas", object(change_fields)},
   {400, "The cluster refuses, and says why"}};
 constexpr api_outcome removed[] = {
   {202, "The node is still draining or leaving", object(change_fields)},

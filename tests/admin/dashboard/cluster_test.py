@@ -98,6 +98,21 @@ class HealthyCluster(ClusterPages):
         leaders = " + ".join(f"Number({self.cell(x, 'node.leaders')})" for x in "abc")
         self.browser.wait_for(f"{leaders} === {shards}")
 
+    def test_the_shards_are_shown_on_their_nodes_and_too_many_replicas_are_refused(self) -> None:
+        self.open_cluster()
+        shards = len(self.api.get("/cluster/placement")["shards"])
+        self.expect_cell("a", "replicas.title", str(shards))
+        self.expect_cell("a", "key.role", self.texts["node.storage"])
+        self.browser.wait_for_text(self.texts["placement.settled"])
+        leaders = json.dumps(f'table[aria-label="{self.texts["placement.title"]}"] .badge.good')
+        self.browser.wait_for(f"document.querySelectorAll({leaders}).length === {shards}")
+        self.browser.click(self.texts["placement.change"])
+        self.browser.wait_for("document.querySelector('dialog select') !== null")
+        self.browser.run("document.querySelector('dialog select').value = '5'")
+        self.submit()
+        self.browser.wait_for_text("5 replicas need 5 storing nodes")
+        self.browser.click(self.texts["act.cancel"])
+
     def test_the_page_of_a_node_has_its_own_links_and_clients(self) -> None:
         self.connect("a", 1)
         self.connect("b", 2)

@@ -7,6 +7,7 @@
 
 BOOST_AUTO_TEST_SUITE(membership_planner_test)
 
+using troupe::cluster::members::member_limits;
 using troupe::cluster::members::membership_planner;
 using troupe::shard::log_members;
 using troupe::shard::member_change;
@@ -17,6 +18,7 @@ namespace {
 constexpr node_id a{1};
 constexpr node_id b{2};
 constexpr node_id c{3};
+constexpr node_id d{4};
 
 std::string name_of(node_id node) {
   return std::to_string(static_cast<std::uint64_t>(node));
@@ -26,10 +28,11 @@ std::string name_of(node_id node) {
 /// Promotions of `lagging` are refused.
 std::string follow(membership_planner& planner, log_members current,
                    const std::vector<node_id>& wanted,
-                   node_id lagging = node_id::none) {
+                   node_id lagging = node_id::none,
+                   const member_limits& limits = {}) {
   std::string steps;
   for (int i = 0; i < 20; ++i) {
-    const auto step = planner.next(current, wanted);
+    const auto step = planner.next(current, wanted, limits);
     if (const auto* transfer =
           std::get_if<membership_planner::transfer_leadership>(&step))
       return steps + "transfer " + name_of(transfer->to);
@@ -86,6 +89,29 @@ BOOST_AUTO_TEST_CASE(a_leaving_leader_tries_each_other_voter_as_successor) {
   membership_planner planner{a};
   BOOST_TEST(follow(planner, {{a, b, c}, {}}, {b, c}) == "transfer 2");
   BOOST_TEST(follow(planner, {{a, b, c}, {}}, {b, c}) == "transfer 3");
+}
+
+BOOST_AUTO_TEST_CASE(a_move_removes_a_voter_only_when_its_successor_votes) {
+  membership_planner planner{a};
+  const log_members before{{a, b, c}, {}};
+  member_limits limits{.voters_min = 3, .arriving = d};
+  BOOST_TEST(follow(planner, before, {a, b, d}, d, limits) == "add 4;");
+  BOOST_TEST(follow(planner, before, {a, b, d}, node_id::none, limits)
+             == "add 4;promote 4;remove 3;");
+  BOOST_TEST(follow(planner, before, {b, c, d}, node_id::none, limits)
+               .starts_with("add 4;promote 4;transfer"));
+  limits.may_promote_arriving = false;
+  BOOST_TEST(follow(planner, before, {a, b, d}, node_id::none, limits)
+             == "add 4;");
+}
+
+BOOST_AUTO_TEST_CASE(a_running_voter_stays_while_its_successor_is_silent) {
+  membership_planner planner{a};
+  const log_members promoted{{a, b, c, d}, {}};
+  const member_limits limits{.voters_min = 3, .arriving = d, .silent = {d}};
+  BOOST_TEST(follow(planner, promoted, {a, b, d}, node_id::none, limits) == "");
+  BOOST_TEST(follow(planner, promoted, {a, b, c}, node_id::none, limits)
+             == "remove 4;");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

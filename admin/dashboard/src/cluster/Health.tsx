@@ -28,6 +28,7 @@ function conditions(of: NodeView): [word: string, tone: Tone][] {
     [alarm("memory"), "memory_high", "warn"],
     [of.replicas.some((x) => lags(x.replica)), "lagging", "warn"],
     [of.replicas.some((x) => !x.replica.voter), "joining", "calm"],
+    [of.member?.leaving, "leaving", "warn"],
     [of.drain?.active, of.drain?.process === "drain" ? "draining" : "rebalancing", "warn"],
     [of.drain?.state === "drained", "drained", "warn"],
   ];

@@ -43,6 +43,7 @@ function Statistics({ of }: { of: NodeView }) {
       ["node.disk_latency", member?.disk && milliseconds(member.disk.write_latency_us)],
       ["node.directory", member?.disk?.directory],
       ["node.leaders", member && t("node.part", { n: leaderCount(of), total: of.replicas.length })],
+      ["node.zone", member?.zone],
       ["node.address", member?.address],
       ["node.uptime", stats.uptime === undefined ? undefined : duration(stats.uptime / 1000)],
       ["node.version", stats.version],

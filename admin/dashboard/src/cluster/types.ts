@@ -15,6 +15,13 @@ export interface Member {
   /** The other nodes whose reports reach this one. */
   hears: string[];
   disk: Disk | null;
+  role: "storage" | "edge";
+  zone: string;
+  leaving: boolean;
+  /** The number of shards that are placed on the node. */
+  replicas: number;
+  /** 100 is one core. */
+  cpu_percent: number | null;
 }
 
 export interface Replica {
@@ -33,6 +40,14 @@ export interface Shard {
   term: number;
   majority: boolean;
   replicas: Replica[];
+  placed_on: string[];
+}
+
+export interface Move {
+  shard: number;
+  from: string[];
+  to: string | null;
+  bytes: number;
 }
 
 export interface Problem {
@@ -44,6 +59,9 @@ export interface ClusterStatus {
   problems: Problem[];
   nodes: Member[];
   shards: Shard[];
+  /** With 0 replicas, every storing node has every shard. */
+  placement: { replicas: number; settled: boolean; moves: Move[] };
+  warnings: Problem[];
 }
 
 export interface Channel {

@@ -1,0 +1,18 @@
+#pragma once
+// `troupe ctl cluster shards` and `troupe ctl cluster replicas`.
+
+#include "admin/ctl/ctl_commands.hpp"
+#include "admin/operations/replica_placement.hpp"
+
+namespace troupe::admin {
+
+base::result<ops::set_replicas> read_replicas(const boost::json::object& with);
+
+/// The state of the placement, the warnings and the moves, as lines.
+std::string print_moves(const boost::json::object& summary,
+                        const boost::json::array& warnings);
+/// `a, b, c` for an array of names.
+std::string print_node_names(const boost::json::value& names);
+std::string print_placement(const boost::json::value& answer);
+
+} // namespace troupe::admin

@@ -1,0 +1,328 @@
+#include "cluster/members/placement_policy.hpp"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+namespace troupe::cluster::members {
+
+namespace {
+
+/// One run of the policy over one placement.
+class placement_round {
+public:
+  placement_round(placement& layout, const std::vector<node_condition>& nodes,
+                  std::chrono::milliseconds replace_after)
+    : layout_(layout) {
+    std::map<std::string, int> zones;
+    for (const auto& condition : nodes) {
+      auto& entry = nodes_[condition.node];
+      entry.condition = condition;
+      entry.zone = zones.emplace(condition.zone, static_cast<int>(zones.size()))
+                     .first->second;
+      entry.departs = condition.is_leaving
+                      || (replace_after.count() != 0 && !condition.is_drained
+                          && condition.away_for >= replace_after);
+      if (!condition.is_leaving)
+        members_.push_back(condition.node);
+    }
+    std::sort(members_.begin(), members_.end());
+    for (const auto& one : layout_.shards)
+      for (const auto node : one.nodes)
+        ++nodes_[node].load;
+  }
+
+  void run() {
+    if (members_.empty() || !provide_minimum())
+      return;
+    for (auto& one : layout_.shards)
+      abandon_if_failed(one);
+    if (is_any_member([](const node_condition& member) {
+          return member.is_up && member.is_drained;
+        }))
+      return;
+    bool is_repaired = true;
+    for (std::size_t i = 0; i < layout_.shards.size(); ++i)
+      is_repaired = repair(i) && is_repaired;
+    if (is_repaired && are_replicas_up())
+      balance();
+  }
+
+private:
+  using node_id = shard::node_id;
+
+  struct node_entry {
+    node_condition condition{.is_leaving = true, .is_up = false};
+    int zone = -1;
+    bool departs = true;  ///< Its replicas should go elsewhere.
+    std::size_t load = 0; ///< the shards that want it
+  };
+  struct replica_move {
+    std::size_t shard_index = 0;
+    node_id from = node_id::none; ///< none: the shard gains a replica
+    node_id to = node_id::none;
+  };
+
+  template <class Predicate>
+  bool is_any_member(const Predicate& holds) {
+    return std::any_of(members_.begin(), members_.end(), [&](node_id node) {
+      return holds(nodes_[node].condition);
+    });
+  }
+
+  /// Five replicas of shard 0 survive two failures, unless three of them would
+  /// share a zone: then three replicas in three zones are safer.
+  bool has_room_for_five() {
+    std::map<int, std::size_t> sizes;
+    std::size_t places = 0;
+    for (const auto node : members_)
+      places += ++sizes[nodes_[node].zone] <= 2 ? 1U : 0U;
+    return members_.size() >= 5 && (sizes.size() < 3 || places >= 5);
+  }
+
+  std::size_t replicas_of(std::size_t shard_index) {
+    if (layout_.replicas == placement::all_replicas)
+      return members_.size();
+    std::size_t count = layout_.replicas;
+    if (shard_index == 0 && has_room_for_five())
+      count = std::max<std::size_t>(count, 5);
+    return std::min(count, members_.size());
+  }
+
+  /// The replicas in the zone of `node`, apart from the one on `ignored`.
+  int zone_mates(const shard_placement& one, node_id node, node_id ignored) {
+    const auto zone = nodes_[node].zone;
+    return static_cast<int>(
+      std::count_if(one.nodes.begin(), one.nodes.end(), [&](node_id other) {
+        return other != ignored && nodes_[other].zone == zone;
+      }));
+  }
+
+  bool has_majority(const shard_placement& one) {
+    std::size_t voters = 0;
+    std::size_t running = 0;
+    for (const auto node : one.nodes)
+      if (node != one.arriving) {
+        ++voters;
+        running += nodes_[node].condition.is_up ? 1U : 0U;
+      }
+    return 2 * running > voters;
+  }
+
+  bool are_replicas_up() const {
+    return std::all_of(nodes_.begin(), nodes_.end(), [](const auto& entry) {
+      return entry.second.load == 0
+             || (entry.second.condition.is_up && !entry.second.departs);
+    });
+  }
+
+  bool takes_replicas(node_id node) {
+    const auto& condition = nodes_[node].condition;
+    return condition.is_up && condition.has_started && !condition.is_drained
+           && !condition.has_faulty_disk;
+  }
+
+  /// The targets of the moves that can make progress.
+  std::vector<node_id> busy_nodes() {
+    std::vector<node_id> busy;
+    for (const auto& one : layout_.shards)
+      if (one.arriving != node_id::none && has_majority(one))
+        busy.push_back(one.arriving);
+    return busy;
+  }
+
+  static bool is_listed(const std::vector<node_id>& nodes, node_id node) {
+    return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
+  }
+
+  void add(shard_placement& one, node_id node) {
+    one.add(node);
+    ++nodes_[node].load;
+  }
+  void retire(shard_placement& one, node_id node) {
+    one.retire(node);
+    --nodes_[node].load;
+  }
+
+  /// Returns the best of `candidates` for the replica on `from`, or `none`.
+  node_id best_target(const shard_placement& one, node_id from,
+                      const std::vector<node_id>& candidates,
+                      const std::vector<node_id>& busy) {
+    const auto cost = [&](node_id node) {
+      return std::tuple{zone_mates(one, node, from), nodes_[node].load,
+                        is_listed(busy, node)};
+    };
+    auto best = node_id::none;
+    for (const auto node : candidates)
+      if (!one.wants(node)
+          && (best == node_id::none || cost(node) < cost(best)))
+        best = node;
+    return best;
+  }
+
+  std::vector<node_id> targets() {
+    auto found = members_;
+    std::erase_if(found, [&](node_id node) { return !takes_replicas(node); });
+    return found;
+  }
+
+  /// Gives each shard `replicas_min` replicas without waiting for moves.
+  /// @returns false while the first placement waits for nodes.
+  bool provide_minimum() {
+    auto& shards = layout_.shards;
+    const bool is_small = members_.size() <= placement_limits::replicas_min;
+    auto candidates = members_;
+    std::erase_if(candidates, [&](node_id node) {
+      return !is_small && !nodes_[node].condition.has_started;
+    });
+    const bool founds =
+      !is_small
+      && std::all_of(shards.begin(), shards.end(),
+                     [](const auto& one) { return one.nodes.size() == 1; });
+    if (founds) {
+      if (candidates.empty() || is_any_member([](const node_condition& member) {
+            return !member.has_started
+                   && member.away_for < placement_limits::founding_wait;
+          }))
+        return false;
+      for (auto& one : shards) // `add` takes the founder back where it fits
+        retire(one, one.nodes.front());
+    }
+    for (std::size_t i = 0; i < shards.size(); ++i)
+      while (shards[i].nodes.size()
+             < (founds ? replicas_of(i) : placement_limits::replicas_min)) {
+        const auto node = best_target(shards[i], node_id::none, candidates, {});
+        if (node == node_id::none)
+          break;
+        add(shards[i], node);
+      }
+    return true;
+  }
+
+  /// Turns a move around. The shard's leader then removes the target, if need
+  /// be after it has added the source again.
+  void abandon_if_failed(shard_placement& one) {
+    if (one.arriving == node_id::none)
+      return;
+    const auto& target = nodes_[one.arriving].condition;
+    if (!target.is_leaving && !target.is_drained
+        && target.away_for < placement_limits::abandon_after)
+      return;
+    if (!one.retiring.empty())
+      add(one, one.retiring.back());
+    retire(one, one.arriving);
+  }
+
+  /// Returns the replica that the shard can best do without.
+  node_id most_dispensable(const shard_placement& one) {
+    const auto rank = [&](node_id node) {
+      const auto& entry = nodes_[node];
+      return std::tuple{entry.departs, !entry.condition.is_up,
+                        zone_mates(one, node, node), entry.load, node};
+    };
+    return *std::max_element(
+      one.nodes.begin(), one.nodes.end(),
+      [&](node_id left, node_id right) { return rank(left) < rank(right); });
+  }
+
+  void shrink(shard_placement& one, std::size_t count) {
+    auto smaller = one;
+    while (smaller.nodes.size() > count)
+      smaller.retire(most_dispensable(smaller));
+    if (!has_majority(smaller))
+      return;
+    for (const auto node : smaller.retiring)
+      if (one.wants(node))
+        retire(one, node);
+  }
+
+  /// Corrects the number of a shard's replicas, or replaces a departing one.
+  /// @returns false if that has to wait for another move.
+  bool repair(std::size_t shard_index) {
+    auto& one = layout_.shards[shard_index];
+    const auto count = replicas_of(shard_index);
+    const auto worst = most_dispensable(one);
+    const bool departs = nodes_[worst].departs;
+    if ((one.nodes.size() == count && !departs) || !has_majority(one))
+      return true;
+    // A move that waits for a node which will not return would never finish.
+    if (one.is_moving() && (!departs || nodes_[worst].condition.is_up))
+      return false;
+    if (one.nodes.size() > count) {
+      shrink(one, count);
+      return true;
+    }
+    const auto from = departs ? worst : node_id::none;
+    const auto busy = busy_nodes();
+    const auto to = best_target(one, from, targets(), busy);
+    return to == node_id::none || begin({shard_index, from, to}, busy);
+  }
+
+  bool begin(const replica_move& move, const std::vector<node_id>& busy) {
+    if (busy.size() >= placement_limits::moves_max || is_listed(busy, move.to))
+      return false;
+    auto& one = layout_.shards[move.shard_index];
+    add(one, move.to);
+    if (move.from != node_id::none)
+      retire(one, move.from);
+    one.arriving = move.to;
+    return true;
+  }
+
+  /// Returns the move that improves the zones most, or else the counts.
+  std::optional<replica_move> best_move(const std::vector<node_id>& busy) {
+    std::optional<replica_move> best;
+    std::tuple<bool, int, bool> best_gain{};
+    const auto candidates = targets();
+    // Backwards, so that shard 0 with the cluster metadata moves last.
+    for (auto i = layout_.shards.size(); i-- > 0;) {
+      const auto& one = layout_.shards[i];
+      if (one.is_moving())
+        continue;
+      for (const auto from : one.nodes)
+        for (const auto to : candidates) {
+          if (one.wants(to))
+            continue;
+          const int zones =
+            zone_mates(one, from, from) - zone_mates(one, to, from);
+          const int counts = static_cast<int>(nodes_[from].load)
+                             - static_cast<int>(nodes_[to].load);
+          const std::tuple gain{zones > 0, counts, !is_listed(busy, to)};
+          if ((zones > 0 || (zones == 0 && counts >= 2))
+              && (!best || gain > best_gain)) {
+            best = replica_move{i, from, to};
+            best_gain = gain;
+          }
+        }
+    }
+    return best;
+  }
+
+  /// Begins moves in the order of their merit. It never skips one whose target
+  /// is busy, because a faster node would take replicas only to pass them on.
+  void balance() {
+    while (true) {
+      const auto busy = busy_nodes();
+      const auto move = best_move(busy);
+      if (!move || !begin(*move, busy))
+        return;
+    }
+  }
+
+  placement& layout_;
+  std::map<node_id, node_entry> nodes_;
+  std::vector<node_id> members_; ///< without leaving nodes, ascending
+};
+
+} // namespace
+
+placement plan_placement(placement current,
+                         const std::vector<node_condition>& nodes,
+                         std::chrono::milliseconds replace_after) {
+  placement_round{current, nodes, replace_after}.run();
+  return current;
+}
+
+} // namespace troupe::cluster::members
