@@ -148,18 +148,21 @@ operation_result change_members(const operation_context& context, F change) {
   }
 }
 
-/// Whether the node runs, and the others have a majority among themselves.
+/// Whether the node runs, and most of the other storing nodes do.
 bool can_drain_and_leave(const view& now, const std::string& name) {
   bool runs = false;
+  std::size_t others = 0;
   std::size_t others_running = 0;
   for (const auto& node : now.nodes) {
     const bool serves = (node.here || node.up) && node.says.disk.is_usable();
-    if (node.name == name)
+    if (node.name == name) {
       runs = serves;
-    else if (serves)
-      ++others_running;
+    } else if (!node.is_edge) {
+      ++others;
+      others_running += serves ? 1U : 0U;
+    }
   }
-  return runs && others_running * 2 > now.nodes.size() - 1;
+  return runs && others_running * 2 > others;
 }
 
 json::value progress(bool done, const std::string& text) {
@@ -232,7 +235,13 @@ std::string join_node::log_text() const {
 
 operation_result remove_node::run(const operation_context& context) const {
   std::string warning;
+  bool is_edge = false;
   const auto reply = [&](bool done) {
+    if (is_edge)
+      return progress(done,
+                      "node " + server::printable(name)
+                        + " is removed; its process exits, and as an edge node "
+                          "it enters again if it is started again");
     return progress(done,
                     "node " + server::printable(name)
                       + (done ? " is removed; its process exits, and the other "
@@ -247,6 +256,11 @@ operation_result remove_node::run(const operation_context& context) const {
   auto& runner = *context.services.runner;
   const auto now = runner.on_control(
     [](server::broker& broker) { return broker.cluster().view(); });
+  is_edge =
+    now
+    && std::any_of(now->nodes.begin(), now->nodes.end(), [&](const auto& node) {
+         return node.name == name && node.is_edge;
+       });
   if (now && !context.node.shared().cut_off.load()) {
     if (const auto allowed = server::check_removal(*now, name); !allowed)
       return allowed.error();

@@ -8,6 +8,9 @@ namespace troupe::cluster::members {
 
 namespace {
 
+/// A smaller change of the CPU use is not worth a report to every edge node.
+constexpr std::uint32_t cpu_percent_step = 25;
+
 links::letter relayed_to(links::node_id next, const relayed_message& message) {
   return {next, links::lane::bulk, channel_of(letter_kind::relayed, 0),
           encode(message)};
@@ -76,6 +79,7 @@ void edge_relay::take_report(links::node_id edge, node_report report,
     auto& its = found->second;
     its.report = encode(report);
     report.wall_ms = 0;
+    report.cpu_percent /= cpu_percent_step;
     const auto before = std::exchange(its.summary, encode(report));
     if (!passes_on || before == its.summary)
       return;

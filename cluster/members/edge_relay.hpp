@@ -46,7 +46,7 @@ public:
 private:
   struct connected_edge {
     std::string report;  ///< encoded; empty until the first one
-    std::string summary; ///< the report without its time
+    std::string summary; ///< the report without what changes constantly
   };
 
   /// `none` if there is no route. `mutex_` is held.

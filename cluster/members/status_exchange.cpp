@@ -161,6 +161,10 @@ void status_exchange::describe(
     if (const auto found = refusals_.find(x.number); found != refusals_.end())
       x.refusals = found->second;
   reports_.describe(view, steady_clock::now());
+  for (auto& x : view.nodes) // a storing node stands in for the link
+    if (own.is_edge && x.is_edge && !x.here)
+      for (auto& lane : x.link.of)
+        lane.up = x.up;
 }
 
 } // namespace troupe::cluster::members

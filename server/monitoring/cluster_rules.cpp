@@ -119,9 +119,10 @@ std::vector<cluster_fault> faults_of(const view& now,
       }
   }
   if (!leaderless.empty()) {
-    const auto up = std::count_if(now.nodes.begin(), now.nodes.end(),
-                                  [](const auto& x) { return x.up; });
-    const bool few = static_cast<std::size_t>(up) * 2 <= now.nodes.size();
+    const auto up =
+      std::count_if(now.nodes.begin(), now.nodes.end(),
+                    [](const auto& x) { return x.up && !x.is_edge; });
+    const bool few = static_cast<std::size_t>(up) * 2 <= storing_nodes(now);
     all.push_back(
       {"shard_without_leader",
        name_shards(leaderless) + (leaderless.size() == 1 ? " has" : " have")
