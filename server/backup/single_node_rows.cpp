@@ -14,10 +14,9 @@ namespace {
 
 /// Whether a metadata record describes the cluster's nodes or what they do.
 bool is_about_nodes(std::string_view name) {
-  constexpr std::array<std::string_view, 8> prefixes{
-    "backup/", "cluster/", "drained/",      "ended/",
-    "full/",   "resting/", "sinks/coming/", "zone/"};
-  return name == "nodes" || name == "placement"
+  constexpr std::array<std::string_view, 6> prefixes{
+    "backup/", "cluster/", "ended/", "full/", "resting/", "sinks/coming/"};
+  return name == "nodes"
          || std::any_of(prefixes.begin(), prefixes.end(),
                         [&](auto prefix) { return name.starts_with(prefix); });
 }
