@@ -17,6 +17,9 @@ target_link_libraries(troupe_actor_logic PRIVATE troupe_feed_messages)
 troupe_batch(troupe_actor_logic feed/feed_client.cpp feed/feed_items.cpp
   feed/feed_server.cpp feed/feed_stream.cpp feed/feed_window.cpp feed/frame_queue.cpp
   feed/group_arrivals.cpp feed/routes.cpp feed/waiters.cpp)
+troupe_batch(troupe_actor_logic feed/copy_queue.cpp feed/publication_order.cpp
+  feed/publication_relay.cpp feed/publication_sender.cpp feed/repetition_filter.cpp
+  feed/term_proof.cpp)
 troupe_batch(troupe_actor_logic feed/feed_encode.cpp feed/feed_decode.cpp
   queries/query_decode.cpp queries/query_encode.cpp)
 troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries.cpp
@@ -67,7 +70,7 @@ troupe_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
 troupe_batch(troupe_actors shards/replica_driver.cpp shards/replica_eraser.cpp
   shards/indexed_filters.cpp shards/shard_access.cpp)
 troupe_batch(troupe_actors shards/shard_feed.cpp shards/feed_consumer.cpp
-  shards/feed_source.cpp)
+  shards/feed_source.cpp shards/relay_source.cpp shards/unlogged_publisher.cpp)
 troupe_batch(troupe_actors operations/cluster_versions.cpp shards/replica_checksums.cpp)
 troupe_batch(troupe_actors operations/backlogs.cpp operations/shard_queries.cpp
   shards/query_runner.cpp shards/remote_users.cpp)

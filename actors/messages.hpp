@@ -67,6 +67,8 @@ using connection_interface = interface<
 struct publish_acked {
   std::uint32_t token = 0;
   protocol::reason_code reason = protocol::reason_code::success;
+  /// In a cluster: a durable filter or a shared group has matched the message.
+  bool is_stored = false;
 };
 struct subscription_committed {
   std::uint32_t token = 0;

@@ -31,6 +31,7 @@ inline constexpr feature remote_queries{"a query in the feed", 6};
 inline constexpr feature replica_checksums{"verifying replicas", 6};
 inline constexpr feature edge_nodes{"an edge node", 6};
 inline constexpr feature placement{"placing replicas", 6};
+inline constexpr feature unlogged_publications{"publishing without the log", 6};
 } // namespace features
 
 } // namespace troupe::base

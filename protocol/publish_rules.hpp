@@ -43,7 +43,8 @@ struct publish_answer {
   std::string_view topic{}; ///< without `$delayed/{seconds}/`; borrowed
   std::uint32_t delay_seconds = 0;
   /// Of `shard`: the message is committed before it goes on. Otherwise it only
-  /// keeps its place behind what its publisher sent before it.
+  /// keeps its place behind what its publisher sent before it, and in a cluster
+  /// the shard's leader relays it.
   bool logged = false;
   /// It may be sent again after a crash, and must not be published twice.
   bool once = false;
@@ -66,8 +67,13 @@ struct publish_surroundings {
   /// Earlier messages of the publisher wait in the shard of the topic.
   bool behind_others = false;
   bool disk_full = false;
-  /// Subscribers may be on other nodes: these hear of it by the log.
+  /// Subscribers may be on other nodes, which only the shard's leader knows.
   bool clustered = false;
+  /// The cluster's version has no path without the log.
+  bool logs_everything = false;
+  /// A rule stores the message although it has QoS 0, so the disk has to set
+  /// the publisher's rate.
+  bool stored_by_rule = false;
 };
 
 /// The second half, for an answer that is `direct` so far.
@@ -78,13 +84,15 @@ inline void choose_way(publish_answer& to, const publish_packet& in,
   to.once = at.durable_publisher && in.qos == qos::exactly_once;
   to.logged = to.once || at.retains || to.delay_seconds != 0
               || (at.durable_filter && in.qos != qos::at_most_once)
-              || at.clustered;
+              || at.logs_everything
+              || (at.stored_by_rule && at.clustered && !at.disk_full);
   // A message that is sent again may be committed already: a refusal would free
   // its Packet Identifier here and not there.
   if (to.logged && at.disk_full && !(to.once && in.dup)) {
     to.what = way::refuse;
     to.reason = reason_code::quota_exceeded;
-  } else if (to.logged || at.durable_group || at.behind_others) {
+  } else if (to.logged || at.durable_group || at.behind_others
+             || at.stored_by_rule || at.clustered) {
     to.what = way::shard;
   }
 }

@@ -30,6 +30,9 @@ struct publish_command {
     std::shared_ptr<const will_author> author; ///< not null
   };
   std::shared_ptr<const will_source> will{};
+  /// In a cluster: the number under which a leader may have relayed the message
+  /// without the log; else 0. Such a message has no delay and no `inbound`.
+  std::uint64_t relayed_as = 0;
 };
 
 /// A CONNECT asks to own the session of a Client Identifier.
@@ -269,6 +272,14 @@ struct node_slow_command {
   bool slow = true;
 };
 
+/// In a cluster: the leader of `term` finishes unlogged messages without a node
+/// from here on, or the node has had all of them.
+struct node_behind_command {
+  node_life life = node_life::alone;
+  std::uint64_t term = 0; ///< no effect on the mark of a later term
+  bool behind = true;
+};
+
 /// In a cluster: a claim waits for an owner whose node says nothing. What is
 /// committed serves.
 struct owner_silent_command {
@@ -387,19 +398,18 @@ struct retained_read {
   std::size_t limit = 100;
 };
 
-using command =
-  std::variant<publish_command, claim_command, release_command,
-               subscribe_command, checkpoint_command, inbound_command,
-               inbound_end_command, inbound_forget_command, outbound_command,
-               hold_command, advance_command, group_online_command,
-               group_done_command, group_return_command, group_cursor_command,
-               remove_retained_command, time_command, restart_command,
-               limits_command, forward_command, forwarded_command,
-               node_ended_command, group_member_command, group_hand_command,
-               put_record_command, owner_silent_command, give_up_command,
-               exclusive_command, fence_command, settled_command,
-               group_failure_command, remove_delayed_command, node_slow_command,
-               version_command, checksum_command, fetch_read, retained_read>;
+using command = std::variant<
+  publish_command, claim_command, release_command, subscribe_command,
+  checkpoint_command, inbound_command, inbound_end_command,
+  inbound_forget_command, outbound_command, hold_command, advance_command,
+  group_online_command, group_done_command, group_return_command,
+  group_cursor_command, remove_retained_command, time_command, restart_command,
+  limits_command, forward_command, forwarded_command, node_ended_command,
+  group_member_command, group_hand_command, put_record_command,
+  owner_silent_command, give_up_command, exclusive_command, fence_command,
+  settled_command, group_failure_command, remove_delayed_command,
+  node_slow_command, version_command, checksum_command, node_behind_command,
+  fetch_read, retained_read>;
 
 struct boxed_command {
   command what;

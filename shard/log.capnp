@@ -89,6 +89,8 @@ struct Command {
     nodeSlow @34 :NodeSlow;
     version @35 :Version;
     checksum @36 :Checksum; # from cluster version 6 on
+    nodeBehind @37 :NodeBehind;           # likewise
+    repeatedPublish @38 :RepeatedPublish; # likewise
   }
 }
 
@@ -293,6 +295,20 @@ struct NodeSlow {
   # cluster.
   life @0 :UInt32; # as in ClientRef
   slow @1 :Bool;
+}
+
+struct NodeBehind {
+  # The leader of a term finishes unlogged messages without a node, or the node
+  # has had all of them. Only in a cluster.
+  life @0 :UInt32; # as in ClientRef
+  behind @1 :Bool;
+  term @2 :UInt64; # no effect on the mark of a later term
+}
+
+struct RepeatedPublish {
+  # A PUBLISH that a leader may have relayed without the log. Only in a cluster.
+  message @0 :Common.Message;
+  number @1 :UInt64; # under which the entry's node has sent it; not 0
 }
 
 struct Version {

@@ -184,6 +184,18 @@ command read_command(wire::Command::Reader from, const source& in,
     const auto at = from.getNodeSlow();
     return node_slow_command{read_life(at.getLife()), at.getSlow()};
   }
+  case wire::Command::NODE_BEHIND: {
+    const auto at = from.getNodeBehind();
+    return node_behind_command{read_life(at.getLife()), at.getTerm(),
+                               at.getBehind()};
+  }
+  case wire::Command::REPEATED_PUBLISH: {
+    const auto at = from.getRepeatedPublish();
+    publish_command x;
+    x.message = read_message_of(at, in);
+    x.relayed_as = at.getNumber();
+    return x;
+  }
   case wire::Command::OWNER_SILENT: {
     const auto at = from.getOwnerSilent();
     return owner_silent_command{read_client_id(at.getClientId()),

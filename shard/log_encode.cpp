@@ -17,7 +17,8 @@ std::size_t text(const std::string& x) { return text_words(x.size()); }
 /// What a command takes beside its place in the list.
 struct command_words {
   std::size_t operator()(const publish_command& x) const {
-    return words(*x.message) + (x.inbound ? words(*x.inbound) : 0);
+    return words(*x.message) + (x.inbound ? words(*x.inbound) : 0)
+           + (x.relayed_as != 0 ? words_of<wire::RepeatedPublish> : 0);
   }
   std::size_t operator()(const claim_command& x) const {
     return shard::words(x);
@@ -109,6 +110,9 @@ struct command_words {
   std::size_t operator()(const node_slow_command&) const {
     return words_of<wire::NodeSlow>;
   }
+  std::size_t operator()(const node_behind_command&) const {
+    return words_of<wire::NodeBehind>;
+  }
   std::size_t operator()(const owner_silent_command& x) const {
     return words_of<wire::OwnerSilent> + text(x.client_id);
   }
@@ -161,6 +165,12 @@ struct command_writer {
   }
 
   void operator()(const publish_command& x) {
+    if (x.relayed_as != 0) {
+      auto repeated = to.initRepeatedPublish();
+      write(repeated.initMessage(), *x.message, times);
+      repeated.setNumber(x.relayed_as);
+      return;
+    }
     auto at = to.initPublish();
     write(at.initMessage(), *x.message, times);
     if (x.inbound)
@@ -311,6 +321,12 @@ struct command_writer {
     auto at = to.initNodeSlow();
     at.setLife(static_cast<std::uint32_t>(x.life));
     at.setSlow(x.slow);
+  }
+  void operator()(const node_behind_command& x) {
+    auto at = to.initNodeBehind();
+    at.setLife(static_cast<std::uint32_t>(x.life));
+    at.setBehind(x.behind);
+    at.setTerm(x.term);
   }
   void operator()(const owner_silent_command& x) {
     auto at = to.initOwnerSilent();

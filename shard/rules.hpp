@@ -28,6 +28,11 @@ enum class rule : std::uint8_t {
   leaders_announce_themselves,
   /// The leader of shard 0 grants a lease only after a read index.
   leases_need_a_majority,
+  terms_are_proven,           ///< before a leader finishes a message or a read
+  pubacks_wait_for_receivers, ///< until their nodes confirm an unlogged message
+  ways_change_when_finished,  ///< between the log and the path without it
+  repetitions_are_dropped,    ///< by a node that has had the message
+  behind_is_logged,           ///< before a leader stops waiting for a node
 };
 
 // Whoever releases a program defines NDEBUG: nothing is left of it there.

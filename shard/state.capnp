@@ -45,6 +45,7 @@ struct Proposer {
   ending @2 :Text;   # owners behind this key of `owned` are to go; null: none
   fences @3 :UInt16; # about its clients; it has to know all of them
   slow @4 :Bool;     # shared groups prefer members on other nodes
+  behindTerm @5 :UInt64; # of its last NodeBehind mark; 0: it is not behind
 }
 
 struct SessionRow {

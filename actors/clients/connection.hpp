@@ -299,6 +299,10 @@ private:
   /// without its route would leave newer ones out.
   bool waits_for_feeds(const protocol::frame& in);
   void feed_caught_up();
+  /// Holds the output back until the leaders have a resumed session's routes,
+  /// so that a message which is published after CONNACK reaches the session.
+  void await_routes(const shard::session_record& resumed);
+  void stop_awaiting_routes();
   bool paced() const noexcept { return pace_ && pace_->waits(); }
   pace& its_pace();
   /// Goes on with what came meanwhile.
@@ -362,6 +366,7 @@ private:
   protocol::protocol_version version_ = protocol::protocol_version::mqtt_5_0;
   bool write_blocked_ = false;
   bool writing_ = false;
+  bool awaits_routes_ = false; ///< see `await_routes`
   bool reading_paused_ = false;
   /// A SUBSCRIBE waits for what the client published before it.
   bool behind_publications_ = false;

@@ -272,6 +272,8 @@ void connection::handle(const claim_granted_ptr& grant) {
   last_heard_ = connected_at_ = here().now();
   if (here().tracing())
     trace_connected(grant->session_present);
+  if (grant->record && here().shared().clustered())
+    await_routes(*grant->record);
   count(numbers.connack_sent);
   count(numbers.packets_sent);
   protocol::encode_connack(out().bytes(),
@@ -506,8 +508,10 @@ void connection::give_way() {
   if (session_ == nullptr || holds() || behind_others_)
     return;
   // The next owner may publish at once, on a node that is faster.
-  if (here().shared().clustered() && session_->has_uncommitted())
+  if (here().shared().clustered() && session_->has_uncommitted()) {
+    session_->hurry_publications();
     return;
+  }
   if (redirecting_) {
     finish_redirect();
     return;

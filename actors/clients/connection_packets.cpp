@@ -40,6 +40,8 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
     behind_publications_ = frame.value()->type() == packet_type::subscribe
                            && session_ != nullptr && !giving_way_
                            && session_->has_uncommitted();
+    if (behind_publications_)
+      session_->hurry_publications();
     if (behind_publications_
         || (frame.value()->type() == packet_type::subscribe
             && waits_for_feeds(*frame.value())))

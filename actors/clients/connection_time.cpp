@@ -16,6 +16,9 @@ constexpr std::chrono::milliseconds commits_every{100};
 constexpr std::chrono::milliseconds queues_every{1'000};
 /// While queues are long a client may publish so much in that time.
 constexpr std::size_t bytes_meanwhile = 65'536;
+/// A silent leader must not keep clients from connecting.
+constexpr std::chrono::milliseconds routes_timeout{200};
+
 } // namespace
 
 // ---- waiting ---------------------------------------------------------------
@@ -138,6 +141,36 @@ void connection::feed_caught_up() {
     catch_up_.reset();
 }
 
+void connection::await_routes(const shard::session_record& resumed) {
+  std::vector<bool> needed(here().dials().shards);
+  for (const auto& x : resumed.subscriptions)
+    if (x.share_name.empty())
+      here().for_each_feed_of(
+        x.filter, [&](std::uint16_t shard) { needed[shard] = true; });
+  const auto left = std::make_shared<std::size_t>(0);
+  const auto arrived = [on = &here(), self = self_, left] {
+    if (auto* x = on->clients().connection_of(self);
+        --*left == 0 && x != nullptr)
+      x->guarded([x] { x->stop_awaiting_routes(); });
+  };
+  const auto& node = here().shared();
+  for (std::size_t i = 0; i < needed.size(); ++i) {
+    const auto shard = static_cast<std::uint16_t>(i);
+    // This node uses its own index, and a new leader begins with all copies.
+    if (const auto leader = node.locations.leader(shard);
+        needed[i] && leader != 0 && leader != shard::node_of(self_.life)) {
+      ++*left;
+      here().after_catch_up(shard, arrived, true);
+    }
+  }
+  awaits_routes_ = *left != 0;
+}
+
+void connection::stop_awaiting_routes() {
+  if (std::exchange(awaits_routes_, false) && fd_ >= 0)
+    wants_flush();
+}
+
 void connection::slow_down(std::size_t bytes) {
   if (giving_way_)
     return;
@@ -176,6 +209,8 @@ void connection::arm_timer() {
     deadline = std::min(deadline, answer_deadline());
   if (paced())
     deadline = std::min(deadline, pace_->go_on_at());
+  if (awaits_routes_)
+    deadline = std::min(deadline, connected_at_ + routes_timeout);
   if (write_blocked_)
     deadline =
       std::min(deadline, blocked_since_ + scope_.options().send_timeout);
@@ -196,6 +231,8 @@ void connection::time_passed() {
          "send_timeout"});
     return;
   }
+  if (awaits_routes_ && now >= connected_at_ + routes_timeout)
+    stop_awaiting_routes();
   if (paced() && now >= pace_->go_on_at()) {
     if (pace_->waits_for_load() && commits_late()) {
       pace_->put_off(now + commits_every);

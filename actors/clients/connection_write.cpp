@@ -135,7 +135,7 @@ output& connection::out() {
 
 void connection::wants_flush() {
   hold_buffers();
-  if (writing_) // and goes on until nothing is left
+  if (writing_ || awaits_routes_) // both end by writing all that is left
     return;
   // A socket that breaks is ended by `flush`: here its session may be in the
   // middle of a delivery.

@@ -63,6 +63,9 @@ public:
   bool has_uncommitted() const noexcept {
     return extras_ && !extras_->outstanding.empty();
   }
+  /// Somebody waits for them. A cluster otherwise finishes QoS 0 at leisure.
+  void hurry_publications();
+  bool is_durable() const noexcept { return durable_; }
   const protocol::client_session& rules() const noexcept { return rules_; }
   /// Messages that wait for the client, or for older ones.
   std::size_t queued() const noexcept {
@@ -181,6 +184,10 @@ private:
     std::uint32_t count;
     std::size_t bytes;
   };
+  struct fenced_shard {
+    std::uint16_t shard;
+    bool is_committed;
+  };
   struct uncommitted {
     std::uint16_t packet_identifier;
     protocol::reason_code reason; ///< of the PUBREC
@@ -197,8 +204,8 @@ private:
     std::size_t uncommitted_bytes = 0;         ///< of all of these
     std::vector<uncommitted> uncommitted_qos2; ///< inbound, no PUBREC yet
     std::uint64_t incarnation = 0;
-    std::vector<client_ref> former;    ///< see `setup`
-    std::vector<std::uint16_t> fenced; ///< shards that know of them
+    std::vector<client_ref> former;   ///< see `setup`
+    std::vector<fenced_shard> fenced; ///< shards that are told of them
     bool keeps = false; ///< its shard has messages kept by its record
     std::uint32_t unacknowledged_qos1 = 0; ///< inbound, in shards
     std::uint32_t settled = 0;             ///< since the last checkpoint
@@ -242,7 +249,8 @@ private:
                      std::uint16_t shard, message_ptr&& message);
   /// Before the first publication to `shard`: those of former owners, if they
   /// are late, do not come behind it.
-  void fence(std::uint16_t shard);
+  /// @returns whether the fence may not be committed yet.
+  bool fence(std::uint16_t shard);
   protocol::reason_code refuse(const protocol::publish_packet& in,
                                protocol::reason_code reason);
   void acknowledge(const protocol::publish_packet& in,
@@ -303,6 +311,9 @@ private:
                      shard_position position, packed_options options,
                      std::uint32_t identifier, shared_group* group,
                      std::span<const std::uint32_t> more_identifiers);
+  /// In a cluster, whether this durable session takes a QoS 1 or 2 message that
+  /// no log has. It then takes it at QoS 0.
+  bool takes_unlogged(const protocol::message& message) const;
   /// Whether the subscription excludes `message` as this client's own.
   bool is_local(const protocol::message& message,
                 packed_options options) const noexcept;

@@ -78,6 +78,7 @@ void session::on_connection_closed(bool discard_will, bool discard) {
     count(numbers.sessions, std::int64_t{-1});
   const auto shard = here().shard_of(client_id_);
   if (release.left_publications) {
+    hurry_publications();
     std::size_t left = 0;
     for (const auto& x : extras_->outstanding)
       left += x.count;

@@ -40,6 +40,14 @@ qos session::delivery_qos(const protocol::message& message,
            : message.qos();
 }
 
+// The leader did not know the subscription, so either the message precedes it,
+// or the leader is deposed. A repetition may still be stored for this session,
+// which must not get it twice. Only a subscription at QoS 0 is owed this copy.
+bool session::takes_unlogged(const protocol::message& message) const {
+  return (extras_ && extras_->requests.any_raises_qos())
+         || subscriptions_.matches_at_qos0(message.topic());
+}
+
 // GCC takes the end of so many conditions for cold code unless it is told.
 [[gnu::hot]] void
 session::deliver(const message_ptr& message, message_ptr* last,
@@ -88,6 +96,12 @@ void session::deliver_with_state(
   }
   outbound x;
   x.qos = delivery_qos(*message, options);
+  if (durable_ && !position && group == nullptr && x.qos != qos::at_most_once
+      && message->qos() != qos::at_most_once && here().shared().clustered()) {
+    if (!takes_unlogged(*message))
+      return;
+    x.qos = qos::at_most_once;
+  }
   x.retain = (options & 8U) != 0 && message->retain();
   if (position && extras_) {
     if (durable_ && message->qos() != qos::at_most_once

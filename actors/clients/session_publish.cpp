@@ -100,23 +100,11 @@ reason_code session::on_publish(const protocol::publish_packet& in,
     origin = origin_of(here(), *connection_, in.dup);
     made.origin = origin;
   }
-  protocol::publish_surroundings at;
-  // A message that is not retained takes the place of an older one
-  // nevertheless.
-  at.retains =
-    in.retain
-    && (limits.retainer_enable
-        || here().shared().retained_in_shard[here().shard_of(topic)].load()
-             > 0);
-  at.durable_filter = to.durable;
-  at.durable_group = to.durable_group;
+  auto at =
+    here().surroundings_of(topic, in.retain, limits.retainer_enable, to);
   at.durable_publisher = durable_;
-  at.clustered = here().shared().clustered();
-  at.disk_full = here().shared().disk_full.load(std::memory_order_relaxed);
   at.behind_others = extras_ && !extras_->outstanding.empty()
                      && waits_in(here().shard_of(topic));
-  // Behind the copies of those before it, so that the disk sets its pace.
-  at.behind_others |= to.ruled && here().rules().store_qos0(to);
   protocol::choose_way(answer, in, at);
   if (answer.what == way::refuse) {
     if (version_ == protocol_version::mqtt_5_0 || in.qos == qos::at_most_once)
@@ -218,18 +206,26 @@ void session::hand_to_shard(const protocol::publish_packet& in,
   command.logged = answer.logged;
   if (answer.once)
     command.inbound = {client_id_, x.incarnation, in.packet_identifier};
-  if (!x.former.empty())
-    fence(shard);
+  if (!x.former.empty() && fence(shard))
+    command.logged = true; // only the log keeps it behind the fence
   here().outboxes().to_shard(shard, std::move(command));
 }
 
-void session::fence(std::uint16_t shard) {
+bool session::fence(std::uint16_t shard) {
   auto& x = more();
-  if (std::find(x.fenced.begin(), x.fenced.end(), shard) != x.fenced.end())
-    return;
-  x.fenced.push_back(shard);
+  for (const auto& known : x.fenced)
+    if (known.shard == shard)
+      return !known.is_committed;
+  x.fenced.push_back({shard, false});
   for (const auto& one : x.former)
     here().outboxes().to_shard(shard, shard::fence_command{one});
+  return true;
+}
+
+void session::hurry_publications() {
+  if (extras_ && here().shared().clustered())
+    for (const auto& open : extras_->outstanding)
+      here().outboxes().for_shard(open.shard).hurries = true;
 }
 
 reason_code session::refuse(const protocol::publish_packet& in,
@@ -269,8 +265,10 @@ void session::handle(const publish_acked& in) {
   const auto level = token.level;
   const auto shard = token.shard;
   if (level != qos::at_most_once)
-    count(token.logged ? here().numbers().acked_committed
-                       : here().numbers().acked_direct);
+    count(token.logged || in.is_stored ? here().numbers().acked_committed
+                                       : here().numbers().acked_direct);
+  for (auto& known : x.fenced)
+    known.is_committed = known.is_committed || known.shard == shard;
   const auto open = std::find_if(
     x.outstanding.begin(), x.outstanding.end(),
     [&](const outstanding_in_shard& o) { return o.shard == shard; });

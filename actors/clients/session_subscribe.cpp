@@ -246,6 +246,7 @@ void session::subscribe_plain(const subscription_filter& parsed,
   const auto before = subscriptions_.subscribe(here(), *this, parsed.filter,
                                                packed, identifier, exclusive);
   const bool fresh = !before.existed;
+  request.raises_qos = request.raises_qos || (!fresh && !before.held);
   if (before.exclusive && !exclusive)
     give_exclusive_back(parsed.filter);
   if (durable_)

@@ -40,7 +40,9 @@ void session::trace_accepted(const protocol::message& what,
   else
     way
       .text("way", logged ? "through the log of its shard"
-                          : "behind others in its shard")
+                   : here().shared().clustered()
+                     ? "through the leader of its shard"
+                     : "behind others in its shard")
       .number("shard", shard);
   here().write_trace(all, std::move(way));
 }

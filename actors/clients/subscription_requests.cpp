@@ -10,6 +10,11 @@ bool subscription_requests::any_forgets() const noexcept {
                      [](const request& x) { return x.forgets; });
 }
 
+bool subscription_requests::any_raises_qos() const noexcept {
+  return std::any_of(requests_.begin(), requests_.end(),
+                     [](const request& x) { return x.raises_qos; });
+}
+
 subscription_requests::request&
 subscription_requests::open(std::uint32_t token, bool subscribe,
                             std::uint16_t packet_identifier,

@@ -24,6 +24,7 @@ public:
     std::vector<std::uint32_t> reads; ///< retained scans to start after SUBACK
     bool forgets = false; ///< shards will store less for this session
     std::vector<std::string> routes{}; ///< see `session::prepare_route`
+    bool raises_qos = false; ///< it replaces a subscription that had QoS 0
   };
   /// An `$exclusive/` filter that the cluster has to decide about.
   struct claim {
@@ -37,6 +38,7 @@ public:
 
   bool empty() const noexcept { return requests_.empty(); }
   bool any_forgets() const noexcept;
+  bool any_raises_qos() const noexcept;
   /// Whether some filters of the latest packet are still to be handled.
   bool has_open() const noexcept { return open_ != 0; }
   /// The open request, or else a new one with room for `filters` answers.

@@ -50,6 +50,12 @@ bool subscriptions::matches(std::string_view topic) const {
                             }));
 }
 
+bool subscriptions::matches_at_qos0(std::string_view topic) const {
+  return std::any_of(plain_.begin(), plain_.end(), [&](const plain& x) {
+    return (x.options & 3U) == 0 && protocol::matches(x.node->text(), topic);
+  });
+}
+
 std::vector<subscription_info> subscriptions::describe(reactor& on) const {
   std::vector<subscription_info> all;
   all.reserve(size());

@@ -46,6 +46,8 @@ public:
                             const protocol::subscription_filter& what);
   /// Whether any subscription matches `topic`.
   bool matches(std::string_view topic) const;
+  /// Whether one that is not shared and has QoS 0 does.
+  bool matches_at_qos0(std::string_view topic) const;
   std::vector<subscription_info> describe(reactor& on) const;
   /// Removes everything from the index. Call `leave_all` first.
   void clear(reactor& on);

@@ -24,6 +24,23 @@ struct Request {
   routesComplete @9 :Bool;
   reads @10 :List(Read);
   wantsFrame @11 :Bool;
+  round @12 :UInt64;
+  term @13 :UInt64;
+}
+
+struct PublicationBatch {
+  # From a node to the shard's leader.
+  life @0 :UInt32;
+  fences @1 :UInt16;
+  urgent @2 :Bool;
+  stream @3 :UInt64;
+  sequence @4 :UInt64;
+  term @5 :UInt64;
+  heard @6 :UInt64;
+  floor @7 :UInt64;
+  repeated @8 :UInt64;
+  numbers @9 :List(UInt64); # ascending, one for each message
+  messages @10 :List(Common.Message);
 }
 
 struct RouteChange {
@@ -66,6 +83,7 @@ struct Frame {
   position @8 :UInt64;
   confirmed @9 :UInt64;
   items @10 :List(Item);
+  round @11 :UInt64;
 }
 
 struct Item {
@@ -104,7 +122,33 @@ struct Item {
     forwardApplied @23 :OutboxPlace;
     lostConnection @24 :LostConnection;
     totals @25 :Queries.Totals;
+    repeatedCopy @26 :RepeatedCopy;
+    relayedCopies @27 :RelayedCopies;
+    publicationsFinished @28 :PublicationsFinished;
+    copiesMissed @29 :Void;
   }
+}
+
+struct RepeatedCopy {
+  message @0 :Common.Message;
+  shard @1 :UInt16;
+  sequence @2 :UInt64;
+  origin @3 :UInt32;
+  number @4 :UInt64;
+}
+
+struct RelayedCopies {
+  origin @0 :UInt32;
+  floor @1 :UInt64;
+  numbers @2 :List(UInt64); # ascending, one for each message
+  messages @3 :List(Common.Message);
+}
+
+struct PublicationsFinished {
+  stream @0 :UInt64;
+  upTo @1 :UInt64;
+  unmatched @2 :List(UInt64); # ascending
+  returned @3 :List(UInt64);  # ascending
 }
 
 struct Event {
@@ -117,6 +161,7 @@ struct Event {
     published :group {
       token @5 :UInt32;
       reason @6 :UInt8;
+      stored @21 :Bool;
     }
     subscribed @7 :UInt32; # the token
     held :group {

@@ -36,7 +36,7 @@ void feed_client::attach() {
   ++stream_;
   frames_.restart();
   has_frames_ = false;
-  requests_ = arrived_ = last_routes_ = confirmed_ = 0;
+  requests_ = arrived_ = last_routes_ = confirmed_ = round_ = 0;
   unsent_routes_.clear();
   routes_.for_each([this](route_id route) { tell_leader({route, true}); });
   unsent_reads_.clear();
@@ -57,6 +57,7 @@ void feed_client::receive(feed_frame&& frame) {
   }
   has_frames_ = true;
   arrived_ = std::max(arrived_, frame.requests);
+  round_ = std::max(round_, frame.round);
   if (frame.closed || !frames_.add(std::move(frame)))
     attach();
 }
@@ -150,6 +151,7 @@ std::optional<feed_request> feed_client::next_request() {
   request.stream = stream_;
   request.number = ++requests_;
   request.position = position();
+  request.round = round_;
   request.delivered = confirmed_ = frames_.delivered();
   if (has_routes)
     last_routes_ = requests_;

@@ -47,6 +47,10 @@ public:
   void follow(std::uint32_t leader, std::uint64_t term);
   /// The receiver of `take_requests`; 0 if no leader was ever known.
   std::uint32_t leader() const noexcept { return leader_; }
+  /// The present attachment, once the leader has answered it; else 0.
+  std::uint64_t open_stream() const noexcept {
+    return has_frames_ ? stream_ : 0;
+  }
 
   void change_route(route_change change);
   /// The query is sent to each leader until `finish_read`. @returns its id.
@@ -90,6 +94,7 @@ private:
   std::uint64_t stream_ = 0;
   frame_queue frames_;
   bool has_frames_ = false; ///< in this stream
+  std::uint64_t round_ = 0; ///< the latest of its frames; see `term_proof`
 
   std::uint64_t requests_ = 0;
   std::uint64_t arrived_ = 0;     ///< the last request that the leader has

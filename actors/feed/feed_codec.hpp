@@ -14,7 +14,12 @@ namespace troupe::actors {
 std::string encode_feed_request(const feed_request& request);
 std::string encode_feed_frame(const feed_frame& frame,
                               const shard::time_base& times);
+std::string encode_publication_batch(const publication_batch& batch,
+                                     const shard::time_base& times);
 
+/// @throws shard::record_error  if the message is cut short or damaged.
+publication_batch decode_publication_batch(std::span<const std::uint8_t> bytes,
+                                           const shard::time_base& times);
 /// @throws shard::record_error  if the message is cut short or damaged.
 feed_request decode_feed_request(std::span<const std::uint8_t> bytes);
 /// @throws shard::record_error  if the message is cut short or damaged.

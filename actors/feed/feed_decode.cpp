@@ -97,7 +97,8 @@ client_event read_event(feed_wire::Event::Reader from,
   case feed_wire::Event::PUBLISHED: {
     const auto at = from.getPublished();
     return publish_acked{at.getToken(),
-                         static_cast<protocol::reason_code>(at.getReason())};
+                         static_cast<protocol::reason_code>(at.getReason()),
+                         at.getStored()};
   }
   case feed_wire::Event::SUBSCRIBED:
     return subscription_committed{from.getSubscribed()};
@@ -179,6 +180,23 @@ metadata_change read_metadata_change(feed_wire::MetadataChange::Reader from) {
   return x;
 }
 
+template <class Reader>
+std::vector<numbered_message> read_numbered(Reader from,
+                                            const shard::source& in) {
+  const auto numbers = shard::checked(from.getNumbers(), in);
+  const auto messages = shard::checked(from.getMessages(), in);
+  if (numbers.size() != messages.size())
+    throw shard::record_error{"a feed message lacks a publication's number"};
+  std::vector<numbered_message> all;
+  all.reserve(numbers.size());
+  for (unsigned i = 0; i < numbers.size(); ++i) {
+    if (numbers[i] <= (i == 0 ? 0 : all.back().number))
+      throw shard::record_error{"the publications' numbers do not ascend"};
+    all.push_back({numbers[i], shard::read(messages[i], in)});
+  }
+  return all;
+}
+
 feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
                     const shard::source& in) {
   switch (from.which()) {
@@ -189,6 +207,27 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
     return message_copy{shard::read_message_of(at, in),
                         {at.getShard(), at.getSequence()}};
   }
+  case feed_wire::Item::REPEATED_COPY: {
+    const auto at = from.getRepeatedCopy();
+    return repeated_copy{
+      {shard::read_message_of(at, in), {at.getShard(), at.getSequence()}},
+      read_feed_life(at.getOrigin()),
+      at.getNumber()};
+  }
+  case feed_wire::Item::RELAYED_COPIES: {
+    const auto at = from.getRelayedCopies();
+    return relayed_copies{read_feed_life(at.getOrigin()), at.getFloor(),
+                          std::make_shared<const std::vector<numbered_message>>(
+                            read_numbered(at, in))};
+  }
+  case feed_wire::Item::PUBLICATIONS_FINISHED: {
+    const auto at = from.getPublicationsFinished();
+    return publications_finished{at.getStream(), at.getUpTo(),
+                                 shard::read_sequences(at.getUnmatched(), in),
+                                 shard::read_sequences(at.getReturned(), in)};
+  }
+  case feed_wire::Item::COPIES_MISSED:
+    return copies_missed{};
   case feed_wire::Item::ANSWER: {
     const auto at = from.getAnswer();
     return client_answer{
@@ -288,6 +327,28 @@ feed_request decode_feed_request(std::span<const std::uint8_t> bytes) {
       for (const auto one : reads)
         x.reads.push_back({one.getId(), read_query(one, in)});
       x.wants_frame = from.getWantsFrame();
+      x.round = from.getRound();
+      x.term = from.getTerm();
+      return x;
+    });
+}
+
+publication_batch decode_publication_batch(std::span<const std::uint8_t> bytes,
+                                           const shard::time_base& times) {
+  return shard::read_record<feed_wire::PublicationBatch>(
+    bytes, times,
+    [](feed_wire::PublicationBatch::Reader from, const shard::source& in) {
+      publication_batch x;
+      x.life = read_feed_life(from.getLife());
+      x.fences = from.getFences();
+      x.is_urgent = from.getUrgent();
+      x.stream = from.getStream();
+      x.sequence = from.getSequence();
+      x.term = from.getTerm();
+      x.heard = from.getHeard();
+      x.floor = from.getFloor();
+      x.repeated = from.getRepeated();
+      x.messages = read_numbered(from, in);
       return x;
     });
 }
@@ -307,6 +368,7 @@ feed_frame decode_feed_frame(std::span<const std::uint8_t> bytes,
       x.wants_confirmation = from.getWantsConfirmation();
       x.position = from.getPosition();
       x.confirmed = from.getConfirmed();
+      x.round = from.getRound();
       const auto items = shard::checked(from.getItems(), in);
       x.items.reserve(items.size());
       for (const auto one : items)

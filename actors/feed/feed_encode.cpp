@@ -54,6 +54,7 @@ struct event_writer {
     auto at = to.initPublished();
     at.setToken(x.token);
     at.setReason(static_cast<std::uint8_t>(x.reason));
+    at.setStored(x.is_stored);
   }
   void operator()(const subscription_committed& x) {
     to.setSubscribed(x.token);
@@ -125,6 +126,19 @@ void write_group_place(feed_wire::GroupMessage::Builder to, const Place& x) {
   to.setSequence(x.position.sequence);
 }
 
+template <class Builder>
+void write_numbered(Builder to, const std::vector<numbered_message>& all,
+                    const shard::time_base& times) {
+  if (all.empty())
+    return;
+  auto numbers = to.initNumbers(size_of(all));
+  auto messages = to.initMessages(size_of(all));
+  for (unsigned i = 0; i < numbers.size(); ++i) {
+    numbers.set(i, all[i].number);
+    shard::write(messages[i], *all[i].message, times);
+  }
+}
+
 struct item_writer {
   feed_wire::Item::Builder to;
   const shard::time_base& times;
@@ -135,6 +149,30 @@ struct item_writer {
     at.setShard(x.position.shard);
     at.setSequence(x.position.sequence);
   }
+  void operator()(const repeated_copy& x) {
+    auto at = to.initRepeatedCopy();
+    shard::write(at.initMessage(), *x.copy.message, times);
+    at.setShard(x.copy.position.shard);
+    at.setSequence(x.copy.position.sequence);
+    at.setOrigin(static_cast<std::uint32_t>(x.origin));
+    at.setNumber(x.number);
+  }
+  void operator()(const relayed_copies& x) {
+    auto at = to.initRelayedCopies();
+    at.setOrigin(static_cast<std::uint32_t>(x.origin));
+    at.setFloor(x.floor);
+    write_numbered(at, *x.messages, times);
+  }
+  void operator()(const publications_finished& x) {
+    auto at = to.initPublicationsFinished();
+    at.setStream(x.stream);
+    at.setUpTo(x.up_to);
+    shard::write_sequences(x.unmatched,
+                           [&](unsigned n) { return at.initUnmatched(n); });
+    shard::write_sequences(x.returned,
+                           [&](unsigned n) { return at.initReturned(n); });
+  }
+  void operator()(const copies_missed&) { to.setCopiesMissed(); }
   void operator()(const client_answer& x) {
     auto at = to.initAnswer();
     at.setSlot(x.who.slot);
@@ -277,6 +315,28 @@ std::string encode_feed_request(const feed_request& request) {
     std::visit(query_writer{reads[i]}, request.reads[i].query);
   }
   root.setWantsFrame(request.wants_frame);
+  root.setRound(request.round);
+  root.setTerm(request.term);
+  return built.take();
+}
+
+std::string encode_publication_batch(const publication_batch& batch,
+                                     const shard::time_base& times) {
+  auto words = feed_spare_words;
+  for (const auto& one : batch.messages)
+    words += 1 + shard::words(*one.message);
+  shard::flat_builder built{words};
+  auto root = built.initRoot<feed_wire::PublicationBatch>();
+  root.setLife(static_cast<std::uint32_t>(batch.life));
+  root.setFences(batch.fences);
+  root.setUrgent(batch.is_urgent);
+  root.setStream(batch.stream);
+  root.setSequence(batch.sequence);
+  root.setTerm(batch.term);
+  root.setHeard(batch.heard);
+  root.setFloor(batch.floor);
+  root.setRepeated(batch.repeated);
+  write_numbered(root, batch.messages, times);
   return built.take();
 }
 
@@ -294,6 +354,7 @@ std::string encode_feed_frame(const feed_frame& frame,
   root.setWantsConfirmation(frame.wants_confirmation);
   root.setPosition(frame.position);
   root.setConfirmed(frame.confirmed);
+  root.setRound(frame.round);
   auto items = root.initItems(size_of(frame.items));
   for (unsigned i = 0; i < items.size(); ++i)
     std::visit(item_writer{items[i], times}, frame.items[i]);

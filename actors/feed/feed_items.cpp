@@ -1,5 +1,7 @@
 #include "actors/feed/feed_items.hpp"
 
+#include "protocol/hash.hpp"
+
 namespace troupe::actors {
 
 namespace {
@@ -12,6 +14,18 @@ std::size_t message_bytes(const shard::message_ptr& message) {
 struct referenced_bytes {
   std::size_t operator()(const message_copy& x) const {
     return message_bytes(x.message);
+  }
+  std::size_t operator()(const repeated_copy& x) const {
+    return message_bytes(x.copy.message);
+  }
+  std::size_t operator()(const relayed_copies& x) const {
+    std::size_t sum = 0;
+    for (const auto& one : *x.messages)
+      sum += 2 * sizeof one + one.message->memory();
+    return sum;
+  }
+  std::size_t operator()(const publications_finished& x) const {
+    return (x.unmatched.size() + x.returned.size()) * sizeof(std::uint64_t);
   }
   std::size_t operator()(const group_message& x) const {
     return x.share_name.size() + x.filter.size() + message_bytes(x.message);
@@ -59,6 +73,10 @@ struct referenced_bytes {
 };
 
 } // namespace
+
+std::uint64_t order_key(const protocol::message& message) noexcept {
+  return protocol::hash64(message.topic(), message.publisher());
+}
 
 std::size_t item_bytes(const feed_item& item) {
   return sizeof item + std::visit(referenced_bytes{}, item);

@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 namespace troupe::actors {
 
@@ -22,6 +23,26 @@ namespace troupe::actors {
 struct message_copy {
   shard::message_ptr message;
   shard::shard_position position;
+};
+/// A logged message that an earlier leader may have relayed without the log.
+struct repeated_copy {
+  message_copy copy;
+  shard::node_life origin = shard::node_life::alone;
+  std::uint64_t number = 0; ///< see `numbered_message`
+};
+
+/// A message that takes the path without a log.
+struct numbered_message {
+  /// Counts such messages of one node incarnation for one shard, from 1.
+  std::uint64_t number = 0;
+  shard::message_ptr message;
+};
+/// Messages of one node that no log has. They are in no window.
+struct relayed_copies {
+  shard::node_life origin = shard::node_life::alone;
+  std::uint64_t floor = 0; ///< see `publication_batch`
+  /// Ascending; not null. The leader keeps them until they are confirmed.
+  std::shared_ptr<const std::vector<numbered_message>> messages;
 };
 
 // ---- for one node ----------------------------------------------------------
@@ -95,6 +116,16 @@ struct feed_reset {
   bool is_gap = false; ///< false: it is the first item of this incarnation
   bool is_over = false;
 };
+/// The node's unlogged messages up to `up_to` need no repetition. Each one has
+/// reached all its receivers, unless it is listed.
+struct publications_finished {
+  std::uint64_t stream = 0; ///< in which they were sent
+  std::uint64_t up_to = 0;
+  std::vector<std::uint64_t> unmatched{}; ///< ascending; without a subscriber
+  std::vector<std::uint64_t> returned{};  ///< ascending; they need the log
+};
+/// Unlogged messages have been finished without this node, and are gone.
+struct copies_missed {};
 struct metadata_snapshot {
   shard::log_index index = 0;
   std::shared_ptr<const shard::shared_records::table> records;
@@ -132,7 +163,11 @@ using feed_item =
                entry_outcome, feed_reset, metadata_snapshot, incarnation_seen,
                retained_presence, will_forwarded, outbox_confirmed,
                metadata_change, forward_applied, lost_connection,
-               shard_totals_ptr>;
+               shard_totals_ptr, repeated_copy, relayed_copies,
+               publications_finished, copies_missed>;
+
+/// The same for all messages of one publisher on one topic, whose order counts.
+std::uint64_t order_key(const protocol::message& message) noexcept;
 
 /// About as many bytes as the item takes in memory or in a frame.
 std::size_t item_bytes(const feed_item& item);

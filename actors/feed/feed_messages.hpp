@@ -1,5 +1,5 @@
 #pragma once
-// The two peer messages of a feed.
+// The peer messages of a feed.
 
 #include "actors/feed/feed_items.hpp"
 #include "actors/feed/routes.hpp"
@@ -23,6 +23,8 @@ using feed_query = std::variant<barrier_read, shard::fetch_read,
 struct feed_read {
   std::uint32_t id = 0;
   feed_query query;
+  /// For the leader only: its request has proved the leader's term.
+  bool is_proven = false;
 };
 
 struct feed_attach {
@@ -43,6 +45,27 @@ struct feed_request {
   bool routes_complete = false; ///< the leader may filter from here on
   std::vector<feed_read> reads{};
   bool wants_frame = false; ///< even an empty one
+  std::uint64_t round = 0;  ///< the latest that a frame had; see `term_proof`
+  std::uint64_t term = 0;   ///< of the sender's replica now; 0: it has none
+};
+
+/// From a node to a shard's leader: messages that need no log by themselves.
+struct publication_batch {
+  shard::node_life life = shard::node_life::alone; ///< of the sender
+  std::uint64_t stream = 0;
+  std::uint64_t sequence = 0; ///< from 1 in each stream
+  std::uint64_t term = 0;     ///< as in `feed_request`
+  std::uint16_t fences = 0;   ///< see `shard::log_entry::fences`
+  /// Somebody waits for a message of this batch or of an earlier one.
+  bool is_urgent = false;
+  /// The sender has had `publications_finished` up to this number.
+  std::uint64_t heard = 0;
+  /// No message up to this number will be repeated, not even in the log.
+  std::uint64_t floor = 0;
+  /// Messages up to this number were sent in an earlier stream too.
+  std::uint64_t repeated = 0;
+  std::vector<numbered_message> messages{}; ///< ascending
+  bool is_bulk = false; ///< for the sender only: it takes the bulk channel
 };
 
 /// From a shard's leader to a node.
@@ -60,6 +83,7 @@ struct feed_frame {
   shard::log_index position = 0;   ///< of the node, after this frame
   shard::log_index confirmed = 0;  ///< all nodes have the entries up to here
   std::vector<feed_item> items{};
+  std::uint64_t round = 0; ///< see `term_proof`
   // For the sender only:
   bool is_bulk = false;  ///< it takes the bulk channel
   std::size_t bytes = 0; ///< see `item_bytes`

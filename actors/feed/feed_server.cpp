@@ -4,22 +4,20 @@
 
 namespace troupe::actors {
 
-void feed_server::set_serving(bool serves) {
-  is_serving_ = serves;
-  if (!serves)
-    close_streams();
+void feed_server::set_serving(bool serves, std::uint64_t term) {
+  if (std::exchange(is_serving_, serves) == serves && term == proof_.term())
+    return;
+  close_streams();
+  proof_.begin_term(term);
+  relay_.clear();
 }
 
 feed_stream* feed_server::stream_of(shard::node_life life) {
-  const auto found = streams_.find(shard::node_of(life));
-  return found != streams_.end() && found->second.life() == life
-           ? &found->second
-           : nullptr;
+  return find_stream(streams_, life);
 }
 
-void feed_server::refuse(const feed_request& request) {
-  frames_.push_back(
-    {.life = request.life, .stream = request.stream, .closed = true});
+void feed_server::refuse(shard::node_life life, std::uint64_t stream) {
+  frames_.push_back({.life = life, .stream = stream, .closed = true});
 }
 
 void feed_server::receive(feed_request&& request, shard::time_point now) {
@@ -33,13 +31,26 @@ void feed_server::receive(feed_request&& request, shard::time_point now) {
       streams_.erase(found);
   }
   if (request.attach && is_serving_)
-    streams_.try_emplace(node, request, request.life == self_, window_,
+    streams_.try_emplace(node, request, request.life == self_, window_, proof_,
                          frames_);
   auto* const stream = stream_of(request.life);
-  const feed_request sender{.life = request.life, .stream = request.stream};
+  const auto life = request.life;
+  const auto id = request.stream;
   if (stream == nullptr || !stream->receive(std::move(request), now)) {
     streams_.erase(node);
-    refuse(sender);
+    refuse(life, id);
+  }
+}
+
+void feed_server::receive(publication_batch&& batch) {
+  const auto life = batch.life;
+  const auto id = batch.stream;
+  const auto* stream = stream_of(life);
+  if (stream == nullptr || stream->id() != id) {
+    refuse(life, id);
+  } else if (!relay_.receive(std::move(batch))) {
+    streams_.erase(shard::node_of(life));
+    refuse(life, id);
   }
 }
 
@@ -63,6 +74,12 @@ void feed_server::answer(shard::node_life to, feed_place place,
     stream->answer(place, std::move(what));
 }
 
+void feed_server::place(shard::node_life to, feed_place place,
+                        feed_item&& what) {
+  if (auto* stream = stream_of(to); stream != nullptr && stream->has_begun())
+    stream->place(place, std::move(what));
+}
+
 bool feed_server::needs_summary() const {
   return std::any_of(streams_.begin(), streams_.end(), [](const auto& stream) {
     return stream.second.needs_summary();
@@ -72,6 +89,18 @@ bool feed_server::needs_summary() const {
 void feed_server::send(shard::time_point now) {
   for (auto& stream : streams_)
     stream.second.send(summarize_, totals_, now);
+  if (proof_.is_awaited())
+    ask_voters();
+}
+
+void feed_server::ask_voters() {
+  std::vector<std::uint32_t> attached;
+  attached.reserve(streams_.size());
+  for (const auto& stream : streams_)
+    if (stream.second.has_begun())
+      attached.push_back(stream.first);
+  for (const auto node : proof_.take_voters_to_ask(attached))
+    streams_.at(node).ask_for_term();
 }
 
 void feed_server::probe(std::uint32_t node, shard::time_point now) {
@@ -83,10 +112,12 @@ void feed_server::tick(std::span<const shard::applied_row::proposer> nodes,
                        shard::time_point now) {
   if (is_serving_)
     confirm(nodes, now);
-  send(now); // before the window can overflow
-  window_.trim(now);
+  proof_.tick();
+  relay_.tick();
   for (auto& stream : streams_)
     stream.second.tick(now);
+  send(now); // before the window can overflow
+  window_.trim(now);
 }
 
 void feed_server::confirm(std::span<const shard::applied_row::proposer> nodes,

@@ -2,9 +2,9 @@
 // The feeds that one replica of a shard sends while it leads.
 
 #include "actors/feed/feed_stream.hpp"
+#include "actors/feed/publication_relay.hpp"
 
 #include <chrono>
-#include <map>
 #include <span>
 #include <utility>
 #include <vector>
@@ -16,8 +16,9 @@ struct node_read {
   feed_read read;
 };
 
-/// Owns the replica's window and one stream for each attached node. The caller
-/// supplies the time and carries the messages. Not thread-safe.
+/// Owns the replica's window, one stream for each attached node, the proof of
+/// its term and the relay of unlogged messages. The caller supplies the time
+/// and carries the messages. Not thread-safe.
 class feed_server {
 public:
   /// The stream of an incarnation that is over ends after this much silence.
@@ -25,14 +26,23 @@ public:
 
   feed_server(shard::node_life self, feed_summary summarize)
     : self_(self),
-      summarize_(std::move(summarize)) {}
+      summarize_(std::move(summarize)),
+      proof_(shard::node_of(self)) {}
   feed_server(const feed_server&) = delete;
   feed_server& operator=(const feed_server&) = delete;
 
   feed_window& window() noexcept { return window_; }
+  term_proof& proof() noexcept { return proof_; }
+  const term_proof& proof() const noexcept { return proof_; }
+  publication_relay& relay() noexcept { return relay_; }
+  /// @param bytes  of entries, and likewise of unlogged copies for each node.
+  void set_limit(std::size_t bytes) noexcept {
+    window_.set_limit(bytes);
+    relay_.set_limit(bytes);
+  }
   bool is_serving() const noexcept { return is_serving_; }
   /// Nodes can attach only while this replica is the leader.
-  void set_serving(bool serves);
+  void set_serving(bool serves, std::uint64_t term = 0);
   /// The nodes attach again when they next hear of it.
   void close_streams() noexcept {
     streams_.clear();
@@ -45,10 +55,13 @@ public:
 
   bool is_attached(shard::node_life life) { return stream_of(life) != nullptr; }
   void receive(feed_request&& request, shard::time_point now);
+  void receive(publication_batch&& batch);
   bool has_reads() const;
   std::vector<node_read> take_reads();
   /// Sends the answer at `place`, which must not be before `window().place()`.
   void answer(shard::node_life to, feed_place place, read_answer&& what);
+  /// Likewise for another item. It is lost if the node has to attach again.
+  void place(shard::node_life to, feed_place place, feed_item&& what);
 
   /// Whether a stream waits for a `send` between two entries.
   bool needs_summary() const;
@@ -64,7 +77,8 @@ public:
             shard::time_point now);
 
 private:
-  void refuse(const feed_request& request);
+  void refuse(shard::node_life life, std::uint64_t stream);
+  void ask_voters();
   feed_stream* stream_of(shard::node_life life);
   void confirm(std::span<const shard::applied_row::proposer> nodes,
                shard::time_point now);
@@ -75,7 +89,9 @@ private:
   feed_window window_;
   shard_totals_ptr totals_;
   std::vector<feed_frame> frames_;
-  std::map<std::uint32_t, feed_stream> streams_; ///< by node
+  term_proof proof_;
+  feed_streams streams_;
+  publication_relay relay_{self_, streams_, proof_};
 };
 
 } // namespace troupe::actors

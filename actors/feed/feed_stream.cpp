@@ -15,19 +15,27 @@ constexpr std::size_t frame_header_bytes = 96;
 } // namespace
 
 feed_stream::feed_stream(const feed_request& first, bool is_local,
-                         const feed_window& window,
+                         const feed_window& window, term_proof& proof,
                          std::vector<feed_frame>& out)
   : window_(window),
+    proof_(proof),
     out_(out),
     life_(first.life),
     id_(first.stream),
     is_local_(is_local),
     is_first_(first.attach->is_first),
     sent_(first.position),
+    told_(first.position),
     confirmed_(first.position),
     routes_(first.attach->route_seed) {
   if (!shard::holds(shard::rule::effects_count_once) && !is_first_)
     sent_ = std::min(sent_, window_.first());
+}
+
+feed_stream* find_stream(feed_streams& streams, shard::node_life life) {
+  const auto found = streams.find(shard::node_of(life));
+  return found != streams.end() && found->second.life() == life ? &found->second
+                                                                : nullptr;
 }
 
 // ---- requests --------------------------------------------------------------
@@ -37,15 +45,21 @@ bool feed_stream::receive(feed_request&& request, shard::time_point now) {
     return false;
   heard_at_ = now;
   confirmed_ = std::max(confirmed_, request.position);
-  forget_skipped(confirmed_);
   if (request.delivered > delivered_) {
     delivered_ = request.delivered;
     probe_at_ = now + probe_interval;
   }
-  for (; !undelivered_.empty() && undelivered_.front().first <= delivered_;
-       undelivered_.pop_front())
-    undelivered_bytes_ -= undelivered_.front().second;
-  change_routes(request.routes);
+  for (; !undelivered_.empty() && undelivered_.front().number <= delivered_;
+       undelivered_.pop_front()) {
+    undelivered_bytes_ -= undelivered_.front().bytes;
+    delivered_serial_ = undelivered_.front().serial;
+  }
+  const auto node = shard::node_of(life_);
+  proof_.confirm(node, request.term, request.round);
+  for (auto& read : request.reads)
+    read.is_proven = proof_.is_proven_by(node, request.term);
+  for (const auto& change : request.routes)
+    routes_.apply(change);
   filters_ = filters_ || request.routes_complete;
   reads_.insert(reads_.end(), std::make_move_iterator(request.reads.begin()),
                 std::make_move_iterator(request.reads.end()));
@@ -53,36 +67,23 @@ bool feed_stream::receive(feed_request&& request, shard::time_point now) {
   return true;
 }
 
-void feed_stream::change_routes(const std::vector<route_change>& changes) {
-  bool adds = false;
-  for (const auto& change : changes) {
-    routes_.apply(change);
-    adds = adds || change.adds;
-  }
-  if (!adds)
-    return;
-  for (auto& skipped : skipped_)
-    if (auto& copy = skipped.second;
-        copy.message && routes_.may_match(copy.message->topic()))
-      late_.push_back({std::exchange(copy.message, {}), copy.position});
-}
-
-void feed_stream::forget_skipped(shard::log_index up_to) {
-  while (!skipped_.empty() && skipped_.front().first <= up_to)
-    skipped_.pop_front();
-}
-
 std::vector<feed_read> feed_stream::take_reads() {
   return has_begun_ ? std::exchange(reads_, {}) : std::vector<feed_read>{};
 }
 
 void feed_stream::answer(feed_place place, read_answer&& what) {
-  if (!has_begun_) // it was asked in an earlier stream, and is asked again
-    return;
-  auto at = answers_.end();
-  while (at != answers_.begin() && std::prev(at)->first.is_after(place))
+  if (has_begun_) // else it was asked in an earlier stream, and is asked again
+    this->place(place, std::move(what));
+}
+
+void feed_stream::place(feed_place place, feed_item&& what,
+                        std::uint64_t serial) {
+  auto at = placed_.end();
+  while (at != placed_.begin() && std::prev(at)->place.is_after(place))
     --at;
-  answers_.emplace(at, place, std::move(what));
+  placed_.insert(at, placed_item{place, std::move(what), serial});
+  if (is_local_) // its confirmation costs no peer message
+    hurry(serial);
 }
 
 // ---- frames ----------------------------------------------------------------
@@ -92,7 +93,6 @@ void feed_stream::send(const feed_summary& summarize,
   if (window_.last() < sent_ || is_blocked()
       || (needs_summary() && window_.is_open()))
     return;
-  const auto before = sent_;
   const bool was_idle = delivered_ == frames_;
   has_begun_ = true;
   if (needs_summary())
@@ -101,16 +101,15 @@ void feed_stream::send(const feed_summary& summarize,
     sent_totals_ = totals;
     put(totals);
   }
-  for (auto& copy : std::exchange(late_, {}))
-    put(std::move(copy));
   auto at = window_.after(sent_);
   for (; at != window_.end() && !is_blocked(); ++at)
     put_record(*at);
   if (at == window_.end())
     sent_ = window_.last();
-  put_answers({sent_ + 1, 0});
-  if (!std::exchange(owes_frame_, false) && sent_ == before
-      && next_.items.empty())
+  put_placed({sent_ + 1, 0});
+  // Another node hears at the next tick of entries that have nothing for it.
+  if (!std::exchange(owes_frame_, false) && !(is_local_ && told_ != sent_)
+      && next_.items.empty() && !owes_question())
     return;
   finish_frame(false);
   if (was_idle)
@@ -123,31 +122,31 @@ void feed_stream::put_summary(const feed_summary& summarize) {
     put(std::move(item));
   for (auto& item : window_.assignments(life_, sent_))
     put(std::move(item));
-  skipped_.clear();
-  late_.clear();
   sent_ = window_.last();
 }
 
 void feed_stream::put_record(const feed_window::record& record) {
   std::size_t offset = 0;
   for (const auto& item : record.items) {
-    put_answers({record.index, offset++});
+    put_placed({record.index, offset++});
     if (item.to != life_ && item.to != feed_window::all_nodes)
       continue;
-    const auto* copy = std::get_if<message_copy>(&item.what);
-    if (copy != nullptr && filters_
-        && !routes_.may_match(copy->message->topic()))
-      skipped_.emplace_back(record.index, *copy);
-    else
+    const auto* repeated = std::get_if<repeated_copy>(&item.what);
+    const auto* copy = repeated != nullptr
+                         ? &repeated->copy
+                         : std::get_if<message_copy>(&item.what);
+    if (copy == nullptr || wants(copy->message->topic()))
       put(feed_item{item.what});
   }
   sent_ = record.index;
 }
 
-void feed_stream::put_answers(feed_place up_to) {
-  for (; !answers_.empty() && !answers_.front().first.is_after(up_to);
-       answers_.pop_front())
-    put(std::move(answers_.front().second));
+void feed_stream::put_placed(feed_place up_to) {
+  for (; !placed_.empty() && !placed_.front().place.is_after(up_to);
+       placed_.pop_front()) {
+    put(std::move(placed_.front().what));
+    sent_serial_ = std::max(sent_serial_, placed_.front().serial);
+  }
 }
 
 void feed_stream::put(feed_item&& item) {
@@ -164,11 +163,13 @@ void feed_stream::finish_frame(bool partial) {
   frame.partial = partial;
   frame.is_bulk = frame.bytes > bulk_from_bytes;
   const auto bytes = frame.bytes + frame_header_bytes;
-  undelivered_.emplace_back(frames_ + 1, bytes);
+  undelivered_.push_back({frames_ + 1, bytes, sent_serial_});
   undelivered_bytes_ += bytes;
   unasked_bytes_ += bytes;
-  if (!partial && unasked_bytes_ >= undelivered_bytes_max / 4) {
+  if (!partial
+      && (unasked_bytes_ >= undelivered_bytes_max / 4 || owes_question())) {
     frame.wants_confirmation = true;
+    asked_serial_ = sent_serial_;
     unasked_bytes_ = 0;
   }
   emit(std::move(frame));
@@ -180,9 +181,18 @@ void feed_stream::emit(feed_frame&& frame) {
   frame.number = ++frames_;
   frame.previous = std::exchange(last_frame_[frame.is_bulk ? 1 : 0], frames_);
   frame.requests = requests_;
-  frame.position = sent_;
+  frame.position = told_ = sent_;
   frame.confirmed = window_.confirmed();
+  frame.round = proof_.round();
+  if (frame.wants_confirmation)
+    proof_.note_asked(shard::node_of(life_), frame.round);
   out_.push_back(std::move(frame));
+}
+
+void feed_stream::ask_for_term() {
+  feed_frame empty;
+  empty.wants_confirmation = true;
+  emit(std::move(empty));
 }
 
 void feed_stream::probe(shard::time_point now) {
@@ -191,12 +201,13 @@ void feed_stream::probe(shard::time_point now) {
     if (!is_local_ && last_frame_[is_bulk ? 1 : 0] > delivered_) {
       feed_frame empty;
       empty.is_bulk = is_bulk;
+      empty.wants_confirmation = true;
       emit(std::move(empty));
     }
 }
 
 void feed_stream::tick(shard::time_point now) {
-  forget_skipped(window_.first());
+  owes_frame_ = owes_frame_ || told_ != sent_;
   if (now >= probe_at_)
     probe(now);
 }

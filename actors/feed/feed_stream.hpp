@@ -3,11 +3,15 @@
 
 #include "actors/feed/feed_messages.hpp"
 #include "actors/feed/feed_window.hpp"
+#include "actors/feed/term_proof.hpp"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <deque>
 #include <functional>
+#include <map>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -17,8 +21,8 @@ namespace troupe::actors {
 using feed_summary =
   std::function<std::vector<feed_item>(shard::node_life of, bool is_gap)>;
 
-/// Turns the window and the answers to reads into frames for one node. The
-/// caller supplies the time. Not thread-safe.
+/// Turns the window, the answers to reads and the unlogged copies into frames
+/// for one node. The caller supplies the time. Not thread-safe.
 class feed_stream {
 public:
   /// No further entry is sent while so much is not delivered.
@@ -30,9 +34,11 @@ public:
 
   /// @param first     has an `attach`, and must be passed to `receive` too.
   /// @param is_local  the node is the leader, so nothing is lost or held back.
-  /// @param window, out  outlive the stream. Frames are appended to `out`.
+  /// @param window, proof, out  outlive the stream. Frames are appended to
+  /// `out`.
   feed_stream(const feed_request& first, bool is_local,
-              const feed_window& window, std::vector<feed_frame>& out);
+              const feed_window& window, term_proof& proof,
+              std::vector<feed_frame>& out);
 
   shard::node_life life() const noexcept { return life_; }
   std::uint64_t id() const noexcept { return id_; }
@@ -47,6 +53,26 @@ public:
   std::vector<feed_read> take_reads();
   bool has_reads() const noexcept { return has_begun_ && !reads_.empty(); }
   void answer(feed_place place, read_answer&& what);
+
+  /// Whether the replica has reached the node's position.
+  bool has_begun() const noexcept { return has_begun_; }
+  /// Whether the node may have a subscriber of the topic.
+  bool wants(std::string_view topic) const {
+    return !filters_ || routes_.may_match(topic);
+  }
+  /// Sends an item that is in no window.
+  /// @param serial  0, or above all earlier ones, at no earlier a place.
+  void place(feed_place place, feed_item&& what, std::uint64_t serial = 0);
+  /// The node has delivered the placed items up to this serial.
+  std::uint64_t delivered_serial() const noexcept { return delivered_serial_; }
+  /// Has the node confirm the items up to `serial` as soon as it has them.
+  void hurry(std::uint64_t serial) noexcept {
+    wanted_serial_ = std::max(wanted_serial_, serial);
+  }
+  /// Whether the next `send` may make a frame of placed items.
+  bool has_placed() const noexcept { return !placed_.empty(); }
+  /// Has the node echo the latest round of the `term_proof` at once.
+  void ask_for_term();
 
   /// Whether `send` has to be called between two entries.
   bool needs_summary() const noexcept {
@@ -63,20 +89,35 @@ public:
   void tick(shard::time_point now);
 
 private:
+  struct placed_item {
+    feed_place place;
+    feed_item what;
+    std::uint64_t serial = 0;
+  };
+  struct sent_frame {
+    std::uint64_t number = 0;
+    std::size_t bytes = 0;
+    std::uint64_t serial = 0; ///< of the last placed item up to its end
+  };
+
+  /// Whether somebody waits for a confirmation that was not asked for yet.
+  bool owes_question() const noexcept {
+    return std::min(wanted_serial_, sent_serial_)
+           > std::max(asked_serial_, delivered_serial_);
+  }
   bool is_blocked() const noexcept {
     return !is_local_
            && undelivered_bytes_ + next_.bytes >= undelivered_bytes_max;
   }
-  void change_routes(const std::vector<route_change>& changes);
-  void forget_skipped(shard::log_index up_to);
   void put_summary(const feed_summary& summarize);
   void put_record(const feed_window::record& record);
-  void put_answers(feed_place up_to);
+  void put_placed(feed_place up_to);
   void put(feed_item&& item);
   void finish_frame(bool partial);
   void emit(feed_frame&& frame);
 
   const feed_window& window_;
+  term_proof& proof_;
   std::vector<feed_frame>& out_;
   shard::node_life life_;
   std::uint64_t id_;
@@ -85,6 +126,7 @@ private:
   bool has_begun_ = false; ///< the replica has reached the node's position
   bool owes_frame_ = false;
   shard::log_index sent_;
+  shard::log_index told_; ///< the position in the last frame
   shard::log_index confirmed_;
   std::uint64_t requests_ = 0;
   shard::time_point heard_at_{};
@@ -92,20 +134,27 @@ private:
   shard_totals_ptr sent_totals_;
   route_set routes_;
   bool filters_ = false;
-  /// Copies that no route wanted, until the node confirms their index.
-  std::deque<std::pair<shard::log_index, message_copy>> skipped_;
-  std::vector<message_copy> late_; ///< of those, what a new route wants
   std::vector<feed_read> reads_;
-  std::deque<std::pair<feed_place, read_answer>> answers_; ///< ascending
+  std::deque<placed_item> placed_; ///< ascending
+  std::uint64_t sent_serial_ = 0;
+  std::uint64_t delivered_serial_ = 0;
+  std::uint64_t wanted_serial_ = 0;
+  std::uint64_t asked_serial_ = 0;
 
   feed_frame next_; ///< being filled
   std::uint64_t frames_ = 0;
   std::uint64_t delivered_ = 0;
   std::array<std::uint64_t, 2> last_frame_{}; ///< by `is_bulk`
-  std::deque<std::pair<std::uint64_t, std::size_t>> undelivered_; ///< bytes
+  std::deque<sent_frame> undelivered_;
   std::size_t undelivered_bytes_ = 0;
   std::size_t unasked_bytes_ = 0; ///< since the last `wants_confirmation`
   shard::time_point probe_at_{};
 };
+
+/// The streams of a leader, by node.
+using feed_streams = std::map<std::uint32_t, feed_stream>;
+
+/// Null if that incarnation is not attached.
+feed_stream* find_stream(feed_streams& streams, shard::node_life life);
 
 } // namespace troupe::actors

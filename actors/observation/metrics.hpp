@@ -237,6 +237,29 @@ namespace troupe::actors {
   X(match_cache_hits, "index.cache.hits", "Topics found in the match cache")   \
   X(match_cache_misses, "index.cache.misses",                                  \
     "Topics that were not in the match cache")                                 \
+  X(unlogged_sent, "cluster.unlogged.sent",                                    \
+    "Messages that this node has published without the log")                   \
+  X(unlogged_repeated, "cluster.unlogged.repeated",                            \
+    "Unlogged messages sent again after a change of leader or a lost link")    \
+  X(unlogged_returned, "cluster.unlogged.returned",                            \
+    "Unlogged messages that the shard's leader returned to be logged")         \
+  X(unlogged_relayed, "cluster.unlogged.relayed",                              \
+    "Unlogged messages that this node has relayed as a shard's leader")        \
+  X(unlogged_duplicates, "cluster.unlogged.duplicates",                        \
+    "Repeated messages that this node dropped because it had had them")        \
+  X(feed_bytes_sent, "cluster.feed.bytes_sent",                                \
+    "Bytes of feed frames, requests and unlogged messages sent to other "      \
+    "nodes")                                                                   \
+  X(feed_frames_sent, "cluster.feed.frames_sent",                              \
+    "Feed frames that this node has sent to other nodes as a shard's leader")  \
+  X(feed_requests_sent, "cluster.feed.requests_sent",                          \
+    "Feed requests and batches of unlogged messages sent to other nodes")      \
+  X(feed_gaps, "cluster.feed.gaps",                                            \
+    "Times that this node disconnected its clients because it had missed a "   \
+    "part of a shard's feed")                                                  \
+  X(feed_behind_marks, "cluster.feed.behind_marks",                            \
+    "Times that this node, as a shard's leader, stopped waiting for a silent " \
+    "node")                                                                    \
   X(shard_commands, "shard.commands", "Commands applied to shards")            \
   X(shard_entries, "shard.entries", "Log entries committed")                   \
   X(shard_queries, "shard.queries",                                            \

@@ -2,12 +2,16 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/node.hpp"
 #include "actors/operations/one_client.hpp"
 #include "protocol/byte_buffer.hpp"
 #include "protocol/topic.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <functional>
+#include <future>
+#include <memory>
 
 namespace troupe::actors {
 
@@ -36,13 +40,64 @@ bool has(const session& its, const std::string& filter) {
   });
 }
 
+/// In a cluster, has the shards' leaders send a filter's messages to this node
+/// for as long as it lives, as a connection does before a SUBSCRIBE.
+class prepared_route {
+public:
+  prepared_route() = default;
+  prepared_route(const prepared_route&) = delete;
+  prepared_route& operator=(const prepared_route&) = delete;
+  ~prepared_route() {
+    if (on_ != nullptr)
+      on_->post([on = on_, filter = filter_] { on->remove_route(filter); });
+  }
+
+  /// On the session's reactor.
+  void add(const session& its, std::string_view filter) {
+    std::string room;
+    filter_ = its.mounted(filter, room);
+    on_ = &its.here();
+    on_->add_route(filter_);
+    const auto done = std::make_shared<std::promise<void>>();
+    const auto left = std::make_shared<std::size_t>(0);
+    arrived_ = done->get_future();
+    on_->for_each_feed_of(filter_, [&](std::uint16_t shard) {
+      ++*left;
+      on_->after_catch_up(shard, [done, left] {
+        if (--*left == 0)
+          done->set_value();
+      });
+    });
+  }
+  /// @returns false if a leader has not confirmed the route in time.
+  bool wait() const {
+    return on_ == nullptr
+           || arrived_.wait_for(std::chrono::seconds{5})
+                == std::future_status::ready;
+  }
+
+private:
+  reactor* on_ = nullptr;
+  std::string filter_;
+  std::future<void> arrived_;
+};
+
 } // namespace
 
 subscribed subscribe_for(node& of, const std::string& client_id,
                          const std::string& filter,
                          const protocol::subscription_options& how) {
-  if (!protocol::parse_subscription_filter(filter))
+  const auto parsed = protocol::parse_subscription_filter(filter);
+  if (!parsed)
     return subscribed::refused;
+  prepared_route route;
+  if (of.shared().clustered()
+      && !with_client(of, client_id, [&](connection&, session& its) {
+           route.add(its, parsed.value().filter);
+         }))
+    return subscribed::no_client;
+  if (!route.wait())
+    return subscribed::busy;
   return if_free(of, client_id, [&](connection& at, session& its) {
     const protocol::subscription_request one{filter, how};
     const auto may = at.may_subscribe(one);

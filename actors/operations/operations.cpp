@@ -243,8 +243,10 @@ operations::published operations::publish(const publication& what) {
   found.payload_max = noted->limit;
   const auto* acked = said ? std::get_if<publish_acked>(&*said) : nullptr;
   found.late = acked == nullptr;
-  if (acked != nullptr)
+  if (acked != nullptr) {
     found.reason = acked->reason;
+    found.committed = found.committed || acked->is_stored;
+  }
   return found;
 }
 

@@ -20,14 +20,8 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
   in.qos = message->qos();
   protocol::publish_answer decided;
   decided.delay_seconds = delay_seconds;
-  protocol::publish_surroundings at;
-  at.retains = message->retain()
-               && (on.mqtt().retainer_enable
-                   || on.shared().retained_in_shard[shard].load() > 0);
-  at.durable_filter = to.durable;
-  at.durable_group = to.durable_group;
-  at.clustered = on.shared().clustered();
-  at.disk_full = on.shared().disk_full.load(std::memory_order_relaxed);
+  auto at = on.surroundings_of(message->topic(), message->retain(),
+                               on.mqtt().retainer_enable, to);
   at.behind_others = behind_others;
   protocol::choose_way(decided, in, at);
 

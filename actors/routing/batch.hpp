@@ -28,6 +28,7 @@ struct to_subscribers {
   shard_position position;
   std::uint32_t first_node = 0; ///< in `batch::nodes`
   std::uint32_t node_count = 0;
+  bool only_durable = false; ///< see `router::route_to_durable`
 };
 
 /// A message of a shared group for the member that was picked.
@@ -63,6 +64,8 @@ struct command_batch {
   // In a cluster. They take effect in this order, and wait for no command.
   std::vector<route_change> routes;
   std::vector<feed_barrier> barriers;
+  bool hurries =
+    false; ///< a client waits until its QoS 0 messages are finished
 };
 
 } // namespace troupe::actors

@@ -177,6 +177,10 @@ void reactor::set_rules(std::shared_ptr<const rule_taps> to) {
   router_.set_rules(rules_.get());
 }
 
+bool reactor::rules_store_qos0(const match_result& to) const {
+  return rules_->store_qos0(to);
+}
+
 listener_state* reactor::find_scope(std::string_view id) noexcept {
   for (const auto& x : scopes_)
     if (x->id() == id)

@@ -19,6 +19,7 @@
 #include "actors/rules/rule_event.hpp"
 #include "actors/shards/proposal_pacer.hpp"
 #include "net/reactor.hpp"
+#include "protocol/publish_rules.hpp"
 #include "protocol/read_block.hpp"
 
 #include <caf/execution_unit.hpp>
@@ -130,6 +131,27 @@ public:
   actors::outboxes& outboxes() noexcept { return outboxes_; }
   std::uint16_t shard_of(std::string_view key) const noexcept {
     return shard::shard_of(key, dials().shards);
+  }
+  /// The arguments of `protocol::choose_way` that do not depend on the
+  /// publisher.
+  /// @param retains  the message has RETAIN.
+  protocol::publish_surroundings surroundings_of(std::string_view topic,
+                                                 bool retains,
+                                                 bool retainer_enable,
+                                                 const match_result& to) const {
+    protocol::publish_surroundings at;
+    // Without the retainer, it still replaces an older retained message.
+    at.retains = retains
+                 && (retainer_enable
+                     || shared_.retained_in_shard[shard_of(topic)].load() > 0);
+    at.durable_filter = to.durable;
+    at.durable_group = to.durable_group;
+    at.disk_full = shared_.disk_full.load(std::memory_order_relaxed);
+    at.clustered = shared_.clustered();
+    at.logs_everything =
+      at.clustered && !shared_.skips_log.load(std::memory_order_relaxed);
+    at.stored_by_rule = to.ruled && rules_store_qos0(to);
+    return at;
   }
   /// In a cluster, decides when the shards of this reactor propose.
   proposal_pacer& pacer() noexcept { return pacer_; }
@@ -245,6 +267,7 @@ private:
     watchful_ = tracing_ || notes_slow_ || sheds_qos0_;
   }
 
+  bool rules_store_qos0(const match_result& to) const;
   void change_route(std::string_view filter, bool adds);
   void wake_others();
   void run_openings();

@@ -98,6 +98,26 @@ void router::deliver_here(const message_ptr& message, message_ptr* last,
     });
     return;
   }
+  deliver_merged(message, position, nodes, false);
+}
+
+void router::route_to_durable(const message_ptr& message,
+                              shard_position position) {
+  const auto& to = match(message->topic());
+  for (auto left = to.reactors; left != 0; left &= left - 1) {
+    const auto index = static_cast<std::size_t>(std::countr_zero(left));
+    auto& box = index == index_ ? defer() : outboxes_.for_reactor(index);
+    const auto first = static_cast<std::uint32_t>(box.nodes.size());
+    box.nodes.insert(box.nodes.end(), to.nodes.begin(), to.nodes.end());
+    box.items.emplace_back(
+      to_subscribers{message, position, first,
+                     static_cast<std::uint32_t>(to.nodes.size()), true});
+  }
+}
+
+void router::deliver_merged(const message_ptr& message, shard_position position,
+                            std::span<filter_node* const> nodes,
+                            bool only_durable) {
   slice_.did(nodes.size());
   // Overlapping filters: one copy with the highest QoS and all Subscription
   // Identifiers [MQTT-3.3.4-2 to -4].
@@ -105,6 +125,8 @@ void router::deliver_here(const message_ptr& message, message_ptr* last,
   for (auto* node : nodes)
     node->list(index_).for_each([&](const subscriber_list::entry& x) {
       if ((x.options & 4) != 0 && x.who->published(*message))
+        return;
+      if (only_durable && ((x.options & 3U) == 0 || !x.who->is_durable()))
         return;
       for (std::size_t k = 0; k < used; ++k)
         if (overlaps_[k].who == x.who) {
@@ -220,9 +242,17 @@ void router::redeliver(const message_ptr& message, shard_position position,
 
 void router::publish(const message_ptr& message) {
   const auto& to = match(message->topic());
-  if (message->retain() || to.durable || reactor_.shared().clustered()) {
+  protocol::publish_packet packet;
+  packet.qos = message->qos();
+  auto at =
+    reactor_.surroundings_of(message->topic(), message->retain(), true, to);
+  at.disk_full = false; // nobody could be told of a refusal
+  protocol::publish_answer decided;
+  protocol::choose_way(decided, packet, at);
+  if (decided.what == protocol::publish_answer::way::shard) {
     shard::publish_command command;
     command.message = message;
+    command.logged = decided.logged;
     outboxes_.to_shard(reactor_.shard_of(message->topic()), std::move(command));
     return;
   }
@@ -295,8 +325,12 @@ void router::drain_inbox() {
 
 void router::deliver_item(batch& in, batch::item& what) {
   if (auto* x = std::get_if<to_subscribers>(&what)) {
-    deliver_here(x->message, &x->message, x->position,
-                 std::span{in.nodes}.subspan(x->first_node, x->node_count));
+    const auto nodes =
+      std::span{in.nodes}.subspan(x->first_node, x->node_count);
+    if (x->only_durable)
+      deliver_merged(x->message, x->position, nodes, true);
+    else
+      deliver_here(x->message, &x->message, x->position, nodes);
   } else if (auto* member = std::get_if<to_member>(&what)) {
     if (!deliver_to_member(*member))
       redeliver(member->message, member->position, *member->group,

@@ -109,6 +109,8 @@ struct shared_state {
   std::atomic<shard::time_point> claims_until{shard::never};
   /// Operators' questions are given up: the node is about to end.
   std::atomic<bool> no_more_questions{false};
+  /// The cluster's version lets messages skip the log.
+  std::atomic<bool> skips_log{false};
   /// Nothing is taken that would need the disk.
   std::atomic<bool> disk_full{false};
   /// This cluster node serves no clients, because its disk is full or stalled.

@@ -20,7 +20,10 @@ public:
 
   void add_committed(shard::log_index index, const shard::entry_ptr& entry) {
     queue_.push_back({index, entry});
+    last_committed_ = index;
   }
+  /// The last entry that the log has reported; 0 before the first one.
+  shard::log_index last_committed() const noexcept { return last_committed_; }
   /// In a cluster, queues reads behind the entries that are committed by now.
   void add_reads(std::vector<shard::command>&& reads);
   /// Takes the next queued entry. Returns null if there is none, its rows are
@@ -40,6 +43,10 @@ public:
 
   /// The entry that is being applied; null if there is none.
   const shard::entry_ptr& current() const noexcept { return current_; }
+  /// Within an effect: the command that has it.
+  const shard::command& current_command() const noexcept {
+    return current_->commands[applied_commands_];
+  }
   // Of the entry that was begun last:
   /// Whether this incarnation of the node has proposed it.
   bool is_own() const noexcept { return is_own_; }
@@ -73,6 +80,7 @@ private:
   shard_replica& replica_;
   proposer& proposer_;
   std::deque<queued_entry> queue_;
+  shard::log_index last_committed_ = 0;
   shard::entry_ptr current_;
   std::size_t applied_commands_ = 0; ///< of `current_`
   bool is_own_ = false;

@@ -34,10 +34,8 @@ void effect_runner::acknowledge(client_ref publisher, std::uint32_t token,
     acknowledge_publish(reactor_, publisher, {token, reason});
     return;
   }
-  // Only the leader has routes, and all replicas must give the same answer.
-  if (reason == protocol::reason_code::no_matching_subscribers)
-    reason = protocol::reason_code::success;
-  answer(publisher, publish_acked{token, reason});
+  answer(publisher,
+         publish_acked{token, reason, std::exchange(is_stored_, false)});
 }
 
 void effect_runner::retained_changed(int by) {
@@ -49,23 +47,27 @@ void effect_runner::retained_changed(int by) {
 
 bool effect_runner::route(const message_ptr& message, shard_position position) {
   const bool clustered = replica_.clustered();
-  if (clustered)
+  if (clustered) {
     feed_.add_copy(message, position);
+    is_stored_ = replica_.state().routes_what_is_held();
+  }
+  // Only the leader has routes, so the other replicas assume a subscriber.
   if (replica_.is_replaying())
-    return false;
+    return clustered;
   if (reactor_.tracing())
     reactor_.trace_message("routed", *message, position);
   if (!replica_.acts())
     return true;
+  const bool is_wanted =
+    replica_.state().routes_what_is_held()
+    || (clustered && feed_.relay().may_have_subscriber(message->topic()));
   const auto& to = reactor_.router().match(message->topic());
-  // Whether somebody on another node has subscribed is not known here.
   if (to.ruled)
     reactor_.rules().published(reactor_, message, to, replica_.number(),
-                               to.reactors != 0 || !to.groups.empty()
-                                 || replica_.state().routes_what_is_held()
-                                 || clustered);
+                               is_wanted || to.reactors != 0
+                                 || !to.groups.empty());
   if (clustered)
-    return true;
+    return is_wanted;
   if (to.groups.empty() && to.durable_groups.empty())
     return reactor_.router().route(message, position, to, nullptr);
   // While a group becomes durable, or ceases to be, index and shard differ for

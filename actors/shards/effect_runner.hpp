@@ -99,6 +99,7 @@ private:
   node_failures& failures_;
   feed_source& feed_;
   feed_consumer& consumer_;
+  bool is_stored_ = false; ///< of the message that was routed last
 };
 
 } // namespace troupe::actors

@@ -4,6 +4,7 @@
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/local_delivery.hpp"
 #include "shard/rules.hpp"
+#include "shard/version_record.hpp"
 
 namespace troupe::actors {
 
@@ -29,9 +30,12 @@ void feed_consumer::receive(const command_batch& in) {
 
 bool feed_consumer::propose() {
   // The first summary would skip the answers of an earlier entry.
-  if (!has_started_ || !proposer_.propose(wills_.has_wills())
-      || proposer_.pending_is_logged())
+  if (!has_started_)
     return false;
+  const bool has_entry = proposer_.propose(wills_.has_wills());
+  const bool has_unlogged = publisher_.note_proposal();
+  if (!has_entry || proposer_.pending_is_logged())
+    return has_unlogged;
   finish_pending();
   return true;
 }
@@ -39,6 +43,7 @@ bool feed_consumer::propose() {
 void feed_consumer::finish_pending() {
   const auto entry = proposer_.accepted();
   proposer_.return_credit();
+  publisher_.note_commit();
   for (auto& command : entry->commands)
     if (auto* fetch = std::get_if<shard::fetch_read>(&command)) {
       const auto who = fetch->who;
@@ -53,6 +58,7 @@ void feed_consumer::tick() {
   queries_.expire(reactor_.shared().cut_off.load() ? shard::never
                                                    : reactor_.now());
   client_.tick(proposer_.pending() != nullptr, reactor_.now());
+  publisher_.tick();
 }
 
 bool feed_consumer::deliver() {
@@ -70,16 +76,46 @@ bool feed_consumer::deliver() {
 
 // ---- messages --------------------------------------------------------------
 
-void feed_consumer::take(message_copy& x) {
+void feed_consumer::route(message_ptr message, shard_position position) {
   auto& routing = reactor_.router();
-  const auto& to = routing.match(x.message->topic());
+  const auto& to = routing.match(message->topic());
   if (to.groups.empty()) {
-    routing.route(std::move(x.message), x.position, to, nullptr);
+    routing.route(std::move(message), position, to, nullptr);
     return;
   }
   auto others = to; // the shard chooses the node for each group
   others.groups.clear();
-  routing.route(std::move(x.message), x.position, others, nullptr);
+  routing.route(std::move(message), position, others, nullptr);
+}
+
+void feed_consumer::take(message_copy& x) {
+  route(std::move(x.message), x.position);
+}
+
+void feed_consumer::take(repeated_copy& x) {
+  if (!repetitions_.has_had(x)) {
+    take(x.copy);
+    return;
+  }
+  count(reactor_.numbers().unlogged_duplicates);
+  if (x.copy.message->qos() != protocol::qos::at_most_once)
+    reactor_.router().route_to_durable(x.copy.message, x.copy.position);
+}
+
+void feed_consumer::take(const relayed_copies& x) {
+  auto* const origin = repetitions_.origin_of(x);
+  if (origin == nullptr)
+    return;
+  for (const auto& one : *x.messages)
+    if (origin->take(one))
+      route(one.message, {});
+    else
+      count(reactor_.numbers().unlogged_duplicates);
+}
+
+void feed_consumer::take(const copies_missed&) {
+  if (shard::holds(shard::rule::gaps_end_clients))
+    end_clients("unlogged messages");
 }
 
 void feed_consumer::take(group_message& x) {
@@ -125,11 +161,17 @@ void feed_consumer::take(const shard_totals_ptr& x) {
 // ---- answers ---------------------------------------------------------------
 
 void feed_consumer::take(client_answer& x) {
-  if (names_command(x.who)
+  const auto command = x.who.slot;
+  const bool is_own = names_command(x.who);
+  if (is_own
       && (proposer_.pending() == nullptr
           || !resolve_waiter(*proposer_.pending(), x)))
     return;
   if (const auto* acked = std::get_if<publish_acked>(&x.what)) {
+    if (is_own && !acked->is_stored)
+      if (const auto* publish = std::get_if<shard::publish_command>(
+            &proposer_.pending()->commands[command]))
+        publisher_.note_not_stored(publish->message->topic());
     acknowledge_publish(reactor_, x.who, *acked);
     return;
   }
@@ -196,6 +238,7 @@ void feed_consumer::take(const outbox_confirmed& x) {
 
 void feed_consumer::take(const client_fenced& x) {
   proposer_.fence(x.former);
+  publisher_.fence(x.former);
   reactor_.router().to_client(x.former,
                               kick{protocol::reason_code::session_taken_over,
                                    false, "taken over on another node"});
@@ -249,6 +292,7 @@ void feed_consumer::take(const feed_reset& x) {
     return;
   if (x.is_over)
     reactor_.shared().given_up();
+  publisher_.reconcile_with_gap();
   if (const auto& pending = proposer_.pending();
       pending != nullptr && (x.is_over || pending->number <= x.number)) {
     for (const auto& command : pending->commands)
@@ -260,11 +304,12 @@ void feed_consumer::take(const feed_reset& x) {
   }
   proposer_.reconcile_with_gap(x.fences);
   if (shard::holds(shard::rule::gaps_end_clients))
-    end_clients();
+    end_clients("entries");
 }
 
-void feed_consumer::end_clients() {
-  const auto text = "this node has missed entries of shard "
+void feed_consumer::end_clients(std::string_view missed) {
+  count(reactor_.numbers().feed_gaps);
+  const auto text = "this node has missed " + std::string{missed} + " of shard "
                     + std::to_string(access_.number())
                     + " that its leader no longer has in memory, so it "
                       "disconnects its clients";
@@ -293,6 +338,8 @@ void feed_consumer::apply_metadata(const metadata_change& change) {
   next_metadata_ = {change.index, change.number + 1};
   reactor_.shared().records.changed(change.key,
                                     change.record ? &*change.record : nullptr);
+  if (change.key == shard::version_record::key)
+    note_version();
 }
 
 void feed_consumer::replace_metadata(
@@ -301,6 +348,15 @@ void feed_consumer::replace_metadata(
     return;
   next_metadata_ = {index + 1, 0};
   reactor_.shared().records.replace(records);
+  note_version();
+}
+
+void feed_consumer::note_version() {
+  auto& node = reactor_.shared();
+  const auto found = node.records.find(shard::version_record::key);
+  node.skips_log.store(found
+                       && shard::version_record::parse(found->value).active
+                            >= base::features::unlogged_publications.since);
 }
 
 void feed_consumer::replica_reached(shard::log_index index) {

@@ -4,8 +4,10 @@
 #include "actors/feed/feed_client.hpp"
 #include "actors/feed/group_arrivals.hpp"
 #include "actors/feed/open_queries.hpp"
+#include "actors/feed/repetition_filter.hpp"
 #include "actors/shards/proposer.hpp"
 #include "actors/shards/shard_access.hpp"
+#include "actors/shards/unlogged_publisher.hpp"
 #include "actors/shards/will_barrier.hpp"
 
 #include <atomic>
@@ -27,10 +29,11 @@ public:
 
   feed_client& client() noexcept { return client_; }
   open_queries& queries() noexcept { return queries_; }
+  unlogged_publisher& publisher() noexcept { return publisher_; }
   /// Takes the routes and barriers of a reactor's batch.
   void receive(const command_batch& in);
   /// Has the proposer make its next entry. None may be pending.
-  /// @returns whether the entry had only reads, which wait to be sent now.
+  /// @returns whether reads or unlogged messages wait to be sent now.
   bool propose();
   /// Delivers items until the reactor has to do something else.
   /// @returns whether none is left.
@@ -55,9 +58,10 @@ public:
     node_name_ = std::move(name_of);
   }
 
-  /// Whether items or grants wait, or the replica lacks this node's entries.
+  /// Whether items, grants or publishes wait, or the replica lacks this node's
+  /// entries.
   bool is_busy() const noexcept {
-    return client_.has_items() || wills_.holds_grants()
+    return client_.has_items() || wills_.holds_grants() || publisher_.is_busy()
            || replica_index_ < own_index_;
   }
 
@@ -83,6 +87,10 @@ private:
     std::numeric_limits<shard::log_index>::max();
 
   void take(message_copy& x);
+  void take(repeated_copy& x);
+  void take(const relayed_copies& x);
+  void take(const publications_finished& x) { publisher_.finish(x); }
+  void take(const copies_missed& x);
   void take(client_answer& x);
   void take(session_grant& x);
   void take(read_answer& x);
@@ -104,14 +112,20 @@ private:
 
   /// Ends the pending entry, and asks for its reads.
   void finish_pending();
+  /// Sets `shared_state::skips_log` from the cluster metadata.
+  void note_version();
   void pass_on(group_arrivals::progress&& next);
-  void end_clients();
+  void route(message_ptr message, shard_position position);
+  /// @param missed  what this node has missed, for the log.
+  void end_clients(std::string_view missed);
 
   reactor& reactor_;
   shard_access& access_;
   proposer& proposer_;
   feed_client client_;
   open_queries queries_{client_};
+  unlogged_publisher publisher_{access_, proposer_};
+  repetition_filter repetitions_;
   will_barrier wills_;
   group_arrivals groups_;
   bool has_started_ = false; ///< the first summary has been delivered

@@ -48,7 +48,7 @@ void feed_source::state_loaded() {
 void feed_source::close_streams() {
   server_.close_streams();
   queries_.abandon();
-  readers_.drop_waiting();
+  readers_.clear();
 }
 
 // ---- recording -------------------------------------------------------------
@@ -89,9 +89,17 @@ void feed_source::add_for_proposer(feed_item&& what) {
 
 void feed_source::add_copy(const message_ptr& message,
                            shard_position position) {
-  if (server_.is_serving() || shard::holds(shard::rule::windows_have_copies))
-    server_.window().add(feed_window::all_nodes,
-                         message_copy{message, position});
+  if (!server_.is_serving() && !shard::holds(shard::rule::windows_have_copies))
+    return;
+  const auto* publish =
+    std::get_if<shard::publish_command>(&applier_.current_command());
+  message_copy copy{message, position};
+  if (publish != nullptr && publish->relayed_as != 0)
+    server_.window().add(
+      feed_window::all_nodes,
+      repeated_copy{std::move(copy), proposer_, publish->relayed_as});
+  else
+    server_.window().add(feed_window::all_nodes, std::move(copy));
 }
 
 void feed_source::add_grant(client_ref who, const std::string& client_id,
@@ -191,7 +199,7 @@ void feed_source::announce_totals(bool is_tick) {
 
 // ---- reads -----------------------------------------------------------------
 
-bool feed_source::needs_read_index(const feed_query& query) const {
+bool feed_source::needs_proof(const feed_query& query) const {
   if (const auto* barrier = std::get_if<barrier_read>(&query))
     return barrier->catches_up;
   const auto* fetch = std::get_if<shard::fetch_read>(&query);
@@ -202,26 +210,38 @@ bool feed_source::needs_read_index(const feed_query& query) const {
   return seen > replica_.state().last_sequence();
 }
 
-void feed_source::begin_reads(const std::function<void()>& resume) {
+void feed_source::begin_reads() {
+  auto& proof = server_.proof();
+  if (std::exchange(readers_term_, proof.term()) != proof.term()
+      || !server_.is_serving())
+    readers_.clear();
   std::vector<node_read> ready;
-  for (auto& one : server_.take_reads())
-    if (needs_read_index(one.read.query))
-      readers_.add(std::move(one));
-    else
+  std::uint64_t round = 0;
+  for (auto& one : server_.take_reads()) {
+    if (!needs_proof(one.read.query)) {
       ready.push_back(std::move(one));
+      continue;
+    }
+    if (!one.read.is_proven && round == 0) {
+      round = proof.request();
+      proof.hurry();
+    }
+    const auto awaited = one.read.is_proven ? 0 : round;
+    readers_.emplace_back(awaited, std::move(one));
+  }
   serve(std::move(ready), 0);
-  if (!server_.is_serving())
-    readers_.drop_waiting();
-  // Without a majority this repeats until the replica stops leading.
-  if (readers_.begin_request())
-    replica_.log().read_index(
-      [this, resume](std::optional<shard::log_index> index) {
-        if (index)
-          serve(readers_.release(), *index);
-        else
-          readers_.repeat();
-        resume();
-      });
+  if (readers_.empty() || !relay_.is_current())
+    return;
+  const auto waiting =
+    std::stable_partition(readers_.begin(), readers_.end(), [&](const auto& x) {
+      return proof.is_proven(x.first);
+    });
+  std::vector<node_read> proven;
+  proven.reserve(static_cast<std::size_t>(waiting - readers_.begin()));
+  for (auto at = readers_.begin(); at != waiting; ++at)
+    proven.push_back(std::move(at->second));
+  readers_.erase(readers_.begin(), waiting);
+  serve(std::move(proven), applier_.last_committed());
 }
 
 void feed_source::serve(std::vector<node_read>&& reads,

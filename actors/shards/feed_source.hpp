@@ -4,11 +4,12 @@
 #include "actors/feed/feed_server.hpp"
 #include "actors/shards/applier.hpp"
 #include "actors/shards/query_runner.hpp"
-#include "actors/shards/read_barrier.hpp"
+#include "actors/shards/relay_source.hpp"
 #include "actors/shards/shard_replica.hpp"
 
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace troupe::actors {
@@ -21,6 +22,7 @@ public:
   feed_source(shard_replica& replica, applier& entries, query_runner& queries);
 
   feed_server& server() noexcept { return server_; }
+  relay_source& relay() noexcept { return relay_; }
   /// The replica has a state from its disk or from a snapshot.
   void state_loaded();
   /// Ends all attachments, so that the nodes repeat their reads.
@@ -48,10 +50,9 @@ public:
   /// It ignores the calls that the loading of a state makes.
   void retained_changed(int by);
 
-  /// Answers the new reads, queues them in the applier, or asks for a read
-  /// index first.
-  /// @param resume  is called when a read index has let reads go on.
-  void begin_reads(const std::function<void()>& resume);
+  /// Answers the new reads, queues them in the applier, or has the leader's
+  /// term proven first. Call it after `relay_source::run`.
+  void begin_reads();
   /// @param who  as `begin_reads` has put it into the read.
   void answer_read(client_ref who, client_event&& page);
 
@@ -62,7 +63,7 @@ public:
 private:
   std::vector<feed_item> summarize(shard::node_life of, bool is_gap) const;
   void note_incarnations();
-  bool needs_read_index(const feed_query& query) const;
+  bool needs_proof(const feed_query& query) const;
   /// @param index  barriers are answered after this entry.
   void serve(std::vector<node_read>&& reads, shard::log_index index);
 
@@ -70,7 +71,10 @@ private:
   applier& applier_;
   query_runner& queries_;
   feed_server server_;
-  read_barrier readers_;
+  relay_source relay_{replica_, applier_, server_};
+  /// Reads with the round that they wait for, in `readers_term_`.
+  std::vector<std::pair<std::uint64_t, node_read>> readers_;
+  std::uint64_t readers_term_ = 0;
   std::vector<shard::node_life> lives_; ///< as the window has reported them
   shard::log_index groups_seen_at_ = 0; ///< by `announce_totals`
   // Of the open entry:

@@ -139,14 +139,31 @@ void proposer::share_incarnations() {
     reactor_.shared().latest_lives.tell(life, lives_);
 }
 
+bool proposer::has_seen(shard::node_life life) const {
+  return std::any_of(shard_lives_.begin(), shard_lives_.end(), [&](auto known) {
+    return shard::is_before(shard::last_life(life), known);
+  });
+}
+
+bool proposer::has_ended_incarnations() {
+  reactor_.shared().latest_lives.refresh(lives_);
+  if (seen_revision_ == lives_.revision
+      || std::all_of(lives_.lives.begin(), lives_.lives.end(),
+                     [this](auto life) { return has_seen(life); })) {
+    seen_revision_ = lives_.revision;
+    return true;
+  }
+  if (pending_ == nullptr)
+    end_incarnations_first();
+  return false;
+}
+
 // ---- proposing -------------------------------------------------------------
 
 void proposer::end_incarnations_first() {
   reactor_.shared().latest_lives.refresh(lives_);
   for (const auto life : lives_.lives) {
-    if (std::any_of(shard_lives_.begin(), shard_lives_.end(), [&](auto known) {
-          return shard::is_before(shard::last_life(life), known);
-        }))
+    if (has_seen(life))
       continue;
     std::erase_if(gathered_, [&](const shard::command& x) {
       const auto* end = std::get_if<shard::node_ended_command>(&x);

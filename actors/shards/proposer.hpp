@@ -47,12 +47,20 @@ public:
   void prepare_claim(shard::command& x);
   /// Gathers a command of the shard itself.
   void add(shard::command&& what);
+  /// Gathers a command for which that reactor's credit is in use.
+  void adopt(std::uint16_t from, shard::command&& what) {
+    credit_.add(from, 1);
+    add(std::move(what));
+  }
   /// Puts a command that carries no message in front of all others.
   void add_first(shard::command&& what);
   bool has_commands() const noexcept { return !gathered_.empty(); }
 
   /// The client has moved to another node, so its publishes are dropped.
   void fence(client_ref former);
+  bool is_fenced(const shard::command& x) const;
+  /// See `shard::log_entry::fences`.
+  std::uint16_t fences() const noexcept { return fences_; }
   /// A claim waits for a client of this node, so no release may be deferred.
   void note_eviction();
   /// The earlier incarnations of that node are over in this shard.
@@ -64,6 +72,9 @@ public:
   void begin_term();
   /// Tells the node's other shards which node incarnations this one knows.
   void share_incarnations();
+  /// Whether the shard has ended all incarnations that the node's other shards
+  /// know to be over. If not, it sees to an entry that ends them.
+  bool has_ended_incarnations();
 
   /// Makes the pending entry of the gathered commands. None may be pending.
   /// @param will_is_open  a CONNACK may wait for the confirmation of a Will.
@@ -97,7 +108,6 @@ private:
   static std::int64_t weight_of(const shard::command& x) noexcept;
   void count_uncommitted(std::int64_t weight);
   void begin_batch(const command_batch& in);
-  bool is_fenced(const shard::command& x) const;
   /// Drops publishes whose clients have left this node, without an answer.
   template <class Predicate>
   void drop(std::vector<shard::command>& from, Predicate which);
@@ -105,6 +115,8 @@ private:
   bool holds_back(bool will_is_open);
   /// Ends the incarnations that other shards know to be over, before all else.
   void end_incarnations_first();
+  /// Whether the shard has ended the incarnations before `life`.
+  bool has_seen(shard::node_life life) const;
   std::vector<shard::command> take_gathered();
   void note_commits(const shard::log_entry& entry, bool logged);
 
@@ -122,6 +134,7 @@ private:
   shard::time_point claim_waits_until_ = shard::time_point::min();
   std::vector<shard::node_life> shard_lives_; ///< the latest of each node
   latest_lives::view lives_;
+  std::uint64_t seen_revision_ = 0; ///< of `lives_`, which the shard has all of
 };
 
 } // namespace troupe::actors

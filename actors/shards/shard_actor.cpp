@@ -120,7 +120,9 @@ void shard_actor::on_end() {
 
 void shard_actor::handle(const command_batch_ptr& in) {
   here().may_fail("shard");
+  bool has_unlogged = false;
   if (access_.clustered()) {
+    has_unlogged = consumer_.publisher().divert(*in);
     proposer_.receive(*in, [this](shard::command& x) {
       proposer_.prepare_claim(x);
       return false;
@@ -131,7 +133,7 @@ void shard_actor::handle(const command_batch_ptr& in) {
       *in, [&claims](shard::command& x) { return claims.intercept(x); });
     claims.read_rows();
   }
-  if (in->routes.empty() && in->barriers.empty()) {
+  if (!has_unlogged && in->routes.empty() && in->barriers.empty()) {
     propose();
     return;
   }

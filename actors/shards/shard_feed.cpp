@@ -14,7 +14,7 @@ void shard_feed::connect(std::size_t window_bytes,
 void shard_feed::set_source(feed_source* source) {
   source_ = source;
   if (source_ != nullptr)
-    source_->server().window().set_limit(window_bytes_);
+    source_->server().set_limit(window_bytes_);
 }
 
 bool shard_feed::is_attached(shard::node_life life) const {
@@ -37,7 +37,7 @@ void shard_feed::state_loaded(shard::log_index index) {
 void shard_feed::follow(std::uint32_t leader, std::uint64_t term) {
   access_.here().shared().locations.set_leader(access_.number(), leader);
   if (source_ != nullptr)
-    source_->server().set_serving(leader == self());
+    source_->server().set_serving(leader == self(), term);
   consumer_.client().follow(leader, term);
   run_later(); // the log is about to repeat its own pending entry
 }
@@ -53,6 +53,17 @@ void shard_feed::receive_request(std::uint32_t from,
   run();
 }
 
+void shard_feed::receive_publications(std::uint32_t from,
+                                      std::span<const std::uint8_t> bytes) {
+  auto batch = decode_publication_batch(bytes, *access_.here().shared().times);
+  if (shard::node_of(batch.life) != from)
+    throw shard::record_error{"a batch of publications names another node"};
+  if (source_ == nullptr) // the next leader tells the sender of itself
+    return;
+  source_->server().receive(std::move(batch));
+  run();
+}
+
 void shard_feed::receive_frame(std::span<const std::uint8_t> bytes) {
   auto frame = decode_feed_frame(bytes, *access_.here().shared().times);
   if (source_ != nullptr)
@@ -64,15 +75,18 @@ void shard_feed::receive_frame(std::span<const std::uint8_t> bytes) {
 void shard_feed::link_came_up(std::uint32_t node) {
   if (source_ != nullptr)
     source_->server().probe(node, access_.here().now());
-  if (consumer_.client().leader() == node)
+  if (consumer_.client().leader() == node) {
     consumer_.client().probe();
+    consumer_.publisher().probe();
+  }
   run();
 }
 
-void shard_feed::tick() {
+void shard_feed::tick(const std::set<std::uint32_t>& refusing) {
   consumer_.tick();
   if (source_ != nullptr) {
     source_->announce_totals(true);
+    source_->server().relay().set_refusing(refusing);
     source_->server().tick(access_.state().proposers(), access_.here().now());
   }
   run();
@@ -87,8 +101,11 @@ void shard_feed::run() {
     if (!consumer_.deliver())
       run_later();
     send_requests();
-    if (source_ != nullptr)
-      source_->begin_reads([this] { run(); });
+    send_publications();
+    if (source_ != nullptr) {
+      source_->relay().run();
+      source_->begin_reads();
+    }
     advance_();
     if (source_ != nullptr)
       send_frames();
@@ -109,11 +126,35 @@ void shard_feed::run_later() {
 void shard_feed::send_requests() {
   const auto now = access_.here().now();
   const auto leader = consumer_.client().leader();
-  for (auto& request : consumer_.client().take_requests(now))
+  for (auto& request : consumer_.client().take_requests(now)) {
+    request.term = access_.log().term();
     if (leader != self())
-      send_({leader, true, false, encode_feed_request(request)});
+      send({leader, feed_packet::kind::request, false,
+            encode_feed_request(request)});
     else if (source_ != nullptr)
       source_->server().receive(std::move(request), now);
+  }
+}
+
+void shard_feed::send_publications() {
+  const auto& client = consumer_.client();
+  while (auto batch = consumer_.publisher().next_batch(client.open_stream())) {
+    batch->term = access_.log().term();
+    if (client.leader() != self())
+      send({client.leader(), feed_packet::kind::publications, batch->is_bulk,
+            encode_publication_batch(*batch, *access_.here().shared().times)});
+    else if (source_ != nullptr)
+      source_->server().receive(std::move(*batch));
+  }
+}
+
+void shard_feed::send(feed_packet&& packet) {
+  auto& numbers = access_.here().numbers();
+  count(packet.is == feed_packet::kind::frame ? numbers.feed_frames_sent
+                                              : numbers.feed_requests_sent);
+  count(numbers.feed_bytes_sent,
+        static_cast<std::uint64_t>(packet.bytes.size()));
+  send_(std::move(packet));
 }
 
 void shard_feed::send_frames() {
@@ -125,8 +166,8 @@ void shard_feed::send_frames() {
       consumer_.client().receive(std::move(frame));
       is_due_ = true;
     } else {
-      send_({node, false, frame.is_bulk,
-             encode_feed_frame(frame, *here.shared().times)});
+      send({node, feed_packet::kind::frame, frame.is_bulk,
+            encode_feed_frame(frame, *here.shared().times)});
     }
   // A stream that has just begun may have reads that waited for it.
   is_due_ = is_due_ || source_->server().has_reads();

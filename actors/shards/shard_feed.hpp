@@ -7,17 +7,19 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
 
 namespace troupe::actors {
 
-/// An encoded request or frame. It may be lost, but it must not overtake an
-/// earlier one on its channel.
+/// An encoded peer message of a feed. It may be lost, but it must not overtake
+/// an earlier one on its channel.
 struct feed_packet {
+  enum class kind : std::uint8_t { request, frame, publications };
   std::uint32_t to = 0; ///< node
-  bool is_request = false;
+  kind is = kind::request;
   bool is_bulk = false;
   std::string bytes;
 };
@@ -46,10 +48,14 @@ public:
   void receive_request(std::uint32_t from, std::span<const std::uint8_t> bytes);
   /// @throws shard::record_error  if the message is malformed.
   void receive_frame(std::span<const std::uint8_t> bytes);
+  /// @throws shard::record_error  if the message is malformed.
+  void receive_publications(std::uint32_t from,
+                            std::span<const std::uint8_t> bytes);
   /// Messages to and from that node may have been lost.
   void link_came_up(std::uint32_t node);
   /// To be called several times a second.
-  void tick();
+  /// @param refusing  the nodes that refuse connections.
+  void tick(const std::set<std::uint32_t>& refusing);
 
   /// On the leader, whether that incarnation has attached in this term.
   bool is_attached(shard::node_life life) const;
@@ -69,7 +75,9 @@ private:
   std::uint32_t self() const noexcept { return shard::node_of(access_.life()); }
   void run_later();
   void send_requests();
+  void send_publications();
   void send_frames();
+  void send(feed_packet&& packet);
 
   pinned_actor& owner_;
   shard_access& access_;

@@ -70,8 +70,8 @@ operation_result subscription_result(actors::subscribed what,
       in_quotes(filter)
       + " is not a valid topic filter, or the client may not subscribe to it");
   case subscribed::busy:
-    return unavailable(
-      "another subscription of the client is in progress; try again");
+    return unavailable("another subscription of the client is in progress, or "
+                       "a shard has no leader; try again");
   case subscribed::done:
     break;
   }

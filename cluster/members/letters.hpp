@@ -29,8 +29,9 @@ enum class letter_kind : std::uint8_t {
   member_list, ///< `member_list_copy`
   relayed,     ///< `relayed_message`
   // Of a shard:
-  backup_request, ///< `actors::backup_request`
-  backup_reply,   ///< `actors::backup_reply`
+  backup_request,    ///< `actors::backup_request`
+  backup_reply,      ///< `actors::backup_reply`
+  feed_publications, ///< `actors::publication_batch`
 };
 
 constexpr bool belongs_to_shard(letter_kind kind) noexcept {

@@ -29,6 +29,18 @@ std::string listed_name(const actors::record_board& records,
   return std::to_string(number);
 }
 
+letter_kind letter_of(actors::feed_packet::kind kind) noexcept {
+  switch (kind) {
+  case actors::feed_packet::kind::request:
+    return letter_kind::feed_request;
+  case actors::feed_packet::kind::frame:
+    return letter_kind::feed_frame;
+  case actors::feed_packet::kind::publications:
+    break;
+  }
+  return letter_kind::feed_publications;
+}
+
 } // namespace
 
 shard_member::shard_member(replicas& of, actors::log_parts&& parts)
@@ -54,9 +66,7 @@ shard_member::shard_member(replicas& of, actors::log_parts&& parts)
   actor_.feed().connect(
     of_.options_.feed_bytes, [this](actors::feed_packet&& packet) {
       of_.send(static_cast<node_id>(packet.to),
-               channel_of(packet.is_request ? letter_kind::feed_request
-                                            : letter_kind::feed_frame,
-                          parts_.shard),
+               channel_of(letter_of(packet.is), parts_.shard),
                packet.is_bulk ? links::lane::bulk : links::lane::consensus,
                std::move(packet.bytes));
     });
@@ -145,6 +155,8 @@ void shard_member::receive(node_id from, letter_kind kind,
                            std::span<const std::uint8_t> bytes) {
   if (kind == letter_kind::feed_request) {
     actor_.feed().receive_request(static_cast<std::uint32_t>(from), bytes);
+  } else if (kind == letter_kind::feed_publications) {
+    actor_.feed().receive_publications(static_cast<std::uint32_t>(from), bytes);
   } else if (kind == letter_kind::feed_frame) {
     actor_.feed().receive_frame(bytes);
     if (actor_.consumer().is_handing_over())
@@ -315,7 +327,7 @@ bool shard_member::may_rest() const {
 
 void shard_member::tick(const std::vector<std::uint32_t>& avoided) {
   submitter_.retry();
-  actor_.feed().tick();
+  actor_.feed().tick(of_.refusing_);
   actor_.backup().tick();
   look_for_leader();
   announce();

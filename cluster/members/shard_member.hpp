@@ -27,6 +27,14 @@ public:
   bool leads() const noexcept override {
     return replica_ != nullptr && replica_->raft().leads();
   }
+  std::uint64_t term() const noexcept override {
+    return replica_ != nullptr ? replica_->raft().term() : 0;
+  }
+  std::span<const shard::node_id> voters() const noexcept override {
+    if (replica_ == nullptr)
+      return {};
+    return replica_->raft().members().voters;
+  }
   shard::log_index propose(shard::entry_ptr entry) override;
   void settle(bool counted) noexcept override;
   std::size_t outstanding() const noexcept override {

@@ -186,7 +186,7 @@ public:
   raft_role role() const noexcept { return role_; }
   /// `none` while none is known.
   shard::node_id leader() const noexcept { return leader_; }
-  std::uint64_t term() const noexcept { return term_; }
+  std::uint64_t term() const noexcept override { return term_; }
   /// As of the last entry that was reported.
   const shard::log_members& members() const noexcept {
     return history_.members();

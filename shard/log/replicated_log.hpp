@@ -2,10 +2,12 @@
 // Where a shard's commands become permanent.
 
 #include "shard/command.hpp"
+#include "shard/log/members.hpp"
 
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 
 namespace troupe::shard {
 
@@ -34,6 +36,11 @@ public:
   /// had committed before was reported. It begins to lead right before it
   /// reports an entry without commands.
   virtual bool leads() const noexcept { return true; }
+  /// The Raft term of this node's replica, which has voted in no later one; 0
+  /// without a replica.
+  virtual std::uint64_t term() const noexcept { return 0; }
+  /// As of the last entry that was reported; empty without a replica.
+  virtual std::span<const node_id> voters() const noexcept { return {}; }
   /// Only the commands that need the log go there; on a single node, the
   /// others of the entry are applied with it.
   /// @returns the index that the entry will have if it is committed.

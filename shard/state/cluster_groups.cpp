@@ -152,7 +152,7 @@ void cluster_groups::take_back(filter_state& row, std::uint64_t sequence) {
 
 node_life cluster_groups::choose(const group_nodes& of,
                                  const protocol::message& x, std::uint64_t turn,
-                                 bool waited) const {
+                                 bool waited, node_life from) const {
   const auto has_room = [&](const group_nodes_row::members_of& y) {
     return !waited
            || std::find(of.full.begin(), of.full.end(), y.life)
@@ -174,7 +174,7 @@ node_life cluster_groups::choose(const group_nodes& of,
   if (members == 0)
     return node_life::alone;
   if (of.choice == share_choice::local && !waited)
-    if (const auto at = find_life(of.members, context_.proposer);
+    if (const auto at = find_life(of.members, from);
         at != of.members.end() && may(*at))
       return at->life;
   if (of.choice == share_choice::publisher)
@@ -210,13 +210,28 @@ bool cluster_groups::publish(filter_state& row, std::uint64_t sequence,
     return true;
   }
   // Who is full is known here only, and not what all replicas choose by.
-  const auto to = choose(nodes, *message, nodes.turn++, false);
+  const auto to =
+    choose(nodes, *message, nodes.turn++, false, context_.proposer);
   if (kept) {
     group.handed = sequence;
     group.leased.emplace(sequence, to);
   }
   hand_to(to, row, kept ? sequence : 0, message);
   return true;
+}
+
+std::vector<member_node>
+cluster_groups::choose_members(const protocol::message& message,
+                               node_life from) {
+  std::vector<member_node> chosen;
+  filters_.for_each_matching_group(message.topic(), [&](filter_state& row) {
+    if (!row.in_cluster() || row.group->nodes->members.empty())
+      return;
+    auto& nodes = *row.group->nodes;
+    chosen.push_back(
+      {&row.name, choose(nodes, message, nodes.unlogged_turn++, false, from)});
+  });
+  return chosen;
 }
 
 void cluster_groups::hand_to(node_life to, const filter_state& row,

@@ -9,6 +9,12 @@
 
 namespace troupe::shard {
 
+/// The node whose member of a group gets a message.
+struct member_node {
+  const filter_name* group = nullptr; ///< valid until the next command
+  node_life node = node_life::alone;
+};
+
 /// Keeps `group_state::nodes`. Entries of the log decide all of it, so a new
 /// leader asks nobody.
 class cluster_groups {
@@ -28,6 +34,10 @@ public:
   /// @returns whether there is a member.
   bool publish(filter_state& row, std::uint64_t sequence,
                const message_ptr& message, bool kept);
+  /// On the leader, for a QoS 0 message that skips the log. It changes no row.
+  /// @param from  the publisher's node.
+  std::vector<member_node> choose_members(const protocol::message& message,
+                                          node_life from);
   /// On the leader: decides which nodes get the waiting messages.
   void offer(filter_state& row);
   /// Calls `offer` for all groups with members and waiting messages.
@@ -53,8 +63,10 @@ private:
   /// The node whose turn it is.
   /// @param waited  so the leader decides, who knows which nodes have room;
   ///                else all replicas do, by what they have alike.
+  /// @param from    the publisher's node, unless the message has waited.
   node_life choose(const group_nodes& of, const protocol::message& x,
-                   std::uint64_t turn, bool waited) const;
+                   std::uint64_t turn, bool waited,
+                   node_life from = node_life::alone) const;
   /// @param sequence  0 if the message is not stored.
   void hand_to(node_life to, const filter_state& row, std::uint64_t sequence,
                const message_ptr& message);

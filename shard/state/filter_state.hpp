@@ -25,6 +25,7 @@ struct group_nodes {
   bool offered = false; ///< a `group_hand_command` is on its way
   /// Nodes whose members had no room, until they are asked again.
   std::vector<node_life> full;
+  std::uint64_t unlogged_turn = 0; ///< counts the messages that skip the log
 };
 
 /// What a durable group's leader has done, and what is finished.

@@ -54,6 +54,17 @@ public:
   const std::vector<filter_state*>& match(std::string_view topic);
   /// Whether the last `match` found a filter.
   bool has_matched() const noexcept { return !matched_.empty(); }
+  /// Calls `f(filter_state&)` for each group that matches `topic`.
+  template <class F>
+  void for_each_matching_group(std::string_view topic, F&& f) {
+    if (definitions_.empty())
+      return;
+    matched_ids_.clear();
+    definitions_.match(topic, matched_ids_);
+    for (const auto id : matched_ids_)
+      if (auto& row = at(id); row.shared())
+        f(row);
+  }
   /// Whether a filter matches, or one on the disk may.
   bool may_match(std::string_view topic);
 

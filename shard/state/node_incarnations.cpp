@@ -31,6 +31,13 @@ void node_incarnations::on(node_slow_command& x, time_point) {
       proposer.slow = x.slow;
 }
 
+void node_incarnations::on(node_behind_command& x, time_point) {
+  // A deposed leader's command may be committed in a later term.
+  for (auto& proposer : context_.applied.proposers)
+    if (proposer.life == x.life && proposer.behind_term <= x.term)
+      proposer.behind_term = x.behind ? x.term : 0;
+}
+
 applied_row::proposer& node_incarnations::proposer_of(node_life life) {
   auto& all = context_.applied.proposers;
   const auto at = std::find_if(all.begin(), all.end(), [&](const auto& x) {
@@ -43,6 +50,7 @@ applied_row::proposer& node_incarnations::proposer_of(node_life life) {
     at->number = 0;
     at->fences = 0;
     at->slow = false;
+    at->behind_term = 0;
     context_.applied.former.end_before(life);
   }
   return *at;

@@ -14,6 +14,7 @@ public:
   bool admit(const log_entry& x);
   void on(fence_command& x, time_point now);
   void on(node_slow_command& x, time_point now);
+  void on(node_behind_command& x, time_point now);
 
   /// Returns the node's row, which ends the incarnations before `life`.
   applied_row::proposer& proposer_of(node_life life);

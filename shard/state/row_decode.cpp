@@ -97,7 +97,7 @@ applied_row read_applied(std::string_view value, const time_base& times) {
           {node_life{one.getLife()}, one.getNumber(),
            one.hasEnding() ? std::optional{std::string{view(one.getEnding())}}
                            : std::nullopt,
-           one.getFences(), one.getSlow()});
+           one.getFences(), one.getSlow(), one.getBehindTerm()});
       std::vector<former_owners::one> former;
       for (const auto one : checked(from.getFormer(), in))
         former.push_back({one.getClient(), read(one.getWho()),

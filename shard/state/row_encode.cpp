@@ -180,6 +180,7 @@ std::string encode_row(const applied_row& x, const time_base& times) {
         proposers[i].setNumber(x.proposers[i].number);
         proposers[i].setFences(x.proposers[i].fences);
         proposers[i].setSlow(x.proposers[i].slow);
+        proposers[i].setBehindTerm(x.proposers[i].behind_term);
         if (const auto& ending = x.proposers[i].ending)
           copy_to(proposers[i].initEnding(size_of(*ending)), *ending);
       }

@@ -65,7 +65,8 @@ struct applied_row {
     /// the node heard of all of them may have what these are about. It is not
     /// applied, and the node proposes it again without that.
     std::uint16_t fences = 0;
-    bool slow = false; ///< see `node_slow_command`
+    bool slow = false;             ///< see `node_slow_command`
+    std::uint64_t behind_term = 0; ///< see `node_behind_command`; 0: no mark
   };
   std::vector<proposer> proposers; ///< one of each node
   former_owners former;

@@ -83,6 +83,14 @@ public:
   void log_what_is_held(std::vector<command>& next) {
     publisher_.log_what_is_held(next);
   }
+  /// Whether a durable filter or a shared group matches, or one on the disk
+  /// may.
+  bool may_store(std::string_view topic) { return filters_.may_match(topic); }
+  /// See `cluster_groups::choose_members`.
+  std::vector<member_node> choose_members(const protocol::message& message,
+                                          node_life from) {
+    return cluster_groups_.choose_members(message, from);
+  }
   /// What `shard_effects::read` asked for.
   void answer(disk_finds&& found, time_point now);
 

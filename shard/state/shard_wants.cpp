@@ -87,6 +87,7 @@ void shard_state_machine::want(const command& x, time_point now,
     void operator()(const group_member_command&) const {}
     void operator()(const group_hand_command&) const {}
     void operator()(const node_slow_command&) const {}
+    void operator()(const node_behind_command&) const {}
     void operator()(const version_command&) const {}
     void operator()(const checksum_command&) const {}
     void operator()(const inbound_end_command&) const {}

@@ -28,6 +28,12 @@ feed_request sample_request() {
   return x;
 }
 
+publication_batch sample_batch() {
+  publication_batch x{receiver, 2, 3, 4, 5, true, 6, 7, 8};
+  x.messages = {{9, feed_message("a")}, {11, feed_message("b", "payload")}};
+  return x;
+}
+
 feed_frame sample_frame() {
   feed_frame x{receiver, 2, false, 9, 7, 3, true, true, 41, 38};
   auto& items = x.items;
@@ -78,6 +84,13 @@ feed_frame sample_frame() {
   (*records)["key"] = {38, "value"};
   items.emplace_back(metadata_snapshot{41, records});
   items.emplace_back(incarnation_seen{receiver});
+  items.emplace_back(repeated_copy{{feed_message("t"), {3, 18}}, receiver, 4});
+  items.emplace_back(
+    relayed_copies{receiver, 3,
+                   std::make_shared<const std::vector<numbered_message>>(
+                     sample_batch().messages)});
+  items.emplace_back(publications_finished{2, 9, {5, 6}, {7}});
+  items.emplace_back(copies_missed{});
   items.emplace_back(retained_presence{true});
   items.emplace_back(std::make_shared<const shard_totals>());
   items.emplace_back(will_forwarded{39, {1, 40}});
@@ -172,7 +185,22 @@ BOOST_AUTO_TEST_CASE(a_frame_that_outgrows_its_first_segment_is_read) {
   BOOST_TEST(std::get<fetched_page_ptr>(answer.what)->messages.size() == count);
 }
 
+BOOST_AUTO_TEST_CASE(a_batch_of_publications_survives_the_wire) {
+  const auto bytes = encode_publication_batch(sample_batch(), feed_times);
+  const auto x = decode_publication_batch(feed_bytes(bytes), feed_times);
+  BOOST_TEST((encode_publication_batch(x, feed_times) == bytes));
+  BOOST_TEST((x.life == receiver && x.stream == 2 && x.sequence == 3
+              && x.term == 4 && x.fences == 5 && x.is_urgent && x.heard == 6
+              && x.floor == 7 && x.repeated == 8));
+  BOOST_TEST(x.messages.at(1).number == 11U);
+  BOOST_TEST(x.messages.at(1).message->topic() == "b");
+}
+
 BOOST_AUTO_TEST_CASE(damaged_messages_are_refused) {
+  check_damage(encode_publication_batch(sample_batch(), feed_times),
+               [](troupe::protocol::bytes_view bytes) {
+                 return decode_publication_batch(bytes, feed_times);
+               });
   check_damage(encode_feed_request(sample_request()), decode_feed_request);
   check_damage(encode_feed_frame(sample_frame(), feed_times),
                [](troupe::protocol::bytes_view bytes) {

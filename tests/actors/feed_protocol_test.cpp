@@ -268,18 +268,15 @@ BOOST_FIXTURE_TEST_CASE(a_slow_node_is_sent_a_limited_amount, feed_network) {
   BOOST_TEST(take().size() == 40U);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_late_route_gets_the_copies_that_it_has_just_missed,
+BOOST_FIXTURE_TEST_CASE(an_entry_with_nothing_for_a_node_costs_it_no_frame,
                         feed_network) {
-  apply({"b/before"});
-  exchange();
-  subscribe("b/+");
-  auto requests = node.take_requests(now);
-  apply({"b/meanwhile", "c"});
+  advance(1s);
+  apply({"b/1"});
+  apply({"b/2"});
   send_frames();
-  one.receive(std::move(requests.at(0)), now);
-  apply({"b/after"});
-  exchange();
-  BOOST_TEST(take() == (lines{"b/meanwhile", "b/after"}), each);
+  BOOST_TEST(channels[0].empty());
+  advance(100ms);
+  BOOST_TEST(node.position() == 2U);
 }
 
 BOOST_FIXTURE_TEST_CASE(a_node_gets_all_copies_until_its_routes_are_complete,

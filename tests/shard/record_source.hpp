@@ -178,7 +178,7 @@ public:
   }
 
   /// Kinds of commands that may be in the log.
-  static constexpr std::uint32_t kinds = 34;
+  static constexpr std::uint32_t kinds = 36;
   shard::command command(std::uint32_t kind) {
     using namespace shard;
     switch (kind) {
@@ -321,6 +321,14 @@ public:
                                     : base::newest_cluster_version};
     case 32:
       return checksum_command{number()};
+    case 33:
+      return node_behind_command{life(), number(), coin()};
+    case 34: {
+      publish_command x;
+      x.message = message();
+      x.relayed_as = number() | 1U;
+      return x;
+    }
     default:
       return forward();
     }
@@ -404,7 +412,7 @@ public:
     for (auto left = below(4); left != 0; --left)
       x.proposers.push_back({life(), number(),
                              coin() ? std::optional{client_id()} : std::nullopt,
-                             coin(), coin()});
+                             coin(), coin(), number()});
     std::vector<shard::former_owners::one> former;
     for (auto left = below(3); left != 0; --left)
       former.push_back({number(), client(), time()});

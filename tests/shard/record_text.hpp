@@ -110,7 +110,7 @@ public:
 
   record_text& operator<<(const shard::publish_command& x) {
     *this << "publish" << x.message << x.publisher << x.token << x.delay_seconds
-          << x.logged;
+          << x.logged << x.relayed_as;
     return x.inbound ? *this << *x.inbound : *this << "none";
   }
   record_text& operator<<(const shard::claim_command& x) {
@@ -121,6 +121,9 @@ public:
   record_text& operator<<(const shard::node_ended_command& x) {
     return *this << "node ended" << x.before << x.after << x.gives_back
                  << x.starts_owner_index;
+  }
+  record_text& operator<<(const shard::node_behind_command& x) {
+    return *this << "node behind" << x.life << x.term << x.behind;
   }
   record_text& operator<<(const shard::node_slow_command& x) {
     return *this << "node slow" << x.life << x.slow;
@@ -255,7 +258,8 @@ public:
   }
   record_text& operator<<(const shard::applied_row::proposer& x) {
     return *this << x.life << x.number << (x.ending ? "ending" : "")
-                 << x.ending.value_or("") << x.fences << x.slow;
+                 << x.ending.value_or("") << x.fences << x.slow
+                 << x.behind_term;
   }
   record_text& operator<<(const shard::shared_record& x) {
     return *this << x.revision << x.value;
