@@ -152,7 +152,6 @@ operation_result change_members(const operation_context& context, F change) {
 bool can_drain_and_leave(const view& now, const std::string& name) {
   bool runs = false;
   std::size_t others = 0;
-  std::size_t others = 0;
   std::size_t others_running = 0;
   for (const auto& node : now.nodes) {
     const bool serves = (node.here || node.up) && node.says.disk.is_usable();
