@@ -179,9 +179,10 @@ void feed_source::announce_totals(bool is_tick) {
     return;
   const auto* known = server_.totals();
   const auto counts = counts_of(replica_.state());
+  // Limits depend on these two. The others would cost a frame to every node for
+  // each stored message and each reconnect.
   if (known != nullptr && !is_tick && counts.retained == known->counts.retained
-      && counts.delayed == known->counts.delayed
-      && counts.offline_sessions == known->counts.offline_sessions)
+      && counts.delayed == known->counts.delayed)
     return;
   shard_totals next{counts};
   if (auto* disk = replica_.storage();
