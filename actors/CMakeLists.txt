@@ -11,9 +11,10 @@ troupe_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cp
 troupe_batch(troupe_actor_logic shards/proposal_pacer.cpp)
 troupe_batch(troupe_actor_logic clients/catch_up.cpp clients/qos2_journal.cpp
   clients/retained_reader.cpp clients/subscription_requests.cpp)
-troupe_schemas(troupe_feed_messages feed/feed.capnp queries/queries.capnp)
-target_link_libraries(troupe_feed_messages PUBLIC troupe_records)
-target_link_libraries(troupe_actor_logic PRIVATE troupe_feed_messages)
+troupe_schemas(troupe_actor_messages backup/backup.capnp feed/feed.capnp
+  queries/queries.capnp)
+target_link_libraries(troupe_actor_messages PUBLIC troupe_records)
+target_link_libraries(troupe_actor_logic PRIVATE troupe_actor_messages)
 troupe_batch(troupe_actor_logic feed/feed_client.cpp feed/feed_items.cpp
   feed/feed_server.cpp feed/feed_stream.cpp feed/feed_window.cpp feed/frame_queue.cpp
   feed/group_arrivals.cpp feed/routes.cpp feed/waiters.cpp)
@@ -24,8 +25,6 @@ troupe_batch(troupe_actor_logic feed/feed_encode.cpp feed/feed_decode.cpp
   queries/query_decode.cpp queries/query_encode.cpp)
 troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries.cpp
   queries/session_scan.cpp queries/shard_query.cpp)
-troupe_schemas(troupe_backup_messages backup/backup.capnp)
-target_link_libraries(troupe_actor_logic PRIVATE troupe_backup_messages)
 troupe_batch(troupe_actor_logic backup/backup_messages.cpp backup/captured_rows.cpp
   backup/fetched_rows.cpp)
 
