@@ -5,6 +5,7 @@
 #include "shard/rules.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/keys.hpp"
+#include "tests/cluster/members/snapshot_content.hpp"
 #include "tests/cluster/members/three_nodes.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -15,7 +16,6 @@ BOOST_AUTO_TEST_SUITE(backup_test)
 
 using namespace troupe::test;
 using troupe::actors::backup_cut;
-using troupe::actors::cluster_snapshot;
 using troupe::base::error_kind;
 using troupe::cluster::members::letter_kind;
 
@@ -30,45 +30,6 @@ std::string name_in_shard(std::uint16_t number) {
         troupe::shard::shard_of(name, backup_shards) == number)
       return name;
 }
-
-/// What the tests read from a snapshot.
-class snapshot_content final : troupe::shard::row_target {
-public:
-  explicit snapshot_content(const cluster_snapshot& snapshot) {
-    const troupe::shard::time_base times{{}, 1'700'000'000'000};
-    for (std::size_t i = 0; i < snapshot.families.size(); ++i) {
-      auto& rows = *snapshot.families[i];
-      for (rows.seek({}); rows.valid(); rows.next()) {
-        shard_ = troupe::storage::get<std::uint16_t>(rows.key());
-        load_row(static_cast<troupe::shard::row_family>(i), rows.key(),
-                 rows.value(), shard_, times, *this);
-      }
-    }
-  }
-
-  /// Whether no shard has applied a command that its sender has not sent.
-  bool outboxes_fit() {
-    for (auto& [to, position] : positions_)
-      for (const auto& from : position.applied_from)
-        if (from.sequence > troupe::shard::sequence_of(
-              positions_.at(from.shard).forwarded, to))
-          return false;
-    return true;
-  }
-
-  std::set<std::string> retained; ///< topics
-
-private:
-  void load(const troupe::shard::applied_row& x) override {
-    positions_[shard_] = x;
-  }
-  void load_retained(troupe::shard::retained_row&& x) override {
-    retained.emplace(x.message->topic());
-  }
-
-  std::uint16_t shard_ = 0;
-  std::map<std::uint16_t, troupe::shard::applied_row> positions_;
-};
 
 struct backup_cluster {
   backup_cluster() { follow_pauses(); }

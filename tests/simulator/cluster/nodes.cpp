@@ -1,5 +1,6 @@
 #include "tests/simulator/cluster/nodes.hpp"
 
+#include "actors/shards/backup_cut.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/members/life_watch.hpp"
 #include "shard/log_codec.hpp"
@@ -123,8 +124,10 @@ nodes::member::make_log(actors::log_parts&& parts) {
     };
     its = std::make_unique<cluster::members::replicas>(parts.on, how, *this);
   }
-  if (all.shape_.cluster && parts.shard == shards - 1)
+  if (all.shape_.cluster && parts.shard == shards - 1) {
     test::follow_member_list(parts.on.shared(), replicas);
+    actors::backup_cut::follow_pauses(parts.on.shared());
+  }
   const bool acts_early = all.shape_.acts_early != nodes_shape::early::none
                           && number < all.shape_.faulty_nodes;
   parts.committed = [this, shard = parts.shard, &times = parts.times,

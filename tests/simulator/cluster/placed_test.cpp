@@ -1,5 +1,6 @@
 // Stories of edge nodes, and of replicas that move between storing nodes.
 
+#include "tests/cluster/members/snapshot_content.hpp"
 #include "tests/simulator/cluster/stories.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -143,8 +144,8 @@ void an_idle_edge_node_finds_the_next_leader(stage& on) {
   });
   writer.publish("t", {.qos = qos::at_least_once});
   on.advance(700ms);
-  const bool has_arrived = on.seen().deliveries == 1;
-  on.expect("the message arrives within 700 ms", [&] { return has_arrived; });
+  if (on.seen().deliveries == 0)
+    on.violated("live", "the message takes more than 700 ms");
   on.end(next);
 }
 
@@ -172,6 +173,57 @@ void an_edge_node_is_left_with_a_minority(stage& on) {
   on.expect("the Will comes",
             [&] { return on.seen().wills.front().came == 1; });
   on.end(other);
+}
+
+/// An edge node makes a backup while shards send each other commands. It
+/// reaches one node late, and a leader may fail at any step.
+void an_edge_node_makes_a_backup(stage& on) {
+  using troupe::actors::backup_cut;
+  const auto edge = edge_node(on);
+  const auto home = on.one_of(nodes::count);
+  const auto victim = (home + 1 + on.one_of(2)) % nodes::count;
+  auto& device = on.add({.id = "device", .expiry = 3'600});
+  on.lead(home, "device");
+  on.lead(victim, stage::in_another_shard("t", "device"));
+  on.come(device, home);
+  for (int i = 0; i < 8; ++i)
+    device.publish("kept/" + std::to_string(i), {.retain = true});
+  on.expect("all is acknowledged", [&] { return device.under_way() == 0; });
+  const auto fatal_step = on.one_of(40);
+  std::uint32_t step = 0;
+  bool is_taking = false;
+  const auto load = [&] {
+    if (is_taking && ++step == 10)
+      on.heal();
+    if (is_taking && step == fatal_step && on.cluster().up(victim))
+      on.crash(victim, true);
+    if (is_taking && step < 40)
+      device.subscribe("t/" + std::to_string(step) + "/#", qos::at_least_once,
+                       retain_handling::do_not_send);
+    on.advance(5ms);
+    return on.sound();
+  };
+  {
+    backup_cut cut{on.cluster().on(edge).node(), load};
+    if (!cut.reserve())
+      return on.violated("live", "the backup cannot begin");
+    is_taking = true;
+    on.cut(edge, victim);
+    for (int attempt = 0;; ++attempt)
+      try {
+        const auto snapshot = cut.take();
+        if (!snapshot)
+          return on.violated("live", snapshot.error().message);
+        troupe::test::snapshot_content content{*snapshot};
+        if (content.retained.size() != 8 || !content.outboxes_fit())
+          on.violated("C9", "the backup is not of one instant");
+        break;
+      } catch (const troupe::actors::backup_source_lost&) {
+        if (attempt == 1)
+          throw;
+      }
+  }
+  on.end(home);
 }
 
 } // namespace
@@ -215,6 +267,14 @@ BOOST_AUTO_TEST_CASE(an_edge_node_without_a_majority_ends_its_clients_first) {
 BOOST_AUTO_TEST_CASE(a_lease_from_a_deposed_leader_is_noticed) {
   notices(rule::leases_need_a_majority, an_edge_node_is_left_with_a_minority,
           "I7", with_an_edge);
+}
+
+BOOST_AUTO_TEST_CASE(a_backup_is_of_one_instant_although_a_leader_fails) {
+  ends_well(an_edge_node_makes_a_backup, with_an_edge);
+}
+
+BOOST_AUTO_TEST_CASE(a_backup_without_the_pause_is_noticed) {
+  notices(rule::backups_pause, an_edge_node_makes_a_backup, "C9", with_an_edge);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

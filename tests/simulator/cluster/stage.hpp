@@ -69,6 +69,10 @@ public:
   /// what is due has time to come.
   void end(std::uint32_t node);
 
+  /// Notes a violation that a story has found by itself.
+  void violated(const char* invariant, const std::string& text) {
+    seen_.violated(invariant, text);
+  }
   bool sound() const { return seen_.sound(); }
   const history& seen() const noexcept { return seen_; }
   const log_situations& situations() const noexcept {
