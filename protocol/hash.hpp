@@ -1,11 +1,34 @@
 #pragma once
 // Hashes of topics and client identifiers.
 
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <string_view>
 
 namespace troupe::protocol {
+
+/// Returns a word that begins with these 1 to 7 bytes and ends with zeros. The
+/// loads overlap, because reading a word that was just written in parts stalls
+/// the CPU.
+inline std::uint64_t partial_word(const char* at, std::size_t size) noexcept {
+  if constexpr (std::endian::native != std::endian::little) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, at, size);
+    return word;
+  }
+  if (size >= 4) {
+    std::uint32_t first = 0;
+    std::uint32_t last = 0;
+    std::memcpy(&first, at, 4);
+    std::memcpy(&last, at + size - 4, 4);
+    return first | std::uint64_t{last} << (8 * (size - 4));
+  }
+  const auto placed = [at](std::size_t i) {
+    return std::uint64_t{static_cast<unsigned char>(at[i])} << (8 * i);
+  };
+  return placed(0) | placed(size / 2) | placed(size - 1);
+}
 
 /// A 64-bit hash by multiplying and folding. It is part of what is stored and
 /// sent (a topic's shard, a publisher's identity), so it never changes; tables
@@ -29,11 +52,8 @@ inline std::uint64_t hash64(std::string_view text,
     at += 8;
     left -= 8;
   }
-  if (left != 0) {
-    word = 0;
-    std::memcpy(&word, at, left);
-    h = fold(h ^ word, k) + 0xA076'1D64'78BD'642F;
-  }
+  if (left != 0)
+    h = fold(h ^ partial_word(at, left), k) + 0xA076'1D64'78BD'642F;
   return fold(h ^ (h >> 32), k);
 }
 

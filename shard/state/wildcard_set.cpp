@@ -21,10 +21,15 @@ struct leading_levels {
                       | std::uint64_t{shape.levels} << 1U
                       | (shape.multi_level ? 1U : 0U);
     auto made = first_level + code * 0x9E37'79B9'7F4A'7C15U;
-    for (std::size_t i = 1; i < shape.levels; ++i)
-      if (!shape.is_plus(i))
-        made = protocol::hash64(
-          {text.data() + ends[i - 1] + 1, ends[i] - ends[i - 1] - 1}, made);
+    // Literal levels that follow each other are hashed in one piece.
+    for (std::size_t i = 1; i < shape.levels; ++i) {
+      if (shape.is_plus(i))
+        continue;
+      const auto begin = ends[i - 1] + 1;
+      while (i + 1 < shape.levels && !shape.is_plus(i + 1))
+        ++i;
+      made = protocol::hash64({text.data() + begin, ends[i] - begin}, made);
+    }
     return made;
   }
 

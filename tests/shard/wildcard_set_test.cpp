@@ -31,6 +31,14 @@ std::uint64_t hash_of(std::size_t number) {
 
 } // namespace
 
+BOOST_AUTO_TEST_CASE(the_hash_of_every_length_is_that_of_stored_data) {
+  const std::string text = "größe/€/sensor/7/on";
+  std::uint64_t hash = 0;
+  for (std::size_t size = 0; size <= text.size(); ++size)
+    hash = troupe::protocol::hash64(text.substr(0, size), hash);
+  BOOST_TEST(hash == 0xE5B498AACD58F27EU);
+}
+
 BOOST_AUTO_TEST_CASE(a_wildcard_filter_with_a_literal_first_level_has_a_shape) {
   for (const auto* filter :
        {"a/#", "/#", "a/+", "a//+", "cmd/7/#", "cmd/+/7", "a/+/+/+/#", "$SYS/#",
