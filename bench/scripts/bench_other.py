@@ -33,12 +33,11 @@ class OtherBroker:
     def port_problem(self) -> str | None:
         """A server that already has the port would get the load in this broker's place."""
         for option, port in (("--other-port", self.port), ("--other-tls-port", self.tls_port)):
+            # Binding would fail for a minute after a broker that does not set SO_REUSEADDR.
             with socket.socket() as probe:
-                probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-                try:
-                    probe.bind(("127.0.0.1", port or 0))
-                except OSError as error:
-                    return (f"port {port} of {option} is not free ({error.strerror}); "
+                probe.settimeout(1)
+                if port and probe.connect_ex(("127.0.0.1", port)) == 0:
+                    return (f"port {port} of {option} is not free; "
                             "stop what uses it, or configure the broker for another port")
         return None
 

@@ -74,6 +74,15 @@ class OtherBrokerTest(unittest.TestCase):
         self.assertEqual(done.returncode, 2)
         self.assertIn(f"port {self.port} of --other-port is not free", done.stderr)
 
+    def test_closed_connections_of_the_last_round_do_not_occupy_the_port(self) -> None:
+        with socket.socket() as server:  # without SO_REUSEADDR
+            server.bind(("127.0.0.1", self.port))
+            server.listen()
+            with socket.create_connection(("127.0.0.1", self.port)) as client:
+                server.accept()[0].close()
+                self.assertEqual(client.recv(1), b"")
+        self.assertIsNone(bench_other.other_broker(self.command, self.port).port_problem())
+
     def test_a_broker_that_exits_is_reported_with_its_output(self) -> None:
         done = bench("--other", "sh -c 'echo $((6 * 7)) problems; exit 1'",
                      "--other-port", str(self.port), "--without", "troupe", "--only", "connect")
