@@ -27,6 +27,7 @@ troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries
   queries/session_scan.cpp queries/shard_query.cpp)
 troupe_batch(troupe_actor_logic backup/backup_messages.cpp backup/captured_rows.cpp
   backup/fetched_rows.cpp)
+troupe_batch(troupe_actor_logic claims/early_claimant.cpp claims/early_claim_table.cpp)
 
 if(TROUPE_WITHOUT_CAF)
   return()
@@ -70,6 +71,8 @@ troupe_batch(troupe_actors shards/replica_driver.cpp shards/replica_eraser.cpp
   shards/indexed_filters.cpp shards/shard_access.cpp)
 troupe_batch(troupe_actors shards/shard_feed.cpp shards/feed_consumer.cpp
   shards/feed_source.cpp shards/relay_source.cpp shards/unlogged_publisher.cpp)
+troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sender.cpp
+  clients/connection_claim.cpp)
 troupe_batch(troupe_actors operations/cluster_versions.cpp shards/replica_checksums.cpp)
 troupe_batch(troupe_actors operations/backlogs.cpp operations/shard_queries.cpp
   shards/query_runner.cpp shards/remote_users.cpp)

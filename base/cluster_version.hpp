@@ -32,6 +32,7 @@ inline constexpr feature replica_checksums{"verifying replicas", 6};
 inline constexpr feature edge_nodes{"an edge node", 6};
 inline constexpr feature placement{"placing replicas", 6};
 inline constexpr feature unlogged_publications{"publishing without the log", 6};
+inline constexpr feature early_claims{"granting claims early", 6};
 } // namespace features
 
 } // namespace troupe::base

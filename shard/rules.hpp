@@ -33,6 +33,8 @@ enum class rule : std::uint8_t {
   ways_change_when_finished,  ///< between the log and the path without it
   repetitions_are_dropped,    ///< by a node that has had the message
   behind_is_logged,           ///< before a leader stops waiting for a node
+  /// A client publishes nothing before its early claim is committed.
+  publishes_wait_for_claims,
 };
 
 // Whoever releases a program defines NDEBUG: nothing is left of it there.

@@ -174,6 +174,13 @@ void client_news::disconnected(reactor& on, const connection& who,
                     + '}');
 }
 
+std::string client_news::disconnected_topic(reactor& on,
+                                            std::string_view client_id) const {
+  return disconnected_.load(std::memory_order_relaxed) ? wanted_topic(
+           on, on.shared().options.name, client_id, "disconnected")
+                                                       : std::string{};
+}
+
 void client_news::lost(reactor& on, const lost_client& who) {
   using protocol::json_string;
   if (!disconnected_.load(std::memory_order_relaxed))

@@ -48,6 +48,8 @@ public:
   /// The connection of `who` ends; its session and socket are still there. On
   /// its reactor.
   void disconnected(reactor& on, const connection& who, const ending& why);
+  /// The topic on which `disconnected` publishes; empty if it does not.
+  std::string disconnected_topic(reactor& on, std::string_view client_id) const;
   /// Publishes `disconnected` on behalf of the client's dead node.
   void lost(reactor& on, const lost_client& who);
 

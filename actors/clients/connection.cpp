@@ -311,7 +311,7 @@ void connection::end(bool discard_will, bool discard, const ending& why) {
     trace_cause("disconnected", why.text);
   log(log_level::debug, "connection.closed", why.text);
   if (session_ != nullptr)
-    here().shared().news.disconnected(here(), *this, why);
+    report_end(why);
   if (session_ != nullptr && here().rules_want(rule_event::client_disconnected))
     report_disconnected(here(), *this, why.word, why.user_properties);
   close_socket();

@@ -180,6 +180,13 @@ private:
     std::vector<bool> asked; ///< by shard
     std::size_t pending = 0;
   };
+  /// In a cluster, CONNACK may precede the commit of the session's claim.
+  enum class claim_state : std::uint8_t {
+    committed,
+    early,
+    awaited, ///< It is early, and a PUBLISH waits for the commit.
+    lost,    ///< It was early, and another connection has got the session.
+  };
   enum class verdict : std::uint8_t { yes, no };
   static constexpr std::string_view subscription_lost =
     "the ACL no longer allows one of its subscriptions";
@@ -258,6 +265,15 @@ private:
   void give_way();
   void finish_redirect();
   void count_flapping(const std::string& client_id);
+  // connection_claim.cpp
+  /// Whether the packet has to wait for the commit of an early claim.
+  bool waits_for_claim(const protocol::frame& in);
+  /// See `claim_note`.
+  void note_claim(bool is_confirmed);
+  void claim_committed(const shard::claim_granted& grant);
+  void claim_lost();
+  /// Publishes and logs that the connection of a client with a session ends.
+  void report_end(const ending& why);
   // connection_access.cpp
   /// Whether there are rules about what it may do.
   bool asks_rules() const noexcept {
@@ -291,7 +307,7 @@ private:
   /// Whether an answer of somebody else, or time, is waited for.
   bool waits() const noexcept {
     return (login_ && login_->waits()) || holds() || behind_publications_
-           || behind_others_ || paced()
+           || behind_others_ || paced() || claim_ == claim_state::awaited
            || (catch_up_ && catch_up_->pending != 0);
   }
   /// Whether this SUBSCRIBE has to wait for the feeds of its shards. One that
@@ -378,6 +394,7 @@ private:
   bool holds_buffers_ = false;
   bool redirecting_ = false; ///< `giving_way_` is for a drain, not a takeover
   bool redirected_ = false;  ///< a drain has ended the connection
+  claim_state claim_ = claim_state::committed;
   bool problem_information_ = true;
   bool clean_start_ = true;
   bool outlives_connection_ = false;   ///< the session was to, by the CONNECT

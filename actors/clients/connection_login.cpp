@@ -215,8 +215,11 @@ void connection::claim_session(shard::time_point fresh_until) {
 
 void connection::handle(const claim_granted_ptr& grant) {
   const caf::strong_actor_ptr keep{ctrl()};
-  if (!login_)
+  if (!login_) {
+    if (session_ != nullptr && claim_ != claim_state::committed)
+      claim_committed(*grant);
     return;
+  }
   auto& numbers = here().numbers();
   const auto over = std::move(login_);
   will_.reset();
@@ -280,7 +283,10 @@ void connection::handle(const claim_granted_ptr& grant) {
                            over->connack(grant->session_present, limits()),
                            version_, packet_limit_);
   wants_flush();
-  here().shared().news.connected(here(), *this, grant->session_present);
+  if (grant->epoch == 0 && here().shared().clustered())
+    claim_ = claim_state::early;
+  else
+    here().shared().news.connected(here(), *this, grant->session_present);
   if (here().rules_want(rule_event::client_connack))
     report_connack(here(), *this, *over, reason_code::success);
   if (here().rules_want(rule_event::client_connected))
@@ -307,6 +313,8 @@ void connection::handle(const claim_superseded&) {
     leave_reactor();
   else if (login_)
     carry_out(login_->superseded());
+  else if (claim_ != claim_state::committed)
+    claim_lost();
 }
 
 void connection::handle(const claim_late&) {
@@ -503,9 +511,10 @@ void connection::give_way() {
     if (fd_ >= 0 && !holds() && !behind_others_)
       read(true);
   }
-  // `go_on_after_answer`, `read_on` and `publications_committed` come back
-  // here.
-  if (session_ == nullptr || holds() || behind_others_)
+  // `go_on_after_answer`, `read_on`, `claim_committed` and
+  // `publications_committed` come back here.
+  if (session_ == nullptr || holds() || behind_others_
+      || claim_ == claim_state::awaited)
     return;
   // The next owner may publish at once, on a node that is faster.
   if (here().shared().clustered() && session_->has_uncommitted()) {

@@ -35,6 +35,8 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
     }
     if (!frame.value())
       break;
+    if (claim_ != claim_state::committed && waits_for_claim(*frame.value()))
+      break;
     // The client must not get as new what it published itself before
     // [MQTT-3.3.1-11].
     behind_publications_ = frame.value()->type() == packet_type::subscribe

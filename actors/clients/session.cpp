@@ -51,6 +51,12 @@ session::session(caf::actor_config& config, reactor& on, setup&& from)
     count(on.numbers().sessions, std::int64_t{1});
 }
 
+void session::confirm_claim(const shard::claim_granted& grant) {
+  epoch_ = grant.epoch;
+  if (!grant.former.empty())
+    more().former = grant.former;
+}
+
 void session::release_unused_extras() noexcept {
   // Only durable sessions use `backlog` and `journal`.
   if (!extras_ || durable_ || reads_retained_)

@@ -78,6 +78,8 @@ public:
   void limits_changed();
   /// Takes the state of an earlier connection over.
   void restore(const shard::session_record& from);
+  /// Takes the epoch of a claim that was granted before its commit.
+  void confirm_claim(const shard::claim_granted& grant);
   /// After CONNACK: sends again what is in flight, asks for what was missed.
   void resume_delivery();
 

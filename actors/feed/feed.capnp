@@ -67,7 +67,24 @@ struct Read {
       limit @11 :UInt64;
     }
     query @12 :Queries.Query;
+    claim @13 :EarlyClaim;
   }
+}
+
+enum ClaimStep {
+  grant @0;
+  logNow @1;
+  withdraw @2;
+}
+
+struct EarlyClaim {
+  step @0 :ClaimStep;
+  cleanStart @1 :Bool;
+  since @2 :UInt64;
+  clientId @3 :Text;
+  who @4 :Common.ClientRef;
+  user @5 :Common.SessionUser;
+  eventTopic @6 :Data;
 }
 
 struct Frame {
@@ -183,6 +200,7 @@ struct Event {
     backlogPage @18 :BacklogPage;
     retainedPage @19 :RetainedPage;
     queryAnswer @20 :Queries.Answer; # only in a readAnswer
+    earlyGrant @22 :UInt64; # the epoch; only in the readAnswer of a claim
   }
 }
 

@@ -17,6 +17,9 @@ std::size_t read_cost(const feed_query& query) {
     bytes = scan->filter.size() + scan->after.size();
   else if (const auto* typed = std::get_if<shard_query>(&query))
     bytes = size_in_bytes(*typed);
+  else if (const auto* early = std::get_if<claim_read>(&query))
+    bytes = early->claim.client_id.size() + early->claim.user->name.size()
+            + early->event_topic.size();
   return 1 + bytes / bytes_per_read;
 }
 

@@ -23,10 +23,26 @@ shard::node_life read_feed_life(std::uint32_t from) {
   return life;
 }
 
+claim_read read_early_claim(feed_wire::EarlyClaim::Reader from) {
+  if (from.getStep() > feed_wire::ClaimStep::WITHDRAW)
+    throw shard::record_error{"an early claim has an unknown step"};
+  claim_read x;
+  x.what = static_cast<claim_read::step>(from.getStep());
+  x.claim.clean_start = from.getCleanStart();
+  x.since = from.getSince();
+  x.claim.client_id = shard::read_client_id(from.getClientId());
+  x.claim.who = shard::read(from.getWho());
+  x.claim.user = shard::read(from.getUser());
+  x.event_topic = feed_string(from.getEventTopic());
+  return x;
+}
+
 feed_query read_query(feed_wire::Read::Reader from, const shard::source& in) {
   switch (from.which()) {
   case feed_wire::Read::BARRIER:
     return barrier_read{from.getBarrier()};
+  case feed_wire::Read::CLAIM:
+    return read_early_claim(from.getClaim());
   case feed_wire::Read::QUERY:
     return read_shard_query(from.getQuery(), in);
   case feed_wire::Read::BACKLOG: {
@@ -88,6 +104,11 @@ client_event read_event(feed_wire::Event::Reader from,
     break;
   case feed_wire::Event::CLAIM_SUPERSEDED:
     return claim_superseded{};
+  case feed_wire::Event::EARLY_GRANT: {
+    auto grant = std::make_shared<shard::claim_granted>();
+    grant->epoch = from.getEarlyGrant();
+    return claim_granted_ptr{std::move(grant)};
+  }
   case feed_wire::Event::CLAIM_LATE:
     return claim_late{};
   case feed_wire::Event::CLAIM_REFUSED:

@@ -24,6 +24,17 @@ struct query_writer {
   void operator()(const shard_query& x) {
     write_shard_query(to.initQuery(), x);
   }
+  void operator()(const claim_read& x) {
+    auto at = to.initClaim();
+    at.setStep(static_cast<feed_wire::ClaimStep>(x.what));
+    at.setCleanStart(x.claim.clean_start);
+    at.setSince(x.since);
+    shard::copy_to(at.initClientId(size_of(x.claim.client_id)),
+                   x.claim.client_id);
+    shard::write(at.initWho(), x.claim.who);
+    shard::write(at.initUser(), *x.claim.user);
+    at.setEventTopic(feed_data(x.event_topic));
+  }
   void operator()(const shard::fetch_read& x) {
     auto at = to.initBacklog();
     at.setClientId(feed_data(x.client_id));
@@ -103,8 +114,9 @@ struct event_writer {
     }
     at.setNext(feed_data(page->next));
   }
-  // These have items of their own. The kind stays unset, which no reader takes.
-  void operator()(const claim_granted_ptr&) { assert(false); }
+  // The grants of the log are `session_grant`s.
+  void operator()(const claim_granted_ptr& x) { to.setEarlyGrant(x->epoch); }
+  // It has an item of its own. The kind stays unset, which no reader takes.
   void operator()(const kick&) { assert(false); }
 };
 

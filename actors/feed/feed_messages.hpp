@@ -1,6 +1,7 @@
 #pragma once
 // The peer messages of a feed.
 
+#include "actors/claims/claim_read.hpp"
 #include "actors/feed/feed_items.hpp"
 #include "actors/feed/routes.hpp"
 
@@ -19,7 +20,7 @@ struct barrier_read {
 };
 /// The `who` of a page read does not leave its node.
 using feed_query = std::variant<barrier_read, shard::fetch_read,
-                                shard::retained_read, shard_query>;
+                                shard::retained_read, shard_query, claim_read>;
 struct feed_read {
   std::uint32_t id = 0;
   feed_query query;

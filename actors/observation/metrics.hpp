@@ -260,6 +260,12 @@ namespace troupe::actors {
   X(feed_behind_marks, "cluster.feed.behind_marks",                            \
     "Times that this node, as a shard's leader, stopped waiting for a silent " \
     "node")                                                                    \
+  X(claims_early, "claims.early",                                              \
+    "Clients of this node that got CONNACK before their claim was committed")  \
+  X(claims_early_withdrawn, "claims.early.withdrawn",                          \
+    "Early claims that this leader never logged, because the client had left") \
+  X(claims_early_lost, "claims.early.lost",                                    \
+    "Early claims that another connection took over before their commit")      \
   X(shard_commands, "shard.commands", "Commands applied to shards")            \
   X(shard_entries, "shard.entries", "Log entries committed")                   \
   X(shard_queries, "shard.queries",                                            \

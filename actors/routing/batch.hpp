@@ -1,6 +1,7 @@
 #pragma once
 // The batches that reactors send each other: one per pair and turn.
 
+#include "actors/claims/claim_read.hpp"
 #include "actors/feed/route_id.hpp"
 #include "actors/messages.hpp"
 #include "actors/routing/subscription_index.hpp"
@@ -66,6 +67,7 @@ struct command_batch {
   std::vector<feed_barrier> barriers;
   bool hurries =
     false; ///< a client waits until its QoS 0 messages are finished
+  std::vector<claim_note> claim_notes;
 };
 
 } // namespace troupe::actors

@@ -3,6 +3,7 @@
 #include "actors/feed/waiters.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/local_delivery.hpp"
+#include "protocol/hash.hpp"
 #include "shard/rules.hpp"
 #include "shard/version_record.hpp"
 
@@ -59,6 +60,7 @@ void feed_consumer::tick() {
                                                    : reactor_.now());
   client_.tick(proposer_.pending() != nullptr, reactor_.now());
   publisher_.tick();
+  claims_.claimant().tick(reactor_.now());
 }
 
 bool feed_consumer::deliver() {
@@ -192,6 +194,10 @@ void feed_consumer::take(read_answer& x) {
   const auto* fetch = std::get_if<shard::fetch_read>(&asked->query);
   if (fetch != nullptr && !fetch->share_name.empty())
     pass_on(groups_.supply(*fetch, *std::get<fetched_page_ptr>(x.what)));
+  else if (const auto* early = std::get_if<claim_read>(&asked->query))
+    claims_.answered(
+      *early, x.what,
+      !wills_.has_will(protocol::hash64(early->claim.client_id)));
   else if (std::holds_alternative<shard_query>(asked->query))
     queries_.finish(x.id, std::move(x.of_query));
   else if (queries_.contains(x.id))
@@ -213,6 +219,8 @@ void feed_consumer::take(const metadata_answer& x) {
 
 void feed_consumer::take(session_grant& x) {
   proposer_.share_incarnations();
+  if (claims_.claimant().committed(x.client, x.who, x.grant))
+    return;
   if (wills_.has_will(x.client))
     wills_.hold(x.client, x.who, std::move(x.grant));
   else
@@ -361,9 +369,9 @@ void feed_consumer::note_version() {
 
 void feed_consumer::replica_reached(shard::log_index index) {
   replica_index_ = index;
-  while (!for_access_.empty() && for_access_.front().first <= index) {
-    const auto then = std::move(for_access_.front().second);
-    for_access_.pop_front();
+  while (!for_replica_.empty() && for_replica_.front().first <= index) {
+    const auto then = std::move(for_replica_.front().second);
+    for_replica_.pop_front();
     then();
   }
 }
@@ -372,7 +380,7 @@ void feed_consumer::when_replica_is_level(std::function<void()> then) {
   if (replica_index_ >= client_.position())
     then();
   else
-    for_access_.emplace_back(client_.position(), std::move(then));
+    for_replica_.emplace_back(client_.position(), std::move(then));
 }
 
 } // namespace troupe::actors

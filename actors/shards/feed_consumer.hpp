@@ -1,6 +1,7 @@
 #pragma once
 // Carries out a shard's feed on this node.
 
+#include "actors/claims/early_claim_sender.hpp"
 #include "actors/feed/feed_client.hpp"
 #include "actors/feed/group_arrivals.hpp"
 #include "actors/feed/open_queries.hpp"
@@ -30,6 +31,7 @@ public:
   feed_client& client() noexcept { return client_; }
   open_queries& queries() noexcept { return queries_; }
   unlogged_publisher& publisher() noexcept { return publisher_; }
+  early_claim_sender& claims() noexcept { return claims_; }
   /// Takes the routes and barriers of a reactor's batch.
   void receive(const command_batch& in);
   /// Has the proposer make its next entry. None may be pending.
@@ -62,7 +64,7 @@ public:
   /// entries.
   bool is_busy() const noexcept {
     return client_.has_items() || wills_.holds_grants() || publisher_.is_busy()
-           || replica_index_ < own_index_;
+           || claims_.is_busy() || replica_index_ < own_index_;
   }
 
   // The feed and the local replica both report the cluster metadata. These
@@ -125,6 +127,7 @@ private:
   feed_client client_;
   open_queries queries_{client_};
   unlogged_publisher publisher_{access_, proposer_};
+  early_claim_sender claims_{access_, proposer_, client_};
   repetition_filter repetitions_;
   will_barrier wills_;
   group_arrivals groups_;

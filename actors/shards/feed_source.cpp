@@ -40,6 +40,7 @@ void feed_source::state_loaded() {
   close_streams();
   server_.window().restart(replica_.applied());
   queries_.reached(replica_.applied());
+  claims_.state_loaded();
   lives_.clear();
   for (const auto& x : replica_.state().proposers())
     lives_.push_back(x.life);
@@ -105,8 +106,10 @@ void feed_source::add_copy(const message_ptr& message,
 void feed_source::add_grant(client_ref who, const std::string& client_id,
                             const shard::claim_granted& what) {
   note_incarnations(); // see `latest_lives`
+  const auto client = protocol::hash64(client_id);
+  claims_.note_grant(client);
   add(who.life,
-      session_grant{who, protocol::hash64(client_id),
+      session_grant{who, client,
                     std::make_shared<const shard::claim_granted>(what)});
 }
 
@@ -243,6 +246,7 @@ void feed_source::begin_reads() {
     proven.push_back(std::move(at->second));
   readers_.erase(readers_.begin(), waiting);
   serve(std::move(proven), applier_.last_committed());
+  claims_.answer_claims();
 }
 
 void feed_source::serve(std::vector<node_read>&& reads,
@@ -260,6 +264,8 @@ void feed_source::serve(std::vector<node_read>&& reads,
                  std::get_if<shard::retained_read>(&one.read.query)) {
       scan->who = who;
       pages.emplace_back(std::move(*scan));
+    } else if (std::holds_alternative<claim_read>(one.read.query)) {
+      claims_.add(std::move(one));
     } else if (auto* query = std::get_if<shard_query>(&one.read.query)) {
       queries_.run_after(index, std::move(*query),
                          [this, who](shard_answer_ptr answer) {

@@ -1,6 +1,7 @@
 #pragma once
 // A replica's end of its shard's feed.
 
+#include "actors/claims/early_claim_granter.hpp"
 #include "actors/feed/feed_server.hpp"
 #include "actors/shards/applier.hpp"
 #include "actors/shards/query_runner.hpp"
@@ -23,6 +24,7 @@ public:
 
   feed_server& server() noexcept { return server_; }
   relay_source& relay() noexcept { return relay_; }
+  early_claim_granter& claims() noexcept { return claims_; }
   /// The replica has a state from its disk or from a snapshot.
   void state_loaded();
   /// Ends all attachments, so that the nodes repeat their reads.
@@ -72,6 +74,7 @@ private:
   query_runner& queries_;
   feed_server server_;
   relay_source relay_{replica_, applier_, server_};
+  early_claim_granter claims_{replica_, server_, relay_};
   /// Reads with the round that they wait for, in `readers_term_`.
   std::vector<std::pair<std::uint64_t, node_read>> readers_;
   std::uint64_t readers_term_ = 0;

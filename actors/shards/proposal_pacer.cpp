@@ -110,12 +110,17 @@ std::vector<std::uint16_t> proposal_pacer::take_due(time_point now) {
       break;
     due.push_back(oldest.shard);
   }
+  for (; !wake_ups_.empty() && wake_ups_.front().until <= now;
+       wake_ups_.pop_front())
+    due.push_back(wake_ups_.front().shard);
   return due;
 }
 
 proposal_pacer::time_point proposal_pacer::next_deadline() const noexcept {
-  const auto deferred =
+  auto deferred =
     deferrals_.empty() ? time_point::max() : deferrals_.front().until;
+  if (!wake_ups_.empty())
+    deferred = std::min(deferred, wake_ups_.front().until);
   return next_round_.empty() ? deferred : std::min(deferred, next_round_at_);
 }
 

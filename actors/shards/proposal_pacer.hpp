@@ -54,6 +54,12 @@ public:
   /// The shard has no entry in flight. May be called repeatedly.
   void finished(std::uint16_t shard) noexcept;
 
+  /// Has `take_due` return the shard at that time, which must not be before
+  /// that of an earlier call.
+  void wake(std::uint16_t shard, time_point at) {
+    wake_ups_.push_back({at, shard});
+  }
+
   /// Removes and returns the waiting shards that should try again.
   /// @param now  `time_point::max()` returns all of them.
   std::vector<std::uint16_t> take_due(time_point now);
@@ -78,6 +84,7 @@ private:
   std::size_t loaded_from_; ///< entries in flight that count as load
   std::size_t in_flight_ = 0;
   std::deque<deferral> deferrals_; ///< ascending; some may be obsolete
+  std::deque<deferral> wake_ups_;  ///< ascending
   std::vector<std::uint16_t> next_round_;
   time_point next_round_at_ = time_point::min();
   bool round_is_open_ = false;

@@ -93,6 +93,19 @@ void proposer::add_first(shard::command&& what) {
   gathered_.insert(gathered_.begin(), std::move(what));
 }
 
+bool proposer::has_claim_or_release(const std::string& client_id) const {
+  const auto is_one = [&](const shard::command& x) {
+    if (const auto* claim = std::get_if<shard::claim_command>(&x))
+      return claim->client_id == client_id;
+    const auto* release = std::get_if<shard::release_command>(&x);
+    return release != nullptr && release->client_id == client_id;
+  };
+  return std::any_of(gathered_.begin(), gathered_.end(), is_one)
+         || (pending_ != nullptr
+             && std::any_of(pending_->commands.begin(),
+                            pending_->commands.end(), is_one));
+}
+
 template <class Predicate>
 void proposer::drop(std::vector<shard::command>& from, Predicate which) {
   std::int64_t weight = 0;

@@ -55,6 +55,8 @@ public:
   /// Puts a command that carries no message in front of all others.
   void add_first(shard::command&& what);
   bool has_commands() const noexcept { return !gathered_.empty(); }
+  /// Whether such a command of that client is gathered or pending.
+  bool has_claim_or_release(const std::string& client_id) const;
 
   /// The client has moved to another node, so its publishes are dropped.
   void fence(client_ref former);

@@ -162,6 +162,9 @@ void replica_driver::answered(shard::disk_finds&& found) {
   if (token == row_token::entry) {
     applier_.rows_arrived();
     apply_next();
+  } else if (token == row_token::claims && replica_.clustered()) {
+    early_claims().rows_arrived();
+    feed_.run();
   } else if (token == row_token::claims) {
     claims_.rows_arrived();
     owner_.propose();

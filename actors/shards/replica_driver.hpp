@@ -35,6 +35,7 @@ public:
 
   const shard_replica& replica() const noexcept { return replica_; }
   session_claims& claims() noexcept { return claims_; }
+  early_claim_granter& early_claims() noexcept { return source_.claims(); }
   query_runner& queries() noexcept { return queries_; }
 
   /// Loads the stored state. A single node also replays its log.

@@ -123,10 +123,14 @@ void shard_actor::handle(const command_batch_ptr& in) {
   bool has_unlogged = false;
   if (access_.clustered()) {
     has_unlogged = consumer_.publisher().divert(*in);
-    proposer_.receive(*in, [this](shard::command& x) {
+    auto& early = consumer_.claims();
+    for (const auto& note : in->claim_notes)
+      early.claimant().take(note);
+    proposer_.receive(*in, [this, &early](shard::command& x) {
       proposer_.prepare_claim(x);
-      return false;
+      return early.intercept(x);
     });
+    has_unlogged = early.take_asked() || has_unlogged;
   } else {
     auto& claims = replica_->claims();
     proposer_.receive(
@@ -142,6 +146,8 @@ void shard_actor::handle(const command_batch_ptr& in) {
 }
 
 void shard_actor::propose() {
+  if (replica_ && !pause_.armed())
+    replica_->early_claims().log_if_due();
   if (proposer_.pending() != nullptr)
     return;
   const bool clustered = access_.clustered();

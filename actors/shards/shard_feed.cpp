@@ -39,6 +39,8 @@ void shard_feed::follow(std::uint32_t leader, std::uint64_t term) {
   if (source_ != nullptr)
     source_->server().set_serving(leader == self(), term);
   consumer_.client().follow(leader, term);
+  if (leader != 0)
+    consumer_.claims().claimant().repeat_all();
   run_later(); // the log is about to repeat its own pending entry
 }
 

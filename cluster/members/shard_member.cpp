@@ -92,6 +92,14 @@ shard::log_index shard_member::propose(shard::entry_ptr entry) {
   return 0; // nobody can tell
 }
 
+void shard_member::append(const shard::entry_ptr& entry) {
+  if (!is_leader())
+    return;
+  replica_->log().offer(entry);
+  of_.stir();
+  of_.schedule();
+}
+
 void shard_member::settle(bool counted) noexcept {
   submitter_.settle(counted);
   leader_.note_progress();
@@ -121,6 +129,9 @@ void shard_member::make_replica(bool is_blank) {
   calls.now = parts_.now;
   calls.lost = [this](const shard::entry_ptr& entry) {
     submitter_.lost(entry);
+  };
+  calls.logging = [this](const shard::entry_ptr& entry) {
+    actor_.replica()->early_claims().before_logging(entry);
   };
   calls.status_changed = [this] { status_changed(); };
   replica_ =

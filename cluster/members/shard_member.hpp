@@ -36,6 +36,7 @@ public:
     return replica_->raft().members().voters;
   }
   shard::log_index propose(shard::entry_ptr entry) override;
+  void append(const shard::entry_ptr& entry) override;
   void settle(bool counted) noexcept override;
   std::size_t outstanding() const noexcept override {
     return submitter_.is_outstanding() ? 1 : 0;

@@ -37,6 +37,8 @@ raft_callbacks member_log::callbacks_of_raft() {
 }
 
 void member_log::offer(const shard::entry_ptr& entry) {
+  if (callbacks_.logging && entry->from == self_)
+    callbacks_.logging(entry);
   entry->at = callbacks_.now();
   raft_.propose(entry);
 }
@@ -57,6 +59,8 @@ void member_log::take(std::span<const std::uint8_t> entry) {
   if (last == now)
     return;
   last = now;
+  if (callbacks_.logging)
+    callbacks_.logging(x);
   x->at = callbacks_.now();
   std::string bytes{entry.begin(), entry.end()};
   if (shard::set_entry_time(bytes, x->at, times_))

@@ -19,6 +19,9 @@ struct member_callbacks {
   std::function<void(shard::node_id to, std::span<const std::uint8_t>)> send;
   /// An entry from `offer` may not be committed.
   shard::replicated_log::lost lost;
+  /// A node's entry is about to be logged. It may `offer` an entry of its own,
+  /// which then comes first. May be empty.
+  std::function<void(const shard::entry_ptr&)> logging;
   /// The shard's time, for an entry that is about to be logged.
   std::function<shard::time_point()> now;
   std::function<void()> status_changed;

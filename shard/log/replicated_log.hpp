@@ -45,6 +45,9 @@ public:
   /// others of the entry are applied with it.
   /// @returns the index that the entry will have if it is committed.
   virtual log_index propose(entry_ptr entry) = 0;
+  /// In a cluster: logs an entry of the leader itself, which names no node. It
+  /// is dropped if this replica does not lead, and is never proposed again.
+  virtual void append(const entry_ptr& /*entry*/) {}
   /// In a cluster: the feed has reported the entry that was proposed last.
   /// @param counted  see `shard_state_machine::begin_entry`. If not, the next
   ///                 entry gets the same number.

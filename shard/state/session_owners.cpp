@@ -20,6 +20,10 @@ session_right right_to(const session_user_ptr& of,
 }
 
 void session_owners::on(claim_command& x, time_point now) {
+  // The leader logs early claims itself, perhaps after the end of their node.
+  if (context_.proposer == node_life::alone && x.who.life != node_life::alone
+      && !nodes_.is_live(x.who))
+    return;
   if (now > x.fresh_until && sessions_.find(x.client_id) != nullptr) {
     context_.effects.claim_again(x.who);
     return;

@@ -146,6 +146,26 @@ BOOST_AUTO_TEST_CASE(a_request_survives_the_wire) {
               && scan.limit == 14));
 }
 
+BOOST_AUTO_TEST_CASE(an_early_claim_survives_the_wire) {
+  claim_read sent{claim_read::step::withdraw, {}, 17, "$SYS/left"};
+  sent.claim.client_id = "device";
+  sent.claim.who = {3, 4, 1, shard::life_of(2, 1)};
+  sent.claim.clean_start = false;
+  sent.claim.user = std::make_shared<const shard::session_user>(
+    shard::session_user{"meter", "site/"});
+  feed_request request;
+  request.life = sent.claim.who.life;
+  request.reads.push_back({1, sent});
+  const auto decoded =
+    decode_feed_request(feed_bytes(encode_feed_request(request)));
+  const auto& x = std::get<claim_read>(decoded.reads.at(0).query);
+  BOOST_TEST(
+    (x.what == sent.what && x.since == 17 && x.event_topic == "$SYS/left"));
+  BOOST_TEST((x.claim.client_id == "device" && x.claim.who == sent.claim.who
+              && !x.claim.clean_start && x.claim.user->name == "meter"
+              && x.claim.user->mountpoint == "site/"));
+}
+
 BOOST_AUTO_TEST_CASE(a_frame_with_every_kind_of_item_survives_the_wire) {
   const auto frame = sample_frame();
   const auto bytes = encode_feed_frame(frame, feed_times);

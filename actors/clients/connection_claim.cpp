@@ -1,0 +1,59 @@
+// A client that is connected while its claim is not committed yet (ADR 28).
+
+#include "actors/clients/connection.hpp"
+#include "actors/clients/session.hpp"
+#include "protocol/hash.hpp"
+#include "shard/rules.hpp"
+
+namespace troupe::actors {
+
+bool connection::waits_for_claim(const protocol::frame& in) {
+  if (in.type() != protocol::packet_type::publish
+      || !shard::holds(shard::rule::publishes_wait_for_claims))
+    return false;
+  if (std::exchange(claim_, claim_state::awaited) == claim_state::early)
+    note_claim(false);
+  return true;
+}
+
+void connection::note_claim(bool is_confirmed) {
+  const auto& client_id = session_->client_id();
+  here()
+    .outboxes()
+    .for_shard(here().shard_of(client_id))
+    .claim_notes.push_back({protocol::hash64(client_id), self_, is_confirmed});
+}
+
+void connection::claim_committed(const shard::claim_granted& grant) {
+  const bool has_waited =
+    std::exchange(claim_, claim_state::committed) == claim_state::awaited;
+  session_->confirm_claim(grant);
+  note_claim(true);
+  // If this node dies from now on, another one reports the client's end.
+  here().shared().news.connected(here(), *this, false);
+  if (!has_waited)
+    return;
+  if (giving_way_)
+    give_way();
+  else if (!waits())
+    take_what_waited();
+}
+
+void connection::claim_lost() {
+  claim_ = claim_state::lost;
+  count(here().numbers().session_takenover);
+  close(protocol::reason_code::session_taken_over,
+        "taken over by another connection");
+}
+
+void connection::report_end(const ending& why) {
+  // The client is connected elsewhere, and must not appear to be offline.
+  if (claim_ == claim_state::lost)
+    return log(log_level::info, "client.dropped.takenover", why.text);
+  auto& news = here().shared().news;
+  if (claim_ != claim_state::committed)
+    news.connected(here(), *this, false);
+  news.disconnected(here(), *this, why);
+}
+
+} // namespace troupe::actors
