@@ -34,7 +34,9 @@ bool keeps_replica(const cluster::members::cluster_view& view,
     return false;
   for (const auto& one : view.shards)
     if (one.number == shard)
-      return view.is_placed_on(one, *node) && one.arriving != number;
+      return view.is_placed_on(one, *node) && one.arriving != number
+             && std::count(one.retiring.begin(), one.retiring.end(), number)
+                  == 0;
   return true; // The cluster has no placement.
 }
 
