@@ -113,7 +113,10 @@ struct shared_state {
   std::atomic<bool> skips_log{false};
   /// Nothing is taken that would need the disk.
   std::atomic<bool> disk_full{false};
-  /// This cluster node serves no clients, because its disk is full or stalled.
+  /// The replicas stand still, because the disk is full, stalled or has failed.
+  std::atomic<bool> replicas_suspended{false};
+  /// This cluster node serves no clients, because its disk has failed, or its
+  /// cluster's version lets no node serve without replicas.
   std::atomic<bool> withdrawn{false};
   /// If this node has no lease, the cause is its disk and not the other nodes.
   std::atomic<bool> disk_faulty{false};

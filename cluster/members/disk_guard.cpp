@@ -1,5 +1,6 @@
 #include "cluster/members/disk_guard.hpp"
 
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
@@ -16,13 +17,15 @@ actors::node_storage& storage_of(const actors::shared_state& node) {
 }
 
 void log_participation(const actors::shared_state& node, participation next,
-                       disk_state state) {
+                       disk_state state, bool withdrawn) {
   std::string text;
   switch (next) {
   case participation::leaving:
     text = "the disk is " + std::string{name_of(state)}
-           + ": this node sends its clients to the other nodes, which go on "
-             "without it";
+           + (withdrawn ? ": this node sends its clients to the other nodes, "
+                          "which go on without it"
+                        : ": this node keeps its clients, and the other nodes "
+                          "store their data");
     break;
   case participation::suspended:
     text = "this node has suspended its replicas until its disk recovers";
@@ -69,6 +72,7 @@ disk_report disk_guard::report(const actors::shared_state& node) const {
   else
     result.state = detector_.state();
   result.suspended = is_suspended();
+  result.withdrawn = is_withdrawn_.load();
   result.write_latency =
     std::chrono::duration_cast<std::chrono::microseconds>(detector_.latency());
   result.free_bytes = disk.free_bytes();
@@ -82,13 +86,17 @@ void disk_guard::act(actors::shared_state& node, const cluster_view& view) {
     return; // This node has been removed from the cluster.
   const auto& disk = self->says.disk;
   const auto next = policy_.decide(view);
-  const bool withdrawn = next != participation::serving;
+  const bool withdrawn =
+    next != participation::serving
+    && (disk.state == disk_state::failed
+        || !actors::has_feature(node, base::features::edge_nodes));
   node.disk_full.store(policy_.refuses_writes(view));
   node.disk_faulty.store(withdrawn || (disk.is_slow() && majority_is_up(view)));
-  if (participation_.exchange(next) != next) {
-    log_participation(node, next, disk.state);
+  node.replicas_suspended.store(next == participation::suspended);
+  if (is_withdrawn_.exchange(withdrawn) != withdrawn)
     node.withdrawn.store(withdrawn);
-  }
+  if (participation_.exchange(next) != next)
+    log_participation(node, next, disk.state, withdrawn);
 }
 
 } // namespace troupe::cluster::members

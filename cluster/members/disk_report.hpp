@@ -40,6 +40,7 @@ struct disk_report {
   std::chrono::microseconds write_latency{0};
   std::uint64_t free_bytes = 0;
   std::string directory{}; ///< `node.data_dir`
+  bool withdrawn = false;  ///< the node serves no clients
 
   bool is_slow() const noexcept {
     return state == disk_state::slow || state == disk_state::stalled;
@@ -47,7 +48,7 @@ struct disk_report {
   bool is_full() const noexcept {
     return state == disk_state::full || state == disk_state::failed;
   }
-  /// Whether the node can be counted on for a majority, and for clients.
+  /// Whether the node can be counted on for a majority.
   bool is_usable() const noexcept {
     return !suspended && (state == disk_state::ok || state == disk_state::slow);
   }

@@ -41,6 +41,11 @@ constexpr bool belongs_to_shard(letter_kind kind) noexcept {
              && kind != letter_kind::relayed);
 }
 
+/// Whether a replica sends or takes it, so that it leads to disk writes.
+constexpr bool belongs_to_replica(letter_kind kind) noexcept {
+  return kind < letter_kind::time;
+}
+
 constexpr std::uint16_t shard_bits = 10; ///< as `actors.shards` allows
 constexpr std::uint16_t channel_of(letter_kind kind,
                                    std::uint16_t shard) noexcept {

@@ -296,7 +296,7 @@ bool member::on_message(links::node_id peer, links::lane x,
                                     + links::to_string(peer) + ": " + e.what());
     return true;
   }
-  if (shards_.node() == nullptr || disk_.is_suspended() || is_superseded())
+  if (shards_.node() == nullptr || disk_.drops(kind_in(channel), false) || is_superseded())
     return true; // whoever sent it sends it again
   const auto shard = shard_in(channel);
   if (shard >= shards_.shards())
@@ -334,10 +334,13 @@ bool member::take_node_message(links::node_id from, letter_kind kind,
     return true;
   case letter_kind::report: {
     auto report = decode_report(bytes);
-    // A suspended node serves no clients, so nobody waits for its lease to end.
+    // A withdrawn node serves no clients, so nobody waits for its lease to end.
     if (report.disk.suspended)
       shards_.for_each([&](replicas& its) {
-        its.process_ended(static_cast<shard::node_id>(from));
+        if (report.disk.withdrawn)
+          its.process_ended(static_cast<shard::node_id>(from));
+        else
+          its.replicas_suspended(static_cast<shard::node_id>(from));
       });
     status_.take(from, gate_.peer_of(from).is_edge, std::move(report));
     return true;
@@ -490,10 +493,11 @@ cluster_view member::view() const {
 // ---- on reactors -----------------------------------------------------------
 
 void member::send(std::vector<links::letter>& all) {
-  if (disk_.is_suspended() || is_superseded())
-    std::erase_if(all, [](const links::letter& message) {
-      return belongs_to_shard(kind_in(message.channel));
-    });
+  const bool drops_all = is_superseded();
+  std::erase_if(all, [&](const links::letter& message) {
+    const auto kind = kind_in(message.channel);
+    return drops_all ? belongs_to_shard(kind) : disk_.drops(kind, true);
+  });
   hub_->send(all);
 }
 

@@ -36,6 +36,7 @@ struct DiskStatus {
   writeLatencyUs @2 :Int64;
   freeBytes @3 :UInt64;
   directory @4 :Text;
+  withdrawn @5 :Bool; # the sender serves no clients
 }
 
 struct ReplicaStatus {

@@ -54,6 +54,7 @@ replica_figures read_replica(wire::ReplicaStatus::Reader in) {
 void write_disk(wire::DiskStatus::Builder out, const disk_report& disk) {
   out.setState(static_cast<wire::DiskStatus::State>(disk.state));
   out.setSuspended(disk.suspended);
+  out.setWithdrawn(disk.withdrawn);
   out.setWriteLatencyUs(disk.write_latency.count());
   out.setFreeBytes(disk.free_bytes);
   out.setDirectory(wire::as_text(disk.directory));
@@ -64,6 +65,7 @@ disk_report read_disk(wire::DiskStatus::Reader in) {
   disk.state = static_cast<disk_state>(
     std::min(in.getState(), wire::DiskStatus::State::FAILED));
   disk.suspended = in.getSuspended();
+  disk.withdrawn = in.getWithdrawn();
   disk.write_latency = std::chrono::microseconds{in.getWriteLatencyUs()};
   disk.free_bytes = in.getFreeBytes();
   disk.directory = wire::view_of(in.getDirectory());

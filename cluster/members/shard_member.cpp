@@ -257,7 +257,7 @@ void shard_member::announce() {
     return;
   for (const auto& known : actor_.state().proposers())
     if (const auto node = static_cast<node_id>(shard::node_of(known.life));
-        known.number != 0 && node != of_.self() && !replica_->has_voter(node)
+        known.number != 0 && node != of_.self()
         && !actor_.feed().is_attached(known.life))
       send(node, {.is = leader_message::kind::notice,
                   .term = replica_->raft().term()});
@@ -266,7 +266,8 @@ void shard_member::announce() {
 bool shard_member::follows_by_raft() const {
   return replica_ != nullptr && leader() != node_id::none
          && replica_->raft().leader() == leader()
-         && replica_->has_voter(of_.self());
+         && replica_->has_voter(of_.self())
+         && !parts_.on.shared().replicas_suspended.load();
 }
 
 bool shard_member::waits_for_leader() const {

@@ -25,7 +25,7 @@ public:
   shard_member& operator=(const shard_member&) = delete;
 
   bool leads() const noexcept override {
-    return replica_ != nullptr && replica_->raft().leads();
+    return is_leader() && replica_->raft().leads();
   }
   std::uint64_t term() const noexcept override {
     return replica_ != nullptr ? replica_->raft().term() : 0;
@@ -81,8 +81,10 @@ public:
 
 private:
   void make_replica(bool is_blank);
+  /// A replica whose disk hangs does not learn that it is deposed.
   bool is_leader() const noexcept {
-    return replica_ != nullptr && replica_->is_leader();
+    return replica_ != nullptr && replica_->is_leader()
+           && leader_.term() <= replica_->raft().term();
   }
   /// Whether the local replica votes, and the leader is the one that it
   /// follows.
@@ -91,7 +93,8 @@ private:
   void status_changed();
   void follow_leader();
   void look_for_leader();
-  /// On the leader, tells the nodes that Raft does not tell.
+  /// On the leader, tells the nodes that have not attached. Raft does not reach
+  /// those without a replica, or with a suspended one.
   void announce();
   void take(shard::node_id from, const leader_message& message);
   void grant_lease(leader_message request);

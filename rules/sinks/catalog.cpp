@@ -61,17 +61,6 @@ refusal messages_wait(const definition& of) {
               "the change over HTTP with ?discard=true"};
 }
 
-/// No node knows what the clients of the others have subscribed to.
-void warn_of_cluster(definition& rule) {
-  const std::string text =
-    "in a cluster $events/message/dropped never has the reason no_subscribers; "
-    "to see those messages, name their topics in FROM";
-  std::erase(rule.warnings, text);
-  if ((inputs{rule.from}.events & bit_of(actors::rule_event::message_dropped))
-      != 0)
-    rule.warnings.push_back(text);
-}
-
 std::string coming_key(const node_port& of) {
   return std::string{coming_prefix} + std::string{of.node_name()};
 }
@@ -139,8 +128,6 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
   after.modified_ms = port_.wall_ms();
   after.created_ms = is_new ? after.modified_ms : x.before.created_ms;
   if (after.of == subject::rule) {
-    if (port_.clustered())
-      warn_of_cluster(after);
     plan_holds(after, x.before);
   } else if (!is_of_schema_registry(after.of) && (after.enabled() || is_new)) {
     try_to_make(after, connector_of(after)); // a broken one can be disabled

@@ -100,7 +100,7 @@ base::result<void> check_backup_source(
   const auto pending =
     std::chrono::floor<std::chrono::seconds>(disk->log().timing().pending);
   const bool hangs = pending >= hanging_write;
-  if (!hangs && !node.shared().withdrawn.load() && !disk->ran_out_of_space())
+  if (!hangs && !node.shared().withdrawn.load() && !node.shared().replicas_suspended.load() && !disk->ran_out_of_space())
     return {};
   return base::error{
     base::error_kind::unavailable,
@@ -109,7 +109,7 @@ base::result<void> check_backup_source(
       "ctl alarms{}",
       hangs ? fmt::format("a write to the disk of {} has not finished for {} s",
                           disk->options().directory.string(), pending.count())
-            : "it has withdrawn from its cluster",
+            : "it has withdrawn its replicas from its cluster",
       node.shared().clustered() ? ", or use another node" : "")};
 }
 

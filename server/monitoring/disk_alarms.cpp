@@ -20,6 +20,12 @@ std::int64_t latency_ms(const disk_report& disk) {
     .count();
 }
 
+const char* describe_suspension(const disk_report& disk) {
+  return disk.withdrawn
+           ? "The node serves no clients, and the others go on without it"
+           : "The node keeps its clients, and the others store their data";
+}
+
 std::string describe_disk_fault(const disk_report& disk) {
   if (disk.state == disk_state::failed)
     return "is full, and a write has failed. The node stores nothing and "
@@ -31,7 +37,7 @@ std::string describe_disk_fault(const disk_report& disk) {
       "the node catches up by itself",
       print_bytes(disk.free_bytes),
       disk.suspended
-        ? "The node serves no clients, and the others go on without it"
+        ? describe_suspension(disk)
         : "The others go on without the node if a majority has space, and "
           "otherwise new messages are refused");
   return fmt::format(
@@ -39,7 +45,7 @@ std::string describe_disk_fault(const disk_report& disk) {
     "Check the disk, and what else uses it",
     latency_ms(disk),
     disk.suspended
-      ? "The node serves no clients, and the others go on without it"
+      ? describe_suspension(disk)
       : "The node leaves leadership to nodes with faster disks, and its own "
         "clients are served slowly");
 }

@@ -6,7 +6,8 @@ troupe_suites(actors backlog_shares_test.cpp busiest_test.cpp early_flushes_test
   proposal_pacer_test.cpp trace_rules_test.cpp waiting_messages_test.cpp)
 troupe_suites(actors query_codec_test.cpp)
 troupe_suites(actors session_parts_test.cpp)
-troupe_suites(actors feed_codec_test.cpp feed_parts_test.cpp feed_protocol_test.cpp)
+troupe_suites(actors feed_codec_test.cpp feed_parts_test.cpp feed_protocol_test.cpp
+  feed_unlogged_test.cpp)
 troupe_suites(actors early_claims_test.cpp)
 
 if(TROUPE_WITHOUT_CAF)

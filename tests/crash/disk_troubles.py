@@ -16,7 +16,8 @@ async def expect_the_others_to_go_on(scene: Scene, member: Member) -> None:
     await scene.expect(f"all nodes but {member.name} acknowledge messages", all_store)
 
 
-async def run_out_of_space(scene: Scene, fill: Callable[[DiskFaults], None]) -> None:
+async def run_out_of_space(scene: Scene, fill: Callable[[DiskFaults], None],
+                           withdraws: bool) -> None:
     member = scene.next()
     disk = scene.disk_of(member)
     address = next(x for x in scene.world.addresses if x.name == member.name)
@@ -24,21 +25,25 @@ async def run_out_of_space(scene: Scene, fill: Callable[[DiskFaults], None]) -> 
     try:
         async with scene.trouble("full disk", member):
             fill(disk)
-            await scene.expect_refusal(member)
+            if withdraws:
+                await scene.expect_refusal(member)
             await scene.expect_alarm(scene.cluster.members, f"node_disk_full:{member.name}")
             await expect_the_others_to_go_on(scene, member)
+            if not withdraws:
+                await scene.expect(f"{member.name} acknowledges messages",
+                                   lambda: scene.serves(member, stores=True))
     finally:
         address.disk_full = False
 
 
 async def full_disk(scene: Scene) -> None:
     """The free space falls below storage.full_space."""
-    await run_out_of_space(scene, lambda disk: disk.report_free(1 << 20))
+    await run_out_of_space(scene, lambda disk: disk.report_free(1 << 20), withdraws=False)
 
 
 async def no_space(scene: Scene) -> None:
     """Writes fail with ENOSPC, without a warning."""
-    await run_out_of_space(scene, DiskFaults.fail_writes)
+    await run_out_of_space(scene, DiskFaults.fail_writes, withdraws=True)
 
 
 async def slow_fsync(scene: Scene) -> None:

@@ -42,6 +42,9 @@ void take_feed_message(letter_kind kind, links::bytes_view input) {
   using namespace troupe::actors;
   const troupe::shard::time_base times{troupe::shard::time_point{}, 0};
   const auto again = [&](links::bytes_view in) {
+    if (kind == letter_kind::feed_publications)
+      return encode_publication_batch(decode_publication_batch(in, times),
+                                      times);
     return kind == letter_kind::feed_request
              ? encode_feed_request(decode_feed_request(in))
              : encode_feed_frame(decode_feed_frame(in, times), times);
@@ -91,7 +94,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data,
   const std::vector<std::uint8_t> aligned(data + 1, data + size);
   const auto input = data[0] < 128 ? links::bytes_view{aligned}
                                    : links::bytes_view{data + 1, size - 1};
-  switch (const auto kind = static_cast<letter_kind>(data[0] % 16)) {
+  switch (const auto kind = static_cast<letter_kind>(data[0] % 32)) {
   case letter_kind::state:
     round_trip(input, decode_part);
     break;
@@ -131,6 +134,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data,
     break;
   case letter_kind::feed_request:
   case letter_kind::feed_frame:
+  case letter_kind::feed_publications:
     take_feed_message(kind, input);
     break;
   default: // `fuzz_log_entry` covers proposals

@@ -96,6 +96,13 @@ BOOST_AUTO_TEST_CASE(only_what_lasts_goes_through_its_shard) {
   // Those only keep their place.
   BOOST_TEST(goes(one, {.durable_group = true}, way::shard, false));
   BOOST_TEST(goes(one, {.behind_others = true}, way::shard, false));
+  BOOST_TEST(
+    goes(one, {.disk_full = true, .clustered = true}, way::shard, false));
+  BOOST_TEST(
+    goes(one, {.clustered = true, .logs_everything = true}, way::shard, true));
+  BOOST_TEST(goes(one, {.stored_by_rule = true}, way::shard, false));
+  BOOST_TEST(
+    goes(one, {.clustered = true, .stored_by_rule = true}, way::shard, true));
 }
 
 BOOST_AUTO_TEST_CASE(qos_2_of_a_lasting_session_is_published_once) {

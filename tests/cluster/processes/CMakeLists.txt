@@ -43,3 +43,4 @@ troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPT
 also_with_long_cases(cluster_processes_edge)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS placement)
 also_with_long_cases(cluster_processes_placement)
+troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS unlogged)

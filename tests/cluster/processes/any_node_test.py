@@ -52,7 +52,7 @@ class Fleet(unittest.TestCase):
             self.leave_session(name)
             for topic, retain in ((f"cmd/{name}", False), (f"state/{name}", True),
                                   (f"$delayed/3600/later/{name}", False)):
-                self.assertEqual(0, self.publisher.publish_acked(topic, name.encode(), retain))
+                self.assertLess(self.publisher.publish_acked(topic, name.encode(), retain), 0x80)
 
     def answer(self, request: Request) -> Answer:
         if request.body == b"bad" and self.refuses:
@@ -208,7 +208,8 @@ class Placed(Fleet):
         api.delete("/clients/extra")
         api.get("/clients/extra", 404)
 
-        api.post("/publish", {"topic": "extra", "payload": "kept", "qos": 1, "retain": True})
+        retained = {"topic": "extra", "payload": "kept", "qos": 1, "retain": True}
+        self.assertIn(api.ask("POST", "/publish", retained)[0], (200, 202))
         kept = node.ask("retained", "show", "extra")
         self.assertEqual(b"kept", base64.b64decode(kept["payload"]))
         api.delete("/mqtt/retainer/message/extra")

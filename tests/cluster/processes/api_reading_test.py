@@ -108,7 +108,8 @@ class Together(ClusterCase):
             return api.ask("GET", f"/prometheus/stats?mode=all_nodes_{mode}",
                            headers={"Accept": "application/json"})[1]
         self.client(1, "near")
-        api.post("/publish", {"topic": "r", "payload": "x", "qos": 1, "retain": True})
+        retained = {"topic": "r", "payload": "x", "qos": 1, "retain": True}
+        self.assertIn(api.ask("POST", "/publish", retained)[0], (200, 202))
         eventually(lambda: [x["retained.count"] for x in api.get("/stats")] == [1] * 3)
         self.assertEqual(1, api.get("/stats?aggregate=true")["retained.count"])
         self.assertEqual(2, metrics("aggregated")["troupe_connections_count"])

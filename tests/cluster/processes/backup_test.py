@@ -117,7 +117,7 @@ class Restore(BackupCase):
         visitor.subscribe("$share/transient/jobs", 1)
         visitor.subscribe("$exclusive/window", 1)
         self.assertEqual(0, visitor.publish_acked("jobs", b"never acknowledged"))
-        self.assertEqual(0, visitor.publish_acked("state", b"on", retain=True))
+        self.assertLess(visitor.publish_acked("state", b"on", retain=True), 0x80)
 
         backup = self.folder / "backup"
         with self.load(self.a, self.b, self.c) as (publishers, subscribers):

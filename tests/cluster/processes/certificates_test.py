@@ -43,7 +43,7 @@ class Certificates(ReplacementCase):
         for node in self.nodes:
             eventually(lambda: "3 of 3 nodes; every" in node.ctl("cluster", "status").stdout)
         for client in self.witnesses:
-            self.assertEqual(client.publish_acked("count/witness", b"x"), 0)
+            self.assertLess(client.publish_acked("count/witness", b"x"), 0x80)
 
     def test_a_revoked_node_is_cut_off_until_it_has_a_new_certificate(self) -> None:
         self.turn_revocation_on()

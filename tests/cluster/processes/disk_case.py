@@ -1,5 +1,6 @@
 """A test case with the nodes a, b and c, whose disks the test can slow down and fill."""
 
+import contextlib
 import unittest
 from typing import Any
 
@@ -74,6 +75,15 @@ class DiskCase(unittest.TestCase):
             payload = b"%d" % len(self.acknowledged)
             self.assertEqual(client.publish_acked(topic, payload), 0, self.cluster.log())
             self.acknowledged.append(payload)
+
+    def serves(self, node: Node) -> bool:
+        with contextlib.suppress(OSError, AssertionError), Client(node.mqtt_port) as probe:
+            probe.connect("probe")
+            return True
+        return False
+
+    def wait_until_resumed(self, node: Node, seen_by: Node) -> None:
+        self.wait_for(lambda: not self.disk_of(node, seen_by).get("suspended", True))
 
     def wait_for_restart(self, node: Node) -> None:
         """Waits until the node is ready for the second time in the same process."""

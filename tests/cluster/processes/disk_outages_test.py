@@ -10,11 +10,9 @@ import pathlib
 import time
 import unittest
 
-from tests.cluster.processes.disk_case import (MEGABYTE, QUOTA_EXCEEDED, TOPICS,
-                                               USE_ANOTHER_SERVER, DiskCase)
+from tests.cluster.processes.disk_case import MEGABYTE, QUOTA_EXCEEDED, TOPICS, DiskCase
 from tests.support.api import Api, administrator
 from tests.support.client import Client
-from tests.support.packets import DISCONNECT
 from tests.support.small_disk import Disk, isolate_mounts
 
 
@@ -27,7 +25,7 @@ class SlowDisks(DiskCase):
             began = time.monotonic()
             if began >= end:
                 break
-            publisher.publish_acked("live/" + topic)
+            publisher.publish_acked("live/" + topic, b"x", retain=True)  # through the log
             listener.take(1)
             latencies.append(time.monotonic() - began)
             time.sleep(0.01)  # paces the load
@@ -70,16 +68,17 @@ class SlowDisks(DiskCase):
         self.start()
         own = self.client(self.a, "own")
         self.slow_down(delay_ms)
-        self.assertEqual(own.expect(DISCONNECT)[0], USE_ANOTHER_SERVER)
         self.wait_for(lambda: self.disk_of(self.a, self.b).get("suspended"))
+        self.publish(own)
         self.disks[self.a].heal()
-        self.wait_for_restart(self.a)
+        self.wait_until_resumed(self.a, self.b)
+        self.publish(own)
         self.check_delivery(self.a)
 
-    def test_a_node_whose_syncs_take_three_seconds_withdraws(self) -> None:
+    def test_a_node_whose_syncs_take_three_seconds_keeps_its_clients(self) -> None:
         self.check_stall(3000)
 
-    def test_a_node_whose_disk_hangs_withdraws(self) -> None:
+    def test_a_node_whose_disk_hangs_keeps_its_clients(self) -> None:
         self.check_stall(86_400_000)
 
     def test_a_backup_on_a_hanging_disk_is_refused_and_audited(self) -> None:
@@ -117,10 +116,10 @@ class FullDisks(DiskCase):
         for node in (self.a, self.b):
             self.disks[node].report_free(MEGABYTE)
         for client in clients:
-            self.wait_for(lambda: client.publish_acked("other") == QUOTA_EXCEEDED)
+            self.wait_for(lambda: client.publish_acked("other", b"x", True) == QUOTA_EXCEEDED)
         self.check_delivery(self.a)
         self.disks[self.a].heal()
-        self.wait_for(lambda: clients[2].publish_acked("other") < 0x80)
+        self.wait_for(lambda: clients[2].publish_acked("other", b"x", True) < 0x80)
 
     def test_a_leader_whose_writes_fail_declares_no_other_node_dead(self) -> None:
         self.start()
@@ -140,7 +139,7 @@ class FullDisks(DiskCase):
         publisher = self.client(self.b, "publisher")
         self.publish(publisher)
         for _ in range(1200):
-            self.assertLess(publisher.publish_acked("bulk", bytes(MEGABYTE // 2)), 0x80)
+            self.assertLess(publisher.publish_acked("bulk", bytes(MEGABYTE // 2), True), 0x80)
 
         def log_bytes(directory: pathlib.Path) -> int:
             total = 0
@@ -151,7 +150,7 @@ class FullDisks(DiskCase):
         self.wait_for(lambda: max(log_bytes(x.data_dir) for x in (self.b, self.c))
                       < 300 * MEGABYTE)
         self.disks[self.a].heal()
-        self.wait_for_restart(self.a)
+        self.wait_until_resumed(self.a, self.b)
         self.check_delivery(self.a)
 
     def test_a_node_outlasts_a_file_system_that_is_really_full(self) -> None:
@@ -168,7 +167,7 @@ class FullDisks(DiskCase):
                 file.write(bytes(MEGABYTE))
         while self.disk_of(a, b).get("state") != "failed":  # RocksDB allocates ahead
             self.assertTrue(a.runs(), a.log())
-            self.assertLess(publisher.publish_acked("bulk", bytes(MEGABYTE // 2)), 0x80)
+            self.assertLess(publisher.publish_acked("bulk", bytes(MEGABYTE // 2), True), 0x80)
         self.publish(publisher)
 
         # A start on the full disk waits as well.

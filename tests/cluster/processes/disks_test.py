@@ -6,14 +6,14 @@ usage: disks_test.py [TEST...]
 
 import unittest
 
-from tests.cluster.processes.disk_case import (MEGABYTE, QUOTA_EXCEEDED, SERVER_UNAVAILABLE,
-                                               SHARDS, USE_ANOTHER_SERVER, DiskCase)
+from tests.cluster.processes.disk_case import (MEGABYTE, QUOTA_EXCEEDED, SHARDS,
+                                               USE_ANOTHER_SERVER, DiskCase)
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS
 from tests.support.packets import DISCONNECT
 
 
 class Disks(DiskCase):
-    def test_a_full_node_withdraws_and_returns_when_the_majority_needs_it(self) -> None:
+    def test_a_full_node_keeps_its_clients_and_stores_when_the_majority_needs_it(self) -> None:
         a, b, c = self.cluster.nodes
         self.start(TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
         own = self.client(a, "own")
@@ -26,8 +26,6 @@ class Disks(DiskCase):
         self.publish(publisher)
 
         self.assertIn(str(a.data_dir), self.wait_for_alarm("node_disk_full:a", c))
-        self.assertEqual(own.expect(DISCONNECT)[0], USE_ANOTHER_SERVER)
-        self.client(a, "late", code=SERVER_UNAVAILABLE)
         self.wait_for(lambda: self.disk_of(a, b).get("suspended"))
         self.wait_until_others_lead(a, b)
         self.wait_for(lambda: '! the disk of node 1 "a"' in b.ctl("cluster", "status").stdout)
@@ -35,18 +33,22 @@ class Disks(DiskCase):
         self.assertNotRegex(a.log()[logged:], "no (majority|quorum)")
         written = a.metric("troupe_storage_log_groups_total")
         self.publish(publisher)
-        publisher.publish("live", b"QoS 0")
+        self.publish(own)
+        self.client(a, "new").publish("live", b"QoS 0")
         self.assertEqual(listener.take(1), [("live", b"QoS 0")])
         self.assertEqual(a.metric("troupe_storage_log_groups_total"), written)
 
         # No majority has space now: new messages are refused, and stored ones are delivered.
         c.kill()
-        self.wait_for_restart(a)
+        self.wait_until_resumed(a, b)
+        self.wait_for(lambda: not {"c", None} & set(self.leaders(a)))
+        self.wait_for(lambda: self.serves(a))
         self.check_delivery(a)
         late = self.client(a, "late")
-        self.wait_for(lambda: late.publish_acked("other") == QUOTA_EXCEEDED)
+        self.wait_for(lambda: late.publish_acked("other", b"x", retain=True) == QUOTA_EXCEEDED)
+        self.assertLess(late.publish_acked("other"), 0x80)
         self.disks[a].heal()
-        self.wait_for(lambda: late.publish_acked("other") < 0x80)
+        self.wait_for(lambda: late.publish_acked("other", b"x", retain=True) < 0x80)
         self.wait_for(lambda: "node_disk_full:a" not in self.alarms(b))
 
     def test_a_node_outlasts_failing_writes_and_catches_up(self) -> None:

@@ -27,7 +27,7 @@ class Placement(unittest.TestCase):
         a, b = cluster.nodes[:2]
         self.assertEqual([4] * 4, sizes(cluster.wait_until_placed()))
         with Client(a.port).connect("writer") as writer:
-            self.assertEqual(0, writer.publish_acked("kept", b"still here", retain=True))
+            self.assertLess(writer.publish_acked("kept", b"still here", retain=True), 0x80)
 
         self.refused(a, "an even number", "replicas", "4")
         self.refused(a, "5 replicas need 5 storing nodes", "replicas", "5")

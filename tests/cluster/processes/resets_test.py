@@ -55,7 +55,7 @@ class Recovery(BehindProxies):
         self.recover(a)
         self.cluster.start(a)
         old = self.client(c, "old")
-        self.assertEqual(old.publish_acked("only/old", b"kept", retain=True), 0)
+        self.assertLess(old.publish_acked("only/old", b"kept", retain=True), 0x80)
         # Only the recovered node can dial, and it reaches only b, which tells c.
         self.allow(a, b)
         old.expect(DISCONNECT)
@@ -63,7 +63,7 @@ class Recovery(BehindProxies):
             eventually(lambda: "cluster_superseded" in alarms(node), node.log)
             self.client(node, "refused", code=0x88)
         eventually(lambda: "superseded_node:b" in alarms(a), a.log)
-        self.assertEqual(self.client(a, "new").publish_acked("t"), 0)
+        self.assertLess(self.client(a, "new").publish_acked("t"), 0x80)
 
         # They remember it without the recovered node.
         self.reject(a)
@@ -101,7 +101,7 @@ class Recovery(BehindProxies):
         answer = a.ctl("cluster", "join", 2, "b", self.address(a, b))
         self.assertEqual(answer.returncode, 0, answer.stderr)
         self.cluster.start(b)
-        self.assertEqual(self.client(b, "joined").publish_acked("t"), 0)
+        self.assertLess(self.client(b, "joined").publish_acked("t"), 0x80)
         eventually(lambda: "superseded_node:b" not in alarms(a), a.log)
         self.assertEqual(a.ctl("cluster", "remove", "c").returncode, 0)
 

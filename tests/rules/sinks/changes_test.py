@@ -166,9 +166,12 @@ class ThreeNodes(UnderLoad):
     def publishers_port(self) -> int | None:
         return self.nodes[1].port
 
-    def test_a_reason_that_only_a_single_node_has_is_warned_of(self) -> None:
-        warning, = self.rule('SELECT * FROM "$events/message/dropped"')["warnings"]
-        self.assertIn("no_subscribers", warning)
+    def test_a_message_without_a_subscriber_is_an_event(self) -> None:
+        reader = self.reader()
+        self.rule('SELECT reason, topic FROM "$events/message/dropped" WHERE topic = \'nobody\'')
+        device = self.enterContext(Client(self.nodes[1].port)).connect("device")
+        eventually(lambda: bool(device.publish_acked("nobody") == 0x10), self.broker.log)
+        self.assertIn(b"no_subscribers", reader.take(1)[0][1])
 
     def test_qos_0_and_events_of_each_node_come_and_are_summed_up(self) -> None:
         reader = self.reader()

@@ -1,0 +1,217 @@
+// The parts of the path without a log, each by itself.
+
+#include "actors/feed/copy_queue.hpp"
+#include "actors/feed/publication_order.hpp"
+#include "actors/feed/publication_sender.hpp"
+#include "actors/feed/repetition_filter.hpp"
+#include "tests/actors/feed_support.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+BOOST_AUTO_TEST_SUITE(feed_unlogged_test)
+
+using namespace std::chrono_literals;
+using namespace troupe::actors;
+using namespace troupe::test;
+namespace shard = troupe::shard;
+
+namespace {
+
+const auto each = boost::test_tools::per_element();
+using lines = std::vector<std::string>;
+using nodes = std::vector<std::uint32_t>;
+constexpr auto other_node = shard::life_of(2, 1);
+
+/// Node 1 leads in term 7.
+term_proof proof_among(std::uint64_t count) {
+  std::vector<shard::node_id> voters;
+  voters.reserve(count);
+  for (std::uint64_t node = 1; node <= count; ++node)
+    voters.push_back(shard::node_id{node});
+  term_proof proof{1};
+  proof.begin_term(7);
+  proof.set_voters(voters);
+  return proof;
+}
+
+struct sending final : publication_sender::listener {
+  void left_backlog(const unlogged_publication&) override { ++freed; }
+  void finished(unlogged_publication&& what, publication_sender::outcome how,
+                std::uint64_t repeated) override {
+    const bool is_returned = how == publication_sender::outcome::returned;
+    outcomes.push_back(
+      std::string{what.message->topic()}
+      + (is_returned ? " logged as " + std::to_string(repeated) : ""));
+  }
+  void add(const std::string& topic, std::size_t size = 1) {
+    auto message = feed_message(topic, std::string(size, '.'));
+    const auto key = order_key(*message);
+    sender.add({std::move(message), {}, 0, key, 0, false});
+  }
+  std::optional<publication_batch> next(std::uint64_t stream = 1) {
+    return sender.next_batch(stream, feed_start);
+  }
+
+  publication_sender sender{*this};
+  std::size_t freed = 0;
+  lines outcomes;
+};
+
+struct ordering final : publication_order::ways {
+  std::uint64_t relay(publication_order::publication&& what) override {
+    passed.push_back("relay " + std::string{what.command.message->topic()});
+    return ++number;
+  }
+  void log(publication_order::publication&& what) override {
+    passed.push_back("log " + std::string{what.command.message->topic()});
+  }
+  void hurry() override { is_hurried = true; }
+  void add(const std::string& name, bool logged, std::uint64_t key = 1) {
+    shard::publish_command command;
+    command.message = feed_message(name);
+    command.logged = logged;
+    order.add({std::move(command), key, 0});
+  }
+  lines take() { return std::exchange(passed, {}); }
+
+  publication_order order{*this};
+  std::uint64_t number = 0;
+  bool is_hurried = false;
+  lines passed;
+};
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(a_round_needs_a_majority_that_is_still_in_the_term) {
+  auto proof = proof_among(5);
+  const auto earlier = proof.request();
+  const auto round = proof.request();
+  proof.confirm(2, 7, round);
+  proof.confirm(3, 8, round); // it has voted for a later leader
+  proof.confirm(4, 7, earlier);
+  proof.confirm(9, 7, round); // it is no voter
+  BOOST_TEST(proof.is_proven(earlier));
+  BOOST_TEST(!proof.is_proven(round));
+  proof.confirm(5, 7, round);
+  BOOST_TEST(proof.is_proven(round));
+  BOOST_TEST(!proof.is_proven_by(2, 7));
+  BOOST_TEST(proof_among(3).is_proven_by(2, 7));
+  BOOST_TEST(!proof_among(3).is_proven_by(2, 0));
+}
+
+BOOST_AUTO_TEST_CASE(a_leader_asks_the_fewest_voters_and_after_a_tick_all) {
+  auto proof = proof_among(3);
+  const nodes attached{2, 3};
+  proof.confirm(3, 7, proof.request());
+  proof.request();
+  BOOST_TEST(proof.take_voters_to_ask(attached).empty());
+  proof.hurry();
+  BOOST_TEST(proof.take_voters_to_ask(attached) == nodes{3}, each);
+  BOOST_TEST(proof.take_voters_to_ask(attached).empty());
+  proof.tick();
+  BOOST_TEST(proof.take_voters_to_ask(attached).size() == 2U);
+}
+
+BOOST_AUTO_TEST_CASE(unfinished_messages_are_repeated_in_the_next_stream) {
+  sending node;
+  node.add("a");
+  node.add("b");
+  BOOST_TEST(node.next()->messages.size() == 2U);
+  node.sender.finish({1, 1}, feed_start);
+  const auto again = node.next(2);
+  BOOST_TEST(again->messages.at(0).number == 2U);
+  BOOST_TEST(again->repeated == 2U);
+  node.sender.finish({1, 2}, feed_start); // of the former leader
+  BOOST_TEST(node.outcomes == lines{"a"}, each);
+  BOOST_TEST(node.freed == 2U);
+}
+
+BOOST_AUTO_TEST_CASE(later_messages_of_a_topic_follow_a_returned_one) {
+  sending node;
+  node.add("a");
+  node.next();
+  node.add("b");
+  node.add("a");
+  node.next(2);
+  node.add("a");
+  node.sender.finish({2, 1, {}, {1}}, feed_start);
+  BOOST_TEST(node.outcomes
+               == (lines{"a logged as 1", "a logged as 0", "a logged as 0"}),
+             each);
+  node.sender.finish({2, 3, {}, {3}}, feed_start);
+  BOOST_TEST(node.outcomes.back() == "b");
+  BOOST_TEST(node.sender.empty());
+  BOOST_TEST(node.freed == 4U);
+}
+
+BOOST_AUTO_TEST_CASE(a_full_window_keeps_credit_and_asks_for_an_answer) {
+  sending node;
+  for (int i = 0; i < 100; ++i)
+    node.add("t", 10'000);
+  bool is_urgent = false;
+  while (const auto batch = node.next())
+    is_urgent = batch->is_urgent;
+  BOOST_TEST(is_urgent);
+  BOOST_TEST(node.freed * 10'000 < publication_sender::unfinished_bytes_max
+                                     + 10'000);
+}
+
+BOOST_AUTO_TEST_CASE(a_large_message_waits_until_it_cannot_overtake) {
+  sending node;
+  node.add("small");
+  node.add("large", 100'000);
+  BOOST_TEST(!node.next()->is_bulk);
+  BOOST_TEST(!node.next().has_value());
+  node.sender.finish({1, 1}, feed_start);
+  BOOST_TEST(node.next()->is_bulk);
+}
+
+BOOST_AUTO_TEST_CASE(a_way_changes_only_when_nothing_is_unfinished) {
+  ordering node;
+  node.add("1", false);
+  node.add("2", true);
+  node.add("3", false);
+  node.add("4", true);
+  node.add("5", false);
+  node.add("other", false, 2);
+  BOOST_TEST(node.take() == (lines{"relay 1", "relay other"}), each);
+  BOOST_TEST(node.is_hurried);
+  node.order.set_finished(1);
+  BOOST_TEST(node.take() == (lines{"log 2", "log 3", "log 4"}), each);
+  node.order.set_committed(node.order.close_round());
+  BOOST_TEST(node.take() == lines{"relay 5"}, each);
+}
+
+BOOST_AUTO_TEST_CASE(a_node_takes_no_number_of_a_topic_twice_or_late) {
+  repetition_filter filter;
+  auto& origin = *filter.origin_of({other_node, 0, {}});
+  BOOST_TEST(origin.take({3, feed_message("a")}));
+  BOOST_TEST(!origin.take({3, feed_message("a")}));
+  BOOST_TEST(!origin.take({2, feed_message("a")}));
+  BOOST_TEST(origin.take({1, feed_message("b")}));
+  BOOST_TEST(filter.has_had({{feed_message("a"), {}}, other_node, 3}));
+  BOOST_TEST(!filter.has_had({{feed_message("c"), {}}, other_node, 2}));
+  BOOST_TEST(filter.origin_of({shard::next_life(other_node), 0, {}})
+               ->take({1, feed_message("a")}));
+}
+
+BOOST_AUTO_TEST_CASE(a_silent_node_is_skipped_only_after_its_mark_is_logged) {
+  auto proof = proof_among(3);
+  copy_queue queue{other_node, 0, feed_start};
+  const auto serial =
+    queue.add({}, message_copy{feed_message("t"), {}}, feed_start);
+  BOOST_TEST(!queue.review(proof, feed_start + 999ms).has_value());
+  const auto later = feed_start + 1s;
+  BOOST_TEST(!queue.review(proof, later).has_value()); // it may be deposed
+  proof.confirm(3, 7, proof.round());
+  const auto mark = queue.review(proof, later);
+  BOOST_TEST((mark && mark->behind && mark->term == 7));
+  queue.set_mark(6); // a former leader's command
+  queue.review(proof, later);
+  BOOST_TEST(!queue.is_settled(serial));
+  queue.set_mark(7);
+  queue.review(proof, later);
+  BOOST_TEST(queue.is_settled(serial));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
