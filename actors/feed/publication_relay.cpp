@@ -20,7 +20,7 @@ bool publication_relay::receive(publication_batch&& batch) {
   }
   if (batch.sequence != ++from.sequence)
     return false;
-  from.queued.push_back(std::move(batch));
+  from.queued.push_back({std::move(batch), 0});
   return true;
 }
 
@@ -65,15 +65,19 @@ bool publication_relay::has_remote_route(std::string_view topic) {
 
 // ---- admitting -------------------------------------------------------------
 
-void publication_relay::admit(relay_context& context, feed_place place,
+void publication_relay::admit(relay_context& context,
+                              shard::log_index committed, feed_place place,
                               shard::time_point now) {
   for (auto& entry : origins_) {
     auto& from = entry.second;
-    for (auto& batch : from.queued)
+    for (auto& one : from.queued)
+      one.after = one.after == 0 ? committed : one.after;
+    auto at = from.queued.begin();
+    for (; at != from.queued.end() && at->after < place.index; ++at)
       // Otherwise the node sends its messages again, without the fenced ones.
-      if (context.admits(batch.life, batch.fences))
-        admit(from, batch, context, place, now);
-    from.queued.clear();
+      if (context.admits(at->batch.life, at->batch.fences))
+        admit(from, at->batch, context, place, now);
+    from.queued.erase(from.queued.begin(), at);
   }
 }
 

@@ -60,8 +60,12 @@ public:
   /// @param nodes  the incarnations that the shard's state knows.
   void set_nodes(std::span<const shard::applied_row::proposer> nodes,
                  shard::time_point now);
-  /// Relays the queued batches, with their copies at `place`.
-  void admit(relay_context& context, feed_place place, shard::time_point now);
+  /// Relays each queued batch once the entries that were committed when it came
+  /// are applied. A follower may have applied them first, and a client may have
+  /// published because of that.
+  /// @param place  matches the leader's state now.
+  void admit(relay_context& context, shard::log_index committed,
+             feed_place place, shard::time_point now);
   /// Takes confirmations, and tells the nodes what is finished.
   /// @returns the commands that the leader has to propose.
   std::vector<shard::node_behind_command> advance(shard::time_point now);
@@ -73,6 +77,10 @@ public:
   void tick() noexcept { reports_all_ = true; }
 
 private:
+  struct queued_batch {
+    publication_batch batch;
+    shard::log_index after = 0; ///< 0: `admit` has not seen it yet
+  };
   struct admitted_batch {
     std::uint64_t round = 0;
     publications_finished outcome;
@@ -86,7 +94,7 @@ private:
     shard::node_life life = shard::node_life::alone;
     std::uint64_t stream = 0;
     std::uint64_t sequence = 0;
-    std::vector<publication_batch> queued;
+    std::vector<queued_batch> queued;
     std::uint64_t last = 0;   ///< the last number that was admitted
     std::uint64_t urgent = 0; ///< somebody waits for the numbers up to here
     std::deque<admitted_batch> unfinished;

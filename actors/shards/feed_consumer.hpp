@@ -64,8 +64,9 @@ public:
   /// entries.
   bool is_busy() const noexcept {
     return client_.has_items() || wills_.holds_grants() || publisher_.is_busy()
-           || claims_.is_busy() || (replica_index_ < own_index_
- && !reactor_.shared().replicas_suspended.load());
+           || claims_.is_busy()
+           || (replica_index_ < own_index_
+               && !reactor_.shared().replicas_suspended.load());
   }
 
   // The feed and the local replica both report the cluster metadata. These

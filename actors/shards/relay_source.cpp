@@ -32,9 +32,8 @@ void relay_source::run() {
   if (!is_current_)
     return;
   auto& relay = server_.relay();
-  // A follower may have applied an entry before this replica, and a client may
-  // have published because of it.
-  relay.admit(*this, {applier_.last_committed() + 1, 0}, reactor_.now());
+  relay.admit(*this, applier_.last_committed(), server_.window().place(),
+              reactor_.now());
   for (const auto& mark : relay.advance(reactor_.now())) {
     if (mark.behind)
       count(reactor_.numbers().feed_behind_marks);

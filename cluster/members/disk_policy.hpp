@@ -16,17 +16,17 @@ bool majority_is_up(const cluster_view& view);
 
 enum class participation : std::uint8_t {
   serving,
-  /// The node still replicates, so that it can hand over its leadership, and the
-  /// sessions of its clients if it cannot keep them.
+  /// The node still replicates, so that it can hand over its leadership, and
+  /// the sessions of its clients if it cannot keep them.
   leaving,
   /// The node's replicas exchange no messages, so nothing new reaches its disk.
   suspended,
 };
 
-/// A node with a full or stalled disk suspends its replicas while each of its shards has a
-/// majority without it. It returns when its disk recovers, or when the others
-/// need it. Quorums stay the same, so no decision here can lose acknowledged
-/// data. The class has no clock and is not thread-safe.
+/// A node with a full or stalled disk suspends its replicas while each of its
+/// shards has a majority without it. It returns when its disk recovers, or when
+/// the others need it. Quorums stay the same, so no decision here can lose
+/// acknowledged data. The class has no clock and is not thread-safe.
 class disk_policy {
 public:
   /// Call it once a second, with this node's newest report in the view.

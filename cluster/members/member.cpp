@@ -296,7 +296,8 @@ bool member::on_message(links::node_id peer, links::lane x,
                                     + links::to_string(peer) + ": " + e.what());
     return true;
   }
-  if (shards_.node() == nullptr || disk_.drops(kind_in(channel), false) || is_superseded())
+  if (shards_.node() == nullptr || disk_.drops(kind_in(channel), false)
+      || is_superseded())
     return true; // whoever sent it sends it again
   const auto shard = shard_in(channel);
   if (shard >= shards_.shards())

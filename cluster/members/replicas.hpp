@@ -104,8 +104,8 @@ public:
   /// `peer` has said that it serves no clients any more. It is declared dead
   /// and replaced as a leader at once. Any thread.
   void process_ended(shard::node_id peer);
-  /// `peer` has suspended its replicas, and is replaced as a leader at once. Any
-  /// thread.
+  /// `peer` has suspended its replicas, and is replaced as a leader at once.
+  /// Any thread.
   void replicas_suspended(shard::node_id peer);
   /// See `lives::ended`. Any thread.
   void incarnations_ended(shard::node_life before);

@@ -100,7 +100,8 @@ base::result<void> check_backup_source(
   const auto pending =
     std::chrono::floor<std::chrono::seconds>(disk->log().timing().pending);
   const bool hangs = pending >= hanging_write;
-  if (!hangs && !node.shared().withdrawn.load() && !node.shared().replicas_suspended.load() && !disk->ran_out_of_space())
+  if (!hangs && !node.shared().withdrawn.load()
+      && !node.shared().replicas_suspended.load() && !disk->ran_out_of_space())
     return {};
   return base::error{
     base::error_kind::unavailable,

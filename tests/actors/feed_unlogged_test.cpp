@@ -152,8 +152,8 @@ BOOST_AUTO_TEST_CASE(a_full_window_keeps_credit_and_asks_for_an_answer) {
   while (const auto batch = node.next())
     is_urgent = batch->is_urgent;
   BOOST_TEST(is_urgent);
-  BOOST_TEST(node.freed * 10'000 < publication_sender::unfinished_bytes_max
-                                     + 10'000);
+  BOOST_TEST(node.freed * 10'000
+             < publication_sender::unfinished_bytes_max + 10'000);
 }
 
 BOOST_AUTO_TEST_CASE(a_large_message_waits_until_it_cannot_overtake) {

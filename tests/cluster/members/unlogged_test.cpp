@@ -238,7 +238,8 @@ BOOST_FIXTURE_TEST_CASE(a_change_of_leader_under_the_mark_ends_the_clients,
   BOOST_TEST(by.live());
 }
 
-BOOST_AUTO_TEST_CASE(too_many_copies_for_a_node_that_is_behind_end_its_clients) {
+BOOST_AUTO_TEST_CASE(
+  too_many_copies_for_a_node_that_is_behind_end_its_clients) {
   troupe::cluster::members::replica_options how;
   how.feed_bytes = 20'000;
   relaying on{how};
