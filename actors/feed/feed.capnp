@@ -143,6 +143,7 @@ struct Item {
     relayedCopies @27 :RelayedCopies;
     publicationsFinished @28 :PublicationsFinished;
     copiesMissed @29 :Void;
+    doubtedLease @30 :GroupMessage; # without a message
   }
 }
 

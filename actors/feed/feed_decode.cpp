@@ -273,6 +273,11 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
     return unclaimed_message{
       {std::move(x.share_name), std::move(x.filter), x.position}};
   }
+  case feed_wire::Item::DOUBTED_LEASE: {
+    auto x = read_group_message(from.getDoubtedLease(), in);
+    return doubted_lease{
+      {std::move(x.share_name), std::move(x.filter), x.position}};
+  }
   case feed_wire::Item::FENCED:
     return client_fenced{shard::read(from.getFenced())};
   case feed_wire::Item::METADATA_ANSWER: {

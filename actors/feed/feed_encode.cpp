@@ -224,6 +224,9 @@ struct item_writer {
   void operator()(const unclaimed_message& x) {
     write_group_place(to.initUnclaimed(), x.place);
   }
+  void operator()(const doubted_lease& x) {
+    write_group_place(to.initDoubtedLease(), x.place);
+  }
   void operator()(const client_fenced& x) {
     shard::write(to.initFenced(), x.former);
   }

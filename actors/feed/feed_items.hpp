@@ -76,6 +76,10 @@ struct group_message {
 struct unclaimed_message {
   shard::group_place place;
 };
+/// In the summary after a gap; see `doubted_leases`.
+struct doubted_lease {
+  shard::group_place place;
+};
 /// See `shard::fence_command`.
 struct client_fenced {
   client_ref former;
@@ -164,7 +168,7 @@ using feed_item =
                retained_presence, will_forwarded, outbox_confirmed,
                metadata_change, forward_applied, lost_connection,
                shard_totals_ptr, repeated_copy, relayed_copies,
-               publications_finished, copies_missed>;
+               publications_finished, copies_missed, doubted_lease>;
 
 /// The same for all messages of one publisher on one topic, whose order counts.
 std::uint64_t order_key(const protocol::message& message) noexcept;

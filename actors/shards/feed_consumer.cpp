@@ -52,6 +52,9 @@ void feed_consumer::finish_pending() {
     } else if (auto* scan = std::get_if<shard::retained_read>(&command)) {
       const auto who = scan->who;
       client_.read(who, std::move(*scan));
+    } else if (const auto* back =
+                 std::get_if<shard::group_return_command>(&command)) {
+      doubted_.remove(back->share_name, back->filter, back->sequence);
     }
 }
 
@@ -60,6 +63,8 @@ void feed_consumer::tick() {
                                                    : reactor_.now());
   client_.tick(proposer_.pending() != nullptr, reactor_.now());
   publisher_.tick();
+  for (auto& place : doubted_.take_due(access_.number(), reactor_.now()))
+    take(unclaimed_message{std::move(place)});
   claims_.claimant().tick(reactor_.now());
 }
 
@@ -121,6 +126,7 @@ void feed_consumer::take(const copies_missed&) {
 }
 
 void feed_consumer::take(group_message& x) {
+  doubted_.remove(x.share_name, x.filter, x.position.sequence);
   if (x.message && groups_.empty())
     deliver_to_group(reactor_, access_.number(), x.share_name, x.filter,
                      x.message, x.position, x.failures);

@@ -2,6 +2,7 @@
 // Carries out a shard's feed on this node.
 
 #include "actors/claims/early_claim_sender.hpp"
+#include "actors/feed/doubted_leases.hpp"
 #include "actors/feed/feed_client.hpp"
 #include "actors/feed/group_arrivals.hpp"
 #include "actors/feed/open_queries.hpp"
@@ -100,6 +101,7 @@ private:
   void take(read_answer& x);
   void take(group_message& x);
   void take(const unclaimed_message& x);
+  void take(const doubted_lease& x) { doubted_.add(x.place, reactor_.now()); }
   void take(const client_fenced& x);
   void take(const metadata_answer& x);
   void take(const entry_outcome& x);
@@ -133,6 +135,7 @@ private:
   repetition_filter repetitions_;
   will_barrier wills_;
   group_arrivals groups_;
+  doubted_leases doubted_;
   bool has_started_ = false; ///< the first summary has been delivered
   bool has_settled_ = false;
   bool has_totals_ = false;

@@ -159,6 +159,12 @@ std::vector<feed_item> feed_source::summarize(shard::node_life of,
   for (const auto& x : state.proposers())
     items.emplace_back(incarnation_seen{x.life});
   items.emplace_back(retained_presence{state.retained_count() != 0});
+  if (is_gap && state.has(base::features::unlogged_publications))
+    state.for_each_lease(
+      of, [&](const shard::filter_name& group, std::uint64_t sequence) {
+        items.emplace_back(doubted_lease{
+          {group.share_name, group.filter, {replica_.number(), sequence}}});
+      });
   auto confirmed = state.forwarded();
   state.for_each_forward(
     [&](std::uint16_t to, const shard::forward_command& x) {

@@ -223,6 +223,16 @@ public:
         x.group->leased.size());
     });
   }
+  /// Calls `f(filter_name, sequence)` for each message of a group that members
+  /// on that node have.
+  template <class F>
+  void for_each_lease(node_life of, F&& f) const {
+    filters_.for_each_group([&](const filter_state& x) {
+      for (const auto& lease : x.group->leased)
+        if (lease.second == of)
+          f(x.name, lease.first);
+    });
+  }
   /// Calls `f(client_id, row)` for the sessions whose rows are in memory; of a
   /// null row there is none, whatever the disk has.
   template <class F>

@@ -91,6 +91,7 @@ feed_frame sample_frame() {
                      sample_batch().messages)});
   items.emplace_back(publications_finished{2, 9, {5, 6}, {7}});
   items.emplace_back(copies_missed{});
+  items.emplace_back(doubted_lease{{"g", "f", {1, 37}}});
   items.emplace_back(retained_presence{true});
   items.emplace_back(std::make_shared<const shard_totals>());
   items.emplace_back(will_forwarded{39, {1, 40}});

@@ -253,6 +253,28 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((device.disconnected == reason_code::server_busy));
 }
 
+BOOST_FIXTURE_TEST_CASE(a_group_gets_the_messages_that_no_window_has_any_more,
+                        relaying) {
+  auto& lost = all.connect(4, {.id = "lost"});
+  all.subscribe(lost, "$share/g/" + topic);
+  auto& by = publisher(2);
+  lose_frames_for(4);
+  publish(by);
+  all.advance(100ms);
+  BOOST_TEST_REQUIRE(by.accepted == 1U);
+  auto& left = all.connect(3, {.id = "left"});
+  all.subscribe(left, "$share/g/" + topic);
+  all.flush(1);
+  all.advance(2s);
+  all.kill(1);
+  all.start(1);
+  all.lead(1, 1);
+  all.lose({});
+  all.advance(15s);
+  BOOST_TEST((lost.disconnected == reason_code::server_busy));
+  BOOST_TEST(left.payloads() == sent, each);
+}
+
 BOOST_FIXTURE_TEST_CASE(a_leader_without_a_majority_acknowledges_nothing,
                         relaying) {
   auto& by = publisher(1);
