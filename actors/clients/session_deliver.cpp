@@ -12,7 +12,7 @@ namespace troupe::actors {
 using protocol::drop_reason;
 using protocol::outbound;
 using protocol::qos;
-using in_flight = protocol::client_session::in_flight;
+using sent_message = protocol::client_session::in_flight;
 
 bool session::is_full() const noexcept {
   return extras_ ? rules_.queue_full(extras_->retained.held().size(),
@@ -518,8 +518,8 @@ void session::checkpoint() {
       return;
     command.kept.emplace_back(shard::copy_of(x), id, released);
   };
-  rules_.for_each_in_flight([&](in_flight& x) {
-    keep(x.what, x.packet_identifier, x.now == in_flight::state::released);
+  rules_.for_each_in_flight([&](sent_message& x) {
+    keep(x.what, x.packet_identifier, x.now == sent_message::state::released);
   });
   rules_.for_each_queued([&](outbound& x) { keep(x, 0, false); });
   for (const auto& x : extras_->retained.held())

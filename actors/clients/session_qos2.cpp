@@ -10,7 +10,7 @@ namespace troupe::actors {
 
 using protocol::qos;
 using shard::outbound_state;
-using in_flight = protocol::client_session::in_flight;
+using sent_message = protocol::client_session::in_flight;
 using protocol::packet_type;
 using protocol::reason_code;
 
@@ -24,7 +24,7 @@ void session::note(std::uint16_t packet_identifier, shard_position position,
     send_notes(); // else with what comes meanwhile
 }
 
-void session::note_sent(in_flight& x) {
+void session::note_sent(sent_message& x) {
   auto& journal = more().journal;
   const auto* progress = extras_->backlog.find(x.what.position.shard);
   const bool stored = progress != nullptr
@@ -35,7 +35,7 @@ void session::note_sent(in_flight& x) {
     send_notes();
 }
 
-void session::bind_to_this(in_flight& x) {
+void session::bind_to_this(sent_message& x) {
   // A session that ends with its connection: its shard must not give the
   // message to anybody else from now on, a crash included [MQTT-4.8.2-5].
   const auto& group = *static_cast<const shared_group*>(x.what.group);
@@ -48,7 +48,7 @@ void session::bind_to_this(in_flight& x) {
 
 void session::handle(const group_taken& in) {
   if (const auto* open = rules_.in_flight_with(in.packet_identifier);
-      open != nullptr && open->now == in_flight::state::sent)
+      open != nullptr && open->now == sent_message::state::sent)
     send_in_flight(*open, false);
 }
 
@@ -81,7 +81,7 @@ void session::handle(const outbound_noted&) {
 
 void session::send_packet(qos2_journal::held_packet& x) {
   if (x.qos0.message) {
-    in_flight once;
+    sent_message once;
     once.what = std::move(x.qos0);
     send_in_flight(once, false);
     return;
@@ -92,11 +92,11 @@ void session::send_packet(qos2_journal::held_packet& x) {
   if (x.what == qos2_journal::held_packet::kind::pubrel)
     connection_->send_ack(packet_type::pubrel, x.packet_identifier,
                           reason_code::success);
-  else if (open->now == in_flight::state::sent)
+  else if (open->now == sent_message::state::sent)
     send_in_flight(*open, false);
 }
 
-void session::send_in_flight(const in_flight& x, bool again) {
+void session::send_in_flight(const sent_message& x, bool again) {
   protocol::delivery how;
   how.qos = x.what.qos;
   how.retain = x.what.retain;
@@ -141,7 +141,7 @@ void session::handle(const inbound_noted& in) {
 // ---- after a crash ---------------------------------------------------------
 
 void session::begin_recovery(const std::vector<outbound_state>& states,
-                             std::vector<in_flight>&& kept) {
+                             std::vector<sent_message>&& kept) {
   auto wanted = more().journal.begin_recovery(rules_, states, std::move(kept));
   for (auto& [shard, sequences] : wanted) {
     shard::fetch_read read;

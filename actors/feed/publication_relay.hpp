@@ -4,7 +4,6 @@
 #include "actors/feed/copy_queue.hpp"
 #include "shard/state/rows.hpp"
 
-#include <boost/container/small_vector.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include <deque>
@@ -85,9 +84,7 @@ private:
     std::uint64_t round = 0;
     publications_finished outcome;
     /// Each receiving node, with the serial of its last copy.
-    boost::container::small_vector<std::pair<shard::node_life, std::uint64_t>,
-                                   3>
-      copies;
+    std::vector<std::pair<shard::node_life, std::uint64_t>> copies;
   };
   /// One attachment of a publishing node.
   struct origin {

@@ -223,15 +223,15 @@ bool shard_actor::may_answer_locally(freshness wanted) const {
 }
 
 void shard_actor::ask(shard_query query, freshness wanted,
-                      std::chrono::milliseconds timeout, query_callback done) {
+                      std::chrono::milliseconds timeout, query_callback reply) {
   if (ended())
-    return done(nullptr);
+    return reply(nullptr);
   count(here().numbers().shard_queries);
   if (!access_.clustered())
-    return replica_->queries().run(query, std::move(done));
+    return replica_->queries().run(query, std::move(reply));
   const bool is_local = may_answer_locally(wanted);
   query_callback finish = [this, query, wanted, timeout, is_local,
-                           tell = std::move(done)](shard_answer_ptr answer) {
+                           tell = std::move(reply)](shard_answer_ptr answer) {
     if (!answer && is_local) // the replica has moved away, or got a snapshot
       return ask(query, freshness::current, timeout, tell);
     if (!answer && may_answer_locally(wanted)) // the node has lost its majority
@@ -255,19 +255,19 @@ void shard_actor::ask(shard_query query, freshness wanted,
 
 void shard_actor::ask_after_barrier(const shard_query& query,
                                     shard::time_point deadline,
-                                    const query_callback& done) {
-  const auto run = [this, query, done] {
+                                    const query_callback& reply) {
+  const auto run = [this, query, reply] {
     if (replica_ && !replica_->is_installing())
-      replica_->queries().run(query, done);
+      replica_->queries().run(query, reply);
     else
-      done(nullptr);
+      reply(nullptr);
   };
   consumer_.queries().add(barrier_read{}, deadline,
-                          [this, run, done](const shard_answer_ptr& passed) {
+                          [this, run, reply](const shard_answer_ptr& passed) {
                             if (passed)
                               consumer_.when_replica_is_level(run);
                             else
-                              done(nullptr);
+                              reply(nullptr);
                           });
 }
 

@@ -190,7 +190,7 @@ void raft_log::carry_out(raft_engine::output kind,
     const auto index = next();
     const auto term = next();
     const auto type = static_cast<shard::entry_type>(next());
-    return append(index, {term, type, in});
+    return store_entry(index, {term, type, in});
   }
   case raft_engine::output::send: {
     const auto to = static_cast<shard::node_id>(next());
@@ -248,7 +248,7 @@ void raft_log::set_status(raft_role role, shard::node_id leader,
     callbacks_.status_changed();
 }
 
-void raft_log::append(shard::log_index index, const shard::raft_entry& x) {
+void raft_log::store_entry(shard::log_index index, const shard::raft_entry& x) {
   if (index <= last_)
     store_.truncate(options_.shard, index);
   auto bytes = shard::encode_raft_entry(x);

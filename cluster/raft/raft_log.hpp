@@ -218,7 +218,7 @@ private:
   void time_passed(std::uint64_t ticks);
   void carry_out(raft_engine::output kind, std::span<const std::uint8_t> in);
   void set_status(raft_role role, shard::node_id leader, std::uint64_t term);
-  void append(shard::log_index index, const shard::raft_entry& x);
+  void store_entry(shard::log_index index, const shard::raft_entry& x);
   void commit(shard::log_index index, const shard::raft_entry& x);
   void installed(bool goes_on);
   void refuse(std::uint64_t number);
