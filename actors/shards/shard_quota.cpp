@@ -12,7 +12,9 @@ std::vector<std::uint32_t> shard_quota::full_filters() const {
   if (access_.totals())
     full = access_.totals()->full_filters;
   auto* const disk = access_.storage();
-  if (disk == nullptr || disk->space() == storage::space_level::enough)
+  // Nothing reaches the disk of a node whose replicas are suspended.
+  if (disk == nullptr || disk->space() == storage::space_level::enough
+      || reactor_.shared().replicas_suspended.load())
     return full;
   const auto own = disk->shares().full_in(access_.number());
   full.insert(full.end(), own.begin(), own.end());
