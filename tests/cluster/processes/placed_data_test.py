@@ -59,7 +59,8 @@ class PlacedData(unittest.TestCase):
                    lambda: node.ctl("cluster", "verify", "--last").stdout)
 
     def recover(self, node: Node, *words: object) -> "subprocess.CompletedProcess[str]":
-        return node.ctl("--config", node.configuration, "cluster", "recover", *words)
+        return troupe("ctl", "--data-dir", node.data_dir, "--config", node.configuration,
+                      "cluster", "recover", *words, env={"TROUPE_SHARDS__COUNT": str(SHARDS)})
 
     def test_a_backup_on_an_edge_node_is_restored_whole(self) -> None:
         self.start(nodes=4, edges=1)
