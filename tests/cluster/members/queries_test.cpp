@@ -231,7 +231,9 @@ BOOST_AUTO_TEST_CASE(a_query_is_repeated_to_the_next_leader) {
 
 // The deposed leader has not heard of the session, and must not say so.
 BOOST_AUTO_TEST_CASE(a_leader_without_a_majority_answers_no_current_query) {
-  three_nodes all{with_edge()};
+  troupe::cluster::members::replica_options how;
+  how.node_timeout = 10s;
+  three_nodes all{with_edge(), how};
   all.lead(2, 0);
   all.lead(1, 1);
   all.cut(1);

@@ -97,7 +97,8 @@ class Fleet(unittest.TestCase):
 
     def check_totals(self, node: Node) -> None:
         def totals() -> list[float]:
-            return [node.metric(f"troupe_{x}") for x in ("retained", "delayed", "sessions_offline")]
+            return [node.metric(f"troupe_{x}_count")
+                    for x in ("retained", "delayed", "sessions_offline")]
         eventually(lambda: totals() == [len(DEVICES)] * 3, totals)
 
 
