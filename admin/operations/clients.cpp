@@ -1,6 +1,7 @@
 #include "admin/operations/clients.hpp"
 
 #include "actors/operations/operations.hpp"
+#include "actors/operations/shard_queries.hpp"
 #include "admin/operations/client_pages.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"
@@ -10,6 +11,7 @@
 #include "protocol/topic.hpp"
 
 #include <algorithm>
+#include <thread>
 
 namespace troupe::admin::ops {
 
@@ -21,6 +23,31 @@ base::error no_such_client(std::string_view id) {
   return not_found(
     "no client " + in_quotes(id)
     + " is connected; troupe ctl clients list shows the connected clients");
+}
+
+/// Looks for the session of a client that is not connected. If the client has
+/// just left another node, that node may still be about to release the session.
+base::result<std::optional<actors::offline_session>>
+find_offline_session(actors::node& node, const std::string& id,
+                     bool with_messages = false) {
+  constexpr std::chrono::seconds release_timeout{1};
+  constexpr std::chrono::milliseconds poll_interval{20};
+  auto& shared = node.shared();
+  const actors::shard_queries queries{shared,
+                                      {actors::freshness::current_or_isolated}};
+  const auto deadline = std::chrono::steady_clock::now() + release_timeout;
+  for (; shared.clustered(); std::this_thread::sleep_for(poll_interval)) {
+    auto found = queries.ask(shard::shard_of(id, shared.options.actors.shards),
+                             actors::session_query{id, with_messages});
+    if (!found)
+      return found.error();
+    if (found->owner.life == shared.options.life)
+      break;
+    if (!found->owner || shared.cut_off.load()
+        || std::chrono::steady_clock::now() >= deadline)
+      return std::move(found->offline);
+  }
+  return actors::operations(node).offline(id, with_messages);
 }
 
 json::object offline_details(actors::operations& ask,
@@ -48,7 +75,7 @@ find_messages(const operation_context& context,
   if (context.connected_only)
     return no_such_session(request.id);
   actors::operations ask(context.node);
-  const auto session = ask.offline(request.id, true);
+  const auto session = find_offline_session(context.node, request.id, true);
   if (!session)
     return session.error();
   if (!*session)
@@ -89,7 +116,7 @@ operation_result show_client::run(const operation_context& context) const {
   }
   if (context.connected_only)
     return no_such_client(id);
-  const auto session = ask.offline(id);
+  const auto session = find_offline_session(context.node, id);
   if (!session)
     return session.error();
   if (!*session)
@@ -149,15 +176,15 @@ disconnect_client::run(const operation_context& context) const {
       {"clientid", id}, {"kicked", true}, {"discarded", discard}};
   if (context.connected_only)
     return no_such_client(id);
-  if (!discard) {
-    const auto session = ask.offline(id);
-    if (!session)
-      return session.error();
-    return *session ? not_found("client " + in_quotes(id)
-                                + " is offline and has a stored session: use "
-                                  "--discard to end the session")
-                    : no_such_client(id);
-  }
+  const auto session = find_offline_session(context.node, id);
+  if (!session)
+    return session.error();
+  if (!*session)
+    return discard ? no_such_session(id) : no_such_client(id);
+  if (!discard)
+    return not_found("client " + in_quotes(id)
+                     + " is offline and has a stored session: use --discard "
+                       "to end the session");
   switch (ask.end_session(id)) {
   case outcome::none:
     return no_such_session(id);

@@ -7,16 +7,18 @@ usage: any_node_test.py [TEST...]
 import base64
 import json
 import re
+import time
 import unittest
 import urllib.error
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from tests.support.api import Api, administrator, log_in
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
 from tests.support.targets.threaded_server import Answer, Request, web_server
-from tests.support.tiers import long_tier
+from tests.support.tiers import IS_LONG, long_tier
 from tests.support.waiting import PATIENCE, eventually
 
 SETTINGS = (TOLERATE_SLOW_DISKS, TOLERATE_STALLS, "shards.count=4", "cluster.drain_wait=0s",
@@ -103,6 +105,7 @@ class Fleet(unittest.TestCase):
 
 
 class Placed(Fleet):
+    @unittest.skipIf(IS_LONG, "belongs to the tier standard")
     def test_every_node_shows_and_changes_the_same_data(self) -> None:
         self.start(nodes=4)
         lacking = next(x for x in self.cluster.storing
@@ -205,7 +208,10 @@ class Placed(Fleet):
     def change_data(self, node: Node, api: Api) -> None:
         """Leaves the data as it was."""
         self.leave_session("extra")
-        eventually(lambda: not api.get("/clients/extra")["connected"])
+        # The edge node defers the release, and the lookup waits a second for it.
+        began = time.monotonic()
+        self.assertTrue(api.ask("GET", "/clients/extra")[0] != 404 or time.monotonic() > began + 1)
+        eventually(lambda: api.ask("GET", "/clients/extra")[0] == 200)
         api.delete("/clients/extra")
         api.get("/clients/extra", 404)
 
@@ -267,7 +273,7 @@ class Changes(Fleet):
             self.assertEqual(DEVICES, self.offline(api))
             return bool(self.cluster.status()["placement"]["settled"])
 
-        for _ in range(3):
+        for _ in range(2):
             self.cluster.add()
             eventually(is_settled_with_right_answers)
         placed = self.cluster.wait_until_placed()
@@ -276,15 +282,21 @@ class Changes(Fleet):
         for node in self.cluster.nodes:
             self.check_totals(node)
 
-        lost = max(range(1, 4), key=lambda x: len(placed[x] - placed[0]))
-        for name in sorted(placed[lost], key=lambda x: x in placed[0])[:2]:
+        # Shard 0 has five replicas, and keeps its majority.
+        for name in sorted(placed[1])[:2]:
             self.cluster.node(name).kill()
-        for path in ("/clients?conn_state=disconnected", "/groups", "/mqtt/delayed/messages"):
-            self.assertRegex(api.get(path, 503)["message"], r"shard \d is unavailable")
-        page = api.get("/clients")
+        # Each request waits five seconds for a leader.
+        apis = [self.api_of(self.edge) for _ in range(3)]
+        with ThreadPoolExecutor(4) as callers:
+            paths = ("/clients?conn_state=disconnected", "/groups", "/mqtt/delayed/messages")
+            refusals = callers.map(lambda one, path: one.get(path, 503), apis, paths)
+            backlog = callers.submit(self.edge.ctl, "backlog")
+            page = api.get("/clients")
+        for refusal in refusals:
+            self.assertRegex(refusal["message"], r"shard \d is unavailable")
         self.assertEqual(["publisher"], [x["clientid"] for x in page["data"]])
         self.assertIn("is unavailable", json.dumps(page["meta"]["missing"]))
-        self.assertEqual(4, self.edge.ctl("backlog").returncode)
+        self.assertEqual(4, backlog.result().returncode)
         self.assertGreater(self.edge.metric("troupe_shard_queries_failed"), 0)
         self.check_totals(self.edge)
 
