@@ -9,6 +9,7 @@ from tests.support.api import Api, administrator
 from tests.support.broker import Broker, troupe
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
+from tests.support.disk_faults import DiskFaults
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
@@ -81,16 +82,26 @@ class PlacedData(unittest.TestCase):
             self.assert_has_everything(single.port)
 
     @long_tier
-    def test_a_restored_cluster_places_its_shards_anew(self) -> None:
+    def test_a_backup_outlasts_a_dead_source_and_its_shards_are_placed_anew(self) -> None:
         self.start(nodes=4, edges=1)
         founder, backup = self.cluster.nodes[0], self.cluster.directory / "backup"
-        with Api(founder, administrator(founder)) as api:
-            api.post("/backups", {"name": "one", "node": "d"}, 202)
+        edge, = self.cluster.edges
+        disk = DiskFaults(self.cluster.directory / "faults")
+        self.addCleanup(disk.close)
+        edge.restart(env=disk.env)
+        source = self.cluster.node(self.cluster.leaders()[1])
+        with Api(edge, administrator(edge)) as api:
+            def current() -> Any:
+                return api.get(f"/backups?node={edge.name}")["data"][0]
 
-            def finished() -> Any:
-                return next((x for x in api.get("/backups")["data"]
-                             if x["state"] != "running"), None)
-            made = eventually(finished)
+            disk.delay_syncs(400)  # The backup syncs each of its dozen files.
+            api.post("/backups", {"name": "one"}, 202)
+            eventually(lambda: current()["phase"] == "copying")
+            source.kill()
+            disk.heal()
+            eventually(lambda: current()["state"] != "running")
+            made = current()
+        self.assertGreater(made["attempts"], 1, made)
         self.assertEqual("done", made["state"], made)
         shutil.move(made["backup"], backup)
         self.cluster.end()
