@@ -142,7 +142,8 @@ def measure_paced(row: Row, programs: Programs, times: list[str]) -> Result:
             added = hop_p50_us(found[name].ports) - hop_p50_us([ports["tcp"]] * 3)
             return {**load_all_nodes(row.command, found[name], programs, times, turn),
                     "added_p50_us": added}
-        return in_turn(programs, found, measure)
+        result = in_turn(programs, found, measure)
+    return result
 
 
 @dataclasses.dataclass
