@@ -57,9 +57,9 @@ class Edges(unittest.TestCase):
 
         self.assertEqual(0, d.end())
         self.assert_refused(d, "set cluster.role as it was", "cluster.role=storage",
-                            f'cluster.nodes=["1 a {a.address}", "4 d {d.address}"]')
+                            f"cluster.nodes=[1 a {a.address}, 4 d {d.address}]")
         shutil.rmtree(d.data_dir)
-        self.assert_refused(d, "node e has the number 5", "cluster.number=5")
+        self.assert_refused(d, "cannot enter with the number 5", "cluster.number=5")
         cluster.remove(d)
         cluster.remove(e)
         self.assertEqual(0, e.process.returncode)
@@ -84,7 +84,7 @@ class Edges(unittest.TestCase):
         cluster = self.enterContext(Cluster(*SETTINGS, nodes=1, edges=2, start=False))
         _, b, c = cluster.nodes
         b.start()
-        self.assert_refused(c, "are both edge nodes", f'cluster.nodes=["2 b {b.address}"]')
+        self.assert_refused(c, "are both edge nodes", f"cluster.nodes=[2 b {b.address}]")
 
     @long_tier
     def test_an_edge_waits_until_the_upgrade_is_finalized(self) -> None:
@@ -121,7 +121,7 @@ class Edges(unittest.TestCase):
     def test_an_edge_finds_the_cluster_without_its_configured_node(self) -> None:
         cluster = self.enterContext(Cluster(*SETTINGS, edges=1, start=False))
         a, _, _, d = cluster.nodes
-        only_a = f'cluster.nodes=["1 a {a.address}"]'
+        only_a = f"cluster.nodes=[1 a {a.address}]"
         cluster.start(*cluster.storing)
         d.start(only_a)
         d.wait_until_ready()
