@@ -10,6 +10,9 @@ set_tests_properties(cluster_processes_lives PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS audit)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS any_node)
 also_with_long_cases(cluster_processes_any_node)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS disk_shares)
+set_tests_properties(cluster_processes_disk_shares PROPERTIES
+  SKIP_REGULAR_EXPRESSION "cannot be mounted")
 troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS disks)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS disk_outages)
 set_tests_properties(cluster_processes_disk_outages PROPERTIES RUN_SERIAL TRUE
