@@ -87,6 +87,18 @@ void placement_service::tick(const placement_options& options, bool leads,
   plan(options, known);
 }
 
+void placement_service::note_suspended(shard::node_id node) {
+  if (!is_suspended(node))
+    suspended_[node].since = on_.now();
+  suspended_[node].reported_at = on_.now();
+}
+
+bool placement_service::is_suspended(shard::node_id node) const {
+  const auto found = suspended_.find(node);
+  return found != suspended_.end()
+         && on_.now() - found->second.reported_at < silence_max;
+}
+
 void placement_service::announce(const std::string& zone) {
   auto& node = on_.shared();
   if (*is_writing_ || !node.records.find(node_list::key)
@@ -123,15 +135,16 @@ void placement_service::plan(const placement_options& options,
       != 0;
     const auto heard = known.heard_at.find(number);
     const bool was_heard = heard != known.heard_at.end();
-    condition.is_up = condition.node == self()
-                      || (was_heard && now - heard->second < silence_max);
+    auto last_seen = was_heard ? heard->second : *leads_since_;
+    const bool is_silent = !was_heard || now - last_seen >= silence_max;
+    if (is_suspended(condition.node))
+      last_seen = suspended_.at(condition.node).since;
+    else if (!is_silent || condition.node == self())
+      continue;
+    condition.is_up = false;
     // Nodes talk to the leader, so an earlier silence proves nothing.
-    if (!condition.is_up)
-      condition.away_for =
-        std::chrono::duration_cast<std::chrono::milliseconds>(
-          now
-          - (was_heard ? std::max(heard->second, *leads_since_)
-                       : *leads_since_));
+    condition.away_for = std::chrono::duration_cast<std::chrono::milliseconds>(
+      now - std::max(last_seen, *leads_since_));
   }
   if (const auto next = plan_placement(current, nodes, options.replace_after);
       next != current)

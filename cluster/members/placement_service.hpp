@@ -16,8 +16,8 @@
 
 namespace troupe::cluster::members {
 
-/// Runs on the reactor of shard 0 on every node. All that it decides is in the
-/// cluster metadata, so the next leader of shard 0 simply continues.
+/// It ticks on the reactor of shard 0 on every node. All that it decides is in
+/// the cluster metadata, so the next leader of shard 0 simply continues.
 class placement_service {
 public:
   using time_point = std::chrono::steady_clock::time_point;
@@ -39,7 +39,17 @@ public:
   /// @param leads  whether this node leads shard 0.
   void tick(const placement_options& options, bool leads, const peers& known);
 
+  /// The node has reported that its replicas are suspended, as it does once a
+  /// second. It still serves clients, but as a replica it counts as away.
+  void note_suspended(shard::node_id node);
+  bool is_suspended(shard::node_id node) const;
+
 private:
+  struct suspension {
+    time_point since;
+    time_point reported_at;
+  };
+
   shard::node_id self() const noexcept;
   void announce(const std::string& zone);
   void write(const std::string& key, std::optional<std::string> value);
@@ -49,6 +59,7 @@ private:
   actors::reactor& on_;
   placement_watch& watch_;
   std::optional<time_point> leads_since_;
+  std::map<shard::node_id, suspension> suspended_;
   time_point plan_at_{};
   std::uint64_t planned_revision_ = 0;
   std::optional<placement> logged_; ///< as of `planned_revision_`

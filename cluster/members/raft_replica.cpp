@@ -175,7 +175,11 @@ void raft_replica::change_members() {
   if (mover_.tick({.storing = of_.options_.voters,
                    .move_rate = of_.options_.placement.move_rate,
                    .feed_confirmed = actor_.feed().confirmed(),
-                   .hears = [this](node_id node) { return of_.hears(node); },
+                   .hears =
+                     [this](node_id node) {
+                       return of_.hears(node)
+                              && !of_.placer_.is_suspended(node);
+                     },
                    .now = place_.on.now()}))
     of_.schedule();
 }

@@ -138,7 +138,10 @@ void replicas::process_ended(node_id peer) {
 }
 
 void replicas::replicas_suspended(node_id peer) {
-  on_.post([this, peer] { lose_peer(peer, true); });
+  on_.post([this, peer] {
+    placer_.note_suspended(peer);
+    lose_peer(peer, true);
+  });
 }
 
 void replicas::incarnations_ended(shard::node_life before) {

@@ -190,7 +190,7 @@ private:
   state_turns states_; ///< to be sent
   tick_pace pace_;
   placement_watch placement_;
-  placement_service placer_{on_, placement_}; ///< used where shard 0 is
+  placement_service placer_{on_, placement_};
   std::atomic<std::size_t> joined_{0};
   std::atomic<std::size_t> complete_{0};
   member_counters counted_;

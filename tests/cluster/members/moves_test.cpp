@@ -168,6 +168,26 @@ BOOST_AUTO_TEST_CASE(a_move_is_abandoned_when_its_target_dies) {
   check_filled(all, 4);
 }
 
+BOOST_AUTO_TEST_CASE(
+  a_move_is_abandoned_when_its_target_suspends_its_replicas) {
+  three_nodes all{cluster_shape{.spare = 1}, slow_moves()};
+  begin_move(all);
+  // Node 4 goes on using the feeds, as a node with a full disk does.
+  all.lose([](std::uint32_t, const troupe::cluster::links::letter& message) {
+    using troupe::cluster::members::letter_kind;
+    const auto kind = troupe::cluster::members::kind_in(message.channel);
+    return message.to == troupe::cluster::links::node_id{4}
+           && (kind == letter_kind::raft || kind == letter_kind::state);
+  });
+  for (int second = 0; second < 15; ++second) {
+    for (std::uint32_t node = 1; node <= 3; ++node)
+      for (std::uint16_t reactor = 0; reactor < 2; ++reactor)
+        all.replicas_on(node, reactor).replicas_suspended(node_id{4});
+    all.advance(1s);
+  }
+  BOOST_TEST(!placement_at(all, 2).has_replica_on(node_id{4}));
+}
+
 BOOST_AUTO_TEST_CASE(a_move_outlasts_its_source_which_is_also_its_planner) {
   three_nodes all{cluster_shape{.spare = 1}, slow_moves()};
   const auto move = begin_move(all);

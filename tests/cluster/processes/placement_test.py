@@ -52,7 +52,7 @@ class Placement(unittest.TestCase):
     @long_tier
     def test_a_lost_node_is_replaced_and_a_needed_one_cannot_be_removed(self) -> None:
         cluster = self.enterContext(Cluster(*SETTINGS, "cluster.replace_after=15s", nodes=6,
-                                            zones="xyz"))
+                                            zones="xyz", http=True))
         placed = cluster.wait_until_placed()
         self.assertEqual([5, 3, 3, 3], sizes(placed))
         first, second, third = (cluster.node(name) for name in sorted(placed[1]))
