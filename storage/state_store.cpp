@@ -19,6 +19,8 @@ namespace {
 
 constexpr std::size_t kib = std::size_t{1} << 10;
 constexpr std::size_t mib = std::size_t{1} << 20;
+/// The oldest share of the blob files, whose values each compaction moves.
+constexpr double blob_age_cutoff = 0.25;
 
 rocksdb::DBOptions options_of(const state_store_options& given) {
   auto options = common_options(given.env);
@@ -73,13 +75,53 @@ families_of(const state_store_options& given) {
   family.blob_file_size = 64 * mib;
   family.blob_compression_type = compression();
   family.enable_blob_garbage_collection = true;
-  family.blob_garbage_collection_age_cutoff = 0.25;
+  family.blob_garbage_collection_age_cutoff = blob_age_cutoff;
   family.blob_garbage_collection_force_threshold = 0.5;
 
   std::vector<rocksdb::ColumnFamilyDescriptor> all;
   for (const auto& name : given.families)
     all.emplace_back(name, family);
   return all;
+}
+
+/// A blob file has the large values of all shards, and stays until none of them
+/// is in use. Ordinary compactions empty only the oldest files, so this moves
+/// the remaining values to new files once a sixth of the bytes is garbage.
+void rewrite_blobs(database& db, rocksdb::ColumnFamilyHandle* family,
+                   const std::filesystem::path& directory,
+                   const std::atomic<bool>& cancelled) {
+  rocksdb::ColumnFamilyMetaData files;
+  db->GetColumnFamilyMetaData(family, &files);
+  std::uint64_t total = 0;
+  std::uint64_t garbage = 0;
+  for (const auto& file : files.blob_files) {
+    total += file.total_blob_bytes;
+    garbage += file.garbage_blob_bytes;
+  }
+  // The old and the new files exist side by side until the end.
+  std::error_code unknown;
+  const auto space = std::filesystem::space(directory, unknown);
+  if (garbage == 0 || garbage < total / 6 || unknown
+      || space.available < 2 * (total - garbage))
+    return;
+  const auto set_cutoff = [&](double share) {
+    return db
+      ->SetOptions(
+        family, {{"blob_garbage_collection_age_cutoff", std::to_string(share)}})
+      .ok();
+  };
+  if (!set_cutoff(1))
+    return;
+  // Unlike CompactRange, CompactFiles never flushes. It refuses a file that
+  // another compaction has taken, which then moves the values itself.
+  rocksdb::CompactionOptions how;
+  how.compression = rocksdb::kDisableCompressionOption; // as the family's
+  for (const auto& level : files.levels)
+    for (const auto& file : level.files)
+      if (level.level != 0 && file.oldest_blob_file_number != 0 && !cancelled)
+        db->CompactFiles(how, family, {file.name}, level.level)
+          .PermitUncheckedError();
+  set_cutoff(blob_age_cutoff);
 }
 
 } // namespace
@@ -146,9 +188,11 @@ void state_store::compact(std::uint16_t shard, std::atomic<bool>& cancelled) {
   rocksdb::CompactRangeOptions how;
   how.exclusive_manual_compaction = false;
   how.canceled = &cancelled;
-  for (auto* family : impl_->db.families())
+  for (auto* family : impl_->db.families()) {
     if (!impl_->db->CompactRange(how, family, &from, &to).ok())
       return; // the periodic compactions free the rest
+    rewrite_blobs(impl_->db, family, impl_->options.directory, cancelled);
+  }
 }
 
 void state_store::start(listener told) { impl_->writer.start(std::move(told)); }

@@ -69,7 +69,9 @@ BOOST_AUTO_TEST_CASE(erased_rows_give_their_disk_space_back) {
     state_store state{{.directory = home / "state.db", .families = {"rows"}}};
     state.start([](std::uint16_t, std::uint64_t) {});
     std::mt19937 random{1};
-    std::vector<row> rows{{0, key_of(kept), "stays"}};
+    // A value of the same size shares its file with the erased ones.
+    const std::string stays(value_bytes, 's');
+    std::vector<row> rows{{0, key_of(kept), stays}};
     for (std::uint32_t i = 0; i < total / value_bytes; ++i) {
       std::string value(value_bytes, ' ');
       for (auto& byte : value)
@@ -89,7 +91,7 @@ BOOST_AUTO_TEST_CASE(erased_rows_give_their_disk_space_back) {
     std::atomic<bool> cancelled{false};
     state.compact(gone, cancelled);
     BOOST_TEST(!state.get(0, key_of(gone, std::uint32_t{7})));
-    BOOST_TEST(state.get(0, key_of(kept)).value_or("") == "stays");
+    BOOST_TEST(state.get(0, key_of(kept)).value_or("") == stays);
     state.stop();
     BOOST_TEST(bytes_in(home / "state.db") < total / 8);
   }
