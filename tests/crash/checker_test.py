@@ -303,6 +303,7 @@ class HistoryTest(unittest.TestCase):
 
     def steady_stream(self, *delivered: int) -> Recorded:
         h = Recorded()
+        h.connect("p", address="b")
         h.subscriber("steady-subscriber", "steady/#", 2, durable=False)
         for qos in (1, 2):
             h.topic(f"steady/{qos}", "p", qos)

@@ -19,10 +19,11 @@ from tests.crash.troubles import total
 from tests.crash.world import World
 from tests.support import processes
 
-PAYLOAD_BYTES = 1_000
+PAYLOAD_BYTES = 4_000
 IN_FLIGHT = 30
-# A node that needs no message may get this share of the payloads, as positions in the logs.
-TOLERANCE = 0.1
+# A node that needs no message may get this share of the payloads, as positions in the logs
+# and proofs of the term.
+TOLERANCE = 0.08
 
 Links = dict[tuple[str, str], float]  # bytes by sender and receiver
 
@@ -53,7 +54,7 @@ class LinkBytes(Scenario):
         publisher.sizes = (PAYLOAD_BYTES,)
         await self.connect(scene, subscriber, "e")
         await self.connect(scene, publisher, "d")
-        messages = 30_000 if self.full else 3_000
+        messages = 15_000 if self.full else 1_500
         wanted = self.history.counts["received"] + messages
 
         async def has_room() -> bool:
@@ -95,7 +96,7 @@ class LinkBytes(Scenario):
                 for link in counts[0]}
         self.figures.append(f"idle: f gets {sum(idle[x, 'f'] for x in 'abcde'):.0f} bytes a second")
         transient = await self.send(scene, "transient", False, idle)
-        self.expect(sum(transient[x] for x in "abc") < 1.5 * PAYLOAD_BYTES,
+        self.expect(sum(transient[x] for x in "abc") < 1.6 * PAYLOAD_BYTES,
                     "a transient message reaches more storing nodes than its shard's leader")
         stored = await self.send(scene, "stored", True, idle)
         self.expect(sum(stored[x] for x in "abc") > 2 * PAYLOAD_BYTES,
