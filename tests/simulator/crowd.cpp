@@ -101,6 +101,12 @@ void crowd::act() {
   }
 }
 
+void crowd::transient_clients_come() {
+  for (auto at = watcher_ + 1; at < clients_.size(); ++at)
+    if (!clients_[at]->open())
+      come(*clients_[at]);
+}
+
 void crowd::come(client& x) {
   std::optional<std::uint32_t> will_delay;
   if (clients_[watcher_].get() != &x && chance(40))

@@ -31,6 +31,8 @@ public:
   client& watcher() noexcept { return *clients_[watcher_]; }
   /// One of them does something.
   void act();
+  /// The clients of `crowd_shape::transient` connect unless they are connected.
+  void transient_clients_come();
   /// It connects, perhaps while it is connected.
   void come(client& x);
 

@@ -57,13 +57,16 @@ cluster_result find_nothing(cluster_options how, std::uint32_t first,
 }
 
 const cluster_options with_all_faults{.disk_faults = true, .maintenance = true};
-const cluster_options newest_version{
-  .disk_faults = true, .maintenance = true, .nodes = {.is_finalized = true}};
+const cluster_options newest_version{.disk_faults = true,
+                                     .maintenance = true,
+                                     .is_busy = true,
+                                     .nodes = {.is_finalized = true}};
 
 /// Four storing nodes in three zones, two edge nodes, and two that may join.
 cluster_options placed_shards(bool heals) {
   return {.disk_faults = true,
           .maintenance = true,
+          .is_busy = true,
           .changes_cluster = true,
           .heals = heals,
           .nodes = {.node_timeout = 10s,
@@ -78,6 +81,7 @@ cluster_options placed_shards(bool heals) {
 /// The edge node enters, and the shards are placed, after the finalization.
 cluster_options upgraded_in_the_run() {
   return {.maintenance = true,
+          .is_busy = true,
           .changes_cluster = true,
           .nodes = {.node_timeout = 10s,
                     .cluster = test::cluster_shape{.storing = 4, .edges = 1}}};
@@ -132,8 +136,8 @@ BOOST_AUTO_TEST_CASE(promises_are_kept_on_the_path_without_a_log) {
   auto all = find_nothing_in_tier(newest_version);
   if (test::given_seed())
     return;
-  for (const auto* name : {"cluster.unlogged.sent", "cluster.unlogged.repeated",
-                           "cluster.unlogged.returned", "claims.early"})
+  for (const auto* name :
+       {"cluster.unlogged.sent", "cluster.unlogged.repeated", "claims.early"})
     BOOST_TEST(all.counted[name] > 0U, name);
   for (const auto owed : all.judged.transient)
     BOOST_TEST(owed > 0U);
@@ -142,11 +146,12 @@ BOOST_AUTO_TEST_CASE(promises_are_kept_on_the_path_without_a_log) {
 }
 
 BOOST_AUTO_TEST_CASE(promises_are_kept_while_nodes_come_and_go) {
-  const auto all = find_nothing_in_tier(placed_shards(true));
+  auto all = find_nothing_in_tier(placed_shards(true));
   if (test::given_seed())
     return;
   BOOST_TEST(all.joins + all.removals > 0U);
   BOOST_TEST(all.voters.removed > 0U);
+  BOOST_TEST(all.counted["cluster.unlogged.returned"] > 0U);
   BOOST_TEST(all.judged.durable > 0U);
   BOOST_TEST(all.replicas.compared > 20U);
 }

@@ -14,9 +14,7 @@ cluster_run::cluster_run(const cluster_options& options)
     notes_(options.lines),
     nodes_(random_, options.nodes),
     crowd_(random_, seen_, notes_,
-           {.groups = true,
-            .large = true,
-            .transient = options.nodes.is_finalized || options.changes_cluster},
+           {.groups = true, .large = true, .transient = options.is_busy},
            [this](const client& x) { return attach(x); }),
     is_upgraded_(options.nodes.is_finalized) {}
 
@@ -115,7 +113,10 @@ void cluster_run::event() {
     auto& all = crowd_.all();
     all[one_of(static_cast<std::uint32_t>(all.size()))]->pump();
   } else if (what < 880) {
-    work_some();
+    if (options_.is_busy)
+      work_busily();
+    else
+      work_some();
   } else if (what < 980) {
     nodes_.pass(milliseconds{1 + one_of(chance(80) ? 20U : 200U)});
     wake();
@@ -139,6 +140,19 @@ void cluster_run::work_some() {
       nodes_.step(i, node_storage::work::log);
     const auto& all = node_storage::all_work;
     nodes_.step(i, all[one_of(static_cast<std::uint32_t>(all.size()))]);
+  }
+}
+
+void cluster_run::work_busily() {
+  for (auto left = 1 + one_of(6); left != 0 && seen_.sound(); --left) {
+    if (chance(60))
+      crowd_.act();
+    work_some();
+    notice_ends();
+    for (auto& x : crowd_.all())
+      if (chance(50))
+        x->pump();
+    look();
   }
 }
 

@@ -26,6 +26,9 @@ struct cluster_options {
   bool disk_faults = false;
   /// Nodes restart gracefully, and leaders hand their shards over.
   bool maintenance = false;
+  /// Adds the clients of `crowd_shape::transient`, and lets clients and nodes
+  /// do several times as much between two faults.
+  bool is_busy = false;
   /// Nodes join, leave and are drained, and the cluster is upgraded.
   bool changes_cluster = false;
   /// Otherwise a storing node that stays broken never returns, if three are
@@ -81,6 +84,7 @@ private:
   void begin();
   void event();
   void work_some();
+  void work_busily();
   void something_rare();
   void trouble_links();
   void trouble_disks();

@@ -11,10 +11,13 @@ namespace troupe::simulator {
 void cluster_run::settle() {
   for (int idle = 0, rounds = 0; idle < 3 && seen_.sound(); ++rounds) {
     bool worked = nodes_.work();
-    notice_ends();
+    if (worked)
+      notice_ends();
     for (auto& x : crowd_.all())
       worked |= x->pump();
     idle = worked ? 0 : idle + 1;
+    if (rounds == 0 && !worked) // only time has passed
+      break;
     if (rounds == 100'000)
       throw std::runtime_error("the nodes never become idle");
   }
@@ -38,6 +41,7 @@ void cluster_run::everybody_comes() {
     if (x->durable() && !x->open())
       crowd_.come(*x);
   }
+  crowd_.transient_clients_come();
 }
 
 void cluster_run::cut_off(std::uint32_t node) {
