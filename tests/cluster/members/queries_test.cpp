@@ -250,7 +250,10 @@ BOOST_AUTO_TEST_CASE(a_leader_without_a_majority_answers_no_current_query) {
   BOOST_TEST(refused.error().message.starts_with("shard 1 is unavailable"));
   // Lists still work on an isolated node, from its own replicas.
   BOOST_TEST(offline_ids(all, 1).empty());
-  BOOST_TEST(offline_ids(all, edge) == std::vector{id}, each);
+  // Time has to pass, because a leader may first ask node 1 to prove its term.
+  for (std::uint16_t shard = 0; shard < shard_count; ++shard)
+    BOOST_TEST(answer_to(all, edge, shard, sessions_query{}).rows.size()
+               == (shard == 1 ? 1U : 0U));
 }
 
 BOOST_AUTO_TEST_CASE(totals_are_the_same_on_all_nodes_while_replicas_move) {
