@@ -4,6 +4,10 @@ troupe_batch(simulator_cluster_test network.cpp nodes.cpp nodes_membership.cpp r
   run_quiet.cpp stage.cpp stories.cpp voter_watch.cpp)
 troupe_suites(simulator_cluster breaks_test.cpp cluster_test.cpp stories_test.cpp)
 troupe_suites(simulator_cluster placed_test.cpp unlogged_test.cpp)
-troupe_repeat(simulator_cluster long TROUPE_TEST_LONG=1)
+troupe_test(simulator_cluster_changes TIER long TIMEOUT 900 LABELS simulator
+  COMMAND simulator_cluster_test --color_output=no --run_test=changes_test)
+troupe_test(simulator_cluster_stories_chaos TIER chaos
+  COMMAND simulator_cluster_test --color_output=no
+    --run_test=stories_test,unlogged_test,placed_test)
 troupe_test(simulator_cluster_chaos TIER chaos
   COMMAND simulator_cluster_test --color_output=no --run_test=cluster_test/chaos)

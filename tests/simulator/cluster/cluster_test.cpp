@@ -1,12 +1,12 @@
 // The nodes of a cluster, clients on each, and what may happen to them.
 
 #include "tests/simulator/cluster/run.hpp"
-#include "tests/simulator/cluster/stories.hpp"
 #include "tests/simulator/replay_line.hpp"
 #include "tests/support/seed.hpp"
 
 #include <boost/test/unit_test.hpp>
 
+#include <functional>
 #include <iostream>
 
 BOOST_AUTO_TEST_SUITE(cluster_test)
@@ -87,10 +87,18 @@ cluster_options upgraded_in_the_run() {
                     .cluster = test::cluster_shape{.storing = 4, .edges = 1}}};
 }
 
-/// The tier `long` runs other seeds than the tier `quick`, and more of them.
-cluster_result find_nothing_in_tier(const cluster_options& how) {
-  return is_long_test() ? find_nothing(how, 100, 0s, 3)
-                        : find_nothing(how, 1, 0s);
+/// Runs seeds until the sums show that the paths of interest were taken, so
+/// that a change of the code, which gives each seed another run, fails no test.
+void find_nothing_until(
+  const cluster_options& how,
+  const std::function<bool(cluster_result&)>& is_covered) {
+  cluster_result sum;
+  for (std::uint32_t seed = 1; seed <= 6; ++seed) {
+    sum += find_nothing(how, seed, 0s);
+    if (test::given_seed() || is_covered(sum))
+      return;
+  }
+  BOOST_ERROR("six runs have not taken all the paths of interest");
 }
 
 } // namespace
@@ -103,9 +111,6 @@ BOOST_AUTO_TEST_CASE(a_seed_has_the_same_run_again) {
   auto how = with_all_faults;
   how.events = 1'000;
   how.seed = 3;
-  BOOST_TEST(simulate(how).hash == simulate(how).hash);
-  how = placed_shards(true);
-  how.events = 100;
   BOOST_TEST(simulate(how).hash == simulate(how).hash);
 }
 
@@ -133,41 +138,12 @@ BOOST_AUTO_TEST_CASE(promises_are_kept_with_disk_faults_and_maintenance) {
 }
 
 BOOST_AUTO_TEST_CASE(promises_are_kept_on_the_path_without_a_log) {
-  auto all = find_nothing_in_tier(newest_version);
-  if (test::given_seed())
-    return;
-  for (const auto* name :
-       {"cluster.unlogged.sent", "cluster.unlogged.repeated", "claims.early"})
-    BOOST_TEST(all.counted[name] > 0U, name);
-  for (const auto owed : all.judged.transient)
-    BOOST_TEST(owed > 0U);
-  BOOST_TEST(all.judged.durable > 0U);
-  BOOST_TEST(all.judged.wills > 0U);
-}
-
-BOOST_AUTO_TEST_CASE(promises_are_kept_while_nodes_come_and_go) {
-  auto all = find_nothing_in_tier(placed_shards(true));
-  if (test::given_seed())
-    return;
-  BOOST_TEST(all.joins + all.removals > 0U);
-  BOOST_TEST(all.voters.removed > 0U);
-  BOOST_TEST(all.counted["cluster.unlogged.returned"] > 0U);
-  BOOST_TEST(all.judged.durable > 0U);
-  BOOST_TEST(all.replicas.compared > 20U);
-}
-
-BOOST_AUTO_TEST_CASE(promises_are_kept_when_a_node_never_returns) {
-  const auto all = find_nothing_in_tier(placed_shards(false));
-  if (is_long_test() && !test::given_seed())
-    BOOST_TEST(all.abandoned > 0U);
-}
-
-BOOST_AUTO_TEST_CASE(promises_are_kept_during_an_upgrade) {
-  auto all = find_nothing_in_tier(upgraded_in_the_run());
-  if (test::given_seed())
-    return;
-  BOOST_TEST(all.finalizations > 0U);
-  BOOST_TEST(all.counted["cluster.unlogged.sent"] > 0U);
+  find_nothing_until(newest_version, [](cluster_result& all) {
+    const auto& owed = all.judged.transient;
+    return all.counted["cluster.unlogged.repeated"] > 0
+           && all.counted["claims.early"] > 0 && owed[0] > 0 && owed[1] > 0
+           && owed[2] > 0 && all.judged.durable > 0 && all.judged.wills > 0;
+  });
 }
 
 /// Only by name, as `./dev chaos` does.
@@ -178,6 +154,41 @@ BOOST_AUTO_TEST_CASE(chaos, *boost::unit_test::disabled()) {
        {cluster_options{}, with_all_faults, newest_version, placed_shards(true),
         placed_shards(false), upgraded_in_the_run()})
     find_nothing(how, seed, test::chaos_time() / 6);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+// These runs start many nodes, so they are in the tier `long`.
+BOOST_AUTO_TEST_SUITE(changes_test)
+
+using cluster_test::find_nothing_until;
+using cluster_test::placed_shards;
+using cluster_test::upgraded_in_the_run;
+using troupe::simulator::cluster_result;
+
+BOOST_AUTO_TEST_CASE(a_seed_has_the_same_moves_again) {
+  auto how = placed_shards(true);
+  how.events = 100;
+  BOOST_TEST(simulate(how).hash == simulate(how).hash);
+}
+
+BOOST_AUTO_TEST_CASE(promises_are_kept_while_nodes_come_and_go) {
+  find_nothing_until(placed_shards(true), [](cluster_result& all) {
+    return all.joins + all.removals > 0 && all.voters.removed > 0
+           && all.counted["cluster.unlogged.returned"] > 0
+           && all.judged.durable > 0 && all.replicas.compared > 20;
+  });
+}
+
+BOOST_AUTO_TEST_CASE(promises_are_kept_when_a_node_never_returns) {
+  find_nothing_until(placed_shards(false),
+                     [](cluster_result& all) { return all.abandoned > 0; });
+}
+
+BOOST_AUTO_TEST_CASE(promises_are_kept_during_an_upgrade) {
+  find_nothing_until(upgraded_in_the_run(), [](cluster_result& all) {
+    return all.finalizations > 0 && all.counted["cluster.unlogged.sent"] > 0;
+  });
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -189,7 +189,8 @@ void an_edge_node_makes_a_backup(stage& on) {
   for (int i = 0; i < 8; ++i)
     device.publish("kept/" + std::to_string(i), {.retain = true});
   on.expect("all is acknowledged", [&] { return device.under_way() == 0; });
-  const auto fatal_step = on.one_of(40);
+  // After the loss of a source, the next cut finds the cluster idle.
+  const auto fatal_step = on.chance(50) ? 1 + on.one_of(40) : 0;
   std::uint32_t step = 0;
   bool is_taking = false;
   const auto load = [&] {

@@ -6,7 +6,6 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include <cstdlib>
 #include <ctime>
 #include <exception>
 #include <iostream>
@@ -43,17 +42,14 @@ ending tell(story of, std::uint32_t seed, const nodes_shape& shape) {
 
 } // namespace
 
-bool is_long_test() { return std::getenv("TROUPE_TEST_LONG") != nullptr; }
-
 story_sums ends_well(story of, const nodes_shape& shape) {
   const auto given = test::given_seed();
-  const std::uint32_t least = is_long_test() ? 6 : 3;
+  const auto time = test::chaos_time() / 25; // there are about so many stories
   story_sums sums;
   std::uint64_t hash = 0;
   std::uint32_t last = 0;
   const auto told = test::run_seeds(
-    given.value_or(1), given ? 1 : least, test::chaos_time() / 20,
-    [&](std::uint32_t seed) {
+    given.value_or(1), given ? 1 : 3, time, [&](std::uint32_t seed) {
       const auto x = tell(of, seed, shape);
       BOOST_REQUIRE_MESSAGE(x.violations.empty(),
                             replay_line(seed) + '\n' + x.report);
@@ -64,7 +60,7 @@ story_sums ends_well(story of, const nodes_shape& shape) {
       last = seed;
     });
   std::cout << "told " << told << " times\n";
-  if (is_long_test())
+  if (time > 0s)
     BOOST_TEST(hash == tell(of, last, shape).hash);
   return sums;
 }

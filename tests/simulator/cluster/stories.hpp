@@ -17,16 +17,13 @@ struct story_sums {
   judged_counts judged;
 };
 
-/// No seed may find anything. The tier `long` runs more seeds, and checks that
-/// a seed repeats exactly.
+/// No seed may find anything. The tier `chaos` runs further seeds, and checks
+/// that a seed repeats exactly.
 story_sums ends_well(story of, const nodes_shape& shape = {});
 
 /// Runs seeds until something is wrong, for a minute at most.
 /// @param expected  what is wrong first.
 void notices(shard::rule what, story of, std::string_view expected,
              const nodes_shape& shape = {});
-
-/// Whether the test runs in the tier `long`.
-bool is_long_test();
 
 } // namespace troupe::simulator
