@@ -9,6 +9,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <span>
 #include <utility>
 
 namespace troupe::simulator {
@@ -36,6 +37,11 @@ public:
   }
 
   bool leads() const noexcept override { return log_->leads(); }
+  std::uint64_t term() const noexcept override { return log_->term(); }
+  std::span<const shard::node_id> voters() const noexcept override {
+    return log_->voters();
+  }
+  void append(const shard::entry_ptr& entry) override { log_->append(entry); }
   void settle(bool counted) noexcept override { log_->settle(counted); }
   void read_index(const read_done& done) override { log_->read_index(done); }
   std::size_t outstanding() const noexcept override {
