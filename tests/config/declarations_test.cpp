@@ -32,7 +32,8 @@ std::string closed(const setting& s) {
 /// What a member of a cluster and a listener with TLS have to have cannot be
 /// made up here: `cluster_processes` and `server_https` load such files.
 bool demands_more(const setting& s) {
-  return key_of(s) == "cluster.enable" || key_of(s) == "https.enable";
+  return key_of(s) == "cluster.enable" || key_of(s) == "cluster.role"
+         || key_of(s) == "https.enable";
 }
 
 /// A value in TOML notation that the setting takes and that is not its default.
@@ -71,7 +72,8 @@ std::string other_value(const setting& s) {
                                                       "\"deny\"",
                                                       "\"dn\"",
                                                       "\"disconnect\"",
-                                                      "\"dropped\""};
+                                                      "\"dropped\"",
+                                                      "6"};
   for (const auto& candidate : candidates) {
     const auto result =
       load(file(closed(s) + key_of(s) + " = " + candidate + "\n"));
