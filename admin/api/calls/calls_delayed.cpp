@@ -146,7 +146,7 @@ constexpr api_field setting_fields[] = {
 constexpr api_field settings = object(setting_fields);
 constexpr api_field message_fields[] = {
   text("msgid", "The id of the message").must(),
-  text("node", "The node that answered; every node has all delayed messages")
+  text("node", "The node that answered; every node lists all delayed messages")
     .must(),
   text("topic", "The topic that the message will be published to").must(),
   integer("qos", "The QoS of the message").must(),
