@@ -321,10 +321,10 @@ MUTATIONS = [
           "                 != protocol::protocol_version::mqtt_3_1_1;")]),
     Mutation(
         "mqtt5 3.3.1-6", "an empty message does not clear the retained one",
-        [(SESSION_PUBLISH, "    && (limits.retainer_enable\n",
-          "    && !(in.payload.empty()\n"
-          "         && version_ == protocol_version::mqtt_5_0)\n"
-          "    && (limits.retainer_enable\n")]),
+        [(SESSION_PUBLISH, "  at.durable_publisher = durable_;\n",
+          "  at.durable_publisher = durable_;\n"
+          "  if (in.payload.empty() && version_ == protocol_version::mqtt_5_0)\n"
+          "    at.retains = false;\n")]),
     Mutation(
         "mqtt5 4.3.3-4", "PUBREC with a code above 0 is taken as refusal",
         [(SESSION_PUBLISH, "rules_.on_pubrec(id, is_failure(in.reason))",
