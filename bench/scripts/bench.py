@@ -388,6 +388,8 @@ def main() -> int:
     rounds = args.rounds or min(usual, 2 if args.quick else usual)
     stored["machine"]["rounds"] = str(rounds)
     stored["machine"]["seconds"] = f"{seconds:g}"
+    if args.bin.resolve() == ROOT / "build/package/bin":
+        stored["machine"]["build"] = "package, optimized with a profile"
     failed = False
     with certificates(chosen) as programs["certs"]:
         for row in chosen:

@@ -162,7 +162,7 @@ def fleet_rows() -> list[Row]:
         figure("storing node: log bytes per message", "storing", "log_bytes_per_message"),
         figure("all storing nodes: CPU per message, us", "storing", "cpu_us_per_message"),
         figure("edge node: resident MB", "edge", "resident_bytes", 1e6),
-        figure("edge node: kB on disk", "edge", "disk_bytes", 1e3),
+        figure("edge node: MB on disk", "edge", "disk_bytes", 1e6),
         figure("edge node: bytes per connection", "edge", "bytes_per_connection"),
         figure("all edge nodes: CPU per message, us", "edge", "cpu_us_per_message"))
     return [Row("fleet", "3 storing nodes, devices on edge nodes", "", figures, brokers=(TROUPE,),

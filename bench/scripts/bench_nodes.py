@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -23,10 +24,14 @@ SPREAD_DEADLINE_S = 180
 SPREAD_STANDSTILL_S = 15
 
 # X25519 is set because the cost of a handshake would follow the machine's configuration.
+# The timeouts are long because a thousand handshakes wait for the same cores.
 TLS_LISTENER = """
+[mqtt]
+idle_timeout = "2m"
 [listeners.ssl.default]
 bind = "127.0.0.1:{port}"
 [listeners.ssl.default.ssl_options]
+handshake_timeout = "2m"
 certfile = "{certs}/server.pem"
 keyfile = "{certs}/server.key"
 groups = "X25519"
@@ -217,6 +222,16 @@ class Nodes:
                 log = (x.folder / "log").read_text(errors="replace")
                 raise RunFailed(f"node {x.name} has ended:\n{log[-2000:]}")
 
+    def last_warnings(self) -> str:
+        """For the message of a failure, because the logs are removed with the data."""
+        lines = []
+        for x in self.all:
+            log = x.folder / "log"
+            text = log.read_text(errors="replace") if log.exists() else ""
+            lines += [f"node {x.name}: {line}" for line in text.splitlines()
+                      if re.search(r"(?i)\b(warning|error|critical)\b", line)][-5:]
+        return "\n".join(lines)
+
     @property
     def storing(self) -> list[cluster.Node]:
         return cluster.storing(self.all)
@@ -243,6 +258,8 @@ def prepared(programs: dict[str, typing.Any], count: int = 3, settings: str = ""
         nodes = Nodes(pathlib.Path(name), programs["troupe"], count, edges, settings, wires)
         try:
             yield nodes
+        except RunFailed as error:
+            raise RunFailed(f"{error}\n{nodes.last_warnings()}") from None
         finally:
             nodes.close()
 

@@ -184,7 +184,7 @@ SECTIONS: dict[str | None, Section] = {
             Line("fleet", 9, "Storing node", "log bytes per message"),
             Line("fleet", 10, "All storing nodes", "CPU per message, µs"),
             Line("fleet", 11, "Edge node", "memory, MB"),
-            Line("fleet", 12, "Edge node", "disk, kB"),
+            Line("fleet", 12, "Edge node", "disk, MB"),
             Line("fleet", 13, "Edge node", MEMORY),
             Line("fleet", 14, "All edge nodes", "CPU per message, µs"))),
     "http": Section(
