@@ -207,6 +207,8 @@ class Client:
         if answer is None:
             self.violated("protocol", "a second CONNACK")
             return
+        if answer.cancelled():  # The task that waited for it has been ended.
+            return
         if reason != 0:
             answer.set_exception(Refused(reason))
             return
