@@ -112,10 +112,15 @@ int see_to_end(const ctl_exchange& ask, const json::object& with,
                bool as_json) {
   constexpr std::chrono::seconds patience{20};
   const auto until = std::chrono::steady_clock::now() + patience;
-  while (true) {
-    const auto answer = ask(with);
-    if (const auto* why = std::get_if<ctl_failure>(&answer))
-      return tell_failure(*why);
+  for (bool has_begun = false;; has_begun = true) {
+    auto answer = ask(with);
+    if (const auto* why = std::get_if<ctl_failure>(&answer)) {
+      // The cluster forgets an edge node that has left, and cannot confirm it.
+      if (!has_begun || !why->text.starts_with("there is no node"))
+        return tell_failure(*why);
+      answer = json::value(json::object{
+        {"done", true}, {"text", "the node is removed; its process exits"}});
+    }
     const auto& got = std::get<json::value>(answer);
     const auto* its = got.if_object();
     const auto* done = its == nullptr ? nullptr : its->if_contains("done");

@@ -79,6 +79,9 @@ api_result remove_node(api_server& api, const api_request& request) {
                      + (name == api.node().options().name ? 0s : 20s);
   for (;; std::this_thread::sleep_for(250ms)) {
     auto said = from_change(api.run(request, ops::remove_node{name}));
+    // The cluster forgets an edge node that has left, and cannot confirm it.
+    if (said.status == 400 && std::ranges::count(node_names(api), name) == 0)
+      return api_result::nothing();
     if (said.status != 200)
       return said;
     if (said.body->at("done").as_bool())
