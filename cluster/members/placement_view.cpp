@@ -32,6 +32,10 @@ void place_shards(cluster_view& view, const placement& current) {
     std::erase_if(shards[i].replicas, [&](const cluster_view::replica& one) {
       return !wanted.has_replica_on(static_cast<shard::node_id>(one.on));
     });
+    // A replica that waits for its snapshot is no sign of a slow node.
+    for (auto& replica : shards[i].replicas)
+      if (replica.on == shards[i].arriving && !replica.votes)
+        replica.late = std::chrono::milliseconds{0};
   }
   view.shards = std::move(shards);
 }

@@ -101,8 +101,9 @@ class HealthyCluster(ClusterPages):
     def test_the_shards_are_shown_on_their_nodes_and_too_many_replicas_are_refused(self) -> None:
         self.open_cluster()
         shards = len(self.api.get("/cluster/placement")["shards"])
-        self.expect_cell("a", "replicas.title", str(shards))
-        self.expect_cell("a", "key.role", self.texts["node.storage"])
+        self.browser.wait_for_text(f'{self.texts["replicas.title"]}: {shards}')
+        role = json.dumps(self.texts["node.storage"])
+        self.browser.wait_for(f"{self.cell('a', 'node.name')}.includes({role})")
         self.browser.wait_for_text(self.texts["placement.settled"])
         leaders = json.dumps(f'table[aria-label="{self.texts["placement.title"]}"] .badge.good')
         self.browser.wait_for(f"document.querySelectorAll({leaders}).length === {shards}")

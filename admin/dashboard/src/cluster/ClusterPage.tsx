@@ -28,24 +28,24 @@ function Summary({ view: { status, nodes } }: { view: ClusterView }) {
 
 function Nodes({ view, again }: { view: ClusterView; again: () => void }) {
   const clustered = view.status !== undefined;
-  const hasZones = view.nodes.some((x) => x.member?.zone);
   const shown = (value: number | undefined, as: (value: number) => string) => (value === undefined ? "" : as(value));
   return (
     <Table<NodeView> id={(x) => x.name} label="cluster.nodes" rows={view.nodes} tone={toneOf} columns={[
-      { title: "node.name", kind: "wide", cell: (x) => <a class="name node" href={link("node", x.name)}>{x.name}</a> },
+      { title: "node.name", kind: "wide", cell: (x) => (
+        <>
+          <a class="name node" href={link("node", x.name)}>{x.name}</a>
+          {x.member && <small class="detail">{t(x.member.role === "edge" ? "node.edge" : "node.storage")} {x.member.zone}</small>}
+        </>) },
       { title: "node.state", cell: (x) => <NodeState of={x} /> },
-      clustered && { title: "key.role", cell: (x) => x.member && t(x.member.role === "edge" ? "node.edge" : "node.storage") },
-      hasZones && { title: "node.zone", cell: (x) => x.member?.zone },
       { title: "node.clients", kind: "number", cell: (x) => shown(x.stats.live_connections, count) },
       clustered && { title: "node.cpu", kind: "number", cell: (x) => shown(x.member?.cpu_percent ?? undefined, (n) => `${n} %`) },
       { title: "node.process", kind: "number", cell: (x) => shown(x.stats.process_used, bytes) },
       { title: "node.disk", cell: (x) => <DiskSpace of={x} /> },
-      clustered && { title: "replicas.title", kind: "number", cell: (x) => shown(x.member?.replicas, count) },
       clustered && { title: "node.leaders", kind: "number", cell: (x) => count(leaderCount(x)) },
-      clustered && { title: "replica.lag", cell: (x) => <Lag of={x.replicas.map((y) => y.replica)} /> },
+      clustered && { title: "replica.lag", cell: (x) => <Lag of={x.replicas.map((y) => y.replica).filter((y) => y.voter)} /> },
       clustered && { title: "node.links", kind: "number", cell: (x) => <Links of={x} view={view} /> },
       // The API has milliseconds, as EMQX does.
-      { title: "node.uptime", kind: "number", minor: true, cell: (x) => shown(x.stats.uptime, (ms) => duration(ms / 1000)) },
+      !clustered && { title: "node.uptime", kind: "number", minor: true, cell: (x) => shown(x.stats.uptime, (ms) => duration(ms / 1000)) },
       clustered && { title: "", kind: "act", cell: (x) => <StartDrain of={x} quiet done={again} /> },
     ]} />
   );

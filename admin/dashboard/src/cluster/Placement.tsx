@@ -28,7 +28,9 @@ function ShardMap({ status: { nodes, shards, placement } }: { status: ClusterSta
         <thead>
           <tr>
             <th scope="col">{t("replica.shard")}</th>
-            {storing.map((x) => <th key={x.node} scope="col">{heading(x)}</th>)}
+            {storing.map((x) => (
+              <th key={x.node} scope="col">{heading(x)}<small class="detail">{t("replicas.title")}: {x.replicas}</small></th>
+            ))}
           </tr>
         </thead>
         <tbody>
