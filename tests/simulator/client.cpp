@@ -310,7 +310,8 @@ void client::subscribe(const std::string& filter, protocol::qos most,
   protocol::subscribe_options_list packet;
   packet.packet_identifier = next_request_;
   packet.filters = {&one, 1};
-  asked_[next_request_++] = {filter, x.asked};
+  asked_[next_request_++] =
+    static_cast<std::size_t>(&x - seen_.members[who_].subscriptions.data());
   byte_buffer bytes;
   protocol::encode_subscribe(bytes, packet, shape_.version);
   put(bytes);
@@ -325,7 +326,7 @@ void client::unsubscribe(const std::string& filter) {
     shape_.share.empty() ? filter : "$share/" + shape_.share + '/' + filter;
   const std::string_view one = text;
   const auto identifier = next_request_++;
-  withdrawn_[identifier] = filter;
+  withdrawn_[identifier] = {filter, seen_.members[who_].subscriptions.size()};
   byte_buffer bytes;
   protocol::encode_unsubscribe(bytes, identifier, {&one, 1}, shape_.version);
   put(bytes);

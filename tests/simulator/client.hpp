@@ -146,9 +146,11 @@ private:
     std::uint16_t identifier;
   };
   std::vector<withheld> withheld_;
-  /// SUBSCRIBE by identifier: filter, and which of the subscriptions to it.
-  std::map<std::uint16_t, std::pair<std::string, moment>> asked_;
-  std::map<std::uint16_t, std::string> withdrawn_; ///< UNSUBSCRIBE likewise
+  /// By identifier of a SUBSCRIBE, its index in `member::subscriptions`.
+  std::map<std::uint16_t, std::size_t> asked_;
+  /// By identifier of an UNSUBSCRIBE, its filter and the number of
+  /// subscriptions that were made before it.
+  std::map<std::uint16_t, std::pair<std::string, std::size_t>> withdrawn_;
   /// Publishing and asking never use the same identifiers.
   std::uint16_t next_request_ = 30'000;
   std::optional<std::size_t> will_;

@@ -194,9 +194,9 @@ void client::on_suback(const protocol::frame& in) {
     violated("protocol", "SUBACK is malformed, or for nothing");
     return;
   }
-  for (auto& x : seen_.members[who_].subscriptions) {
-    if (std::pair{x.filter, x.asked} != at->second || x.withdrawn != not_yet)
-      continue;
+  auto& all = seen_.members[who_].subscriptions;
+  if (at->second < all.size() && all[at->second].withdrawn == not_yet) {
+    auto& x = all[at->second];
     if (static_cast<int>(reasons[0]) != static_cast<int>(x.qos))
       violated("refused", "SUBSCRIBE to " + x.filter);
     if (x.granted == not_yet)
@@ -214,8 +214,9 @@ void client::on_unsuback(const protocol::frame& in) {
     violated("protocol", "UNSUBACK is malformed, or for nothing");
     return;
   }
-  for (auto& x : seen_.members[who_].subscriptions)
-    if (x.filter == at->second && x.withdrawn != not_yet && x.ended == not_yet)
+  auto& all = seen_.members[who_].subscriptions;
+  for (std::size_t i = 0; i < std::min(all.size(), at->second.second); ++i)
+    if (auto& x = all[i]; x.filter == at->second.first && x.ended == not_yet)
       x.ended = seen_.now;
   withdrawn_.erase(at);
 }

@@ -193,8 +193,7 @@ void history::received(std::size_t who, std::string_view topic,
   const bool wanted =
     std::any_of(to.subscriptions.begin(), to.subscriptions.end(),
                 [&](const subscription& s) {
-                  return matches(s.filter, topic)
-                         && (s.ended == not_yet || s.ended > x.sent);
+                  return matches(s.filter, topic) && s.ended >= x.sent;
                 });
   if (!wanted)
     violated("I6", to.name + " got what it has no subscription for: " + say(x));
@@ -283,9 +282,20 @@ void history::check_order(member& to, const publication& x,
                 [&](const subscription& s) {
                   return s.granted < x.sent && matches(s.filter, x.topic);
                 });
+  // A node stops delivering at an UNSUBSCRIBE. If it fails before that is
+  // committed, the resumed session gets what was left out, however late.
+  const bool was_left_out =
+    to.durable && to.got.contains(newest - 1) && !to.got[newest - 1].empty()
+    && to.got[newest - 1].front().connection != how.connection
+    && std::any_of(to.subscriptions.begin(), to.subscriptions.end(),
+                   [&](const subscription& s) {
+                     return s.withdrawn != not_yet && s.ended >= x.sent
+                            && matches(s.filter, x.topic);
+                   });
   // Sent again, it is another message to whoever was not to have the first, or
   // for whom that expired.
-  if (newest > x.index + 1 && (x.resent == 0 || (owed_at_first && !x.expires)))
+  if (newest > x.index + 1 && !was_left_out
+      && (x.resent == 0 || (owed_at_first && !x.expires)))
     violated("I3", to.name + " got it behind " + std::to_string(newest - 1)
                      + ", QoS " + std::to_string(static_cast<int>(how.qos))
                      + ": " + say(x));

@@ -163,7 +163,7 @@ nodes::member::make_log(actors::log_parts&& parts) {
 }
 
 void nodes::member::process_ended() {
-  held = crashing = false;
+  held = crashing = listens = false;
   replicas.clear();
   stalled_until.clear();
   unsent.clear();
@@ -466,6 +466,13 @@ counter_sums nodes::counted() const {
 void nodes::watch() {
   for (std::uint16_t shard = 0; shard < shards; ++shard)
     watch_voters(shard);
+  for (auto& x : members_)
+    if (x->on->up() && !x->listens) {
+      const auto& all = x->on->node().shared().shard_actors;
+      x->listens = std::all_of(all.begin(), all.end(), [](auto* actor) {
+        return actor->consumer().has_proposed();
+      });
+    }
   for (std::uint32_t i = 0; i < size(); ++i)
     for (auto& [on, its] : members_[i]->replicas)
       for (std::uint16_t shard = 0; shard < shards; ++shard)

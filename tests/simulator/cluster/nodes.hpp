@@ -127,6 +127,9 @@ public:
     return up(node) && !members_[node]->held
            && !members_[node]->on->has_failed();
   }
+  /// Whether every shard has committed the node's start, after which the real
+  /// program opens its listeners.
+  bool listens(std::uint32_t node) const { return members_[node]->listens; }
   /// The others have ended its life: it has to begin again.
   bool given_up(std::uint32_t node) const {
     return up(node) && members_[node]->given_up;
@@ -222,6 +225,7 @@ private:
     std::int64_t fast = 0; ///< its clock: microseconds in a second
     std::int64_t left = 0; ///< nanoseconds that its clock has yet to show
     bool held = false;
+    bool listens = false;
     bool given_up = false;
     /// The power is off, and the node only runs to free its memory. Its writes
     /// seem to succeed, so the entries that it commits now do not count.

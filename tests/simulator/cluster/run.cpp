@@ -24,11 +24,13 @@ void cluster_run::note(std::string text) {
               + " ms: " + std::move(text));
 }
 
-/// Any node that is up, whatever else may be wrong with it.
+/// Any node that is up, whatever else may be wrong with it. Subscribers at QoS
+/// 0 must not come before a node listens, or they would get replayed entries.
 int cluster_run::attach(const client& x) {
   std::vector<std::uint32_t> there;
   for (std::uint32_t i = 0; i < nodes_.size(); ++i)
-    if (nodes_.runs(i) && !lost_.contains(i))
+    if (nodes_.runs(i) && !lost_.contains(i)
+        && (nodes_.listens(i) || !options_.is_busy))
       there.push_back(i);
   if (there.empty())
     return -1;
