@@ -172,6 +172,12 @@ void cluster_run::lose_minority() {
   members_.erase(node);
   if (nodes_.up(node))
     crash(node);
+  // A drained node is not replaced by itself, so the operator removes it.
+  if (const auto first = nodes_.leader(0);
+      first
+      && nodes_.on(*first).node().shared().records.find(
+        cluster::members::drained_key(static_cast<shard::node_id>(node + 1))))
+    nodes_.leave(node);
 }
 
 void cluster_run::quiet() {
