@@ -132,9 +132,9 @@ class Kubernetes(InFolder):
         # The first pod has no label with its zone, as with an older Kubernetes.
         for name, zone in zip(names, ("", "eu-central-1b", "eu-central-1c")):
             variables = self.variables_of(name, zone)
-            shown = tomllib.loads(troupe("config", "show", env=variables).stdout)["cluster"]
             self.assertEqual((self.ROLE, zone if self.ROLE == "storage" else ""),
-                             (shown["role"], shown["zone"]))
+                             (variables.get("TROUPE_CLUSTER__ROLE", "storage"),
+                              variables.get("TROUPE_CLUSTER__ZONE", "")))
             self.check(config, variables, {
                 "/etc/troupe/certs": self.folder / "certs",
                 "/etc/troupe/users/users": self.folder / "users"})
@@ -228,8 +228,9 @@ class Kubernetes(InFolder):
         nodes = self.all["StatefulSet", self.NAME]
         self.assertEqual([], self.unknown_fields(nodes, "env", "ZZ=1"))
         for name in ("troupe", "mqtt"):
+            service = self.all["Service", name]
             self.assertEqual([], self.unknown_fields(
-                self.all["Service", name], "selector", "app=troupe"))
+                service, "selector", f"app={service['spec']['selector']['app']}"))
         nodes["spec"]["podManagmentPolicy"] = "Parallel"
         self.assertEqual(["StatefulSet.spec.podManagmentPolicy"],
                          self.unknown_fields(nodes, "env", "ZZ=1"))

@@ -3,6 +3,7 @@
 import os
 import re
 import subprocess
+import tomllib
 
 from tests.support.paths import ROOT
 
@@ -26,4 +27,4 @@ def previous_settings() -> tuple[str, ...]:
     if PREVIOUS_PROGRAM is None:
         return (AS_OLD,)
     shown = subprocess.check_output([PREVIOUS_PROGRAM, "config", "show"], text=True)
-    return (AS_OLD,) if "\nmax_version = " in shown else ()
+    return (AS_OLD,) if "max_version" in tomllib.loads(shown)["cluster"] else ()
