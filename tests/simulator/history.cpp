@@ -280,7 +280,8 @@ void history::check_order(member& to, const publication& x,
   const bool owed_at_first =
     std::any_of(to.subscriptions.begin(), to.subscriptions.end(),
                 [&](const subscription& s) {
-                  return s.granted < x.sent && matches(s.filter, x.topic);
+                  return s.granted < x.sent && s.withdrawn == not_yet
+                         && matches(s.filter, x.topic);
                 });
   // A node stops delivering at an UNSUBSCRIBE. If it fails before that is
   // committed, the resumed session gets what was left out, however late.
