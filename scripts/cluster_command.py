@@ -112,7 +112,7 @@ def suggest(nodes: list[Node], at: pathlib.Path) -> list[str]:
 
 def wait_until_placed(nodes: list[Node]) -> None:
     """Prints the progress. Moves wait for a node that is down, so then this does not."""
-    shown = ""
+    shown, settled = "", False
 
     def has_changed() -> bool:
         nonlocal shown, settled
@@ -124,7 +124,6 @@ def wait_until_placed(nodes: list[Node]) -> None:
         print(shown, file=sys.stderr, flush=True)
         return True
 
-    settled = False
     while not settled:
         cluster.wait(has_changed, "the shards do not move: see ./dev cluster ctl cluster shards",
                      interval=0.5)

@@ -251,7 +251,7 @@ def killing(nodes: Sequence[Node], kills: int, seconds: float,
     return ordeal
 
 
-async def end_all(tasks: Collection[asyncio.Future[None]]) -> None:
+async def end_all(tasks: Collection[asyncio.Future[Any]]) -> None:
     """Again and again: `asyncio.wait_for` forgets that it was cancelled if what
     it waits for comes in the same moment."""
     while tasks:
