@@ -95,6 +95,9 @@ public:
   void leave(std::uint32_t node) { members_[node]->is_wanted = false; }
   /// The node stays a member, and never starts again.
   void abandon(std::uint32_t node) { members_[node]->is_abandoned = true; }
+  bool is_abandoned(std::uint32_t node) const {
+    return members_[node]->is_abandoned;
+  }
   /// Gives a node that was removed and has stopped an empty disk.
   void wipe(std::uint32_t node);
   /// Refuses new clients until the node restarts, and sends its clients away.

@@ -104,6 +104,12 @@ void cluster_run::finish_changes() {
     if (const auto what = nodes_.unfinished_change(); !what.empty()) {
       if (nodes_.elapsed() > deadline)
         return seen_.violated("live", what);
+      // A removal waits while only a lost member could take a replica over, so
+      // the operator removes that member too.
+      if (nodes_.elapsed() > deadline - 40s && what.ends_with("joined or left"))
+        for (std::uint32_t i = 0; i < nodes_.size(); ++i)
+          if (nodes_.is_abandoned(i))
+            nodes_.leave(i);
       calm = -1;
     } else if (!options_.nodes.cluster) {
       return;
