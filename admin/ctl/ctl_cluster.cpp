@@ -101,9 +101,16 @@ std::string print_cluster_status(const json::value& answer) {
                 led ? server::text_in(shard, "term") : "",
                 led ? server::text_in(shard, "applied") : "",
                 shard.at("majority").as_bool() ? "yes" : "no",
-                print_node_names(shard.at("placed_on")), print_lag(shard)});
+                shard.contains("placed_on")
+                  ? print_node_names(shard.at("placed_on"))
+                  : std::string{},
+                print_lag(shard)});
   }
-  return text + '\n' + nodes.text() + '\n' + shards.text() + '\n'
+  text += '\n' + nodes.text() + '\n' + shards.text();
+  // A node that is starting or runs the previous release reports no placement.
+  if (!x.contains("placement"))
+    return text;
+  return text + '\n'
          + print_moves(x.at("placement").as_object(),
                        x.at("warnings").as_array());
 }
