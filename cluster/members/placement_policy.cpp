@@ -73,13 +73,18 @@ private:
   }
 
   /// Five replicas of shard 0 survive two failures, unless three of them would
-  /// share a zone: then three replicas in three zones are safer.
+  /// share a zone: then three replicas in three zones are safer. A lost member
+  /// does not count, or a leaving node would wait for it to take a replica.
   bool has_room_for_five() {
     std::map<int, std::size_t> sizes;
     std::size_t places = 0;
+    std::size_t staying = 0;
     for (const auto node : members_)
-      places += ++sizes[nodes_[node].zone] <= 2 ? 1U : 0U;
-    return members_.size() >= 5 && (sizes.size() < 3 || places >= 5);
+      if (const auto& entry = nodes_[node]; !entry.departs) {
+        ++staying;
+        places += ++sizes[entry.zone] <= 2 ? 1U : 0U;
+      }
+    return staying >= 5 && (sizes.size() < 3 || places >= 5);
   }
 
   std::size_t replicas_of(std::size_t shard_index) {

@@ -205,6 +205,17 @@ BOOST_AUTO_TEST_CASE(an_absent_node_is_replaced_in_time_unless_it_was_drained) {
   BOOST_TEST(all.survives_each_zone());
 }
 
+BOOST_AUTO_TEST_CASE(a_lost_member_does_not_hold_up_the_removal_of_another) {
+  modelled_cluster all{"aaaaaa"};
+  all.stop(6, 15min);
+  all.settle();
+  all.node(5).is_leaving = true;
+  all.settle();
+  BOOST_TEST(all.load(5) == 0U);
+  BOOST_TEST(all.load(6) == 0U);
+  BOOST_TEST(all.sizes() == "3 3");
+}
+
 BOOST_AUTO_TEST_CASE(nothing_is_balanced_during_a_drain_or_an_outage) {
   modelled_cluster all{"xxx"};
   all.join("x");
