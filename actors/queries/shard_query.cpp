@@ -5,9 +5,9 @@ namespace troupe::actors {
 namespace {
 
 std::size_t text_bytes(const std::vector<std::string>& texts) {
-  std::size_t sum = 0;
+  std::size_t sum = texts.size() * sizeof(std::string);
   for (const auto& text : texts)
-    sum += sizeof text + text.size();
+    sum += text.size();
   return sum;
 }
 

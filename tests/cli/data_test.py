@@ -290,7 +290,7 @@ class ShowTest(InFolder):
             self.assertGreater(shown[name], 0)
 
         text = self.ended(troupe("data", "show", "--data-dir",
-                                 broker.data_dir), 0, "format 1")
+                                 broker.data_dir), 0, "format 6")
         heading = next(x for x in text.splitlines() if "retained" in x)
         self.assertEqual("shard", heading.split()[0])
         rows = text.splitlines()[text.splitlines().index(heading) + 1:]
