@@ -163,7 +163,7 @@ BOOST_AUTO_TEST_CASE(the_owners_of_a_node_that_has_ended_are_gone) {
   BOOST_TEST(!shard.state.is_over(life_of(1, 2)));
   // A claim that comes before its owner's end was looked at needs no answer.
   shard(node_ended_command{life_of(2, 2), "d"});
-  BOOST_TEST(shard(claim(on(3))) == lines{"granted 3 present epoch 3"}, each);
+  BOOST_TEST(shard(claim(on(4))) == lines{"granted 4 present epoch 3"}, each);
 }
 
 BOOST_AUTO_TEST_CASE(a_claim_of_a_node_that_has_ended_waits_for_nothing) {
