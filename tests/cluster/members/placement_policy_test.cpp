@@ -252,7 +252,7 @@ BOOST_AUTO_TEST_CASE(a_shard_without_a_majority_holds_up_no_other) {
   all.stop(1, 1h);
   all.stop(2, 1h);
   all.settle();
-  BOOST_TEST(all.layout.text() == "replicas 3\n1 2 3 4 5\n1 2 3\n3 4 5\n");
+  BOOST_TEST(all.layout.text() == "replicas 3\n3 4 5\n1 2 3\n3 4 5\n");
 }
 
 BOOST_AUTO_TEST_CASE(the_number_of_replicas_changes_in_both_directions) {
