@@ -86,6 +86,8 @@ class SlowDisks(DiskCase):
         api = self.enterContext(Api(self.c, administrator(self.c)))
         self.disks[self.c].hang()
         api.post("/backups", {"name": "../outside"}, 400)
+        self.publish(self.client(self.a, "publisher"))  # c notices the fault when it writes
+        self.wait_for(lambda: self.c.metric('troupe_cluster_node_disk_write_seconds{node="c"}') > 5)
         self.assertIn("has not finished", api.post("/backups", status=503)["message"])
         self.assertIn("has not finished", self.c.ctl("backups", "start").stderr)
         self.disks[self.c].heal()
