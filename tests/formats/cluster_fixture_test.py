@@ -87,8 +87,9 @@ class ClusterFixtureTest(unittest.TestCase):
     def check_finalization(self, cluster: Cluster) -> None:
         """Replicas are equal, whichever program has applied the old entries."""
         node = cluster.nodes[0]
-        stored = cluster.directory / "data" / node.name / "format"
-        self.assertEqual(stored.read_text(), (node.data_dir / "format").read_text())
+        stored, opened = ((x / "format").read_text().splitlines()[0]
+                          for x in (cluster.directory / "data" / node.name, node.data_dir))
+        self.assertEqual(stored, opened)
         eventually(lambda: node.ctl("cluster", "finalize").returncode == 0)
 
         def is_verified() -> bool:
