@@ -72,6 +72,14 @@ private:
     });
   }
 
+  /// A node that was replaced stays lost until it returns, although each new
+  /// planner counts its absence from zero.
+  static bool is_lost(const node_entry& entry) {
+    return entry.departs
+           || (entry.load == 0 && entry.condition.has_started
+               && !entry.condition.is_up);
+  }
+
   /// Five replicas of shard 0 survive two failures, unless three of them would
   /// share a zone: then three replicas in three zones are safer. A lost member
   /// does not count, or a leaving node would wait for it to take a replica.
@@ -80,7 +88,7 @@ private:
     std::size_t places = 0;
     std::size_t staying = 0;
     for (const auto node : members_)
-      if (const auto& entry = nodes_[node]; !entry.departs) {
+      if (const auto& entry = nodes_[node]; !is_lost(entry)) {
         ++staying;
         places += ++sizes[entry.zone] <= 2 ? 1U : 0U;
       }

@@ -216,6 +216,17 @@ BOOST_AUTO_TEST_CASE(a_lost_member_does_not_hold_up_the_removal_of_another) {
   BOOST_TEST(all.sizes() == "3 3");
 }
 
+BOOST_AUTO_TEST_CASE(a_new_planner_keeps_the_placement_after_a_lost_zone) {
+  modelled_cluster all{"xyzxyz"};
+  all.stop(1, 15min);
+  all.stop(4, 15min);
+  all.settle();
+  BOOST_TEST(all.load(1) + all.load(4) == 0U);
+  all.stop(1, 0min);
+  all.stop(4, 0min);
+  BOOST_CHECK(plan_placement(all.layout, all.nodes, 15min) == all.layout);
+}
+
 BOOST_AUTO_TEST_CASE(nothing_is_balanced_during_a_drain_or_an_outage) {
   modelled_cluster all{"xxx"};
   all.join("x");
