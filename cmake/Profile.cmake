@@ -8,7 +8,9 @@ if(TROUPE_PROFILE STREQUAL "")
 elseif(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   message(FATAL_ERROR "TROUPE_PROFILE needs GCC. Use `./dev package --plain` with other compilers.")
 elseif(TROUPE_PROFILE STREQUAL "generate")
-  set(profile_options -fprofile-generate)
+  # A profile fits only sources with the same paths. ccache makes them relative, unless it meets
+  # an option that it does not know, such as -fprofile-partial-training. So both steps have it.
+  set(profile_options -fprofile-generate -fprofile-partial-training)
   target_link_options(troupe PRIVATE -fprofile-generate)
 elseif(TROUPE_PROFILE STREQUAL "use")
   # Code that the training has not run is optimized as usual, and not for size.
