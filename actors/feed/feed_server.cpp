@@ -88,7 +88,8 @@ bool feed_server::needs_summary() const {
 
 void feed_server::send(shard::time_point now) {
   for (auto& stream : streams_)
-    stream.second.send(summarize_, totals_, now);
+    if (stream.second.has_begun() || !holds_new_streams_)
+      stream.second.send(summarize_, totals_, now);
   if (proof_.is_awaited())
     ask_voters();
 }

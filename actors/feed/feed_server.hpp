@@ -43,6 +43,9 @@ public:
   bool is_serving() const noexcept { return is_serving_; }
   /// Nodes can attach only while this replica is the leader.
   void set_serving(bool serves, std::uint64_t term = 0);
+  /// While it is set, nodes can attach but are sent nothing. Streams that have
+  /// begun go on.
+  void hold_new_streams(bool holds) noexcept { holds_new_streams_ = holds; }
   /// The nodes attach again when they next hear of it.
   void close_streams() noexcept {
     streams_.clear();
@@ -86,6 +89,7 @@ private:
   shard::node_life self_;
   feed_summary summarize_;
   bool is_serving_ = false;
+  bool holds_new_streams_ = false;
   feed_window window_;
   shard_totals_ptr totals_;
   std::vector<feed_frame> frames_;

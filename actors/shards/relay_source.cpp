@@ -29,6 +29,9 @@ void relay_source::follow_log() {
 
 void relay_source::run() {
   follow_log();
+  // A node must learn that it has missed copies before it gets any later entry.
+  // Only a current leader knows the marks of the earlier ones.
+  server_.hold_new_streams(!is_current_);
   if (!is_current_)
     return;
   auto& relay = server_.relay();

@@ -238,6 +238,36 @@ BOOST_FIXTURE_TEST_CASE(a_change_of_leader_under_the_mark_ends_the_clients,
   BOOST_TEST(by.live());
 }
 
+BOOST_FIXTURE_TEST_CASE(a_new_leader_sends_no_message_past_the_missed_ones,
+                        relaying) {
+  auto& device = subscriber(4);
+  auto& by = publisher(3);
+  lose_frames_for(4);
+  publish(by);
+  all.advance(2s);
+  publish(by, {.retain = true}); // This one is logged.
+  all.advance(200ms);
+  BOOST_TEST_REQUIRE(by.accepted == 2U);
+  // The edge node attaches before node 2 has committed an entry of its term.
+  bool is_elected = false;
+  all.lose([&is_elected](std::uint32_t from, const letter& x) {
+    const auto to = static_cast<std::uint32_t>(x.to);
+    const auto is = [&x](letter_kind kind) {
+      return x.channel == channel_of(kind, 1);
+    };
+    is_elected = is_elected || (from == 2 && is(letter_kind::leader));
+    return (from == 1 && to == 4 && is(letter_kind::feed_frame))
+           || (is_elected && to == 2 && is(letter_kind::raft));
+  });
+  all.replicas_on(1, 1).transfer(1, troupe::shard::node_id{2});
+  all.advance(300ms);
+  BOOST_TEST_REQUIRE(is_elected);
+  all.lose({});
+  all.advance(2s);
+  BOOST_TEST(device.payloads().empty());
+  BOOST_TEST((device.disconnected == reason_code::server_busy));
+}
+
 BOOST_AUTO_TEST_CASE(
   too_many_copies_for_a_node_that_is_behind_end_its_clients) {
   troupe::cluster::members::replica_options how;
