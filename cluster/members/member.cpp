@@ -280,7 +280,7 @@ void member::on_unreachable(links::node_id peer, links::lane /*x*/,
     return;
   // If this is the isolated node, an election would only raise its terms, and
   // depose sound leaders when it returns.
-  const bool elects = gate_.reaches_majority();
+  const bool elects = gate_.has_kept_majority(peer);
   shards_.for_each([&](replicas& its) {
     its.connection_refused(static_cast<shard::node_id>(peer), elects);
   });

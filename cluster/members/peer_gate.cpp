@@ -8,8 +8,17 @@
 #include "protocol/safe_text.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::cluster::members {
+
+namespace {
+
+/// Links that break within this time may have the same cause. It is shorter
+/// than the pause before a refused connection is tried again.
+constexpr std::chrono::milliseconds simultaneous_loss{20};
+
+} // namespace
 
 peer_gate::peer_gate(const member_options& options, const node_roster& roster,
                      const replica_set& shards, post& transport)
@@ -91,6 +100,8 @@ std::optional<links::ending> peer_gate::check_edge(const links::hello& own,
 
 void peer_gate::link_up(links::lane x, const links::hello& theirs) {
   auto& its = peers_[theirs.node];
+  if (!its.any_up())
+    its.changed_at = std::chrono::steady_clock::now();
   its.up[static_cast<std::size_t>(x)] = true;
   its.is_edge = theirs.is_edge;
   its.life = links::has_data(theirs) ? shard::life_of(
@@ -101,17 +112,27 @@ void peer_gate::link_up(links::lane x, const links::hello& theirs) {
 }
 
 void peer_gate::link_down(links::node_id node, links::lane x) {
-  peers_[node].up[static_cast<std::size_t>(x)] = false;
+  auto& its = peers_[node];
+  if (std::exchange(its.up[static_cast<std::size_t>(x)], false)
+      && !its.any_up())
+    its.changed_at = std::chrono::steady_clock::now();
 }
 
-bool peer_gate::reaches_majority() const {
+bool peer_gate::has_kept_majority(links::node_id lost) const {
+  const auto gone = peers_.find(lost);
+  if (gone == peers_.end())
+    return false;
+  const auto lost_at = gone->second.changed_at;
+  if (std::chrono::steady_clock::now() - lost_at < simultaneous_loss)
+    return false;
   const auto voters = roster_.voters();
   const auto reached =
     std::count_if(voters.begin(), voters.end(), [&](shard::node_id voter) {
       const auto number = static_cast<links::node_id>(voter);
       const auto found = peers_.find(number);
       return number == options_.own.node
-             || (found != peers_.end() && found->second.any_up());
+             || (found != peers_.end() && found->second.any_up()
+                 && found->second.changed_at < lost_at);
     });
   return 2 * static_cast<std::size_t>(reached) > voters.size();
 }

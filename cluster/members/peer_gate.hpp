@@ -9,6 +9,7 @@
 
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <map>
 #include <optional>
 #include <string>
@@ -24,6 +25,7 @@ public:
     /// Of the process that connected last. `alone`: it had no data.
     shard::node_life life = shard::node_life::alone;
     bool is_edge = false;
+    std::chrono::steady_clock::time_point changed_at; ///< of `any_up`
     bool any_up() const noexcept { return up != decltype(up){}; }
   };
 
@@ -39,8 +41,10 @@ public:
   void link_up(links::lane x, const links::hello& theirs);
   void link_down(links::node_id node, links::lane x);
   const peer& peer_of(links::node_id node) { return peers_[node]; }
-  /// Whether this node has links to enough storing nodes to win an election.
-  bool reaches_majority() const;
+  /// Whether the links to enough storing nodes to win an election have
+  /// outlasted those to `lost`. An isolated node loses and regains its links
+  /// one by one.
+  bool has_kept_majority(links::node_id lost) const;
   /// @throws shard::record_error  if the message is malformed.
   void take_notice(links::bytes_view bytes);
 
