@@ -70,6 +70,18 @@ def devices(size: Size, index: int, edge: Node, programs: Programs) -> Generator
                       "--port", str(edge.mqtt_port)])
 
 
+def await_devices(load: Generator, edge: Node) -> None:
+    try:
+        load.await_line("measuring")
+    except RunFailed as error:
+        # A SUBSCRIBE is counted once its routes are set, so this tells which step did not finish.
+        metrics = read_metrics(edge.http_port)
+        raise RunFailed(
+            f"{error}\nIts edge node has counted "
+            f"{metrics['troupe_packets_subscribe_received']:.0f} SUBSCRIBE packets and "
+            f"{metrics['troupe_packets_suback_sent']:.0f} SUBACK packets.") from None
+
+
 def mean_resident(nodes: list[Node]) -> float:
     return statistics.mean(resident(x.pid) for x in nodes)
 
@@ -121,8 +133,8 @@ def measure_fleet(_: Row, programs: Programs, __: list[str]) -> Result:
         with timed(seconds, "connect"):
             loads = [stack.enter_context(devices(size, i, x, programs))
                      for i, x in enumerate(nodes.edges)]
-            for load in loads:
-                load.await_line("measuring")
+            for load, node in zip(loads, nodes.edges):
+                await_devices(load, node)
         time.sleep(SETTLE_S)
         rate = exchange_messages(size, nodes, storing, edge)
         on_edges = counters(nodes.edges)
