@@ -343,17 +343,31 @@ void session::finish(pending_request& request) {
 // ---- UNSUBSCRIBE -----------------------------------------------------------
 
 reason_code session::on_unsubscribe(const protocol::unsubscribe_packet& in) {
+  const bool follows_uncommitted = durable_ && !more().requests.empty();
   auto& request = more().requests.open(next_token_++, false,
                                        in.packet_identifier, in.filter_count);
   const auto first = request.reasons.size();
   std::size_t at = 0;
   bool goes_on = true;
+  // An earlier UNSUBSCRIBE may have removed the filter only in memory so far.
+  const auto await_commit = [&](std::string_view text) {
+    auto what = protocol::parse_subscription_filter(text).value();
+    std::string room;
+    what.filter = mounted(what.filter, room);
+    if (what.what == subscription_filter::kind::shared
+        || subscriptions_.find(here(), what.filter) == nullptr)
+      keep_subscription(
+        {std::string{what.share_name}, std::string{what.filter}, {}, 0, false},
+        false, false, request);
+  };
   protocol::for_each_filter(in, [&](std::string_view filter) {
     if (at++ != request.reasons.size() || !goes_on)
       return;
     const bool reports = here().rules_want(rule_event::session_unsubscribed);
     const auto had = reports ? granted_for(filter) : qos::at_most_once;
     const auto answer = unsubscribe_one(filter, request);
+    if (follows_uncommitted && answer == reason_code::no_subscription_existed)
+      await_commit(filter);
     if (reports && answer == reason_code::success)
       report_unsubscribed(here(), *connection_, filter, had,
                           in.user_properties);

@@ -178,4 +178,18 @@ BOOST_FIXTURE_TEST_CASE(pipelined_subscribes_share_a_read_and_log_nothing,
   BOOST_TEST(all.sent(letter_kind::raft) - messages < filters);
 }
 
+BOOST_FIXTURE_TEST_CASE(
+  a_repeated_unsubscribe_waits_for_the_commit_of_the_first, lagging_node) {
+  auto& subscriber =
+    all.connect(lagging, {.id = name_in(0, "durable"), .expiry = 100});
+  all.subscribe(subscriber, topic);
+  all.hold_back(lagging);
+  subscriber.unsubscribe(topic);
+  subscriber.unsubscribe(topic);
+  all.advance(50ms);
+  BOOST_TEST(subscriber.unsubacks == 0U);
+  catch_up();
+  all.run_until([&] { return subscriber.unsubacks == 2; });
+}
+
 BOOST_AUTO_TEST_SUITE_END()
