@@ -179,11 +179,14 @@ class Browser:
         """Waits for an element and clicks it in one step, as a poll may redraw the page."""
         self.wait_for(f"(x => (x?.click(), !!x))({expression})")
 
+    def focus(self, selector: str) -> None:
+        """Waits for an element and focuses it in one step. A field's text is selected."""
+        self.wait_for("(x => (x?.select?.(), x?.focus(), !!x))"
+                      f"(document.querySelector({json.dumps(selector)}))")
+
     def fill(self, selector: str, text: str) -> None:
         """Types into a field, as a person does."""
-        self.wait_for(f"!!document.querySelector({json.dumps(selector)})")
-        self.run(f"document.querySelector({json.dumps(selector)}).select()")
-        self.run(f"document.querySelector({json.dumps(selector)}).focus()")
+        self.focus(selector)
         self.send("Input.insertText", text=text)
 
     def press(self, key: str) -> None:

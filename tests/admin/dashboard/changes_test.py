@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import json
+
 from tests.admin.dashboard.fleet import BAD_LOGIN, MARKUP, RULES
 from tests.admin.dashboard.pages import Pages, main
 from tests.support.api import Api
@@ -69,7 +71,7 @@ class Access(Pages):
         guard.subscribe("vault/7", code=NOT_AUTHORIZED)
 
         self.browser.click("↑")
-        self.browser.wait_for("document.querySelector('.rules li').innerText.includes('vault/7')")
+        self.browser.wait_for("document.querySelector('.rules li')?.innerText.includes('vault/7')")
         guard.subscribe("vault/7")
         guard.subscribe("vault/8", code=NOT_AUTHORIZED)
 
@@ -92,8 +94,11 @@ class Access(Pages):
         self.go("")
         self.browser.press("g")
         self.browser.press("b")
+        # The previous page can show the same name, so the heading is awaited first.
+        self.browser.wait_for("document.querySelector('h1')?.innerText"
+                              f".includes({json.dumps(self.texts['bans.title'])})")
         self.browser.wait_for_text("till-0666")
-        self.browser.run("document.querySelector('main form button').focus()")
+        self.browser.focus("main form button")
         self.browser.press("Enter")
         self.browser.fill("dialog input[name=who]", "till-0666")
         self.browser.press("Enter")
@@ -220,7 +225,7 @@ class Traffic(Pages):
         self.browser.fill("textarea", f"9.50 € {MARKUP}")
         self.browser.click(self.texts["tool.publish"], "form button")
         self.browser.wait_for_text(self.texts["tool.published"])
-        self.browser.wait_for("document.querySelector('.messages').innerText.includes('9.50 €')")
+        self.browser.wait_for("document.querySelector('.messages')?.innerText.includes('9.50 €')")
 
     def test_a_trace_shows_what_the_client_does_and_ends_with_the_page(self) -> None:
         self.go("client/till-0001?tab=trace")
