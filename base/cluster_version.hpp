@@ -11,12 +11,12 @@ using cluster_version = std::uint16_t;
 /// The version of all data that was written before there were cluster versions.
 /// Lower numbers were versions of the link protocol only.
 inline constexpr cluster_version first_cluster_version = 5;
-/// The oldest version that this program can run: the newest one of the previous
-/// release. Code for earlier versions can be deleted.
+/// The oldest version that this program can run: at most the newest one of the
+/// previous release. Code for earlier versions can be deleted.
 inline constexpr cluster_version oldest_cluster_version = 5;
 /// Each change that adds a peer message, a command or a field takes the next
 /// number, and so does each fix that changes the result of a command.
-inline constexpr cluster_version newest_cluster_version = 6;
+inline constexpr cluster_version newest_cluster_version = 7;
 
 /// Something that must not be used before a cluster version.
 struct feature {
@@ -33,6 +33,9 @@ inline constexpr feature edge_nodes{"an edge node", 6};
 inline constexpr feature placement{"placing replicas", 6};
 inline constexpr feature unlogged_publications{"publishing without the log", 6};
 inline constexpr feature early_claims{"granting claims early", 6};
+inline constexpr feature access_backends{"storing an access back end", 7};
+inline constexpr feature tenants{"a tenant", 7};
+inline constexpr feature operator_logins{"this login method", 7};
 } // namespace features
 
 } // namespace troupe::base

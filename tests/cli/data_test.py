@@ -17,6 +17,7 @@ from tests.support.client import Client
 from tests.support.flushing import wait_until_flushed
 from tests.support.packets import CONNACK, string
 from tests.support.threads import threads_of
+from tests.support.versions import NEW
 from tests.support.waiting import PATIENCE, wait_until
 
 DAY = 86_400
@@ -290,7 +291,7 @@ class ShowTest(InFolder):
             self.assertGreater(shown[name], 0)
 
         text = self.ended(troupe("data", "show", "--data-dir",
-                                 broker.data_dir), 0, "format 6")
+                                 broker.data_dir), 0, f"format {NEW}")
         heading = next(x for x in text.splitlines() if "retained" in x)
         self.assertEqual("shard", heading.split()[0])
         rows = text.splitlines()[text.splitlines().index(heading) + 1:]

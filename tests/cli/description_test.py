@@ -231,7 +231,7 @@ class VersionTest(unittest.TestCase):
         answer = troupe("--version")
         self.assertEqual((0, ""), (answer.returncode, answer.stderr))
         version, commit, parts, *more = answer.stdout.splitlines()
-        self.assertEqual("troupe 0.5.0", version)
+        self.assertEqual("troupe 0.6.0", version)
         self.assertRegex(commit, r"^commit: ([0-9a-f]{12}(-dirty)?|unknown)$")
         # Only a build with parts that were switched off has a fourth line.
         off = [x for x in self.PARTS if more and x in more[0].split()]

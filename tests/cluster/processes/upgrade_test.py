@@ -185,6 +185,15 @@ class SingleNode(unittest.TestCase):
         self.assertEqual(NEW, upgraded.ask("cluster", "version")["version"])
         self.assertEqual(NEW, format_of(held.data_dir))
 
+    def test_data_of_each_version_in_between_moves_to_the_newest_one(self) -> None:
+        for version in range(OLD + 1, NEW):
+            held = self.enterContext(Broker(f"cluster.max_version={version}", "shards.count=1"))
+            self.assertEqual(version, held.ask("cluster", "version")["version"])
+            self.assertEqual(0, held.end())
+            self.assertEqual(version, format_of(held.data_dir))
+            upgraded = self.enterContext(Broker("shards.count=1", data_dir=held.data_dir))
+            self.assertEqual(NEW, upgraded.ask("cluster", "version")["version"])
+
     def check_start_is_refused(self, broker: Broker, code: int, words: str) -> None:
         self.enterContext(broker)
         self.assertEqual(code, broker.process.wait(PATIENCE))
