@@ -101,7 +101,8 @@ api_callers::permission api_callers::check_key(std::string_view encoded,
   permission found{{api_caller::kind::key, key->name, key->role,
                     key->role == api_role::administrator
                       || (key->role == api_role::viewer
-                          && lists_scope(key->scopes, payloads_scope))},
+                          && lists_scope(key->scopes, payloads_scope)),
+                    key->tenant},
                    std::nullopt,
                    key};
   const auto wait =
@@ -218,6 +219,7 @@ bool api_callers::still_allows(std::string_view authorization,
     return nobody_is_known();
   const auto now = check_credentials(authorization, *request.call, false);
   return !now.refusal && now.who.role == request.who.role
+         && now.who.tenant == request.who.tenant
          && now.who.sees_payloads == request.who.sees_payloads;
 }
 

@@ -24,6 +24,10 @@ struct api_caller {
   std::string name{}; ///< of the key or the person
   api_role role = api_role::viewer;
   bool sees_payloads = false;
+  /// The tenant to which the role is limited. Empty for the head office.
+  std::string tenant{};
+  /// A dashboard user who may do nothing but change their password.
+  bool password_expired = false;
 };
 
 struct api_request {

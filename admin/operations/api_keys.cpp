@@ -80,12 +80,17 @@ base::result<void> read_key_rights(std::string_view text, api_key& key) {
       {text.find(topics, from), text.find(groups, from), text.size()});
   };
   const auto head = text.substr(0, next_binding(0));
-  const auto role_name = head.substr(0, head.find(':'));
-  const auto role = api_role_from(without_blanks(role_name));
+  // The role of a tenant has colons of its own.
+  const auto tenant_end =
+    without_blanks(head).starts_with("ns:") ? head.find("::") : head.npos;
+  const auto role_name = head.substr(
+    0, head.find(':', tenant_end == head.npos ? 0 : tenant_end + 2));
+  const auto role = scoped_role_from(without_blanks(role_name));
   if (!role) // the text is not quoted, since it may be a part of the secret
     return invalid("the role has to be " + std::string{api_role_names}
                    + "; a secret must not contain a colon");
-  key.role = *role;
+  key.role = role->role;
+  key.tenant = role->tenant;
   if (role_name.size() < head.size())
     if (auto problem = read_scopes(
           without_blanks(head.substr(role_name.size() + 1)), key.scopes);
@@ -130,7 +135,7 @@ std::string to_record(const api_key& x) {
     json::object{{"name", x.name},
                  {"api_key", x.id},
                  {"digest", x.digest},
-                 {"role", to_string(x.role)},
+                 {"role", role_text(x.role, x.tenant)},
                  {"desc", x.description},
                  {"enable", x.enabled},
                  {"created_at", x.created_ms},
@@ -147,12 +152,13 @@ std::optional<api_key> api_key_from(std::string_view record) {
   const auto* x = error ? nullptr : read.if_object();
   if (x == nullptr)
     return std::nullopt;
-  const auto role = api_role_from(server::text_in(*x, "role"));
+  const auto role = scoped_role_from(server::text_in(*x, "role"));
   api_key made{server::text_in(*x, "name"), server::text_in(*x, "api_key"),
                server::text_in(*x, "digest")};
   if (!role || made.id.empty() || made.digest.empty())
     return std::nullopt;
-  made.role = *role;
+  made.role = role->role;
+  made.tenant = role->tenant;
   made.description = server::text_in(*x, "desc");
   made.enabled = server::text_in(*x, "enable") == "true";
   made.created_ms =
@@ -170,7 +176,7 @@ std::optional<api_key> api_key_from(std::string_view record) {
 json::object api_key_object(const api_key& x, std::int64_t now_ms) {
   json::object made{{"name", x.name},
                     {"api_key", x.id},
-                    {"role", to_string(x.role)},
+                    {"role", role_text(x.role, x.tenant)},
                     {"desc", x.description},
                     {"enable", x.enabled},
                     {"expired", x.expired(now_ms)},

@@ -38,6 +38,7 @@ struct api_key {
   std::string file{}; ///< the one that it stands in; empty: it is a record
   key_scopes scopes{};
   key_bindings bindings{};
+  std::string tenant{}; ///< to which the role is limited; empty: none
 
   bool expired(std::int64_t now_ms) const noexcept {
     return expires_ms != never && now_ms >= expires_ms;

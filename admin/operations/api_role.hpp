@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace troupe::admin {
@@ -39,6 +40,36 @@ api_role_from(std::string_view name) noexcept {
     if (to_string(role) == name)
       return role;
   return std::nullopt;
+}
+
+/// A role, which may be limited to one tenant.
+struct scoped_role {
+  api_role role = api_role::viewer;
+  std::string tenant{}; ///< empty: the role applies to the whole broker
+};
+
+/// Reads `ROLE` or `ns:TENANT::ROLE`. A tenant has no consumers, because shared
+/// groups are declared for the whole broker. Whether the tenant exists is not
+/// checked.
+inline std::optional<scoped_role> scoped_role_from(std::string_view text) {
+  std::string_view tenant;
+  if (text.starts_with("ns:")) {
+    const auto end = text.find("::", 3);
+    if (end == std::string_view::npos || end == 3)
+      return std::nullopt;
+    tenant = text.substr(3, end - 3);
+    text.remove_prefix(end + 2);
+  }
+  const auto role = api_role_from(text);
+  if (!role || (*role == api_role::consumer && !tenant.empty()))
+    return std::nullopt;
+  return scoped_role{*role, std::string{tenant}};
+}
+
+/// The reverse of `scoped_role_from`.
+inline std::string role_text(api_role role, const std::string& tenant) {
+  return (tenant.empty() ? std::string{} : "ns:" + tenant + "::")
+         + std::string{to_string(role)};
 }
 
 } // namespace troupe::admin
