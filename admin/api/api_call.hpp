@@ -160,6 +160,15 @@ enum class api_access : std::uint8_t {
   people,        ///< administrators that logged in: no key
 };
 
+/// How a route limits the key or the dashboard user of a tenant to that tenant.
+enum class api_tenancy : std::uint8_t {
+  closed,   ///< It does not, so such a caller gets status 403.
+  no_data,  ///< It shows and changes nothing but the caller's own login.
+  by_owner, ///< Objects that `api_caller::tenant` does not own are missing.
+  by_topic, ///< Topics in requests and responses are below the tenant's prefix.
+  by_name,  ///< The path's `{ns}` is missing unless it is the caller's tenant.
+};
+
 /// Answers at once, or later on the API's thread: must not wait.
 using api_quick = void (*)(api_server& api, api_request&& request,
                            const http_reply& to);
@@ -178,7 +187,15 @@ struct api_call {
   std::span<const api_field> parameters{};
   std::span<const api_outcome> outcomes{};
   const api_field* body = nullptr; ///< null: there is none
+  api_tenancy tenants = api_tenancy::closed;
 };
+
+/// Opens a route to tenants. Its handler has to filter as `how` says, and
+/// tests/admin/tenant_routes_test.py needs a probe that shows it.
+constexpr api_call for_tenants(api_tenancy how, api_call call) {
+  call.tenants = how;
+  return call;
+}
 
 /// Calls about one subject, which is a section of the document.
 struct api_subject {
