@@ -26,7 +26,7 @@ import { Troubles } from "./pages/Troubles";
 import { Users } from "./pages/Users";
 import { route } from "./route";
 import { begin, end, session } from "./session";
-import { apply, language } from "./settings";
+import { apply, language, loadTexts } from "./settings";
 import { t, type TextKey } from "./texts";
 
 const dataPages = () => import("./data/pages");
@@ -49,6 +49,8 @@ const pages: Record<string, [() => JSX.Element | null, TextKey]> = {
   actions: [lazy(dataPages, "Actions"), "actions.title"],
   sources: [lazy(dataPages, "Sources"), "sources.title"],
   "dead-letters": [lazy(dataPages, "DeadLetters"), "dead.title"],
+  authentication: [lazy(dataPages, "Authenticators"), "authenticators.title"],
+  authorization: [lazy(dataPages, "AclSources"), "acl_sources.title"],
   users: [Users, "users.title"],
   rules: [AccessRules, "rules.title"],
   bans: [Bans, "bans.title"],
@@ -94,5 +96,6 @@ function App() {
 }
 
 apply();
-render(<App />, document.body);
+loadTexts(language.get()).then(() => render(<App />, document.body),
+  () => document.body.append("The page could not be loaded. Reload it. 页面加载失败，请刷新。"));
 if (session.get() === undefined) void look();

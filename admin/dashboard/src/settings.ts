@@ -41,10 +41,22 @@ const system = matchMedia("(prefers-color-scheme: dark)");
 export const dark = store(false);
 system.addEventListener("change", apply);
 
+/** A dictionary is empty until its language is chosen, so that a browser loads only one. */
+export const dictionaries: Record<Language, Record<string, string>> = { en: {}, zh: {} };
+
+export async function loadTexts(of: Language): Promise<void> {
+  dictionaries[of] = (await (of === "zh" ? import("../texts/zh.json") : import("../texts/en.json"))).default;
+}
+
 export function choose(settings: { language?: Language; theme?: Theme }): void {
-  if (settings.language) {
-    keep("language", settings.language);
-    language.set(settings.language);
+  const chosen = settings.language;
+  if (chosen) {
+    keep("language", chosen);
+    // An upgraded broker no longer has the file, so a failure reloads the document.
+    loadTexts(chosen).then(() => {
+      language.set(chosen);
+      apply();
+    }, () => location.reload());
   }
   if (settings.theme) {
     keep("theme", settings.theme);

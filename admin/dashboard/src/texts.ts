@@ -1,17 +1,14 @@
 // Texts and figures in the language that was chosen.
 
-import en from "../texts/en.json";
-import zh from "../texts/zh.json";
-import { language } from "./settings";
+import type en from "../texts/en.json";
+import { dictionaries, language } from "./settings";
 
 export type TextKey = keyof typeof en;
 export type Values = Record<string, string | number>;
 
-const dictionaries: Record<"en" | "zh", Record<TextKey, string>> = { en, zh };
-
 /** The text, with `{name}` replaced by the value of that name. */
 export function t(key: TextKey, values: Values = {}): string {
-  return dictionaries[language.get()][key].replace(/\{(\w+)\}/g, (whole, name: string) => {
+  return (dictionaries[language.get()][key] ?? key).replace(/\{(\w+)\}/g, (whole, name: string) => {
     const value = values[name];
     return value === undefined ? whole : typeof value === "number" ? count(value) : value;
   });
@@ -20,7 +17,7 @@ export function t(key: TextKey, values: Values = {}): string {
 /** Likewise, for a key that is put together from an answer of the server.
  * @returns undefined if there is none. */
 export function known(key: string, values?: Values): string | undefined {
-  return key in en ? t(key as TextKey, values) : undefined;
+  return key in dictionaries[language.get()] ? t(key as TextKey, values) : undefined;
 }
 
 const locale = () => (language.get() === "zh" ? "zh-CN" : "en-GB");

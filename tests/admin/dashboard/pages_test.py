@@ -43,6 +43,8 @@ PAGES = [
     ("sources", "sources.title", ""),
     ("dead-letters", "dead.title", ""),
     ("connectors", "connectors.title", "refused"),
+    ("authentication", "authenticators.title", "password_based:built_in_database"),
+    ("authorization", "acl_sources.title", "built_in_database"),
     ("users", "users.title", "outlet-17"),
     ("rules", "rules.title", "outlet/17/#"),
     ("rules?of=clients", "rules.title", ""),

@@ -58,7 +58,11 @@ class Files(unittest.TestCase):
         sizes = {x.name: len(gzip.compress(x.read_bytes(), 9)) for x in FOLDER.iterdir()}
         api_page = [sizes.pop(x) for x in list(sizes) if x.startswith("api-docs.")]
         self.assertLess(sum(api_page), 5_000)
-        self.assertLess(sum(sizes.values()), 85_000, sizes)
+        # A browser loads only one of the two dictionaries.
+        dictionaries = [size for name, size in sizes.items()
+                        if b'"menu.skip":' in (FOLDER / name).read_bytes()]
+        self.assertEqual(2, len(dictionaries))
+        self.assertLess(sum(sizes.values()) - min(dictionaries), 85_000, sizes)
 
 
 class ApiPage(unittest.TestCase):

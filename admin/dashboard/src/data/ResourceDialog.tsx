@@ -32,7 +32,7 @@ function definitionOf(x: Json): Json {
   return Object.fromEntries(Object.entries(x).filter(([name]) => !told.includes(name)));
 }
 
-function Probe({ ask }: { ask: (form: HTMLFormElement) => Promise<unknown> }) {
+export function Probe({ ask }: { ask: (form: HTMLFormElement) => Promise<unknown> }) {
   const [result, tell] = useState<"busy" | "good" | Error>();
   const probe = async (form: HTMLFormElement | null) => {
     if (!form?.reportValidity()) return;

@@ -1,6 +1,8 @@
-// The entry point of the file that the browser loads when a page of the rule engine is opened.
+// The entry point of the file that the browser loads when a page of the rule engine or of
+// the access back ends is opened. They share their forms.
 
 import { Resources } from "../pages/Resources";
+import { Backends } from "./Backends";
 
 export { DataRulePage } from "../pages/DataRule";
 export { DataRules } from "../pages/DataRules";
@@ -8,3 +10,5 @@ export { DeadLetters } from "../pages/DeadLetters";
 export const Connectors = () => <Resources kind="connectors" />;
 export const Actions = () => <Resources kind="actions" />;
 export const Sources = () => <Resources kind="sources" />;
+export const Authenticators = () => <Backends chain="authentication" />;
+export const AclSources = () => <Backends chain="authorization/sources" />;

@@ -25,6 +25,7 @@ const menu: [TextKey, [page: string, title: TextKey, key: string][]][] = [
     ["sources", "sources.title", "f"], ["connectors", "connectors.title", "e"],
     ["dead-letters", "dead.title", "z"]]],
   ["menu.access", [
+    ["authentication", "authenticators.title", "v"], ["authorization", "acl_sources.title", "w"],
     ["users", "users.title", "u"], ["rules", "rules.title", "s"],
     ["bans", "bans.title", "b"], ["keys", "keys.title", "k"]]],
   ["menu.system", [

@@ -1,0 +1,74 @@
+// Creates, changes and tests an authenticator or an ACL source.
+
+import { useState } from "preact/hooks";
+import { call, path } from "../api";
+import { Choice, Dialog } from "../parts/Dialog";
+import { Empty, Failure } from "../parts/Notice";
+import { t } from "../texts";
+import { useAnswer } from "../useAnswer";
+import { Probe } from "./ResourceDialog";
+import { readSettings, SettingFields } from "./SettingFields";
+import type { Json, Setting } from "./types";
+
+/** A chain is named by its path in the API. */
+export type Chain = "authentication" | "authorization/sources";
+/** An authenticator has an id, and an ACL source has a type. The settings stand beside these. */
+export type ChainLink = Json & { id?: string; type?: string; enable: boolean; from_file?: boolean };
+
+interface BackendType {
+  id: string;
+  title: string;
+  settings: Setting[];
+}
+
+export const linkId = (x: ChainLink) => x.id ?? x.type ?? "";
+
+/** The other settings are folded away. */
+const isBasic = (x: Setting) => x.required
+  || /^(ssl\.enable|server|database|username|password|method(\.type)?|body|filter|from|secret|algorithm|public_key|use_jwks|endpoint|password_hash_algorithm\.(name|salt_position))$/.test(x.name);
+
+function emptyDefinition(chain: Chain, id: string): Json {
+  const [mechanism, backend] = id.split(":");
+  return chain === "authentication" ? { mechanism, backend } : { type: id };
+}
+
+export function BackendDialog({ chain, of, used, done, close }: {
+  chain: Chain;
+  /** Missing for a new back end. */
+  of?: ChainLink;
+  /** The ids in the chain, which has each type at most once. */
+  used: string[];
+  done: () => void;
+  close: () => void;
+}) {
+  const { value, error } = useAnswer<BackendType[]>(`${chain}/types`);
+  const [chosen, choose] = useState<string>();
+  const types = (value ?? []).filter((x) => (of ? x.id === linkId(of) : x.id === chosen || !used.includes(x.id)));
+  const type = types.find((x) => x.id === chosen) ?? types[0];
+  const settings = type?.settings.filter((x) => !/^(enable|mechanism|backend|type)$/.test(x.name)) ?? [];
+  const before = of ?? emptyDefinition(chain, type?.id ?? "");
+  const save = async (form: HTMLFormElement) => {
+    if (!type) throw new Error(t("backend.all_used"));
+    const body = readSettings(form, settings, before);
+    await (of ? call("PUT", chain + path`/${type.id}`, body) : call("POST", chain, body));
+    done();
+  };
+  return (
+    <Dialog wide title={of ? linkId(of) : t("backend.add")} button={t("act.keep")} close={close} act={(_, form) => save(form)}>
+      {error && <Failure error={error} />}
+      {type ? (
+        <>
+          <Choice label="resource.type" value={type.id} options={types.map((x) => [x.id, x.title])} choose={choose} />
+          <div key={type.id}>
+            <SettingFields settings={settings.filter(isBasic)} of={before} />
+            <details>
+              <summary>{t("form.more")}</summary>
+              <SettingFields settings={settings.filter((x) => !isBasic(x))} of={before} />
+            </details>
+            <Probe ask={(form) => call("POST", `${chain}/test`, readSettings(form, settings, before))} />
+          </div>
+        </>
+      ) : <Empty>{t(value ? "backend.all_used" : "wait")}</Empty>}
+    </Dialog>
+  );
+}
