@@ -44,8 +44,9 @@ const acl& acl_authorizer::current() const {
   return *last.rules;
 }
 
-decision acl_authorizer::authorize(const identity& who, const request& what,
-                                   const answered&) {
+authorization_answer acl_authorizer::authorize(const identity& who,
+                                               const request& what,
+                                               const answered&) {
   const auto& rules = current();
   const auto found = rules.decide(who, what).what;
   if (found == decision::ignore && how_.answers_no_match)

@@ -1,6 +1,7 @@
 #include "auth/authentication_chain.hpp"
 
 #include <atomic>
+#include <optional>
 #include <utility>
 
 namespace troupe::auth {
@@ -31,12 +32,22 @@ public:
   void ask(std::size_t index);
 
   void take(std::size_t index, authentication_answer said) {
-    if (said.what == outcome::ignore)
+    const auto& link = (*all_)[index];
+    std::string name{link->name()};
+    if (said.what == outcome::ignore) {
+      if (!said.detail.empty())
+        ignored_ += (ignored_.empty() ? "" : "; ") + name + ": " + said.detail;
       return ask(index + 1);
-    const auto by = said.what == outcome::allow ? (*all_)[index] : nullptr;
+    }
+    if (said.what == outcome::failure && link->ignores_errors()) {
+      if (!failure_)
+        failure_ = chain_answer{std::move(said), nullptr, std::move(name)};
+      return ask(index + 1);
+    }
+    const auto by = said.what == outcome::allow ? link : nullptr;
     if (by && said.who.user_name.empty() && what_->who.user_name)
       said.who.user_name = *what_->who.user_name;
-    finish({std::move(said), by});
+    finish({std::move(said), by, std::move(name)});
   }
 
 private:
@@ -47,10 +58,15 @@ private:
   }
 
   chain_answer nobody_knows() const {
+    if (failure_)
+      return *failure_;
     const bool nameless = !what_->who.user_name && !what_->password;
-    if (!nameless && !all_->empty())
-      return {deny(reason_code::bad_user_name_or_password, "unknown user"),
-              nullptr};
+    if (!nameless && !all_->empty()) {
+      auto unknown =
+        deny(reason_code::bad_user_name_or_password, "unknown user");
+      unknown.detail = ignored_;
+      return {std::move(unknown), nullptr};
+    }
     if (!allow_anonymous_)
       return {deny(reason_code::not_authorized, "anonymous is not allowed"),
               nullptr};
@@ -67,10 +83,12 @@ private:
   std::shared_ptr<const credentials> what_;
   bool allow_anonymous_;
   authentication_chain::answered then_;
+  std::optional<chain_answer> failure_; ///< the first one that was ignored
+  std::string ignored_;                 ///< why links ignored the client
 };
 
-/// The one answer of one authenticator: the first counts, and none is a no. Who
-/// keeps it after that keeps nothing of the client, least of all itself.
+/// The one answer of one authenticator: the first counts, and none is a
+/// failure. An answered reply no longer refers to the client.
 class reply {
 public:
   reply(std::shared_ptr<run> to, std::size_t index)
@@ -80,8 +98,8 @@ public:
   reply& operator=(const reply&) = delete;
   ~reply() {
     try {
-      give(
-        deny(reason_code::not_authorized, "an authenticator did not answer"));
+      if (!given_.test())
+        give(authentication_answer::failed("it did not answer"));
     } catch (...) { // NOLINT(bugprone-empty-catch): there is nobody to tell
     }
   }
@@ -105,7 +123,7 @@ void run::ask(std::size_t index) {
     (*all_)[index]->authenticate(
       what_, [one](authentication_answer said) { one->give(std::move(said)); });
   } catch (...) {
-    one->give(deny(reason_code::not_authorized, "an authenticator failed"));
+    one->give(authentication_answer::failed("internal error"));
   }
 }
 

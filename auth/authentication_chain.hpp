@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <string>
 #include <vector>
 
 namespace troupe::auth {
@@ -14,6 +15,8 @@ struct chain_answer {
   authentication_answer said;
   /// The one that recognised it, for `version_of`; null: it is anonymous.
   std::shared_ptr<const authenticator> by;
+  /// The name of the link that allowed, denied or failed; empty: none did.
+  std::string link{};
 
   bool allowed() const noexcept {
     return said.what == authentication_answer::outcome::allow;
@@ -25,8 +28,9 @@ struct chain_answer {
 /// - to clients that gave neither user name nor password, or
 /// - to all if there is no authenticator: nothing could have known a name.
 /// An authenticator that throws, or that drops its `then` without an answer,
-/// denies. That one never answers is the caller's to time out, since it has
-/// the clock: the answer that comes later is then his to ignore.
+/// fails. A failure ends the login, unless the link `ignores_errors`. Then the
+/// next links may allow or deny the client, but if they all ignore it, the
+/// failure is the answer. The caller has the clock, so it handles timeouts.
 /// Immutable, so shared by all threads; a run outlives the chain it began on.
 class authentication_chain {
 public:

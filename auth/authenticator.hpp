@@ -10,9 +10,12 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace troupe::auth {
+
+class acl;
 
 /// What a client showed in its CONNECT.
 struct credentials {
@@ -29,6 +32,16 @@ struct account {
   /// nothing can change. A living connection whose account has another
   /// version, or is gone, is ended (`authenticator::version_of`).
   std::uint64_t version = 0;
+  std::string tenant{}; ///< empty: none
+  /// They are added to those of `mqtt.client_attrs_init`, and replace them.
+  client_attributes attributes{};
+  /// The ACL from the login, or null. If no rule matches and its `no_match` is
+  /// `deny`, the request is denied. With `ignore`, the authorizers are asked.
+  std::shared_ptr<const acl> login_acl{};
+  /// Milliseconds since 1970; 0: never. The connection refuses a past time.
+  std::int64_t expires_at_ms = 0;
+  /// If false, the client stays connected, and `login_acl` denies everything.
+  bool disconnect_after_expire = true;
 };
 
 struct authentication_answer {
@@ -36,14 +49,64 @@ struct authentication_answer {
     ignore, ///< not mine to say: the next one is asked
     allow,
     deny,
+    failure, ///< The back end is down, too slow, or gave an invalid answer.
   };
   outcome what = outcome::deny;
   account who; ///< of `allow`
+  /// Only `bad_user_name_or_password` counts towards lockouts.
   protocol::reason_code reason = protocol::reason_code::not_authorized;
   std::string_view cause = "not authorized"; ///< a fixed text, for the log
+  /// More about the cause, for operators. It must not contain a secret.
+  std::string detail{};
+
+  // Each `why` below is a fixed text, such as "unknown user".
+
+  static authentication_answer allowed(account client,
+                                       std::string_view why = "password") {
+    return {outcome::allow, std::move(client), protocol::reason_code::success,
+            why};
+  }
+  static authentication_answer ignored(std::string_view why) {
+    return {outcome::ignore,
+            {},
+            protocol::reason_code::not_authorized,
+            why,
+            std::string{why}};
+  }
+  /// CONNACK 0x86, which counts towards lockouts.
+  static authentication_answer
+  wrong_password(std::string_view why = "wrong password") {
+    return {
+      outcome::deny, {}, protocol::reason_code::bad_user_name_or_password, why};
+  }
+  /// CONNACK 0x87.
+  static authentication_answer denied(std::string_view why,
+                                      std::string more = {}) {
+    return {outcome::deny,
+            {},
+            protocol::reason_code::not_authorized,
+            why,
+            std::move(more)};
+  }
+  /// CONNACK 0x88.
+  static authentication_answer failed(std::string more = {}) {
+    return {outcome::failure,
+            {},
+            protocol::reason_code::server_unavailable,
+            "the authentication back end failed",
+            std::move(more)};
+  }
+  /// CONNACK 0x89: a failure because the back end's queue is full.
+  static authentication_answer busy() {
+    return {outcome::failure,
+            {},
+            protocol::reason_code::server_busy,
+            "too many logins are waiting"};
+  }
 };
 
-/// Thread-safe; asked on reactors, so it never waits there.
+/// Thread-safe; asked on reactors, so it never waits there. The connections
+/// that it accepted share it, so its destructor must not wait either.
 class authenticator {
 public:
   using answered = std::function<void(authentication_answer)>;
@@ -51,6 +114,8 @@ public:
   virtual ~authenticator() = default;
   /// In logs and metrics: `file`, `certificate`.
   virtual std::string_view name() const noexcept = 0;
+  /// Whether the next link is asked after a failure: `on_error = "ignore"`.
+  virtual bool ignores_errors() const noexcept { return false; }
   /// @param then  called exactly once, before this returns or later, on any
   ///              thread.
   virtual void authenticate(std::shared_ptr<const credentials> what,

@@ -1,7 +1,11 @@
 #include "auth/authorization_chain.hpp"
 
+#include "auth/acl.hpp"
+
+#include <algorithm>
 #include <atomic>
 #include <exception>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -9,48 +13,116 @@ namespace troupe::auth {
 
 namespace {
 
-constexpr std::string_view fault = "fault";
+/// How long a verdict holds that was reached past a failed link.
+constexpr std::chrono::seconds validity_after_failure{1};
 
-/// An answer that ends the search, as what the caller is told.
-authorization_chain::verdict final_answer(decision d, std::string_view by) {
-  if (d == decision::allow || d == decision::deny)
-    return {d, by};
-  return {decision::deny, fault};
+/// The answer of a link's kept rules, if it has any that are still valid.
+std::optional<authorization_answer> ask_kept(const client_rights& rights,
+                                             std::size_t link,
+                                             const identity& who,
+                                             const request& what) {
+  if (rights.kept == nullptr || link >= rights.kept->size())
+    return std::nullopt;
+  const auto& kept = (*rights.kept)[link];
+  if (!kept.rules || rights.now >= kept.expires_at)
+    return std::nullopt;
+  return authorization_answer{kept.rules->decide(who, what).what,
+                              kept.expires_at - rights.now};
+}
+
+void keep_rules(const client_rights& rights, std::size_t link,
+                const authorization_answer& answer) {
+  if (rights.kept == nullptr || !answer.rules)
+    return;
+  if (rights.kept->size() <= link)
+    rights.kept->resize(link + 1);
+  // The limit also keeps the sum from overflowing.
+  const validity longest = std::chrono::hours{24};
+  (*rights.kept)[link] = {answer.rules,
+                          rights.now + std::min(answer.valid_for, longest)};
 }
 
 } // namespace
+
+/// What the links that were asked so far mean for the verdict.
+class authorization_chain::progress {
+public:
+  explicit progress(decision no_match) : no_match_{no_match} {}
+
+  /// @returns the verdict, or nothing if the next link is to be asked.
+  std::optional<verdict> take(const authorizer& link,
+                              const authorization_answer& answer) {
+    valid_for_ = std::min(valid_for_, answer.valid_for);
+    switch (answer.what) {
+    case decision::ignore:
+      return std::nullopt;
+    case decision::allow:
+      return verdict{decision::allow, link.name(), valid_for_};
+    case decision::deny:
+      return failure_.value_or(
+        verdict{decision::deny, link.name(), valid_for_});
+    default:
+      break;
+    }
+    const verdict failed{answer.what == decision::busy ? decision::busy
+                                                       : decision::failure,
+                         link.name(), validity::zero()};
+    if (!link.ignores_errors())
+      return failed;
+    if (!failure_)
+      failure_ = failed;
+    valid_for_ = std::min<validity>(valid_for_, validity_after_failure);
+    return std::nullopt;
+  }
+
+  /// The verdict when all links have been asked.
+  verdict at_end() const {
+    return failure_.value_or(verdict{no_match_, "no_match", valid_for_});
+  }
+
+private:
+  decision no_match_;
+  validity valid_for_ = until_acl_changes;
+  std::optional<verdict> failure_; ///< the first one that was ignored
+};
 
 /// A request that may outlive the call that made it.
 class authorization_chain::pending
   : public std::enable_shared_from_this<pending> {
 public:
   pending(std::shared_ptr<const chain> of, const identity& who,
-          const request& what, answered then)
+          const request& what, const progress& so_far, answered then)
     : chain_{std::move(of)},
       who_{client_facts::of(who)},
       topic_{what.topic},
       what_{what},
+      progress_{so_far},
       then_{std::move(then)} {
     what_.topic = topic_;
   }
 
   /// Asks the links from `next` on.
-  verdict run(std::size_t next);
-  void answer(const verdict& v) const noexcept {
+  verdict run(std::size_t next, const client_rights& rights);
+  /// Continues with an answer that `link` gave through its callback.
+  void resume(std::size_t link, const authorization_answer& answer) noexcept {
     try {
-      then_(v);
+      auto result = progress_.take(*chain_->links[link], answer);
+      if (!result)
+        result = run(link + 1, {});
+      if (result->what != decision::later)
+        then_(*result);
     } catch (const std::exception&) {
-      // Who asked has been told; there is nobody else to tell.
+      // The caller's timeout ends the request.
       return;
     }
   }
-  const chain& links() const noexcept { return *chain_; }
 
 private:
   std::shared_ptr<const chain> chain_;
   client_facts who_;
   std::string topic_;
   request what_;
+  progress progress_;
   answered then_;
 };
 
@@ -62,10 +134,7 @@ public:
       link_{link} {}
   question(const question&) = delete;
   question& operator=(const question&) = delete;
-  ~question() {
-    if (const auto of = take())
-      of->answer({decision::deny, fault});
-  }
+  ~question() { answer(decision::failure); }
 
   /// @returns what was asked; null if it was answered before. A link that keeps
   /// its answered question keeps nothing of it, least of all itself.
@@ -74,15 +143,9 @@ public:
   }
 
   /// The link's answer, after the call.
-  void answer(decision d) {
-    const auto of = take();
-    if (!of)
-      return;
-    const auto v = d == decision::ignore
-                     ? of->run(link_ + 1)
-                     : final_answer(d, of->links().links[link_]->name());
-    if (v.what != decision::later)
-      of->answer(v);
+  void answer(const authorization_answer& late) noexcept {
+    if (const auto of = take())
+      of->resume(link_, late);
   }
 
 private:
@@ -92,64 +155,86 @@ private:
 };
 
 authorization_chain::verdict
-authorization_chain::pending::run(std::size_t next) {
+authorization_chain::pending::run(std::size_t next,
+                                  const client_rights& rights) {
   for (; next != chain_->links.size(); ++next) {
     auto& link = *chain_->links[next];
-    const auto asked = std::make_shared<question>(shared_from_this(), next);
-    auto said = decision::deny;
-    auto by = link.name();
-    try {
-      said = link.authorize(who_.view(), what_,
-                            [asked](decision d) { asked->answer(d); });
-    } catch (...) {
-      by = fault;
+    auto answer = ask_kept(rights, next, who_.view(), what_);
+    if (!answer) {
+      const auto asked = std::make_shared<question>(shared_from_this(), next);
+      try {
+        answer = link.authorize(
+          who_.view(), what_,
+          [asked](const authorization_answer& late) { asked->answer(late); });
+      } catch (...) {
+        answer = authorization_answer{decision::failure};
+      }
+      // Either the link has called back, or will, or the question is dropped;
+      // if it called back and answered as well, what it said first counts.
+      if (answer->what == decision::later || !asked->take())
+        return {decision::later, link.name()};
+      keep_rules(rights, next, *answer);
     }
-    // Either the link has called back, or will, or the question is dropped; if
-    // it called back and answered as well, what it said first counts.
-    if (said == decision::later || !asked->take())
-      return {decision::later, by};
-    if (said != decision::ignore)
-      return final_answer(said, by);
+    if (const auto result = progress_.take(link, *answer))
+      return *result;
   }
-  return {chain_->how.no_match, "no_match"};
+  return progress_.at_end();
 }
 
+authorization_chain::authorization_chain()
+  : authorization_chain({}, options{}) {}
+
 authorization_chain::authorization_chain(
-  std::vector<std::shared_ptr<authorizer>> links, options how)
-  : chain_{std::make_shared<const chain>(chain{std::move(links), how})} {}
+  std::vector<std::shared_ptr<authorizer>> links, options how) {
+  const bool waits =
+    std::any_of(links.begin(), links.end(),
+                [](const auto& link) { return !link->answers_at_once(); });
+  chain_ = std::make_shared<const chain>(chain{std::move(links), how, waits});
+}
 
 std::string authorization_chain::rule_of(std::string_view by,
                                          const identity& who,
                                          const request& what) const {
-  if (chain_)
-    for (const auto& x : chain_->links)
-      if (x->name() == by)
-        return x->rule_of(who, what);
+  for (const auto& x : chain_->links)
+    if (x->name() == by)
+      return x->rule_of(who, what);
   return {};
 }
 
 authorization_chain::verdict
-authorization_chain::authorize(const identity& who, bool superuser,
+authorization_chain::authorize(const identity& who, const client_rights& rights,
                                const request& what,
                                const answered& then) const {
-  if (superuser)
+  if (rights.superuser)
     return {decision::allow, "superuser"};
-  if (!chain_)
-    return {decision::deny, "no_match"};
-  std::size_t next = 0;
-  for (; next != chain_->links.size(); ++next) {
-    auto& link = *chain_->links[next];
-    if (!link.answers_at_once())
-      return std::make_shared<pending>(chain_, who, what, then)->run(next);
-    try {
-      const auto said = link.authorize(who, what, {});
-      if (said != decision::ignore)
-        return final_answer(said, link.name());
-    } catch (...) {
-      return {decision::deny, fault};
-    }
+  if (const auto* rules = rights.login_acl) {
+    if (rights.login_acl_expired)
+      return {decision::deny, "login"};
+    if (const auto found = rules->decide(who, what).what;
+        found != decision::ignore)
+      return {found, "login"};
+    if (rules->no_match() == decision::deny)
+      return {decision::deny, "login"};
   }
-  return {chain_->how.no_match, "no_match"};
+  progress so_far{rights.login_acl != nullptr ? rights.no_match
+                                              : chain_->how.no_match};
+  for (std::size_t next = 0; next != chain_->links.size(); ++next) {
+    auto& link = *chain_->links[next];
+    auto answer = ask_kept(rights, next, who, what);
+    if (!answer && !link.answers_at_once())
+      return then ? std::make_shared<pending>(chain_, who, what, so_far, then)
+                      ->run(next, rights)
+                  : verdict{decision::later, link.name()};
+    if (!answer)
+      try {
+        answer = link.authorize(who, what, {});
+      } catch (...) {
+        answer = authorization_answer{decision::failure};
+      }
+    if (const auto result = so_far.take(link, *answer))
+      return *result;
+  }
+  return so_far.at_end();
 }
 
 } // namespace troupe::auth

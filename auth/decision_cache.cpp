@@ -2,6 +2,7 @@
 
 #include "protocol/hash.hpp"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -106,9 +107,10 @@ std::optional<decision> decision_cache::find(const request& what,
 
 void decision_cache::store(const request& what, decision answer,
                            std::uint64_t generation, bool fixed,
-                           clock::time_point now) {
+                           clock::time_point now, validity valid_for) {
+  const auto ttl = std::min(how_->ttl, valid_for);
   if (how_->entries == 0 || what.topic.size() > how_->topic_size_max
-      || (!fixed && how_->ttl <= clock::duration::zero())
+      || (!fixed && ttl <= clock::duration::zero())
       || (answer != decision::allow && answer != decision::deny))
     return;
   if (!state_)
@@ -137,7 +139,7 @@ void decision_cache::store(const request& what, decision answer,
   e.kind = kind;
   e.answer = answer;
   e.used = false;
-  e.expires_at = fixed ? clock::time_point::max() : now + how_->ttl;
+  e.expires_at = fixed ? clock::time_point::max() : now + ttl;
   s.last = at;
 }
 

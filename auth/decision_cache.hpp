@@ -42,8 +42,10 @@ public:
   /// @param generation  the one when the question was asked: an answer of older
   ///                    rules, which came late, is not kept.
   /// @param fixed       nothing but a new generation can change the answer.
+  /// @param valid_for   shortens the `ttl` of an answer that is not fixed.
   void store(const request& what, decision answer, std::uint64_t generation,
-             bool fixed, clock::time_point now);
+             bool fixed, clock::time_point now,
+             validity valid_for = until_acl_changes);
 
   void clear() noexcept;
   std::size_t size() const noexcept;

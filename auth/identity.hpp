@@ -1,6 +1,7 @@
 #pragma once
 // A client's names and address, as far as rules about it may ask.
 
+#include "auth/client_attributes.hpp"
 #include "net/tcp.hpp"
 #include "net/transport.hpp"
 
@@ -21,6 +22,7 @@ struct identity {
   const net::endpoint* peer = nullptr; ///< behind a balancer: the client
   std::string_view listener;           ///< `ssl:default`
   const certificate* tls = nullptr;    ///< null: no certificate
+  const client_attributes* attributes = nullptr; ///< null: none
 };
 
 /// The same, to be kept.
@@ -30,6 +32,7 @@ struct client_facts {
   net::endpoint peer;
   std::string listener;
   std::optional<certificate> tls;
+  client_attributes attributes{};
 
   /// A copy of the values that `who` borrowed.
   static client_facts of(const identity& who) {
@@ -42,6 +45,8 @@ struct client_facts {
     x.listener = who.listener;
     if (who.tls)
       x.tls = *who.tls;
+    if (who.attributes)
+      x.attributes = *who.attributes;
     return x;
   }
 
@@ -54,6 +59,7 @@ struct client_facts {
     x.peer = &peer;
     x.listener = listener;
     x.tls = tls ? &*tls : nullptr;
+    x.attributes = &attributes;
     return x;
   }
 };

@@ -20,11 +20,22 @@ enum class placeholder : std::uint8_t {
   cert_subject,
   peerhost,
   listener,
+  client_attribute, ///< `${client_attrs.NAME}`, which is not in the list below
 };
 inline constexpr std::size_t placeholder_count = 6;
 
 /// Their names between `${` and `}`, as in EMQX, in the order above.
 extern const std::array<std::string_view, placeholder_count> placeholder_names;
+
+/// A placeholder of a topic filter or mountpoint, found by its name.
+std::optional<placeholder> placeholder_named(std::string_view name);
+
+/// The value of `${name}` in a request to a back end. These have the
+/// placeholders of topic filters, and also `peerport` and `cert_pem`. A missing
+/// value is empty text.
+/// @returns nothing if there is no such placeholder, whatever `who` is.
+std::optional<std::string> placeholder_text(std::string_view name,
+                                            const identity& who);
 
 /// What the placeholders stand for with one client; looks at each only when it
 /// is asked for. Borrows the identity. For one decision on one thread.
@@ -38,9 +49,12 @@ public:
     /// `#`, `/`, U+0000.
     bool usable = false;
   };
-  const value& of(placeholder which);
+  /// @param name  as written between `${` and `}`; it selects the attribute.
+  value of(placeholder which, std::string_view name);
 
 private:
+  std::string_view text_of(placeholder which, std::string_view name);
+
   const identity* who_;
   std::array<value, placeholder_count> values_;
   std::array<bool, placeholder_count> known_{};
@@ -57,7 +71,7 @@ std::optional<std::string> filled(std::string_view text, const identity& who);
 struct level_template {
   struct part {
     std::optional<placeholder> what; ///< none: `text` is meant
-    std::string text;
+    std::string text;                ///< or the name of the placeholder
   };
   std::vector<part> parts; ///< at least one is a placeholder
 

@@ -12,7 +12,7 @@ std::string all_placeholders() {
   std::string all;
   for (const auto name : placeholder_names)
     all += (all.empty() ? "${" : ", ${") + std::string{name} + "}";
-  return all;
+  return all + ", ${client_attrs.NAME}";
 }
 
 /// Takes one level apart.
@@ -29,13 +29,11 @@ std::string read_parts(std::string_view text, level_template& into) {
       return "a placeholder lacks its closing brace: write ${clientid}, in "
              "one level";
     const auto name = text.substr(begin + 2, end - begin - 2);
-    const auto* const found =
-      std::find(placeholder_names.begin(), placeholder_names.end(), name);
-    if (found == placeholder_names.end())
+    const auto which = placeholder_named(name);
+    if (!which)
       return "there is no placeholder ${" + std::string{name}
              + "}: the placeholders are " + all_placeholders();
-    into.parts.push_back(
-      {static_cast<placeholder>(found - placeholder_names.begin()), {}});
+    into.parts.push_back({which, std::string{name}});
     text.remove_prefix(end + 1);
   }
   return {};

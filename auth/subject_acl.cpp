@@ -88,8 +88,9 @@ acl::finding subject_acl::decide(const identity& who,
   return everybody_ ? everybody_->decide(who, what) : acl::finding{};
 }
 
-decision subject_acl::authorize(const identity& who, const request& what,
-                                const answered&) {
+authorization_answer subject_acl::authorize(const identity& who,
+                                            const request& what,
+                                            const answered&) {
   return decide(who, what).what;
 }
 

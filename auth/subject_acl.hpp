@@ -33,8 +33,8 @@ public:
 
   std::string_view name() const noexcept override { return "database"; }
   bool answers_at_once() const noexcept override { return true; }
-  decision authorize(const identity& who, const request& what,
-                     const answered& then) override;
+  authorization_answer authorize(const identity& who, const request& what,
+                                 const answered& then) override;
   std::string rule_of(const identity& who, const request& what) const override;
 
 private:

@@ -17,6 +17,9 @@ struct peer_certificate {
   std::string subject;     ///< RFC 2253, e.g. `CN=atm-7,O=Bank`
   std::string common_name; ///< the last CN of the subject; may be empty
   std::string fingerprint; ///< SHA-256 of the certificate, lower-case hex
+  /// The certificate's DER in base64. It is large, so it is only filled in
+  /// while a back end needs it.
+  std::string encoded{};
 };
 
 /// Bytes of a client through TLS or WebSocket, over a non-blocking socket that

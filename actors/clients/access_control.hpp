@@ -32,7 +32,11 @@ struct access_control {
 
   /// Null: everything is allowed.
   std::shared_ptr<const auth::authorization_chain> authorization;
-  bool authorizers_wait = false; ///< one of them may answer `later`
+  /// The verdict for a client with an ACL from its login when no rule matches.
+  /// It is `deny` unless the operator has set `no_match`.
+  auth::decision no_match_with_login_acl = auth::decision::deny;
+  /// A back end uses `${cert_pem}`, so connections keep the whole certificate.
+  bool needs_encoded_certificate = false;
   auth::decision_cache::options cache;
   /// A publication that is not allowed ends the connection.
   bool disconnects_denied = false;

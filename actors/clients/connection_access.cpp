@@ -55,7 +55,7 @@ auth::decision connection::may(const auth::request& what, bool holds) {
     return *known;
   }
   auth::authorization_chain::answered then;
-  if (access.authorizers_wait)
+  if (access.authorization->may_wait())
     then = [on = &here(), self = self_, asked = permissions::question{what},
             generation = access.generation](
              const auth::authorization_chain::verdict& answer) {

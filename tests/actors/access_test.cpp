@@ -27,8 +27,9 @@ public:
   };
 
   std::string_view name() const noexcept override { return "slow"; }
-  auth::decision authorize(const auth::identity&, const auth::request& what,
-                           const answered& then) override {
+  auth::authorization_answer authorize(const auth::identity&,
+                                       const auth::request& what,
+                                       const answered& then) override {
     const std::lock_guard lock(mutex_);
     ++asked;
     open.push_back({std::string{what.topic}, then});
@@ -75,7 +76,6 @@ struct asking_node {
     made->authorization = std::make_shared<const auth::authorization_chain>(
       std::vector<std::shared_ptr<auth::authorizer>>{authorizer},
       auth::authorization_chain::options{});
-    made->authorizers_wait = true;
     made->cache.entries = cache_entries;
     made->authentication_timeout = 5s;
     made->generation = generation;
@@ -324,8 +324,9 @@ BOOST_AUTO_TEST_CASE(a_will_is_asked_for_again_when_it_is_published) {
     explicit publishing(auth::decision x) : answer(x) {}
     std::string_view name() const noexcept override { return "publishing"; }
     bool answers_at_once() const noexcept override { return true; }
-    auth::decision authorize(const auth::identity&, const auth::request& what,
-                             const answered&) override {
+    auth::authorization_answer authorize(const auth::identity&,
+                                         const auth::request& what,
+                                         const answered&) override {
       return what.what == auth::action::publish ? answer
                                                 : auth::decision::allow;
     }

@@ -26,8 +26,9 @@ public:
 
   std::string_view name() const noexcept override { return "scripted"; }
   bool answers_at_once() const noexcept override { return at_once_; }
-  decision authorize(const auth::identity& who, const auth::request& what,
-                     const answered& then) override {
+  auth::authorization_answer authorize(const auth::identity& who,
+                                       const auth::request& what,
+                                       const answered& then) override {
     ++asked;
     client_id = who.client_id;
     topic = what.topic;
@@ -152,34 +153,34 @@ BOOST_AUTO_TEST_CASE(an_answer_inside_the_call_is_told_once) {
   BOOST_TEST(twice.told.size() == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(links_that_fail_deny) {
+BOOST_AUTO_TEST_CASE(a_link_that_throws_is_a_failure) {
   for (const bool at_once : {true, false}) {
     const auto broken = link(decision::allow, at_once);
     broken->throws = true;
     asked_chain asked{{broken, link(decision::allow)}, decision::allow};
-    BOOST_TEST(to_text(asked.returned.what) == "deny");
-    BOOST_TEST(asked.returned.by == "fault");
+    BOOST_TEST(to_text(asked.returned.what) == "failure");
+    BOOST_TEST(asked.returned.by == "scripted");
   }
   // `later` from a link that said it never would.
   asked_chain liar{{link(decision::later, true)}, decision::allow};
-  BOOST_TEST(to_text(liar.returned.what) == "deny");
-  BOOST_TEST(liar.returned.by == "fault");
+  BOOST_TEST(to_text(liar.returned.what) == "failure");
+  BOOST_TEST(liar.returned.by == "scripted");
 }
 
-BOOST_AUTO_TEST_CASE(a_dropped_question_and_a_late_later_deny) {
+BOOST_AUTO_TEST_CASE(a_dropped_question_and_a_late_later_are_failures) {
   const auto forgetful = link(decision::later);
   asked_chain dropped{{forgetful, link(decision::allow)}, decision::allow};
   BOOST_TEST(dropped.told.empty());
   forgetful->kept = {};
   BOOST_REQUIRE(dropped.told.size() == 1U);
-  BOOST_TEST(to_text(dropped.told[0].what) == "deny");
-  BOOST_TEST(dropped.told[0].by == "fault");
+  BOOST_TEST(to_text(dropped.told[0].what) == "failure");
+  BOOST_TEST(dropped.told[0].by == "scripted");
 
   const auto undecided = link(decision::later);
   asked_chain late{{undecided}, decision::allow};
   undecided->kept(decision::later);
   BOOST_REQUIRE(late.told.size() == 1U);
-  BOOST_TEST(to_text(late.told[0].what) == "deny");
+  BOOST_TEST(to_text(late.told[0].what) == "failure");
 }
 
 BOOST_AUTO_TEST_CASE(replaced_rules_count_from_the_next_request_on) {
@@ -191,7 +192,7 @@ BOOST_AUTO_TEST_CASE(replaced_rules_count_from_the_next_request_on) {
   const auto who = client("c");
   auth::acl_authorizer file{allow, {}};
   const auto ask = [&](auth::acl_authorizer& of, std::string_view topic) {
-    return to_text(of.authorize(who.view(), publish(topic), {}));
+    return to_text(of.authorize(who.view(), publish(topic), {}).what);
   };
   BOOST_TEST(ask(file, "a") == "allow");
   BOOST_TEST(ask(file, "b") == "deny");
@@ -226,7 +227,7 @@ BOOST_AUTO_TEST_CASE(rules_are_replaced_while_others_ask) {
     asking.emplace_back([&] {
       const auto who = client("c");
       while (!done) {
-        const auto said = file.authorize(who.view(), publish("a"), {});
+        const auto said = file.authorize(who.view(), publish("a"), {}).what;
         if (said != decision::allow && said != decision::deny)
           ++wrong;
       }

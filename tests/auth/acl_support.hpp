@@ -51,6 +51,10 @@ inline std::string_view to_text(auth::decision d) {
     return "allow";
   case auth::decision::deny:
     return "deny";
+  case auth::decision::failure:
+    return "failure";
+  case auth::decision::busy:
+    return "busy";
   case auth::decision::later:
     break;
   }

@@ -109,7 +109,7 @@ BOOST_AUTO_TEST_CASE(answers_may_come_later_and_only_the_first_counts) {
   BOOST_TEST(second->asked == 1);
 }
 
-BOOST_AUTO_TEST_CASE(an_authenticator_that_throws_or_forgets_denies) {
+BOOST_AUTO_TEST_CASE(an_authenticator_that_throws_or_forgets_fails) {
   const auto after = says(outcome::allow);
   for (const auto& x :
        {std::make_shared<scripted>([](const authenticator::answered&) {
@@ -118,8 +118,8 @@ BOOST_AUTO_TEST_CASE(an_authenticator_that_throws_or_forgets_denies) {
         std::make_shared<scripted>([](const authenticator::answered&) {})}) {
     const auto seen = ask({x, after}, true);
     BOOST_TEST(seen->count == 1);
-    BOOST_TEST((seen->last.said.what == outcome::deny));
-    BOOST_TEST((seen->last.said.reason == reason_code::not_authorized));
+    BOOST_TEST((seen->last.said.what == outcome::failure));
+    BOOST_TEST((seen->last.said.reason == reason_code::server_unavailable));
     BOOST_TEST(seen->last.by == nullptr);
   }
   BOOST_TEST(after->asked == 0);

@@ -54,7 +54,7 @@ BOOST_AUTO_TEST_CASE(changed_rules_decide_like_one_list_of_all_rules) {
       const auto who =
         client(std::to_string(i), std::to_string(random() % names));
       const auto name = topic();
-      BOOST_REQUIRE(to_text(table.authorize(who.view(), publish(name), {}))
+      BOOST_REQUIRE(to_text(table.authorize(who.view(), publish(name), {}).what)
                     == answer(expected, who, publish(name)));
     }
   }
@@ -71,7 +71,8 @@ BOOST_AUTO_TEST_CASE(a_change_leaves_the_earlier_rules_as_they_were) {
   const auto after = before.with(std::move(removed));
   BOOST_TEST(after.empty());
   const auto ann = client("c", "ann");
-  BOOST_TEST(to_text(before.authorize(ann.view(), publish("a"), {})) == "deny");
+  BOOST_TEST(to_text(before.authorize(ann.view(), publish("a"), {}).what)
+             == "deny");
 }
 
 BOOST_AUTO_TEST_CASE(all_topics_includes_dollar_topics_and_keeps_the_order) {
