@@ -11,13 +11,19 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 # packaged CAF is not instrumented, so the thread sanitizer cannot see into it.
 option(TROUPE_WITHOUT_CAF "Build only what does not link CAF" OFF)
 option(TROUPE_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
+set(TROUPE_OPENSSL_DIR "" CACHE PATH
+  "An installation of OpenSSL 4 to use instead of the system's OpenSSL")
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(Troupe)
 include(Parts)
 
 find_package(Boost 1.81.0 EXACT REQUIRED CONFIG COMPONENTS url)
-find_package(OpenSSL 3.0 REQUIRED)
+if(TROUPE_OPENSSL_DIR)
+  include(PrivateOpenSSL)
+else()
+  find_package(OpenSSL 3.0 REQUIRED)
+endif()
 find_package(Threads REQUIRED)
 if(NOT TROUPE_WITHOUT_CAF)
   find_package(CAF 0.17 REQUIRED)
@@ -44,3 +50,7 @@ add_subdirectory(packaging)
 
 enable_testing()
 add_subdirectory(tests)
+
+if(TROUPE_OPENSSL_DIR)
+  use_private_openssl(${PROJECT_SOURCE_DIR})
+endif()

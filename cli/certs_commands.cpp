@@ -18,6 +18,9 @@ constexpr std::uint64_t largest_file = 64U << 20U;
 /// Clocks of other machines may be behind.
 constexpr std::chrono::hours early{1};
 constexpr unsigned authority_days = 3'650;
+constexpr const char* no_sm2_for_nodes =
+  "links between nodes do not use SM2: create the certificates for --node in "
+  "another directory, without --sm2";
 
 /// Names a file, so it stays in its directory and takes nobody else's place.
 std::string trouble_of(const std::string& name) {
@@ -106,6 +109,9 @@ void certs_commands::add_to(CLI::App& app) {
     ->type_name("N")
     ->check(CLI::Range(1U, authority_days))
     ->capture_default_str();
+  certs_->add_flag("--sm2", sm2_,
+                   "Create an SM2 CA, for listeners with ssl_options.national. "
+                   "Later certificates in DIR follow the CA's algorithm");
 }
 
 int certs_commands::run() const {
@@ -160,6 +166,8 @@ void certs_commands::check() const {
       wrong(trouble_of(one));
     else if (!fs::exists(certificate_of(at, one)))
       wrong(certificate_of(at, one).string() + " does not exist");
+  if (sm2_ && !nodes_.empty())
+    wrong(no_sm2_for_nodes);
   const bool has_ca = fs::exists(at / "ca.pem");
   for (const auto* file : {"ca.key", "crl.pem"})
     if (fs::exists(at / file) != has_ca)
@@ -182,7 +190,8 @@ int certs_commands::make() const {
   auto authority = [&] {
     if (is_new)
       return net::certificate_authority::make(
-        "Troupe test authority", {now - early, until(authority_days)});
+        "Troupe test authority", {now - early, until(authority_days)},
+        sm2_ ? net::key_algorithm::sm2 : net::key_algorithm::ecdsa_p256);
     try {
       return net::certificate_authority::read(
         {read(at / "ca.pem"), read(at / "ca.key")}, read(at / "crl.pem"));
@@ -191,6 +200,13 @@ int certs_commands::make() const {
                                    + " cannot be used: " + e.what());
     }
   }();
+  const bool is_sm2 = authority.algorithm() == net::key_algorithm::sm2;
+  if (sm2_ && !is_sm2)
+    throw net::certificate_error(
+      "the certificate authority in " + at.string()
+      + " has no SM2 key: use --sm2 with a new directory");
+  if (is_sm2 && !nodes_.empty())
+    throw net::certificate_error(no_sm2_for_nodes);
   const net::certificate_authority::validity when{
     now - early, std::min(until(days_), authority.good_until())};
   for (const auto& one : revoke_)

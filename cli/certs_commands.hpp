@@ -32,6 +32,7 @@ private:
   std::vector<std::string> nodes_;
   std::vector<std::string> revoke_;
   unsigned days_ = 825;
+  bool sm2_ = false;
 };
 
 } // namespace troupe::cli

@@ -12,6 +12,7 @@
 #include "cli/version.hpp"
 #include "config/load.hpp"
 #include "net/record_buffers.hpp"
+#include "net/tls_library.hpp"
 #include "server/membership/recover_command.hpp"
 #include "server/monitoring/metrics.hpp"
 #include "server/process/exit_codes.hpp"
@@ -84,8 +85,10 @@ void refuse_empty_values(CLI::App& of, const cli::ctl_client& client) {
 
 int main(int argc, char** argv) {
   net::keep_record_buffers();
+  net::prepare_tls_library();
   CLI::App app{"Troupe, an MQTT broker for fleets of devices", "troupe"};
-  app.set_version_flag("--version", cli::version_text());
+  app.set_version_flag("--version", std::string{cli::version_text()}
+                                      + "\ntls: " + net::tls_library_version());
   app.require_subcommand(1);
 
   configuration_options from;

@@ -229,6 +229,9 @@ inline const auto fields<ssl_options> = field_list{
         reload::hot,
         "Key exchange groups, such as X25519:P-256. OpenSSL's default applies "
         "if this is empty."},
+  field{&ssl_options::national, "national", reload::hot,
+        "Whether only TLS 1.3 with SM2, SM3 and SM4 (RFC 8998) is accepted. It "
+        "needs SM2 certificates and the package troupe-sm."},
   field{&ssl_options::honor_cipher_order, "honor_cipher_order", reload::hot,
         "Whether the broker's order of ciphers decides, not the client's."},
   field{

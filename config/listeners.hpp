@@ -105,6 +105,7 @@ struct ssl_options {
   std::string ciphers;
   std::string ciphersuites;
   std::string groups;
+  bool national = false;
   bool honor_cipher_order = true;
   std::string psk_file;
   bool session_tickets = true;

@@ -247,6 +247,21 @@ void checker::tls(const std::string& section, const ssl_options& of) {
       "the same client identifiers: set fail_if_no_peer_cert = true"));
   if (of.min_version > of.max_version)
     wrong(".min_version", "is above max_version");
+  if (of.national) {
+    const auto* fixed =
+      "cannot be combined with national = true, which allows "
+      "only TLS 1.3 with SM2, SM3 and SM4: remove one of them";
+    if (of.max_version != tls_version::tls_1_3)
+      wrong(".max_version", fixed);
+    if (!of.ciphers.empty())
+      wrong(".ciphers", fixed);
+    if (!of.ciphersuites.empty())
+      wrong(".ciphersuites", fixed);
+    if (!of.groups.empty())
+      wrong(".groups", fixed);
+    if (!of.psk_file.empty())
+      wrong(".psk_file", fixed);
+  }
   if (!of.ocsp_responder_url.empty()
       && !of.ocsp_responder_url.starts_with("http://"))
     wrong(".ocsp.responder_url", "does not begin with http://");

@@ -1,5 +1,6 @@
 #include "net/certificate_authority.hpp"
 
+#include "net/certificate_signing.hpp"
 #include "net/openssl.hpp"
 #include "net/pem_files.hpp"
 
@@ -51,8 +52,10 @@ std::string pem_of(EVP_PKEY* x) {
   });
 }
 
-key_ptr make_key() {
-  key_ptr made{EVP_EC_gen("P-256")};
+key_ptr make_key(key_algorithm algorithm) {
+  key_ptr made{algorithm == key_algorithm::sm2
+                 ? EVP_PKEY_Q_keygen(nullptr, nullptr, "SM2")
+                 : EVP_EC_gen("P-256")};
   demand(made != nullptr, "a key cannot be generated");
   return made;
 }
@@ -97,11 +100,15 @@ x509_ptr blank(const std::string& name, EVP_PKEY* key,
            && X509_set_pubkey(x, key) == 1,
          "a certificate cannot be created");
   set_serial(x);
-  demand(X509_NAME_add_entry_by_NID(
-           X509_get_subject_name(x), NID_commonName, MBSTRING_UTF8,
-           reinterpret_cast<const unsigned char*>(name.data()),
-           static_cast<int>(name.size()), -1, 0)
-           == 1,
+  const std::unique_ptr<X509_NAME, openssl_free<X509_NAME_free>> subject{
+    X509_NAME_new()};
+  demand(subject
+           && X509_NAME_add_entry_by_NID(
+                subject.get(), NID_commonName, MBSTRING_UTF8,
+                reinterpret_cast<const unsigned char*>(name.data()),
+                static_cast<int>(name.size()), -1, 0)
+                == 1
+           && X509_set_subject_name(x, subject.get()) == 1,
          '"' + name + "\" cannot be a Common Name (1 to 64 characters)");
   return made;
 }
@@ -113,9 +120,14 @@ struct certificate_authority::state {
   key_ptr key;
   crl_ptr list;
 
+  key_algorithm algorithm() const {
+    return EVP_PKEY_is_a(key.get(), "SM2") == 1 ? key_algorithm::sm2
+                                                : key_algorithm::ecdsa_p256;
+  }
+
   certificate_pair issue(const std::string& name, const validity& when,
                          const char* usage, const std::string& names) {
-    const auto own_key = make_key();
+    const auto own_key = make_key(algorithm());
     const auto made = blank(name, own_key.get(), when);
     auto* x = made.get();
     auto* issuer = certificate.get();
@@ -127,7 +139,7 @@ struct certificate_authority::state {
     extend(x, issuer, NID_authority_key_identifier, "keyid");
     if (!names.empty())
       extend(x, issuer, NID_subject_alt_name, names.c_str());
-    demand(X509_sign(x, key.get(), EVP_sha256()) > 0, "cannot be signed");
+    demand(sign_certificate(x, key.get()), "cannot be signed");
     return {pem_of(x), pem_of(own_key.get())};
   }
 };
@@ -141,16 +153,17 @@ certificate_authority&
 certificate_authority::operator=(certificate_authority&&) noexcept = default;
 
 certificate_authority certificate_authority::make(const std::string& name,
-                                                  const validity& when) {
+                                                  const validity& when,
+                                                  key_algorithm keys) {
   auto made = std::make_unique<state>();
-  made->key = make_key();
+  made->key = make_key(keys);
   made->certificate = blank(name, made->key.get(), when);
   auto* x = made->certificate.get();
   X509_set_issuer_name(x, X509_get_subject_name(x));
   extend(x, x, NID_basic_constraints, "critical,CA:TRUE,pathlen:0");
   extend(x, x, NID_key_usage, "critical,keyCertSign,cRLSign");
   extend(x, x, NID_subject_key_identifier, "hash");
-  demand(X509_sign(x, made->key.get(), EVP_sha256()) > 0, "cannot be signed");
+  demand(sign_certificate(x, made->key.get()), "cannot be signed");
   made->list.reset(X509_CRL_new());
   demand(made->list != nullptr, "no list of revoked certificates");
   return certificate_authority{std::move(made)};
@@ -169,7 +182,7 @@ certificate_authority certificate_authority::read(const certificate_pair& own,
          "its key belongs to another certificate");
   made->list.reset(
     PEM_read_bio_X509_CRL(bio_of(revoked).get(), nullptr, nullptr, nullptr));
-  demand(made->list && X509_CRL_verify(made->list.get(), made->key.get()) == 1,
+  demand(made->list && is_signed_by(made->list.get(), made->key.get()),
          "its revocation list is not in PEM form, or belongs to another CA");
   return certificate_authority{std::move(made)};
 }
@@ -212,8 +225,7 @@ bool certificate_authority::revoke(const std::string& certificate,
   const x509_ptr x{
     PEM_read_bio_X509(bio_of(certificate).get(), nullptr, nullptr, nullptr)};
   demand(x != nullptr, "is not a certificate in PEM form");
-  demand(X509_verify(x.get(), state_->key.get()) == 1,
-         "was not signed by this CA");
+  demand(is_signed_by(x.get(), state_->key.get()), "was not signed by this CA");
   X509_REVOKED* known = nullptr;
   if (X509_CRL_get0_by_cert(state_->list.get(), &known, x.get()) == 1)
     return false;
@@ -259,7 +271,7 @@ std::string certificate_authority::revoked(time_point now) {
            && X509_CRL_add1_ext_i2d(list, NID_crl_number, number.get(), 0, 0)
                 == 1
            && X509_CRL_sort(list) == 1
-           && X509_CRL_sign(list, state_->key.get(), EVP_sha256()) > 0,
+           && sign_revocation_list(list, state_->key.get()),
          "the list of revoked certificates cannot be signed");
   return pem_of([list](BIO* to) { return PEM_write_bio_X509_CRL(to, list); });
 }
@@ -270,6 +282,10 @@ time_point certificate_authority::good_until() const {
            == 1,
          "the expiry date of the CA cannot be read");
   return std::chrono::system_clock::from_time_t(::timegm(&at));
+}
+
+key_algorithm certificate_authority::algorithm() const {
+  return state_->algorithm();
 }
 
 bool is_server_name(std::string_view text) {

@@ -2,6 +2,7 @@
 // Certificates for a quick start and for tests, as PEM.
 
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -17,7 +18,10 @@ public:
   using std::runtime_error::runtime_error;
 };
 
-/// A certificate and its key (ECDSA P-256), as PEM.
+/// The algorithm of an authority's key, and of all keys that it creates.
+enum class key_algorithm : std::uint8_t { ecdsa_p256, sm2 };
+
+/// A certificate and its key, as PEM.
 struct certificate_pair {
   std::string certificate;
   std::string key;
@@ -36,8 +40,9 @@ public:
   /// A new one, with an empty list of revoked certificates.
   /// @param name  Common Name of its certificate.
   /// @throws certificate_error
-  static certificate_authority make(const std::string& name,
-                                    const validity& when);
+  static certificate_authority
+  make(const std::string& name, const validity& when,
+       key_algorithm keys = key_algorithm::ecdsa_p256);
   /// One that was made before.
   /// @throws certificate_error  naming which of them is no PEM, or does not
   /// belong to
@@ -69,6 +74,7 @@ public:
   /// the authority itself.
   std::string revoked(time_point now);
   time_point good_until() const;
+  key_algorithm algorithm() const;
 
 private:
   struct state;

@@ -1,10 +1,12 @@
 #include "net/tls_context.hpp"
 
+#include "net/national_tls.hpp"
 #include "net/ocsp.hpp"
 #include "net/openssl.hpp"
 #include "net/pem_files.hpp"
 #include "net/psk_file.hpp"
 #include "net/ticket_keys.hpp"
+#include "net/tls_library.hpp"
 
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
@@ -36,10 +38,14 @@ void demand(bool done, const char* setting, const std::string& value) {
 
 /// What tickets are encrypted with; looked up once, which costs as much as the
 /// encryption.
-const EVP_CIPHER* ticket_cipher() {
-  static const EVP_CIPHER* const found =
+const EVP_CIPHER* ticket_cipher(bool national) {
+  static const EVP_CIPHER* const aes =
     EVP_CIPHER_fetch(nullptr, "AES-256-CBC", nullptr);
-  return found;
+  if (!national)
+    return aes;
+  static const EVP_CIPHER* const sm4 =
+    EVP_CIPHER_fetch(nullptr, "SM4-CBC", nullptr);
+  return sm4;
 }
 
 /// Where a listener says nothing. AES with 128 bits comes first: the hash that
@@ -74,6 +80,8 @@ struct tls_context::state {
 
   ssl_ctx_ptr make(const std::string& name);
   void trust_clients(SSL_CTX* x);
+  void present(SSL_CTX* x, const server_identity& who,
+               const std::string& file) const;
   void load_names(const std::string& name);
   const SSL_CTX* find(std::string_view server_name) const;
 
@@ -149,23 +157,24 @@ int tls_context::state::on_ticket(SSL* tls, unsigned char* name,
                                   EVP_MAC_CTX* mac, int encrypt) {
   auto& its = state_of(tls);
   const auto now = clock::now();
+  const auto* algorithm = ticket_cipher(its.options.national);
   const auto prepare = [&](const ticket_keys::key& with) {
-    char digest[] = "SHA256";
+    std::string digest = its.options.national ? "SM3" : "SHA256";
     const OSSL_PARAM parameters[] = {
       OSSL_PARAM_construct_octet_string(
         OSSL_MAC_PARAM_KEY, const_cast<std::uint8_t*>(with.sign.data()),
         with.sign.size()),
-      OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
+      OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest.data(), 0),
       OSSL_PARAM_construct_end()};
-    return EVP_CipherInit_ex(cipher, ticket_cipher(), nullptr,
-                             with.encrypt.data(), iv, encrypt)
+    return EVP_CipherInit_ex(cipher, algorithm, nullptr, with.encrypt.data(),
+                             iv, encrypt)
              == 1
            && EVP_MAC_CTX_set_params(mac, parameters) == 1;
   };
   if (encrypt != 0) {
     const auto with = its.tickets->current(now);
     std::copy(with.name.begin(), with.name.end(), name);
-    if (RAND_bytes(iv, EVP_CIPHER_get_iv_length(ticket_cipher())) != 1)
+    if (RAND_bytes(iv, EVP_CIPHER_get_iv_length(algorithm)) != 1)
       return -1;
     return prepare(with) ? 1 : -1;
   }
@@ -282,6 +291,8 @@ ssl_ctx_ptr tls_context::state::make(const std::string& name) {
   demand(options.groups.empty()
            || SSL_CTX_set1_groups_list(x, options.groups.c_str()) == 1,
          "groups", options.groups);
+  if (options.national)
+    allow_only_national_algorithms(x);
   // Sessions are in tickets that clients keep, none here.
   SSL_CTX_set_session_cache_mode(x, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_timeout(x, static_cast<long>(options.ticket_lifetime.count()));
@@ -307,6 +318,18 @@ ssl_ctx_ptr tls_context::state::make(const std::string& name) {
   return made;
 }
 
+void tls_context::state::present(SSL_CTX* x, const server_identity& who,
+                                 const std::string& file) const {
+  const bool is_sm2 = has_sm2_key(who.certificate.get());
+  if (is_sm2 && !has_national_tls())
+    refuse(file,
+           "has an SM2 certificate, but " + std::string{national_tls_remedy});
+  if (!is_sm2 && options.national)
+    refuse(file, "has no SM2 certificate, which national = true needs; troupe "
+                 "certs --sm2 creates one for a trial");
+  use(x, who, file);
+}
+
 void tls_context::state::load_names(const std::string& name) {
   namespace fs = std::filesystem;
   std::error_code error;
@@ -329,7 +352,7 @@ void tls_context::state::load_names(const std::string& name) {
         return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
       });
       auto made = make(name);
-      use(made.get(), who, file);
+      present(made.get(), who, file);
       by_name.emplace_back(one, std::move(made));
     }
     certificates.push_back(expiry_of(file, who.certificate.get()));
@@ -344,9 +367,9 @@ tls_context::tls_context(const tls_options& options, std::string_view name,
   if ((options.ask_client || options.require_client) && options.ca_file.empty())
     throw tls_error("client certificates are requested, so cacertfile must "
                     "name a file with the CAs that sign them");
-  std::string trusted = std::to_string(options.ask_client)
-                        + std::to_string(options.require_client)
-                        + std::to_string(options.depth) + ' ';
+  std::string trusted =
+    std::to_string(options.ask_client) + std::to_string(options.require_client)
+    + std::to_string(options.national) + std::to_string(options.depth) + ' ';
   for (const auto* file :
        {&options.ca_file, &options.crl_file, &options.psk_file})
     if (!file->empty())
@@ -363,7 +386,7 @@ tls_context::tls_context(const tls_options& options, std::string_view name,
   if (!options.certificate_file.empty()) {
     auto who = read_identity(options.certificate_file, options.key_file,
                              options.key_password);
-    use(x.base.get(), who, options.certificate_file);
+    x.present(x.base.get(), who, options.certificate_file);
     x.certificates.push_back(
       expiry_of(options.certificate_file, who.certificate.get()));
     x.certificate = std::move(who.certificate);

@@ -34,6 +34,8 @@ struct tls_options {
   std::string cipher_suites;  ///< of TLS 1.3; may be empty
   std::string groups;         ///< for key exchange, e.g. `X25519:P-256`
   bool server_chooses = true; ///< the cipher, by its own order
+  /// Only TLS 1.3 with SM2, SM3 and SM4, whatever the members above say.
+  bool national = false;
   /// Lines `identity:key`, the key in hex; empty: no pre-shared keys.
   std::string psk_file;
   bool resumption = true; ///< by session tickets

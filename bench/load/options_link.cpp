@@ -17,6 +17,10 @@ void add_link(CLI::App& app, options& o) {
     ->default_str("1.3")
     ->needs(on);
   app
+    .add_flag("--national", tls.national,
+              "TLS 1.3 with SM2, SM3 and SM4; needs a build against OpenSSL 4")
+    ->needs(on);
+  app
     .add_option("--ca", tls.ca,
                 "PEM file of whom to believe the broker's certificate; "
                 "without it any is good")

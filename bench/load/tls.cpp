@@ -65,6 +65,12 @@ tls_context::tls_context(const tls_options& o, std::string host)
   SSL_CTX_set_options(ctx, SSL_OP_IGNORE_UNEXPECTED_EOF);
   // Several records with one system call.
   SSL_CTX_set_read_ahead(ctx, 1);
+  if (o.national) {
+    need(::SSL_CTX_set_ciphersuites(ctx, "TLS_SM4_GCM_SM3") == 1
+           && SSL_CTX_set1_groups_list(ctx, "curveSM2") == 1
+           && SSL_CTX_set1_sigalgs_list(ctx, "sm2sig_sm3") == 1,
+         "--national needs a build against OpenSSL 4");
+  }
   if (resumes_) {
     SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_CLIENT
                                           | SSL_SESS_CACHE_NO_INTERNAL);

@@ -27,6 +27,7 @@ using tls_ticket = std::unique_ptr<ssl_session_st, tls_free>;
 struct tls_options {
   bool on = false;
   bool version_1_2 = false; ///< else 1.3 and nothing below it
+  bool national = false;    ///< SM2, SM3 and SM4 (RFC 8998)
   bool resume = false;      ///< with the last ticket of the same client
   std::string ca;           ///< file; empty believes any broker
   std::string certificate;  ///< file, of the client; empty has none

@@ -114,12 +114,42 @@ std::string told(int reason, const std::string& text) {
   }
 }
 
+/// What every peer would refuse is found at the start.
+void demand_own(SSL_CTX* context, const net::x509_ptr& certificate,
+                const std::vector<net::x509_ptr>& issuers,
+                const certificate_files& files, const std::string& name) {
+  auto* x = certificate.get();
+  if (!is_for_nodes(x))
+    net::refuse(files.certificate,
+                "cannot be used for a node: " + std::string{wanted_purposes});
+  const auto names = net::dns_names_of(x);
+  if (std::find(names.begin(), names.end(), name) == names.end())
+    net::refuse(files.certificate, "belongs to another node: the DNS names in "
+                                   "its subjectAltName do not include \""
+                                     + protocol::printable(name)
+                                     + "\", the name of this node");
+  const std::unique_ptr<STACK_OF(X509), void (*)(STACK_OF(X509)*)> chain{
+    sk_X509_new_null(), [](STACK_OF(X509) * all) { sk_X509_free(all); }};
+  for (const auto& one : issuers)
+    sk_X509_push(chain.get(), one.get());
+  const auto verdict = verdict_on(context, x, chain.get(), 0);
+  if (verdict == X509_V_ERR_CERT_REVOKED)
+    net::refuse(files.certificate, "is revoked by " + files.crl
+                                     + ": give this node a new certificate");
+  if (verdict != X509_V_OK)
+    net::refuse(
+      files.certificate,
+      std::string{
+        "would be refused by the other nodes, which trust the CAs in "}
+        + files.ca + ": " + X509_verify_cert_error_string(verdict));
+}
+
 } // namespace
 
 // ---- the context ------------------------------------------------------------
 
 node_tls::node_tls(const certificate_files& files, const std::string& name)
-  : context_(SSL_CTX_new(TLS_method())) {
+  : context_(SSL_CTX_new(TLS_method()), SSL_CTX_free) {
   if (!context_)
     throw net::tls_error("no TLS context: " + net::openssl_error());
   auto* x = context_.get();
@@ -141,39 +171,8 @@ node_tls::node_tls(const certificate_files& files, const std::string& name)
   }
   const auto who =
     net::read_identity(files.certificate, files.key, files.key_password);
-  demand_own(who.certificate, who.issuers, files, name);
+  demand_own(x, who.certificate, who.issuers, files, name);
   net::use(x, who, files.certificate);
-}
-
-/// What every peer would refuse is found at the start.
-void node_tls::demand_own(const net::x509_ptr& certificate,
-                          const std::vector<net::x509_ptr>& issuers,
-                          const certificate_files& files,
-                          const std::string& name) {
-  auto* x = certificate.get();
-  if (!is_for_nodes(x))
-    net::refuse(files.certificate,
-                "cannot be used for a node: " + std::string{wanted_purposes});
-  const auto names = net::dns_names_of(x);
-  if (std::find(names.begin(), names.end(), name) == names.end())
-    net::refuse(files.certificate, "belongs to another node: the DNS names in "
-                                   "its subjectAltName do not include \""
-                                     + protocol::printable(name)
-                                     + "\", the name of this node");
-  const std::unique_ptr<STACK_OF(X509), void (*)(STACK_OF(X509)*)> chain{
-    sk_X509_new_null(), [](STACK_OF(X509) * all) { sk_X509_free(all); }};
-  for (const auto& one : issuers)
-    sk_X509_push(chain.get(), one.get());
-  const auto verdict = verdict_on(context_.get(), x, chain.get(), 0);
-  if (verdict == X509_V_ERR_CERT_REVOKED)
-    net::refuse(files.certificate, "is revoked by " + files.crl
-                                     + ": give this node a new certificate");
-  if (verdict != X509_V_OK)
-    net::refuse(
-      files.certificate,
-      std::string{
-        "would be refused by the other nodes, which trust the CAs in "}
-        + files.ca + ": " + X509_verify_cert_error_string(verdict));
 }
 
 // ---- bytes between OpenSSL and the session ----------------------------------
@@ -226,7 +225,7 @@ struct memory_bio {
 tls_session::tls_session(std::shared_ptr<const node_tls> context, bool dials,
                          std::uint64_t key_records)
   : context_(std::move(context)),
-    tls_(SSL_new(context_->native())),
+    tls_(SSL_new(context_->native()), SSL_free),
     key_records_(key_records) {
   BIO* bio = BIO_new(memory_bio::method());
   if (!tls_ || bio == nullptr) {

@@ -1,7 +1,6 @@
 #pragma once
 // Mutual TLS 1.3 between nodes, in memory: encrypted bytes in and out.
 
-#include "net/openssl.hpp"
 #include "protocol/types.hpp"
 
 #include <cstdint>
@@ -9,6 +8,9 @@
 #include <span>
 #include <string>
 #include <vector>
+
+struct ssl_ctx_st;
+struct ssl_st;
 
 namespace troupe::cluster::links {
 
@@ -34,13 +36,10 @@ public:
   /// @throws net::tls_error  a file cannot be used, or the certificate is not
   ///                         one for the node `name`; says what to do.
   node_tls(const certificate_files& files, const std::string& name);
-  SSL_CTX* native() const noexcept { return context_.get(); }
+  ssl_ctx_st* native() const noexcept { return context_.get(); }
 
 private:
-  void demand_own(const net::x509_ptr& certificate,
-                  const std::vector<net::x509_ptr>& issuers,
-                  const certificate_files& files, const std::string& name);
-  net::ssl_ctx_ptr context_;
+  std::unique_ptr<ssl_ctx_st, void (*)(ssl_ctx_st*)> context_;
 };
 
 /// One end of a connection. For one thread; borrows nothing.
@@ -92,7 +91,7 @@ private:
   void fail(int result);
 
   std::shared_ptr<const node_tls> context_;
-  std::unique_ptr<SSL, net::openssl_free<SSL_free>> tls_;
+  std::unique_ptr<ssl_st, void (*)(ssl_st*)> tls_;
   std::uint64_t key_records_;
   std::uint64_t records_ = 0; ///< with this key, at most
   std::uint64_t key_changes_ = 0;

@@ -45,6 +45,7 @@ net::tls_options tls_of(const config::ssl_options& x) {
   to.ciphers = x.ciphers;
   to.cipher_suites = x.ciphersuites;
   to.groups = x.groups;
+  to.national = x.national;
   to.server_chooses = x.honor_cipher_order;
   to.psk_file = x.psk_file;
   to.resumption = x.session_tickets;

@@ -230,10 +230,11 @@ class VersionTest(unittest.TestCase):
     def test_it_names_version_commit_and_parts(self):
         answer = troupe("--version")
         self.assertEqual((0, ""), (answer.returncode, answer.stderr))
-        version, commit, parts, *more = answer.stdout.splitlines()
+        version, commit, parts, *more, tls = answer.stdout.splitlines()
+        self.assertRegex(tls, r"^tls: OpenSSL \d+\.\d+\.\d+, (private|of the system)$")
         self.assertEqual("troupe 0.6.0", version)
         self.assertRegex(commit, r"^commit: ([0-9a-f]{12}(-dirty)?|unknown)$")
-        # Only a build with parts that were switched off has a fourth line.
+        # Only a build with parts that were switched off has a line for them.
         off = [x for x in self.PARTS if more and x in more[0].split()]
         self.assertEqual(["switched off: " + " ".join(off)] if off else [], more)
         self.assertEqual(["parts:", *(x for x in self.PARTS if x not in off)], parts.split(" "))
