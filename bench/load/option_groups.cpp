@@ -2,6 +2,8 @@
 
 #include "bench/load/publish_template.hpp"
 
+#include <fstream>
+
 namespace troupe::bench {
 
 CLI::Option* add_seconds(CLI::App& app, const std::string& name,
@@ -29,7 +31,20 @@ void add_common(CLI::App& app, options& o) {
     ->check(CLI::IsMember({"3.1.1", "5"}))
     ->default_str("3.1.1");
   app.add_option("--username", o.user, "User name for CONNECT");
-  app.add_option("--password", o.password, "Password for CONNECT");
+  auto* password = app.add_option_function<std::string>(
+    "--password", [&o](const std::string& text) { o.passwords = {text}; },
+    "Password for CONNECT");
+  app
+    .add_option_function<std::string>(
+      "--passwords",
+      [&o](const std::string& file) {
+        std::ifstream lines{file};
+        for (std::string line; std::getline(lines, line);)
+          o.passwords.push_back(line);
+      },
+      "File with one password or token a line, which clients take in turn")
+    ->check(CLI::ExistingFile)
+    ->excludes(password);
   app
     .add_option("--client-prefix", o.client_prefix,
                 "Beginning of the client identifiers")

@@ -144,7 +144,7 @@ void check(const options& o) {
   if (o.own_file_tables && o.threads == 1)
     throw CLI::ValidationError{"--own-file-tables",
                                "needs --threads 2 or more"};
-  if (!o.password.empty() && o.user.empty()
+  if (!o.passwords.empty() && o.user.empty()
       && o.version == protocol_version::mqtt_3_1_1)
     throw CLI::ValidationError{"--password", "needs --username in MQTT 3.1.1"};
   if (o.what == mode::idle && o.rate > 0 && o.duration.count() <= 0)

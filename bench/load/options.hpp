@@ -7,6 +7,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace troupe::bench {
 
@@ -36,14 +37,14 @@ struct options {
   unsigned subscriber_port = 0; ///< pairs: 0 is the same as `port`
   protocol_version version = protocol_version::mqtt_3_1_1;
   std::string user;
-  std::string password;
-  std::string client_prefix;    ///< of the client identifiers
-  std::string topic_prefix;     ///< before every topic and filter
-  std::uint16_t keep_alive = 0; ///< seconds, 0 is off
-  std::string source;           ///< local addresses
-  link_options link;            ///< between MQTT and TCP
-  unsigned connecting = 100;    ///< connections in the making per thread
-  seconds_f timeout{30};        ///< for a set-up that stands still
+  std::vector<std::string> passwords; ///< clients take them in turn
+  std::string client_prefix;          ///< of the client identifiers
+  std::string topic_prefix;           ///< before every topic and filter
+  std::uint16_t keep_alive = 0;       ///< seconds, 0 is off
+  std::string source;                 ///< local addresses
+  link_options link;                  ///< between MQTT and TCP
+  unsigned connecting = 100;          ///< connections in the making per thread
+  seconds_f timeout{30};              ///< for a set-up that stands still
 
   int pid = 0; ///< of the broker, 0 if it is not to be watched
   unsigned threads = 1;

@@ -137,11 +137,14 @@ void worker::open(client& c) {
 }
 
 void worker::greet(client& c) {
+  std::string_view password;
+  if (const auto& all = options_.passwords; !all.empty())
+    password = all[c.index % all.size()];
   append_connect(c.out, {.version = options_.version,
                          .client_id = client_id(c),
                          .keep_alive = options_.keep_alive,
                          .user = options_.user,
-                         .password = options_.password,
+                         .password = password,
                          .session_expiry = c.durable ? session_expiry : 0});
 }
 

@@ -11,7 +11,8 @@ folder for them. `durable` runs the rows about
 what Troupe keeps on disk instead, `doors` those about TLS, WebSocket and access
 rules, `cluster` those about several nodes, `fleet` the largest cluster,
 `http` those about the HTTP API,
-`rules` those about rules and sinks, and each writes its section of the document.
+`rules` those about rules and sinks, `access` those about back ends, tenants and
+national cryptography, and each writes its section of the document.
 With --other, a broker that the user has built takes Mosquitto's place.
 """
 
@@ -31,6 +32,7 @@ import tempfile
 import typing
 
 sys.dont_write_bytecode = True
+from bench_access_rows import access_rows  # noqa: E402
 from bench_brokers import (REALTIME, RunFailed, broker,  # noqa: E402
                            door_of, free_port)
 from bench_cluster_rows import cluster_rows  # noqa: E402
@@ -60,7 +62,7 @@ BARE_S = 3
 # disk or the machine has changed between the two.
 BARE_SLOWER_MAX = 1.25
 BARE_TRIES = 3
-ON_DISK = ("durable", "cluster", "fleet", "http", "rules")
+ON_DISK = ("durable", "cluster", "fleet", "http", "rules", "access")
 
 
 # ---- runs -------------------------------------------------------------------
@@ -284,13 +286,16 @@ def main() -> int:
         + "; doors: " + " ".join(row.name for row in door_rows())
         + "; cluster: " + " ".join(row.name for row in cluster_rows())
         + "; http: " + " ".join(row.name for row in http_rows())
-        + "; rules: " + " ".join(row.name for row in rules_rows()))
+        + "; rules: " + " ".join(row.name for row in rules_rows())
+        + "; access: " + " ".join(row.name for row in access_rows()))
     parser.add_argument("what", nargs="?",
-                        choices=["durable", "doors", "cluster", "fleet", "http", "rules"],
+                        choices=["durable", "doors", "cluster", "fleet", "http", "rules",
+                                 "access"],
                         help="the rows about what is kept on disk, about TLS, "
                         "WebSocket and access rules, about several nodes, "
                         "about the largest cluster, "
-                        "about the HTTP API, or about rules and sinks")
+                        "about the HTTP API, about rules and sinks, or about back ends, "
+                        "tenants and national cryptography")
     parser.add_argument("--quick", action="store_true",
                         help="two short rounds; writes nothing")
     parser.add_argument("--only", action="append", metavar="NAME", default=[],
@@ -299,7 +304,7 @@ def main() -> int:
                         help="only the rows that the benchmark page shows")
     parser.add_argument("--seconds", type=float, metavar="S",
                         help="of a continuous load, after a quarter as long a warm-up: "
-                        "8, with --quick 2")
+                        "8, with --quick 2; of access 2, with --quick 1")
     parser.add_argument("--minutes", type=float, metavar="N",
                         help="of durable-broadcast: 1, with --quick 0.1; its "
                         "whole figure is that of 10. Of cluster-endurance, "
@@ -310,7 +315,7 @@ def main() -> int:
     parser.add_argument("--storm-resumed", action="store_true",
                         help="of tls-storm: the clients resume their sessions")
     parser.add_argument("--rounds", type=int, help="5, with --quick 2, of "
-                        "cluster and rules 1, of http and cluster-scale 3")
+                        "cluster and rules 1, of http, access and cluster-scale 3")
     parser.add_argument("--without", action="append", default=[],
                         choices=[TROUPE, MOSQUITTO, "rabbitmq"],
                         help="leave a broker out")
@@ -328,6 +333,9 @@ def main() -> int:
     parser.add_argument("--previous", type=pathlib.Path, metavar="PROGRAM",
                         help="a troupe of the previous cluster version, from which "
                         "cluster-scale-upgrade starts")
+    parser.add_argument("--sm", type=pathlib.Path, metavar="DIR",
+                        help="where troupe and troupe-bench of a build against OpenSSL 4 are, "
+                        "for the rows access-tls")
     parser.add_argument("--bin", type=pathlib.Path, metavar="DIR",
                         default=ROOT / "build/release/bin",
                         help="where troupe and troupe-bench are")
@@ -338,11 +346,12 @@ def main() -> int:
     args = parser.parse_args()
     if args.seconds is not None and not 0 < args.seconds <= 300:
         parser.error(f"--seconds must be above 0 and at most 300, not {args.seconds:g}")
-    for option, program in (("--old", args.old), ("--previous", args.previous)):
+    for option, program in (("--old", args.old), ("--previous", args.previous),
+                            ("--sm", args.sm and args.sm / "troupe")):
         if program and not (program.is_file() and os.access(program, os.X_OK)):
             parser.error(f"{option} names {program}, which is not an executable program")
     known = {None: rows, "durable": durable_rows, "cluster": cluster_rows, "fleet": fleet_rows,
-             "http": http_rows, "rules": rules_rows,
+             "http": http_rows, "rules": rules_rows, "access": access_rows,
              "doors": lambda: door_rows(args.storm_paced, args.storm_resumed)
              }[args.what]()
     other = None
@@ -370,9 +379,11 @@ def main() -> int:
     programs["minutes"] = args.minutes or (
         0.1 if args.quick else 60 if args.what == "cluster" else 1)
     programs["old"], programs["previous"] = (x and x.resolve() for x in (args.old, args.previous))
+    programs["sm"] = args.sm and args.sm.resolve()
     # The rounds of a row that keeps its clusters running.
     programs["turns"] = args.rounds or (1 if args.quick else 3)
-    seconds = args.seconds or (2 if args.quick else 8)
+    short, usual_seconds = (1, 2) if args.what == "access" else (2, 8)
+    seconds = args.seconds or (short if args.quick else usual_seconds)
     times = ["--warmup", f"{seconds / 4:g}", "--duration", f"{seconds:g}"]
     stored: dict[str, typing.Any] = {
               "machine": describe_machine(programs),
@@ -384,7 +395,7 @@ def main() -> int:
     if os.getloadavg()[0] > IDLE_LOAD:
         print(f"bench: the machine is busy (load {os.getloadavg()[0]:.1f}); "
               "the numbers will say so", file=sys.stderr)
-    usual = {"cluster": 1, "fleet": 1, "http": 3, "rules": 1}.get(args.what, 5)
+    usual = {"cluster": 1, "fleet": 1, "http": 3, "rules": 1, "access": 3}.get(args.what, 5)
     rounds = args.rounds or min(usual, 2 if args.quick else usual)
     stored["machine"]["rounds"] = str(rounds)
     stored["machine"]["seconds"] = f"{seconds:g}"

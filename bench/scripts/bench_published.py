@@ -6,6 +6,7 @@ The page shows only figures that help a user to choose a broker or to size a mac
 import dataclasses
 from collections.abc import Callable
 
+from bench_access_rows import LIBRARIES, access_rows
 from bench_cluster_rows import cluster_rows
 from bench_doors_rows import door_rows
 from bench_durable_rows import durable_rows
@@ -57,6 +58,8 @@ RATE = "messages per second"
 TRANSIENT = "QoS 0 to another node, full load"
 PACED = "QoS 0 to another node, 1,500 messages/s"
 STORED = "Stored messages, full load"
+RELATIVE_P99 = "p99 latency of others, relative to usual"
+RELATIVE_ACKS = "PUBACKs per CPU-second relative to plain"
 BUSIEST_CPU = "busiest node's CPU per message, 6 nodes relative to 3"
 
 SECTIONS: dict[str | None, Section] = {
@@ -209,4 +212,23 @@ SECTIONS: dict[str | None, Section] = {
             Line("rules-http", 0, "HTTP, batches of 100", RATE),
             Line("rules-outage", 0, "3,000,000 messages wait for a target",
                  "additional peak memory, MB"))),
+    "access": Section(
+        "Back ends, tenants and cryptography",
+        "`./dev bench access` gives each login its own database row or token, so that none is\n"
+        "cached. The TLS rows have a server certificate only, with P-256 and AES unless SM is\n"
+        "named.",
+        "", access_rows, (
+            Line("access-postgresql", 0, "15,000 logins through PostgreSQL", "time, s"),
+            Line("access-jwt", 0, "Login with an HS256 token",
+                 "CPU relative to an anonymous login"),
+            Line("access-acl", 0, "50 pairs, cached ACL from PostgreSQL",
+                 "throughput relative to no ACL"),
+            Line("access-hanging", 0, "5,000 logins wait for a hanging back end", RELATIVE_P99),
+            Line("access-tenants", 0, "Another tenant is at its limits", RELATIVE_P99),
+            Line("access-encryption", 0, "Encryption at rest with AES-256", RELATIVE_ACKS),
+            Line("access-encryption", 1, "Encryption at rest with SM4", RELATIVE_ACKS),
+            *(Line("access-tls-handshake", i, f"TLS handshake, {title}", "CPU per connection, µs")
+              for i, title in enumerate(LIBRARIES.values())),
+            *(Line("access-tls-pairs", i, f"50 pairs, QoS 1, TLS, {title}", PER_CPU)
+              for i, title in enumerate(LIBRARIES.values())))),
 }

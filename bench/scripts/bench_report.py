@@ -12,7 +12,7 @@ from bench_other import OTHER
 from bench_rows import MOSQUITTO, TROUPE, Figure, Row
 
 # Beside the main one, which is None.
-SECTIONS = (OTHER, "durable", "doors", "cluster", "fleet", "http", "rules")
+SECTIONS = (OTHER, "durable", "doors", "cluster", "fleet", "http", "rules", "access")
 
 
 def medians(figure: Figure, found: dict) -> dict[str, float]:
