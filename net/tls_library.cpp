@@ -32,12 +32,14 @@ std::string tls_library_version() {
 bool has_national_tls() noexcept { return OPENSSL_version_major() >= 4; }
 
 const char* system_ca_file() noexcept {
-  return is_private_library ? "/etc/ssl/certs/ca-certificates.crt"
-                            : X509_get_default_cert_file();
+  if constexpr (is_private_library)
+    return "/etc/ssl/certs/ca-certificates.crt";
+  else
+    return X509_get_default_cert_file();
 }
 
 void trust_system_authorities(SSL_CTX* context) {
-  if (is_private_library) {
+  if constexpr (is_private_library) {
     // These variables also replace the paths of the system's library.
     const auto* file = std::getenv("SSL_CERT_FILE");
     const auto* directory = std::getenv("SSL_CERT_DIR");

@@ -53,11 +53,28 @@ set(CPACK_DEBIAN_PACKAGE_PROVIDES "mqtt-broker")
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "logrotate, mosquitto-clients")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
+# The package troupe-sm has the same files, and its own OpenSSL.
+if(TROUPE_OPENSSL_DIR)
+  set(CPACK_PACKAGE_NAME troupe-sm)
+  string(APPEND CPACK_PACKAGE_DESCRIPTION_SUMMARY ", with SM2, SM3 and SM4 in TLS")
+  string(APPEND CPACK_PACKAGE_DESCRIPTION "
+
+This variant has a private copy of OpenSSL 4, which Debian's security updates
+do not cover.")
+  string(APPEND CPACK_DEBIAN_PACKAGE_PROVIDES ", troupe")
+  set(CPACK_DEBIAN_PACKAGE_CONFLICTS troupe)
+  set(CPACK_DEBIAN_PACKAGE_REPLACES troupe)
+  set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS ${PROJECT_BINARY_DIR}/lib/troupe)
+  install(FILES ${TROUPE_PRIVATE_LIBRARIES} DESTINATION lib/troupe)
+  install(FILES copyright DESTINATION share/doc/troupe-sm)
+endif()
+
 # Manual pages and completions are what the program prints of itself. With
 # SOURCE_DATE_EPOCH the same source makes the same package.
 string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
 install(CODE "
   set(program \"$<TARGET_FILE:troupe>\")
+  set(package \"${CPACK_PACKAGE_NAME}\")
   set(changes \"${PROJECT_SOURCE_DIR}/CHANGELOG.md\")
   set(version \"${PROJECT_VERSION}\")
   set(contact \"${CPACK_PACKAGE_CONTACT}\")

@@ -26,8 +26,8 @@ print(share/fish/vendor_completions.d/troupe.fish completion fish)
 
 file(COPY "${changes}" DESTINATION "${root}/share/doc/troupe")
 compress(share/doc/troupe/CHANGELOG.md)
-file(WRITE "${root}/share/doc/troupe/changelog"
-  "troupe (${version}) stable; urgency=medium\n\n"
-  "  * What changes for operators is in CHANGELOG.md.gz beside this file.\n\n"
+file(WRITE "${root}/share/doc/${package}/changelog"
+  "${package} (${version}) stable; urgency=medium\n\n"
+  "  * What changes for operators is in ../troupe/CHANGELOG.md.gz.\n\n"
   " -- ${contact}  ${date}\n")
-compress(share/doc/troupe/changelog)
+compress(share/doc/${package}/changelog)

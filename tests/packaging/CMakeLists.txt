@@ -13,3 +13,6 @@ troupe_scripts(packaging TIER quick LABELS packaging SCRIPTS copyright)
 set_tests_properties(packaging_install PROPERTIES
   COST 100 # It takes long, so it starts early.
   SKIP_REGULAR_EXPRESSION "cannot be made: ")
+troupe_scripts(packaging TIER long LABELS packaging sm
+  ENVIRONMENT TROUPE_CPACK=${CMAKE_CPACK_COMMAND} SCRIPTS sm)
+set_tests_properties(packaging_sm PROPERTIES SKIP_REGULAR_EXPRESSION "has no OpenSSL 4")

@@ -164,6 +164,12 @@ class InstallTest(unittest.TestCase):
         manual = self.on.run("man", "-w", "troupe", "troupe.toml").stdout
         self.assertEqual(2, len(manual.splitlines()), manual)
 
+    def test_purging_a_replaced_variant_leaves_the_data_to_the_installed_one(self):
+        self.install()
+        self.on.run("/var/lib/dpkg/info/troupe.postrm", "purge")
+        for x in ("/var/lib/troupe", "/etc/troupe/troupe.toml"):
+            self.assertTrue(self.on.path(x).exists(), x)
+
     def test_it_runs_is_upgraded_with_its_data_removed_and_purged(self):
         self.install()
         config = self.on.path("/etc/troupe/troupe.toml")

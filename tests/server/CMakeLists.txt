@@ -14,6 +14,8 @@ troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_n
   dials disk_full faults files limits listeners log long_work overload process proxy
   service session_owner taken_addresses takeover tls trace websocket
   wildcard_filters)
+# `./dev sm` runs the tests with this label in the build against OpenSSL 4.
+troupe_scripts(server TIER standard LABELS server sm SCRIPTS national_tls)
 # Moves gigabytes.
 troupe_scripts(server TIER long LABELS server TIMEOUT 900 SCRIPTS access_scale large)
 # Limits of a listener, retained and live messages, locks: reactors share them.
@@ -24,3 +26,4 @@ set_tests_properties(server_access_long server_faults_long server_tls_long
 # Which mounts file systems of its own, where that is permitted.
 set_tests_properties(server_disk_full PROPERTIES
   SKIP_REGULAR_EXPRESSION "cannot be mounted")
+set_property(TEST server_tls APPEND PROPERTY LABELS sm)
