@@ -5,7 +5,7 @@ find_path(ARGON2_INCLUDE_DIR argon2.h REQUIRED)
 find_library(ARGON2_LIBRARY argon2 REQUIRED)
 find_library(CRYPT_LIBRARY crypt REQUIRED)
 
-troupe_library(auth SOURCES json.cpp
+troupe_library(auth
   DEPENDS troupe::protocol troupe::base troupe::net ${ARGON2_LIBRARY} ${CRYPT_LIBRARY})
 target_link_libraries(troupe_auth PRIVATE ${RE2_LIBRARY})
 target_include_directories(troupe_auth SYSTEM PRIVATE ${RE2_INCLUDE_DIR})

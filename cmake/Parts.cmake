@@ -19,12 +19,13 @@ troupe_part(RAFT cluster "cluster support, on etcd's Raft core")
 troupe_part(DASHBOARD dashboard "the dashboard")
 troupe_part(JQ jq "the rule function jq")
 troupe_part(PROTOBUF protobuf "schemas of the type protobuf")
-troupe_part(CURL http "the connectors that use HTTP")
+troupe_part(CURL http "the connectors and back ends that use HTTP")
 troupe_part(KAFKA kafka "the Kafka connector")
-troupe_part(POSTGRESQL postgresql "the PostgreSQL connector")
-troupe_part(MYSQL mysql "the MySQL connector")
-troupe_part(REDIS redis "the Redis connector")
+troupe_part(POSTGRESQL postgresql "the PostgreSQL connector and back ends")
+troupe_part(MYSQL mysql "the MySQL connector and back ends")
+troupe_part(REDIS redis "the Redis connector and back ends")
 troupe_part(RABBITMQ rabbitmq "the RabbitMQ connector")
+troupe_part(LDAP ldap "the LDAP back ends and dashboard logins")
 
 # troupe_require(<NAME> <variable> <Debian package>)
 #   Stops with an error if the search that set <variable> found nothing.
@@ -34,4 +35,17 @@ function(troupe_require name variable package)
       "${package}, which was not found. Install it, or switch the part off: give "
       "-DTROUPE_${name}=OFF to CMake, or to ./dev in TROUPE_CMAKE_OPTIONS.")
   endif()
+endfunction()
+
+find_package(PkgConfig REQUIRED)
+
+# troupe_link_part(<target> <NAME> <pkg-config module> <Debian package>)
+#   Links the client library of the part TROUPE_<NAME>, and defines
+#   TROUPE_WITH_<NAME> for the sources of the target.
+function(troupe_link_part target name module package)
+  pkg_check_modules(${name} QUIET ${module})
+  troupe_require(${name} ${name}_FOUND ${package})
+  target_link_libraries(${target} PRIVATE ${${name}_LINK_LIBRARIES})
+  target_include_directories(${target} SYSTEM PRIVATE ${${name}_INCLUDE_DIRS})
+  target_compile_definitions(${target} PRIVATE TROUPE_WITH_${name})
 endfunction()

@@ -2,7 +2,6 @@
 // The client of a schema registry with Confluent's REST API.
 
 #include "rules/connectors/connector.hpp"
-#include "rules/connectors/settings.hpp"
 
 namespace troupe::rules::connectors {
 

@@ -1,6 +1,8 @@
 #pragma once
 // Another system that the broker talks to, and what it does there.
 
+#include "net/drivers/failure.hpp"
+#include "net/drivers/settings.hpp"
 #include "rules/connectors/record.hpp"
 
 #include <boost/json/fwd.hpp>
@@ -22,24 +24,8 @@ class value;
 
 namespace troupe::rules::connectors {
 
-/// What became of something that was asked of the other system.
-struct outcome {
-  enum class kind : std::uint8_t {
-    done,          ///< all of it is acknowledged
-    unavailable,   ///< no connection, time-out, full, deadlock: again later
-    misconfigured, ///< password, table, topic: no record would do better
-    rejected,      ///< one of the records at least is not taken, ever
-  };
-  kind what = kind::done;
-  std::string reason{}; ///< for operators: valid UTF-8, without secrets
-  /// Unless `done`: so many of the first records are acknowledged all the same.
-  std::size_t taken = 0;
-  /// From a target that goes on after a record that it does not take: the
-  /// indices of those, ascending. Unless empty, all others are acknowledged.
-  /// They are at fault only with `rejected`; otherwise their part of the target
-  /// is down.
-  std::vector<std::size_t> culprits{};
-};
+// Settings, failures and clients are shared with the back ends of logins.
+using namespace net::drivers;
 
 /// What is done with each output of a rule: a statement, a topic, a path.
 /// Immutable and thread-safe.

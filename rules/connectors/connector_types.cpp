@@ -1,6 +1,6 @@
 #include "rules/connectors/connector_types.hpp"
 
-#include "rules/connectors/failure.hpp"
+#include "rules/connectors/connector.hpp"
 
 namespace troupe::rules::connectors {
 

@@ -2,7 +2,6 @@
 // The kinds of systems that this program was built to talk to.
 
 #include "rules/connectors/connector.hpp"
-#include "rules/connectors/settings.hpp"
 
 namespace troupe::rules::connectors {
 

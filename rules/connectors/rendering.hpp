@@ -1,7 +1,7 @@
 #pragma once
 // What actions share that make text of the output of a rule.
 
-#include "rules/connectors/settings.hpp"
+#include "rules/connectors/connector.hpp"
 #include "rules/sql/json.hpp"
 #include "rules/sql/text_template.hpp"
 

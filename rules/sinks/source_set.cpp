@@ -1,6 +1,6 @@
 #include "rules/sinks/source_set.hpp"
 
-#include "rules/connectors/settings.hpp"
+#include "rules/connectors/connector.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "shard/command.hpp"
 

@@ -225,7 +225,7 @@ class FishTest(CompletionTest, unittest.TestCase):
 
 
 class VersionTest(unittest.TestCase):
-    PARTS = "cluster dashboard jq protobuf http kafka postgresql mysql redis rabbitmq".split()
+    PARTS = "cluster dashboard jq protobuf http kafka postgresql mysql redis rabbitmq ldap".split()
 
     def test_it_names_version_commit_and_parts(self):
         answer = troupe("--version")

@@ -1,6 +1,6 @@
 #include "rules/connectors/database/cursors.hpp"
 
-#include "rules/connectors/failure.hpp"
+#include "rules/connectors/connector.hpp"
 
 #include <charconv>
 

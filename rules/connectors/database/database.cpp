@@ -1,7 +1,7 @@
 #include "rules/connectors/database/database.hpp"
 
+#include "rules/connectors/connector.hpp"
 #include "rules/connectors/database/cursor_history.hpp"
-#include "rules/connectors/failure.hpp"
 #include "rules/connectors/rendering.hpp"
 
 namespace troupe::rules::connectors {
@@ -16,19 +16,6 @@ bool is_table_name(std::string_view name) {
   return is_plain_name(name.substr(0, dot))
          && (dot == std::string_view::npos
              || is_plain_name(name.substr(dot + 1)));
-}
-
-std::vector<endpoint> parse_servers(const std::string& list,
-                                    std::uint16_t default_port) {
-  constexpr std::size_t servers_max = 16;
-  const auto names = split(list, ',');
-  if (names.empty() || names.size() > servers_max)
-    throw bad_setting{"server: must name between 1 and 16 hosts"};
-  std::vector<endpoint> servers;
-  servers.reserve(names.size());
-  for (const auto name : names)
-    servers.push_back(parse_endpoint(name, default_port, "server"));
-  return servers;
 }
 
 /// What the connections of one connector have found to be lost. Thread-safe.
@@ -185,16 +172,11 @@ private:
 } // namespace
 
 database_options::database_options(const boost::json::object& checked,
-                                   std::uint16_t default_port)
-  : servers{parse_servers(text_of(checked, "server"), default_port)},
-    target_session_attrs{text_of(checked, "target_session_attrs")},
-    database{text_of(checked, "database")},
-    username{text_of(checked, "username")},
-    password{secret_of(checked, "password")},
+                                   sql_dialect dialect)
+  : sql_server_options{checked, dialect},
     cursor_table{text_of(checked, "cursor_table")},
     connect_timeout{duration_of(checked, "connect_timeout")},
-    request_timeout{duration_of(checked, "request_timeout")},
-    tls{tls_options_of(checked)} {
+    request_timeout{duration_of(checked, "request_timeout")} {
   if (!is_table_name(cursor_table))
     throw bad_setting{
       "cursor_table: must be TABLE or SCHEMA.TABLE, of letters, "

@@ -1,19 +1,15 @@
 #pragma once
 // What the connectors of SQL databases have in common.
 
+#include "net/drivers/sql_server.hpp"
 #include "rules/connectors/database/cursors.hpp"
 #include "rules/connectors/database/sql_action.hpp"
-#include "rules/connectors/endpoint.hpp"
-#include "rules/connectors/tls.hpp"
 
 namespace troupe::rules::connectors {
 
 inline constexpr auto database_settings = joined(
+  sql_server_settings,
   std::to_array<setting>({
-    {"server", setting::kind::text, "HOST or HOST:PORT.", "", true},
-    {"database", setting::kind::text, "The name of the database.", "", true},
-    {"username", setting::kind::text, "The user name.", "", true},
-    {"password", setting::kind::secret, "The password of that user."},
     {"cursor_table", setting::kind::text,
      "The table that records which messages were written; it is created if it "
      "is missing.",
@@ -35,21 +31,14 @@ inline constexpr auto database_parameters = joined(
   }),
   ignored("undefined_vars_as_null"));
 
-struct database_options {
+struct database_options : sql_server_options {
   /// @param checked  by `database_settings`.
   /// @throws bad_setting
-  database_options(const boost::json::object& checked,
-                   std::uint16_t default_port);
+  database_options(const boost::json::object& checked, sql_dialect dialect);
 
-  std::vector<endpoint> servers;    ///< at least one
-  std::string target_session_attrs; ///< of PostgreSQL
-  std::string database;
-  std::string username;
-  std::string password;
   std::string cursor_table; ///< needs no quotes
   std::chrono::milliseconds connect_timeout;
   std::chrono::milliseconds request_timeout;
-  tls_options tls;
 };
 
 /// One log-in to a database. All calls throw `failure`; it is of further use

@@ -1,6 +1,5 @@
 #include "rules/connectors/database/sql_action.hpp"
 
-#include "rules/connectors/settings.hpp"
 #include "rules/sql/json.hpp"
 
 namespace troupe::rules::connectors {
@@ -20,11 +19,22 @@ bool has_any(std::span<const sql_token> in,
          != in.end();
 }
 
-sql::value value_of(const sql_token& parameter, sql::value output,
+std::vector<sql_piece> pieces_of(const sql::text_template& source) {
+  std::vector<sql_piece> pieces;
+  pieces.reserve(source.pieces().size());
+  for (const auto& one : source.pieces())
+    pieces.push_back({one.is_placeholder, one.text, pieces.size()});
+  return pieces;
+}
+
+sql::value value_of(const sql_token& parameter,
+                    const sql::text_template& source, sql::value output,
                     sql::arena& memory) {
   std::string text;
   for (const auto& piece : parameter.pieces) {
-    const auto found = piece.look_up(output, memory);
+    const auto found = piece.is_placeholder
+                         ? source.pieces()[piece.index].look_up(output, memory)
+                         : sql::value::text(piece.text);
     if (found.is_undefined() || found.is_null() || parameter.pieces.size() == 1)
       return found;
     sql::append_text(text, found);
@@ -60,7 +70,8 @@ bool is_sign_of(const sql_token& token, std::string_view signs) {
 sql_action::sql_action(std::string_view source, sql_dialect dialect)
   : dialect_{dialect} {
   try {
-    tokens_ = sql_tokens_of(source, dialect);
+    source_ = sql::text_template::parse(source);
+    tokens_ = sql_tokens_of(pieces_of(source_), dialect);
   } catch (const std::invalid_argument& mistake) {
     throw bad_setting{std::string{"parameters.sql: "} + mistake.what()};
   }
@@ -177,7 +188,7 @@ void sql_action::render(const sql::value& output, sql::arena& memory,
     to.parts.back().emplace(parameters_.size(),
                             static_cast<char>(bound_as::text));
   for (std::size_t i = 0; i < parameters_.size(); ++i) {
-    const auto x = value_of(tokens_[parameters_[i]], output, memory);
+    const auto x = value_of(tokens_[parameters_[i]], source_, output, memory);
     if (x.is_undefined() || x.is_null())
       continue;
     if (is_mysql && x.is_boolean()) // its BOOLEAN is a number
@@ -195,18 +206,7 @@ std::size_t sql_action::rows_max() const {
 
 std::string sql_action::text_of(range part,
                                 std::size_t parameters_before) const {
-  std::string out;
-  for (const auto& token : within(part)) {
-    if (token.after_space && !out.empty())
-      out += ' ';
-    if (!is_parameter(token))
-      out += token.text;
-    else if (dialect_ == sql_dialect::mysql)
-      out += '?';
-    else
-      out += '$' + std::to_string(++parameters_before);
-  }
-  return out;
+  return sql_text_of(within(part), dialect_, parameters_before);
 }
 
 std::string sql_action::text(std::size_t rows) const {

@@ -1,18 +1,12 @@
 #pragma once
 // The statement that a database carries out for each record.
 
+#include "net/drivers/mysql_client.hpp"
+#include "net/drivers/sql_tokens.hpp"
 #include "rules/connectors/connector.hpp"
-#include "rules/connectors/database/sql_tokens.hpp"
+#include "rules/sql/text_template.hpp"
 
 namespace troupe::rules::connectors {
-
-/// How MySQL gets a parameter.
-enum class bound_as : char {
-  text = 't',
-  integer = 'i',
-  decimal = 'd',
-  floating = 'f',
-};
 
 /// The parts of a record are the values of the statement's parameters. For
 /// MySQL one more part follows, with a `bound_as` for each of them.
@@ -61,6 +55,7 @@ private:
   std::string text_of(range part, std::size_t parameters_before = 0) const;
 
   sql_dialect dialect_;
+  sql::text_template source_;
   std::vector<sql_token> tokens_;
   std::vector<std::size_t> parameters_; ///< indices into `tokens_`
   /// By parameter, for MySQL: even a number is bound as text.

@@ -1,6 +1,6 @@
 #include "rules/connectors/http/body_template.hpp"
 
-#include "rules/connectors/http/url.hpp"
+#include "rules/connectors/http/target_template.hpp"
 
 namespace troupe::rules::connectors {
 namespace {

@@ -52,13 +52,6 @@ private:
 
 } // namespace
 
-http_options http_options_of(const boost::json::object& checked, url base) {
-  auto tls = tls_options_of(checked, base.https);
-  return {std::move(base), std::move(tls),
-          duration_of(checked, "connect_timeout"),
-          duration_of(checked, "request_timeout")};
-}
-
 http_options database_options_of(const boost::json::object& checked,
                                  const std::string& address,
                                  std::uint16_t default_port,

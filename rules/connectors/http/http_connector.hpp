@@ -1,8 +1,9 @@
 #pragma once
 // What all systems have in common that are reached over HTTP.
 
-#include "rules/connectors/failure.hpp"
-#include "rules/connectors/http/http_client.hpp"
+#include "net/drivers/http_client.hpp"
+#include "rules/connectors/connector.hpp"
+#include "rules/connectors/http/target_template.hpp"
 
 namespace troupe::rules::connectors {
 
@@ -17,10 +18,6 @@ inline constexpr auto http_settings = joined(
   tls_settings,
   ignored("pool_type", "enable_pipelining", "max_inactive", "max_retries",
           "retry_interval"));
-
-/// @param checked  by `http_settings`, among others.
-/// @throws bad_setting
-http_options http_options_of(const boost::json::object& checked, url base);
 
 /// Of a database: its `base` has no query, and no `/` at the end.
 /// @param address      the name of the setting: a URL, or host and port.

@@ -1,8 +1,8 @@
 // The type `http`: a request for each record, or for a batch of them.
+#include "net/drivers/stream.hpp"
 #include "rules/connectors/connector_types.hpp"
 #include "rules/connectors/http/body_template.hpp"
 #include "rules/connectors/http/http_connector.hpp"
-#include "rules/connectors/stream.hpp"
 
 #include <map>
 

@@ -1,8 +1,8 @@
 // The type `kafka_producer`: its settings, and a producer for each connection.
+#include "net/drivers/endpoint.hpp"
+#include "net/drivers/tls.hpp"
 #include "rules/connectors/connector_types.hpp"
-#include "rules/connectors/endpoint.hpp"
 #include "rules/connectors/kafka/producer.hpp"
-#include "rules/connectors/tls.hpp"
 
 namespace troupe::rules::connectors {
 namespace {

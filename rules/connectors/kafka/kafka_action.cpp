@@ -1,6 +1,6 @@
 #include "rules/connectors/kafka/kafka_action.hpp"
 
-#include "rules/connectors/failure.hpp"
+#include "rules/connectors/connector.hpp"
 
 #include <boost/json/object.hpp>
 

@@ -1,9 +1,9 @@
 #pragma once
 // An idempotent producer of librdkafka, with calls that block.
 
-#include "rules/connectors/failure.hpp"
+#include "net/drivers/waiting.hpp"
+#include "rules/connectors/connector.hpp"
 #include "rules/connectors/kafka/kafka_action.hpp"
-#include "rules/connectors/waiting.hpp"
 
 #include <future>
 #include <librdkafka/rdkafka.h>

@@ -1,9 +1,9 @@
 #pragma once
 // A Network Connection to another broker, as its Client.
 
+#include "net/drivers/stream.hpp"
 #include "protocol/codec.hpp"
-#include "rules/connectors/failure.hpp"
-#include "rules/connectors/stream.hpp"
+#include "rules/connectors/connector.hpp"
 
 namespace troupe::rules::connectors {
 

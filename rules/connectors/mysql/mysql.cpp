@@ -1,9 +1,9 @@
 // MySQL and MariaDB, by what both of them know: a batch is one transaction of
 // prepared statements with many rows.
 
+#include "net/drivers/mysql_client.hpp"
 #include "rules/connectors/connector_types.hpp"
-#include "rules/connectors/failure.hpp"
-#include "rules/connectors/mysql/mysql_client.hpp"
+#include "rules/connectors/database/database.hpp"
 
 namespace troupe::rules::connectors {
 namespace {
@@ -17,6 +17,19 @@ std::size_t size_on_wire(const record& one) {
   for (const auto& part : one.parts)
     size += overhead + (part ? part->size() : 0);
   return size;
+}
+
+/// The result borrows from the records.
+std::vector<mysql_parameter> parameters_of(database_session::records rows) {
+  std::vector<mysql_parameter> all;
+  all.reserve(rows.size() * rows.front()->parts.back()->size());
+  for (const auto* one : rows) {
+    const auto& types = *one->parts.back();
+    for (std::size_t i = 0; i < types.size(); ++i)
+      all.push_back({one->parts[i] ? &*one->parts[i] : nullptr,
+                     static_cast<bound_as>(types[i])});
+  }
+  return all;
 }
 
 /// The server's modes, without the freedom to change a value that does not fit.
@@ -83,7 +96,8 @@ public:
               const patience& limit) override {
     while (!fresh.empty()) {
       const auto rows = rows_that_fit(statement, fresh);
-      client_.execute(statement.text(rows), fresh.first(rows), limit);
+      client_.execute(statement.text(rows), parameters_of(fresh.first(rows)),
+                      limit);
       fresh = fresh.subspan(rows);
     }
     std::string store;
@@ -148,18 +162,8 @@ std::unique_ptr<database_session> log_in(const database_options& options,
 }
 
 std::unique_ptr<connector> make(const boost::json::object& checked) {
-  database_options options{checked, 3306};
-  if (options.servers.size() > 1)
-    throw bad_setting{"server: must be one host; for a fail-over, use a name "
-                      "or a proxy that follows the primary"};
-  const auto& name = options.tls.server_name;
-  if (options.tls.verify && !name.empty()
-      && name != options.servers.front().host)
-    throw bad_setting{
-      "ssl.server_name_indication: MySQL's certificate is "
-      "compared with the host of `server`; write the name there"};
-  return make_database_connector(std::move(options), sql_dialect::mysql,
-                                 log_in);
+  return make_database_connector({checked, sql_dialect::mysql},
+                                 sql_dialect::mysql, log_in);
 }
 
 } // namespace

@@ -1,29 +1,16 @@
 // PostgreSQL: a batch is one transaction of two round trips, three with COPY.
 
+#include "net/drivers/pgsql_client.hpp"
 #include "rules/connectors/connector_types.hpp"
-#include "rules/connectors/failure.hpp"
-#include "rules/connectors/pgsql/pgsql_client.hpp"
+#include "rules/connectors/database/database.hpp"
 
 #include <cstring>
 
 namespace troupe::rules::connectors {
 namespace {
 
-constexpr auto pgsql_settings = [] {
-  auto all = joined(
-    database_settings,
-    std::to_array<setting>({
-      {"target_session_attrs", setting::kind::text,
-       "Which of the hosts is used: the first that allows writes, the first "
-       "that is not a standby, or the first that answers.",
-       R"("read-write")", false, "read-write|primary|any"},
-    }));
-  std::ranges::find(all, "server", &setting::name)->help =
-    "HOST or HOST:PORT, or several of them separated by commas.";
-  return all;
-}();
+constexpr auto pgsql_settings = with_pgsql_hosts(database_settings);
 
-constexpr Oid bytea_oid = 17;
 constexpr std::size_t rows_per_insert = 50;
 /// Bytes; the server reads one piece while the next is made.
 constexpr std::size_t copy_piece_size = 32 << 10;
@@ -237,8 +224,8 @@ std::unique_ptr<database_session> log_in(const database_options& options,
 }
 
 std::unique_ptr<connector> make(const boost::json::object& checked) {
-  return make_database_connector({checked, 5432}, sql_dialect::postgresql,
-                                 log_in);
+  return make_database_connector({checked, sql_dialect::postgresql},
+                                 sql_dialect::postgresql, log_in);
 }
 
 } // namespace

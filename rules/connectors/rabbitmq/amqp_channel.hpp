@@ -2,7 +2,8 @@
 // AMQP 0-9-1. rabbitmq-c encodes and decodes, and our stream carries the bytes:
 // its own sockets cannot be interrupted while they connect or write.
 
-#include "rules/connectors/stream.hpp"
+#include "net/drivers/stream.hpp"
+#include "rules/connectors/connector.hpp"
 
 #include <amqp.h>
 

@@ -1,7 +1,7 @@
 #pragma once
 // What RabbitMQ has said of the messages of a batch, in whatever order.
 
-#include "rules/connectors/failure.hpp"
+#include "rules/connectors/connector.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,10 +1,10 @@
 // Redis: a batch is one round trip, between MULTI and EXEC. A server that is
 // full so refuses all of it, and no record overtakes one that was refused.
 
+#include "net/drivers/redis_client.hpp"
+#include "rules/connectors/connector.hpp"
 #include "rules/connectors/connector_types.hpp"
-#include "rules/connectors/failure.hpp"
 #include "rules/connectors/redis/redis_action.hpp"
-#include "rules/connectors/redis/redis_client.hpp"
 
 namespace troupe::rules::connectors {
 namespace {
@@ -34,13 +34,12 @@ constexpr auto action_parameters = joined(
   }),
   ignored("redis_type"));
 
-struct redis_options {
-  endpoint server;
-  std::int64_t database;
-  std::string username;
-  std::string password;
+struct redis_connector_options : redis_options {
+  explicit redis_connector_options(const boost::json::object& checked)
+    : redis_options{checked, "parameters."},
+      timeout{duration_of(checked, "request_timeout")} {}
+
   std::chrono::milliseconds timeout;
-  tls_options tls;
 };
 
 /// Redis goes on after a command that fails within EXEC.
@@ -65,7 +64,8 @@ void judge(const redis_action& command, std::span<redisReply*> replies,
 
 class redis_connection final : public connection {
 public:
-  explicit redis_connection(const redis_options& options) : options_{options} {}
+  explicit redis_connection(const redis_connector_options& options)
+    : options_{options} {}
 
   outcome check(std::stop_token stop) override {
     return connected(stop, [&](const patience& limit) { ping(limit); });
@@ -117,19 +117,8 @@ private:
     return result;
   }
 
-  void call(const redis_client::command& words, const patience& limit) {
-    client_->add(words);
-    client_->next_success(limit);
-  }
-
   void log_in(const patience& limit) {
-    client_.emplace(options_.server, options_.tls, limit);
-    if (!options_.username.empty())
-      call({"AUTH", options_.username, options_.password}, limit);
-    else if (!options_.password.empty())
-      call({"AUTH", options_.password}, limit);
-    if (options_.database != 0)
-      call({"SELECT", std::to_string(options_.database)}, limit);
+    client_.emplace(options_, limit);
     ping(limit);
   }
 
@@ -158,20 +147,14 @@ private:
     return replies;
   }
 
-  const redis_options& options_;
+  const redis_connector_options& options_;
   std::optional<redis_client> client_;
 };
 
 class redis_connector final : public connector {
 public:
   explicit redis_connector(const boost::json::object& checked)
-    : options_{.server = parse_endpoint(text_of(checked, "parameters.server"),
-                                        6379, "parameters.server"),
-               .database = integer_of(checked, "parameters.database"),
-               .username = text_of(checked, "parameters.username"),
-               .password = secret_of(checked, "parameters.password"),
-               .timeout = duration_of(checked, "request_timeout"),
-               .tls = tls_options_of(checked)} {}
+    : options_{checked} {}
 
   std::unique_ptr<connection> open() const override {
     return std::make_unique<redis_connection>(options_);
@@ -184,7 +167,7 @@ public:
   }
 
 private:
-  redis_options options_;
+  redis_connector_options options_;
 };
 
 } // namespace

@@ -1,6 +1,6 @@
 #include "rules/connectors/redis/redis_action.hpp"
 
-#include "rules/connectors/failure.hpp"
+#include "net/drivers/error_codes.hpp"
 #include "rules/connectors/rendering.hpp"
 
 namespace troupe::rules::connectors {
@@ -105,20 +105,6 @@ kind redis_action::kind_of(std::string_view error) const {
                            && !starts_with_any(name_, {"EVAL", "FCALL"});
   return has_one_key && error.starts_with("WRONGTYPE") ? kind::misconfigured
                                                        : kind::rejected;
-}
-
-kind kind_of_redis_error(std::string_view error) {
-  // Before Redis 7 a script wraps the error of its command in one of its own.
-  if (const auto inner = error.find(" -");
-      error.starts_with("ERR Error running script")
-      && inner != std::string_view::npos)
-    error.remove_prefix(inner + 2);
-  return starts_with_any(error,
-                         {"OOM", "LOADING", "BUSY ", "READONLY", "MISCONF",
-                          "MASTERDOWN", "NOREPLICAS", "TRYAGAIN", "CLUSTERDOWN",
-                          "EXECABORT", "ERR max number of clients"})
-           ? kind::unavailable
-           : kind::misconfigured;
 }
 
 } // namespace troupe::rules::connectors

@@ -27,7 +27,4 @@ private:
   std::size_t first_field_;
 };
 
-/// Of an answer to a command that carries no record.
-outcome::kind kind_of_redis_error(std::string_view error);
-
 } // namespace troupe::rules::connectors

@@ -1,6 +1,6 @@
 #include "rules/connectors/time_series/insert_template.hpp"
 
-#include "rules/connectors/failure.hpp"
+#include "rules/connectors/connector.hpp"
 
 namespace troupe::rules::connectors {
 namespace {

@@ -1,6 +1,6 @@
 #include "rules/connectors/time_series/line_template.hpp"
 
-#include "rules/connectors/failure.hpp"
+#include "rules/connectors/connector.hpp"
 #include "rules/sql/long_numbers.hpp"
 
 #include <atomic>

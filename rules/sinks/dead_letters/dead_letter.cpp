@@ -5,7 +5,7 @@
 #include "protocol/hash.hpp"
 #include "protocol/origin.hpp"
 #include "protocol/safe_text.hpp"
-#include "rules/connectors/settings.hpp"
+#include "rules/connectors/connector.hpp"
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>

@@ -1,7 +1,7 @@
 #include "rules/sinks/definitions/definition.hpp"
 
 #include "actors/shards/record_board.hpp"
-#include "rules/connectors/settings.hpp"
+#include "rules/connectors/connector.hpp"
 #include "rules/sinks/input/input_kinds.hpp"
 
 #include <boost/json/parse.hpp>

@@ -2,7 +2,6 @@
 // The actions that need no other system: `republish` and `console`.
 
 #include "rules/connectors/connector.hpp"
-#include "rules/connectors/settings.hpp"
 #include "rules/sinks/delivery/shard_port.hpp"
 
 namespace troupe::rules::sinks {

@@ -1,6 +1,6 @@
 #include "rules/sinks/schemas/registry_cache.hpp"
 
-#include "rules/connectors/failure.hpp"
+#include "rules/connectors/connector.hpp"
 
 namespace troupe::rules::sinks {
 

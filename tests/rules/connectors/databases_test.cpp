@@ -1,6 +1,6 @@
 // The parts of the connectors of databases and queues that need no server.
+#include "net/drivers/error_codes.hpp"
 #include "rules/connectors/database/cursor_history.hpp"
-#include "rules/connectors/database/error_codes.hpp"
 #include "rules/connectors/database/sql_action.hpp"
 #include "rules/connectors/rabbitmq/confirms.hpp"
 #include "rules/connectors/redis/redis_action.hpp"

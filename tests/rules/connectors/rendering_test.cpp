@@ -1,6 +1,6 @@
 // What actions make of outputs. Nothing connects.
 #include "rules/connectors/connector_types.hpp"
-#include "rules/connectors/http/url.hpp"
+#include "rules/connectors/http/target_template.hpp"
 #include "rules/connectors/time_series/line_template.hpp"
 
 #include <boost/json/parse.hpp>

@@ -1,7 +1,7 @@
+#include "net/drivers/endpoint.hpp"
+#include "net/drivers/tls.hpp"
+#include "rules/connectors/connector.hpp"
 #include "rules/connectors/connector_types.hpp"
-#include "rules/connectors/endpoint.hpp"
-#include "rules/connectors/failure.hpp"
-#include "rules/connectors/tls.hpp"
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
