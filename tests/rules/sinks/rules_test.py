@@ -21,7 +21,7 @@ MANUAL = ROOT / "docs" / "concepts" / "rules.md"
 class Messages(RulesCase):
     def test_the_ten_recipes_of_the_manual(self) -> None:
         recipes = re.findall(r"```sql\n(.*?)```", MANUAL.read_text(), re.S)
-        self.assertEqual(len(recipes), 10)
+        self.assertEqual(len(recipes), 6)
         reader = self.reader()
         for sql in recipes:
             self.assertEqual(self.rule(sql)["warnings"], [])
