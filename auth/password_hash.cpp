@@ -96,6 +96,9 @@ std::string password_hash::compute(std::string_view password) const {
   case hash_algorithm::pbkdf2_sha256:
     return base::pbkdf2(base::hmac_hash::sha256, password, salt_, rounds_,
                         hash_.size());
+  case hash_algorithm::pbkdf2_sm3:
+    return base::pbkdf2(base::hmac_hash::sm3, password, salt_, rounds_,
+                        hash_.size());
   case hash_algorithm::pbkdf2_sha512:
   case hash_algorithm::mosquitto_pbkdf2:
     return base::pbkdf2(base::hmac_hash::sha512, password, salt_, rounds_,
@@ -154,6 +157,7 @@ base::parsed<password_hash> password_hash::make(hash_algorithm with,
     made.hash_.resize(argon2_size);
     break;
   case hash_algorithm::pbkdf2_sha256:
+  case hash_algorithm::pbkdf2_sm3:
     made.rounds_ = cost.iterations;
     made.hash_.resize(32);
     break;

@@ -19,6 +19,7 @@ enum class hash_algorithm : std::uint8_t {
   mosquitto_sha512, ///< `$6$salt$hash` in base64, mosquitto_passwd 1
   salted_sha256,    ///< `$sha256$prefix|suffix$salt$hash`: EMQX's default
   salted_sha512,    ///< `$sha512$prefix|suffix$salt$hash`
+  pbkdf2_sm3,       ///< `$pbkdf2-sm3$iterations$salt$hash`, GB/T 32905
 };
 
 /// "argon2id", "pbkdf2-sha512", ...

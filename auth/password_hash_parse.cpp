@@ -101,6 +101,8 @@ private:
       return pbkdf2(hash_algorithm::pbkdf2_sha256, base::base64::adapted);
     if (id == "pbkdf2-sha512")
       return pbkdf2(hash_algorithm::pbkdf2_sha512, base::base64::adapted);
+    if (id == "pbkdf2-sm3")
+      return pbkdf2(hash_algorithm::pbkdf2_sm3, base::base64::adapted);
     if (id == "7")
       return pbkdf2(hash_algorithm::mosquitto_pbkdf2, base::base64::padded);
     if (id == "2b" || id == "2y" || id == "2a")
@@ -147,8 +149,10 @@ private:
              + "$iterations$salt$hash";
     // A hash of another length than the digest's says so: `101,l=32`.
     const auto words = split(parts_[2], ',');
-    const std::uint32_t digest_size =
-      with == hash_algorithm::pbkdf2_sha256 ? 32 : 64;
+    const std::uint32_t digest_size = with == hash_algorithm::pbkdf2_sha256
+                                          || with == hash_algorithm::pbkdf2_sm3
+                                        ? 32
+                                        : 64;
     const auto length = words.size() == 2 && form == base::base64::adapted
                           ? parameter(words[1], "l=")
                           : std::nullopt;
@@ -255,8 +259,8 @@ private:
 
   static constexpr std::string_view unknown =
     "this is not a known hash format ($argon2id$, $pbkdf2-sha512$, "
-    "$pbkdf2-sha256$, $2b$, $6$, $7$, $sha256$, $sha512$): make one with "
-    "troupe passwd add";
+    "$pbkdf2-sha256$, $pbkdf2-sm3$, $2b$, $6$, $7$, $sha256$, $sha512$): make "
+    "one with troupe passwd add";
 
   std::string_view text_;
   std::vector<std::string_view> parts_;
@@ -292,6 +296,8 @@ std::string_view to_string(hash_algorithm x) noexcept {
     return "pbkdf2-sha256";
   case hash_algorithm::pbkdf2_sha512:
     return "pbkdf2-sha512";
+  case hash_algorithm::pbkdf2_sm3:
+    return "pbkdf2-sm3";
   case hash_algorithm::bcrypt:
     return "bcrypt";
   case hash_algorithm::sha512_crypt:
@@ -327,6 +333,9 @@ std::string password_hash::text() const {
                   base::base64::adapted);
   case hash_algorithm::pbkdf2_sha512:
     return joined("$pbkdf2-sha512$" + rounds + length_unless(64),
+                  base::base64::adapted);
+  case hash_algorithm::pbkdf2_sm3:
+    return joined("$pbkdf2-sm3$" + rounds + length_unless(32),
                   base::base64::adapted);
   case hash_algorithm::mosquitto_pbkdf2:
     return joined("$7$" + rounds, base::base64::padded);

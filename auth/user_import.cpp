@@ -318,9 +318,11 @@ base::parsed<hashed_with> hashed_with::parse(std::string_view text) {
     made.salt_first = name.ends_with("prefix");
     if (colon == text.npos)
       return made;
-  } else if (name == "pbkdf2-sha256" || name == "pbkdf2-sha512") {
-    made.algorithm =
-      sha512 ? hash_algorithm::pbkdf2_sha512 : hash_algorithm::pbkdf2_sha256;
+  } else if (name == "pbkdf2-sha256" || name == "pbkdf2-sha512"
+             || name == "pbkdf2-sm3") {
+    made.algorithm = name == "pbkdf2-sm3" ? hash_algorithm::pbkdf2_sm3
+                     : sha512             ? hash_algorithm::pbkdf2_sha512
+                                          : hash_algorithm::pbkdf2_sha256;
     const auto n = colon == text.npos ? std::nullopt
                                       : base::to_number(text.substr(colon + 1));
     made.iterations = n.value_or(0);
@@ -328,8 +330,8 @@ base::parsed<hashed_with> hashed_with::parse(std::string_view text) {
       return made;
   }
   return std::string{"hashes are made with sha256-suffix, sha256-prefix, "
-                     "sha512-suffix, sha512-prefix, pbkdf2-sha256:N or "
-                     "pbkdf2-sha512:N, N iterations up to "}
+                     "sha512-suffix, sha512-prefix, pbkdf2-sha256:N, "
+                     "pbkdf2-sha512:N or pbkdf2-sm3:N, N iterations up to "}
          + std::to_string(hash_cost::iterations_max);
 }
 

@@ -18,7 +18,7 @@ struct hashed_with {
   std::uint32_t iterations = 0; ///< PBKDF2
 
   /// "sha256-suffix" (EMQX's default), "sha256-prefix", "sha512-suffix",
-  /// "sha512-prefix", "pbkdf2-sha256:N", "pbkdf2-sha512:N".
+  /// "sha512-prefix", "pbkdf2-sha256:N", "pbkdf2-sha512:N", "pbkdf2-sm3:N".
   static base::parsed<hashed_with> parse(std::string_view text);
 };
 

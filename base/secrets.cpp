@@ -33,6 +33,26 @@ int bits_of(char c, base64 form) noexcept {
   return c == '/' ? 63 : -1;
 }
 
+const EVP_MD* openssl_digest(hmac_hash with) {
+  switch (with) {
+  case hmac_hash::sha256:
+    return EVP_sha256();
+  case hmac_hash::sm3:
+    return EVP_sm3();
+  case hmac_hash::md5:
+    return EVP_md5();
+  case hmac_hash::sha1:
+    return EVP_sha1();
+  case hmac_hash::sha224:
+    return EVP_sha224();
+  case hmac_hash::sha384:
+    return EVP_sha384();
+  case hmac_hash::sha512:
+    break;
+  }
+  return EVP_sha512();
+}
+
 } // namespace
 
 std::string random_bytes(std::size_t count) {
@@ -76,15 +96,29 @@ digest hmac_sha256(std::string_view key, std::string_view text) {
   return made;
 }
 
+std::size_t digest_size(hmac_hash with) {
+  return static_cast<std::size_t>(EVP_MD_get_size(openssl_digest(with)));
+}
+
+std::string digest_of(hmac_hash with, std::string_view text) {
+  std::string made(digest_size(with), '\0');
+  if (EVP_Digest(text.data(), text.size(),
+                 reinterpret_cast<unsigned char*>(made.data()), nullptr,
+                 openssl_digest(with), nullptr)
+      != 1)
+    throw std::runtime_error("OpenSSL refuses to compute the digest");
+  return made;
+}
+
 std::string pbkdf2(hmac_hash with, std::string_view password,
                    std::string_view salt, std::uint32_t iterations,
                    std::size_t size) {
   std::string made(size, '\0');
-  if (PKCS5_PBKDF2_HMAC(
-        password.data(), static_cast<int>(password.size()), raw(salt),
-        static_cast<int>(salt.size()), static_cast<int>(iterations),
-        with == hmac_hash::sha256 ? EVP_sha256() : EVP_sha512(),
-        static_cast<int>(size), reinterpret_cast<unsigned char*>(made.data()))
+  if (PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()),
+                        raw(salt), static_cast<int>(salt.size()),
+                        static_cast<int>(iterations), openssl_digest(with),
+                        static_cast<int>(size),
+                        reinterpret_cast<unsigned char*>(made.data()))
       != 1)
     throw std::runtime_error("OpenSSL refuses to compute PBKDF2");
   return made;

@@ -42,7 +42,20 @@ digest sha256(std::string_view text);
 std::string sha512(std::string_view text);
 digest hmac_sha256(std::string_view key, std::string_view text);
 
-enum class hmac_hash : std::uint8_t { sha256, sha512 };
+/// MD5 and SHA-1 are only for passwords that other systems have stored.
+enum class hmac_hash : std::uint8_t {
+  sha256,
+  sha512,
+  sm3,
+  md5,
+  sha1,
+  sha224,
+  sha384
+};
+/// In bytes.
+std::size_t digest_size(hmac_hash with);
+/// @throws std::runtime_error  OpenSSL is configured without the algorithm.
+std::string digest_of(hmac_hash with, std::string_view text);
 /// PBKDF2 of RFC 8018 with HMAC. Takes about 0.5 us for each iteration.
 std::string pbkdf2(hmac_hash with, std::string_view password,
                    std::string_view salt, std::uint32_t iterations,

@@ -94,8 +94,8 @@ void passwd_commands::add_file(CLI::App& to) {
 
 void passwd_commands::add_hashing(CLI::App& to) {
   to.add_option("--algorithm", algorithm_, "How passwords are hashed")
-    ->check(CLI::IsMember(
-      {"argon2id", "pbkdf2-sha512", "pbkdf2-sha256", "bcrypt", "sha512-crypt"}))
+    ->check(CLI::IsMember({"argon2id", "pbkdf2-sha512", "pbkdf2-sha256",
+                           "pbkdf2-sm3", "bcrypt", "sha512-crypt"}))
     ->capture_default_str();
   to.add_option("--memory-kib", cost_.memory_kib, "argon2id: memory in KiB")
     ->capture_default_str();
@@ -203,7 +203,8 @@ auth::hash_algorithm passwd_commands::algorithm() const {
   using auth::hash_algorithm;
   for (const auto x :
        {hash_algorithm::pbkdf2_sha512, hash_algorithm::pbkdf2_sha256,
-        hash_algorithm::bcrypt, hash_algorithm::sha512_crypt})
+        hash_algorithm::pbkdf2_sm3, hash_algorithm::bcrypt,
+        hash_algorithm::sha512_crypt})
     if (algorithm_ == to_string(x))
       return x;
   return hash_algorithm::argon2id;

@@ -2,10 +2,10 @@
 
 #include "net/drivers/error_codes.hpp"
 #include "net/drivers/failure.hpp"
+#include "net/tls_library.hpp"
 
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
-#include <openssl/x509.h>
 
 #include <poll.h>
 
@@ -36,7 +36,7 @@ PGconn* start_connecting(const sql_server_options& options,
   const auto& tls = options.tls;
   const auto port = std::to_string(server.port);
   const auto* tls_mode = tls.verify ? "verify-full" : "require";
-  const auto* trusted = or_else(tls.cacertfile, X509_get_default_cert_file());
+  const auto* trusted = or_else(tls.cacertfile, net::system_ca_file());
   const std::pair<const char*, const char*> given[] = {
     {"host", or_else(tls.server_name, server.host.c_str())},
     {"hostaddr", address.c_str()},
@@ -234,16 +234,7 @@ std::vector<pgsql_result> pgsql_client::results(const patience& limit) {
   return all;
 }
 
-row_set pgsql_client::select(const std::string& sql,
-                             std::span<const std::string> values,
-                             const patience& limit) {
-  const std::vector<std::optional<std::string>> owned(values.begin(),
-                                                      values.end());
-  pgsql_arguments with;
-  for (const auto& value : owned)
-    with.add(value, false);
-  // A query that waits for a lock would outlive its closed connection, and
-  // such queries would use up the server's connections.
+void pgsql_client::limit_statements(const patience& limit) {
   const std::optional<std::string> timeout_ms =
     std::to_string(std::max<std::int64_t>(
       1, std::chrono::ceil<std::chrono::milliseconds>(
@@ -252,6 +243,17 @@ row_set pgsql_client::select(const std::string& sql,
   pgsql_arguments timeout;
   timeout.add(timeout_ms, false);
   query("SELECT set_config('statement_timeout', $1, true)", timeout);
+}
+
+row_set pgsql_client::select(const std::string& sql,
+                             std::span<const std::string> values,
+                             const patience& limit) {
+  const std::vector<std::optional<std::string>> owned(values.begin(),
+                                                      values.end());
+  pgsql_arguments with;
+  for (const auto& value : owned)
+    with.add(value, false);
+  limit_statements(limit);
   query(sql, with);
   const auto all = results(limit);
   const auto* result = all.back().get();

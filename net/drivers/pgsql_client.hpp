@@ -35,6 +35,9 @@ public:
   std::size_t prepare(const std::string& sql);
   std::size_t describe_prepared();
   std::size_t execute_prepared(const pgsql_arguments& with);
+  /// Has the server give up the pipeline's later statements at the deadline.
+  /// One that waits for a lock would otherwise outlive its closed connection.
+  void limit_statements(const patience& limit);
   /// Ends the pipeline: one round trip. Throws the first error.
   std::vector<pgsql_result> results(const patience& limit);
 

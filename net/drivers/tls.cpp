@@ -2,6 +2,7 @@
 
 #include "net/drivers/endpoint.hpp"
 #include "net/pem_files.hpp"
+#include "net/tls_library.hpp"
 
 namespace troupe::net::drivers {
 namespace {
@@ -24,7 +25,7 @@ net::ssl_ctx_ptr context_for(const tls_options& tls) {
   if (!tls.cacertfile.empty())
     net::trust_authorities(made.get(), tls.cacertfile);
   else if (tls.verify)
-    SSL_CTX_set_default_verify_paths(made.get());
+    net::trust_system_authorities(made.get());
   if (!tls.certfile.empty())
     net::use(made.get(), net::read_identity(tls.certfile, tls.keyfile, ""),
              tls.certfile);

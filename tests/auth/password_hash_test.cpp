@@ -40,6 +40,9 @@ const std::array samples{
   sample{"$pbkdf2-sha256$6400$0ZrzXitFSGltTQnBWOsdeg$"
          "bFPVTJauoFPJ31FdPqj81brpQ6qh7BGzrn/ERFmUtUQ",
          "secret", hash_algorithm::pbkdf2_sha256},
+  sample{"$pbkdf2-sm3$1000$0ZrzXitFSGltTQnBWOsdeg$"
+         "ZXfBQTpT1MKo1UhAP6gMV2pcmm6Fxvdho1j1H/FM9EQ",
+         "secret", hash_algorithm::pbkdf2_sm3},
   sample{"$pbkdf2-sha512$6400$0ZrzXitFSGltTQnBWOsdeg$"
          "IPjklH4iCe6lHy.Lq3HeJqFJAS08WMae9hpvr0IDLYu"
          "X/qmS/VxjYP35QpC0aKF41UxsBF04PD3UsuXPQ6yiYQ",
@@ -89,9 +92,9 @@ hash_cost cheap() {
 }
 
 constexpr std::array makable{
-  hash_algorithm::argon2id, hash_algorithm::pbkdf2_sha256,
+  hash_algorithm::argon2id,      hash_algorithm::pbkdf2_sha256,
   hash_algorithm::pbkdf2_sha512, hash_algorithm::bcrypt,
-  hash_algorithm::sha512_crypt};
+  hash_algorithm::sha512_crypt,  hash_algorithm::pbkdf2_sm3};
 
 /// What a program prints; empty if it fails.
 std::string output_of(const std::string& command) {

@@ -89,7 +89,7 @@ class Passwd(InFolder):
 
     def test_every_algorithm_can_be_chosen(self):
         for word in ("argon2id", "pbkdf2-sha512", "pbkdf2-sha256", "bcrypt",
-                     "sha512-crypt"):
+                     "sha512-crypt", "pbkdf2-sm3"):
             self.add(word, "--algorithm", word, "--bcrypt-cost=4",
                      "--iterations=1000", "--crypt-rounds=1000")
             self.assertEqual(word, self.listed()[word]["hash"])
