@@ -43,7 +43,7 @@ find_package(PkgConfig REQUIRED)
 #   Links the client library of the part TROUPE_<NAME>, and defines
 #   TROUPE_WITH_<NAME> for the sources of the target.
 function(troupe_link_part target name module package)
-  pkg_check_modules(${name} QUIET ${module})
+  pkg_check_modules(${name} QUIET IMPORTED_TARGET GLOBAL ${module})
   troupe_require(${name} ${name}_FOUND ${package})
   target_link_libraries(${target} PRIVATE ${${name}_LINK_LIBRARIES})
   target_include_directories(${target} SYSTEM PRIVATE ${${name}_INCLUDE_DIRS})

@@ -1,0 +1,97 @@
+#include "auth/backends/database_replies.hpp"
+
+#include "auth/backends/acl_rules.hpp"
+#include "auth/backends/login_fields.hpp"
+#include "auth/tenant_name.hpp"
+#include "net/drivers/failure.hpp"
+
+#include <boost/json/parse.hpp>
+
+namespace troupe::auth::backends {
+namespace {
+
+/// The first row's value in the column `name`, in any case. Null for NULL.
+const std::string* first_row_field(const net::drivers::row_set& found,
+                                   std::string_view name) {
+  for (std::size_t i = 0; i < found.columns.size(); ++i)
+    if (const auto& field = found.rows.front()[i];
+        field && net::drivers::lower_case(found.columns[i]) == name)
+      return &*field;
+  return nullptr;
+}
+
+void read_account(const net::drivers::row_set& found, account& who) {
+  constexpr auto prefix = client_attributes::placeholder_prefix;
+  for (std::size_t i = 0; i < found.columns.size(); ++i)
+    if (const auto& field = found.rows.front()[i];
+        field && found.columns[i].starts_with(prefix))
+      set_attribute(who, found.columns[i].substr(prefix.size()), *field);
+  if (const auto* tenant = first_row_field(found, tenant_attribute))
+    set_attribute(who, tenant_attribute, *tenant);
+  if (const auto* name = first_row_field(found, "username"))
+    who.user_name = *name;
+  if (const auto* flag = first_row_field(found, "is_superuser"))
+    who.superuser = means_true(boost::json::value(std::string_view{*flag}));
+}
+
+/// A list in a column is JSON.
+boost::json::value rule_field(std::string_view column, std::string_view text) {
+  if ((column == "topics" || column == "qos") && text.starts_with('[')) {
+    boost::json::error_code error;
+    auto list = boost::json::parse(text, error);
+    if (!error)
+      return list;
+  }
+  return boost::json::value(text);
+}
+
+} // namespace
+
+reply reply_of(password_match match) {
+  if (match == password_match::right)
+    return {.what = decision::allow, .cause = "password"};
+  return {.what = decision::deny,
+          .cause = match == password_match::wrong
+                     ? "wrong password"
+                     : "the stored password is missing or has another format"};
+}
+
+reply login_reply(const net::drivers::row_set& found, const hash_scheme& scheme,
+                  std::string_view password) {
+  if (found.rows.empty())
+    return {};
+  const auto* stored = first_row_field(found, "password_hash");
+  if (stored == nullptr)
+    stored = first_row_field(found, "password");
+  if (stored == nullptr)
+    return reply_of(password_match::unreadable);
+  const auto* salt = first_row_field(found, "salt");
+  auto made = reply_of(
+    scheme.compare(password, *stored, salt != nullptr ? *salt : std::string{}));
+  if (made.what == decision::allow)
+    read_account(found, made.who);
+  return made;
+}
+
+boost::json::array rules_in(const net::drivers::row_set& found) {
+  boost::json::array rules;
+  rules.reserve(found.rows.size());
+  for (const auto& row : found.rows) {
+    boost::json::object fields;
+    for (std::size_t i = 0; i < row.size(); ++i)
+      if (const auto column = net::drivers::lower_case(found.columns[i]);
+          row[i])
+        fields[column] = rule_field(column, *row[i]);
+    rules.emplace_back(std::move(fields));
+  }
+  return rules;
+}
+
+reply acl_reply(const boost::json::array& rules) {
+  auto parsed = acl_from_rules(rules);
+  if (!parsed)
+    throw net::drivers::rejected(parsed.error().message);
+  return {.cause = "no ACL rule matches", .rules = std::move(*parsed)};
+}
+
+} // namespace troupe::auth::backends

@@ -1,0 +1,65 @@
+// The authenticator and the ACL source of MySQL and MariaDB.
+#include "auth/backends/sql_backend.hpp"
+#include "net/drivers/mysql_client.hpp"
+
+namespace troupe::auth::backends {
+namespace {
+
+constexpr auto mysql_login_settings =
+  net::drivers::joined(sql_backend_settings, hash_settings);
+
+class mysql_session {
+public:
+  static constexpr auto dialect = net::drivers::sql_dialect::mysql;
+
+  mysql_session(const net::drivers::sql_server_options& server,
+                const net::drivers::patience& limit)
+    : client_{server, limit} {}
+
+  void prepare(const std::string& sql, const net::drivers::patience& limit) {
+    set_up(limit);
+    client_.prepare(sql, limit);
+  }
+
+  net::drivers::row_set select(const std::string& sql,
+                               std::span<const std::string> values,
+                               const net::drivers::patience& limit) {
+    set_up(limit);
+    return client_.select(sql, values, limit);
+  }
+
+private:
+  /// Without autocommit, all queries would read the snapshot of the first. The
+  /// server's limits end a query whose connection was closed at its timeout.
+  /// MariaDB reads only the first of the two comments, and MySQL the second.
+  void set_up(const net::drivers::patience& limit) {
+    if (std::exchange(is_set_up_, true))
+      return;
+    const auto left = std::chrono::ceil<std::chrono::seconds>(
+      limit.deadline - std::chrono::steady_clock::now());
+    const auto seconds =
+      std::to_string(std::max<std::int64_t>(1, left.count()));
+    client_.query("SET autocommit = 1, lock_wait_timeout = " + seconds
+                    + " /*M!100101 , max_statement_time = " + seconds
+                    + " */ /*!50708 , max_execution_time = " + seconds
+                    + "000 */",
+                  limit);
+  }
+
+  net::drivers::mysql_client client_;
+  bool is_set_up_ = false;
+};
+
+} // namespace
+
+void add_mysql_types(std::vector<backend_type>& all) {
+  using mysql_backend = sql_backend<mysql_session>;
+  all.push_back({purpose::authentication, "password_based:mysql",
+                 "MySQL, MariaDB", mysql_login_settings,
+                 mysql_backend::make<purpose::authentication>});
+  all.push_back({purpose::authorization, "mysql", "MySQL, MariaDB",
+                 sql_backend_settings,
+                 mysql_backend::make<purpose::authorization>});
+}
+
+} // namespace troupe::auth::backends

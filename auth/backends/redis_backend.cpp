@@ -1,0 +1,250 @@
+// The authenticator and the ACL source of Redis.
+#include "auth/backends/database_replies.hpp"
+#include "net/drivers/error_codes.hpp"
+#include "net/drivers/redis_client.hpp"
+
+#include <boost/json/parse.hpp>
+
+namespace troupe::auth::backends {
+namespace {
+
+constexpr auto redis_source_settings = net::drivers::joined(
+  std::to_array<net::drivers::setting>({
+    {"server", net::drivers::setting::kind::text, "HOST or HOST:PORT.", "",
+     true},
+    {"redis_type", net::drivers::setting::kind::text,
+     "Only a single server is supported, not Sentinel or Cluster.",
+     R"("single")", false, "single"},
+    {"database", net::drivers::setting::kind::integer,
+     "The number of the database.", "0"},
+    {"username", net::drivers::setting::kind::text,
+     "The user name, if it is not the default user."},
+    {"password", net::drivers::setting::kind::secret,
+     "The password of that user."},
+    {"cmd", net::drivers::setting::kind::text_template,
+     "For logins, HMGET or HGET with a key and fields, such as HMGET "
+     "mqtt_user:${username} "
+     "password_hash salt. For ACL rules, HGETALL with a key.",
+     "", true},
+  }),
+  database_timeouts, net::drivers::tls_settings);
+constexpr auto redis_login_settings =
+  net::drivers::joined(redis_source_settings, hash_settings);
+
+/// Splits at white space outside of quotes, and removes the quotes.
+std::vector<std::string> command_words(std::string_view command) {
+  std::vector<std::string> words;
+  bool in_word = false;
+  char quote = '\0';
+  for (const char c : command) {
+    if (quote == '\0' && std::isspace(static_cast<unsigned char>(c)) != 0) {
+      in_word = false;
+      continue;
+    }
+    if (!std::exchange(in_word, true))
+      words.emplace_back();
+    if (c == quote)
+      quote = '\0';
+    else if (quote == '\0' && (c == '"' || c == '\''))
+      quote = c;
+    else
+      words.back() += c;
+  }
+  if (quote != '\0')
+    throw net::drivers::bad_setting{"cmd: a quote is not closed"};
+  return words;
+}
+
+/// The name of the command in lower case, the key's template, and the fields.
+std::vector<std::string> checked_command(std::string_view command,
+                                         purpose used_for) {
+  auto words = command_words(command);
+  const auto name =
+    words.empty() ? std::string{} : net::drivers::lower_case(words[0]);
+  if (used_for == purpose::authorization) {
+    if (name != "hgetall" || words.size() != 2)
+      throw net::drivers::bad_setting{
+        "cmd: must be HGETALL and a key, such as HGETALL mqtt_acl:${username}"};
+  } else {
+    const auto fields =
+      std::span{words}.subspan(std::min<std::size_t>(2, words.size()));
+    const auto is_hash = [](const std::string& field) {
+      return field == "password_hash" || field == "password";
+    };
+    if ((name != "hmget" && (name != "hget" || fields.size() != 1))
+        || std::none_of(fields.begin(), fields.end(), is_hash))
+      throw net::drivers::bad_setting{
+        "cmd: must be HMGET or HGET, a key, and fields that include "
+        "password_hash, such as "
+        "HMGET mqtt_user:${username} password_hash salt"};
+    for (const auto& field : fields)
+      if (field.find("${") != std::string::npos)
+        throw net::drivers::bad_setting{
+          "cmd: only the key may have placeholders"};
+  }
+  words[0] = name;
+  return words;
+}
+
+[[noreturn]] void fail_on_unfit_reply() {
+  throw net::drivers::unavailable(
+    "the reply of Redis does not fit the command");
+}
+
+std::optional<std::string> redis_text(const redisReply* item) {
+  if (item->type == REDIS_REPLY_NIL)
+    return std::nullopt;
+  if (item->type != REDIS_REPLY_STRING)
+    fail_on_unfit_reply();
+  return std::string{item->str, item->len};
+}
+
+std::vector<std::optional<std::string>> redis_texts(const redisReply* list) {
+  if (list->type != REDIS_REPLY_ARRAY)
+    fail_on_unfit_reply();
+  std::vector<std::optional<std::string>> texts(list->elements);
+  std::transform(list->element, list->element + list->elements, texts.begin(),
+                 redis_text);
+  return texts;
+}
+
+/// @param value  an action, or JSON with `action`, `qos` and `retain`.
+boost::json::object redis_rule(std::string_view topic, std::string_view value) {
+  boost::json::error_code error;
+  auto parsed = boost::json::parse(value, error);
+  boost::json::object rule;
+  if (!error && parsed.is_object())
+    rule = std::move(parsed.get_object());
+  else
+    rule["action"] = value;
+  // The fields of a hash have no order, so a denial could come too late.
+  if (const auto* permission = rule.if_contains("permission");
+      permission != nullptr && *permission != "allow")
+    throw net::drivers::rejected(
+      "the ACL rule for " + net::drivers::cited(topic)
+      + " does not allow; rules in Redis can only allow");
+  rule.erase("topics");
+  rule["permission"] = "allow";
+  rule["topic"] = topic;
+  return rule;
+}
+
+class redis_backend final : public backend {
+public:
+  redis_backend(const boost::json::object& checked, purpose used_for)
+    : server_{checked, ""},
+      timeouts_{checked},
+      words_{checked_command(net::drivers::text_of(checked, "cmd"), used_for)},
+      key_{words_[1],
+           used_for == purpose::authentication ? template_scope::login
+                                               : template_scope::client,
+           "cmd"} {
+    if (used_for == purpose::authentication)
+      scheme_.emplace(checked);
+  }
+
+  std::vector<std::string> render(const client_values& client) const override {
+    return {key_.render(client)};
+  }
+  bool checks_password() const noexcept override { return scheme_.has_value(); }
+  std::unique_ptr<backend_connection>
+  connect(const std::stop_token& stop) const override {
+    return std::make_unique<connection>(*this, stop);
+  }
+  std::vector<std::string> secrets() const override {
+    return {server_.password};
+  }
+
+private:
+  class connection final : public backend_connection {
+  public:
+    connection(const redis_backend& owner, const std::stop_token& stop)
+      : owner_{owner},
+        client_{owner.server_,
+                net::drivers::patience{owner.timeouts_.connect, stop}} {}
+
+    void check(const std::stop_token& stop) override {
+      client_.add({"PING"});
+      const auto answer = client_.next_reply({owner_.timeouts_.request, stop});
+      // A user that may only read hashes is not allowed to ping.
+      if (const auto error = net::drivers::error_of(*answer);
+          error && !error->starts_with("NOPERM"))
+        throw net::drivers::failure{net::drivers::kind_of_redis_error(*error),
+                                    *error};
+    }
+
+    reply ask(const query& question, const std::stop_token& stop) override {
+      net::drivers::redis_client::command words(owner_.words_.begin(),
+                                                owner_.words_.end());
+      words[1] = question.values.at(0);
+      client_.add(words);
+      const auto answer = client_.next_reply({owner_.timeouts_.request, stop});
+      if (const auto error = net::drivers::error_of(*answer))
+        throw net::drivers::failure{
+          error->starts_with("WRONGTYPE")
+            ? net::drivers::outcome::kind::rejected
+            : net::drivers::kind_of_redis_error(*error),
+          *error};
+      return owner_.scheme_
+               ? owner_.judge_login(answer.get(), question.password)
+               : read_rules(answer.get());
+    }
+
+  private:
+    const redis_backend& owner_;
+    net::drivers::redis_client client_;
+  };
+
+  reply judge_login(const redisReply* answer, std::string_view password) const {
+    net::drivers::row_set found;
+    found.columns.assign(words_.begin() + 2, words_.end());
+    std::vector<std::optional<std::string>> row;
+    if (words_[0] == "hget")
+      row.push_back(redis_text(answer));
+    else
+      row = redis_texts(answer);
+    if (row.size() != found.columns.size())
+      fail_on_unfit_reply();
+    if (std::any_of(row.begin(), row.end(),
+                    [](const auto& field) { return field.has_value(); }))
+      found.rows.push_back(std::move(row));
+    return login_reply(found, *scheme_, password);
+  }
+
+  static reply read_rules(const redisReply* answer) {
+    const auto texts = redis_texts(answer);
+    net::drivers::demand_few_rows(texts.size() / 2);
+    boost::json::array rules;
+    for (std::size_t i = 0; i < texts.size(); i += 2) {
+      if (i + 1 == texts.size() || !texts[i] || !texts[i + 1])
+        fail_on_unfit_reply();
+      rules.emplace_back(redis_rule(*texts[i], *texts[i + 1]));
+    }
+    return acl_reply(rules);
+  }
+
+  net::drivers::redis_options server_;
+  timeouts timeouts_;
+  std::vector<std::string> words_;
+  request_template key_;
+  std::optional<hash_scheme> scheme_; ///< of an authenticator
+};
+
+template <purpose UsedFor>
+std::unique_ptr<backend>
+make_redis_backend(const boost::json::object& checked) {
+  return std::make_unique<redis_backend>(checked, UsedFor);
+}
+
+} // namespace
+
+void add_redis_types(std::vector<backend_type>& all) {
+  all.push_back({purpose::authentication, "password_based:redis", "Redis",
+                 redis_login_settings,
+                 make_redis_backend<purpose::authentication>});
+  all.push_back({purpose::authorization, "redis", "Redis",
+                 redis_source_settings,
+                 make_redis_backend<purpose::authorization>});
+}
+
+} // namespace troupe::auth::backends
