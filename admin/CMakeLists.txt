@@ -1,7 +1,7 @@
 include(http/files.cmake)
 troupe_library(dashboard SOURCES ${dashboard})
 
-troupe_library(admin DEPENDS troupe::server troupe::dashboard Boost::url)
+troupe_library(admin DEPENDS troupe::server troupe::dashboard troupe::drivers Boost::url)
 troupe_optimize(troupe_admin 2)
 troupe_schemas(troupe_peer_protocol operations/peer_protocol.capnp)
 target_link_libraries(troupe_admin PRIVATE troupe_peer_protocol)
@@ -57,6 +57,9 @@ troupe_batch(troupe_admin ctl/ctl_alarms.cpp ctl/ctl_api_keys.cpp ctl/ctl_backlo
   ctl/ctl_users.cpp ctl/password_input.cpp)
 troupe_batch(troupe_admin ctl/ctl_answers.cpp ctl/ctl_commands.cpp ctl/ctl_requests.cpp
   ctl/ctl_server.cpp)
+troupe_batch(troupe_admin api/calls/calls_login.cpp operations/login_attempt.cpp
+  operations/login_directory.cpp operations/login_policy.cpp operations/tenant_roles.cpp)
+troupe_batch(troupe_admin operations/totp.cpp)
 troupe_batch(troupe_admin operations/cluster_history.cpp operations/sampler.cpp)
 troupe_batch(troupe_admin api/calls/calls_drain.cpp api/calls/calls_load_rebalance.cpp
   ctl/ctl_drain.cpp operations/drain.cpp operations/drain_service.cpp)

@@ -40,6 +40,7 @@ admin_service::~admin_service() = default;
 
 void admin_service::read_files(const config::settings& settings) {
   next_file_keys_ = keys_of_file(settings);
+  next_login_policy_ = login_policy_of(settings);
 }
 
 std::vector<std::string> admin_service::open(const tls& https) {
@@ -82,6 +83,7 @@ void admin_service::start() {
                           log.error("audit", message);
                         });
   services_.file_keys = std::move(next_file_keys_);
+  services_.logins.set(next_login_policy_);
   if (broker_.settings().serves_http())
     http_->start(services_.file_keys, broker_.node().options().mqtt);
   ctl_.start();
@@ -90,6 +92,7 @@ void admin_service::start() {
 void admin_service::apply_reload(const actors::mqtt_options& mqtt,
                                  const tls& https) {
   services_.file_keys = std::move(next_file_keys_);
+  services_.logins.set(next_login_policy_);
   if (broker_.settings().serves_http())
     http_->apply_reload(services_.file_keys, mqtt);
   if (https)

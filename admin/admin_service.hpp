@@ -46,6 +46,7 @@ private:
   std::unique_ptr<verification_service> verification_;
   ctl_answers answers_;
   std::vector<api_key> next_file_keys_; ///< read, and not in force yet
+  login_policy next_login_policy_;
   std::unique_ptr<http_service> http_;
   ctl_server ctl_;
   std::unique_ptr<start_desk> progress_; ///< while a cluster node starts

@@ -2,6 +2,7 @@
 
 #include "admin/ctl/ctl_settings.hpp"
 #include "admin/operations/api_keys.hpp"
+#include "admin/operations/login_policy.hpp"
 #include "admin/operations/maintenance.hpp"
 #include "net/tls_context.hpp"
 #include "server/process/exit_codes.hpp"
@@ -68,6 +69,8 @@ int check_config(const config::load_result& read, const std::string& file) {
   auto checked = server::check_settings(loaded.values, file);
   server::attempt(checked.problems,
                   [&] { admin::keys_of_file(loaded.values); });
+  server::attempt(checked.problems,
+                  [&] { admin::login_policy_of(loaded.values); });
   for (const auto& x : checked.problems)
     wrong += x + '\n';
   for (const auto& x : checked.accounts.warnings)

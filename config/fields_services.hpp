@@ -249,17 +249,4 @@ inline const auto fields<ctl> = field_list{
         "Whether the group of the user that runs the broker may use the "
         "socket as well (mode 0660 instead of 0600)."}};
 
-template <>
-inline constexpr std::string_view about<dashboard> =
-  "The dashboard, which the HTTP listener serves at `/`.";
-
-template <>
-inline const auto fields<dashboard> = field_list{field{
-  &dashboard::root,
-  "root",
-  {0, 4'096, "bytes"},
-  reload::cold,
-  "Directory whose files are served instead of the built-in dashboard, for "
-  "developing the dashboard. The built-in files are served if this is empty."}};
-
 } // namespace troupe::config

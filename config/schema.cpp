@@ -3,6 +3,7 @@
 #include "config/codec.hpp"
 #include "config/fields_auth.hpp"
 #include "config/fields_cluster.hpp"
+#include "config/fields_dashboard.hpp"
 #include "config/fields_listeners.hpp"
 #include "config/fields_mqtt.hpp"
 #include "config/fields_node.hpp"
@@ -329,6 +330,9 @@ schema_data make_schema() {
     all, "ctl", [](auto& s, name) -> auto& { return s.ctl; });
   add<dashboard>(
     all, "dashboard", [](auto& s, name) -> auto& { return s.dashboard; });
+  add<dashboard_ldap>(
+    all, "dashboard.sso.ldap",
+    [](auto& s, name) -> auto& { return s.dashboard_ldap; });
   return all;
 }
 

@@ -345,9 +345,42 @@ struct ctl {
   bool group_access = false;
 };
 
+enum class mfa_mechanism : std::uint8_t { none, totp };
+template <>
+inline constexpr std::array
+  choices<mfa_mechanism> = std::to_array<std::string_view>({"none", "totp"});
+
 /// `[dashboard]`
 struct dashboard {
   std::string root; ///< empty: the files in the program
+  mfa_mechanism default_mfa = mfa_mechanism::none;
+  milliseconds password_expired_time{0}; ///< 0: passwords do not expire
+};
+
+enum class ldap_verify : std::uint8_t { verify_peer, verify_none };
+template <>
+inline constexpr std::array choices<ldap_verify> =
+  std::to_array<std::string_view>({"verify_peer", "verify_none"});
+
+/// `[dashboard.sso.ldap]`
+struct dashboard_ldap {
+  bool enable = false;
+  std::string server;
+  std::string username;
+  std::string password;
+  std::string base_dn;
+  std::string filter = "(&(objectClass=person)(uid=${username}))";
+  std::string username_attribute = "uid";
+  std::string group_base_dn; ///< empty: `base_dn`
+  std::string group_filter;  ///< empty: the attribute memberOf has the groups
+  text_list roles;
+  milliseconds query_timeout = 5s;
+  bool tls = false;
+  ldap_verify tls_verify = ldap_verify::verify_peer;
+  std::string cacertfile;
+  std::string certfile;
+  std::string keyfile;
+  std::string server_name;
 };
 
 /// All of it. The member `root_keys` holds the keys outside any section.
@@ -384,6 +417,7 @@ struct settings {
   config::log log;
   config::ctl ctl;
   config::dashboard dashboard;
+  config::dashboard_ldap dashboard_ldap; ///< `[dashboard.sso.ldap]`
 
   /// The whole file, if it has sections of `rule_sections`: what these may hold
   /// depends on the type of a connector, and is checked by who knows that.

@@ -2,6 +2,7 @@
 
 #include "admin/api/api_rights.hpp"
 #include "admin/http/request_source.hpp"
+#include "admin/operations/tenant_roles.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 
@@ -57,6 +58,12 @@ api_result refusal_of(const base::error& error) {
            : api_result::failure(400, "BAD_REQUEST", error.message);
 }
 
+api_result password_expired_refusal() {
+  return api_result::failure(403, "PASSWORD_EXPIRED",
+                             "your password has expired: change it with POST "
+                             "/users/{username}/change_pwd, and log in again");
+}
+
 api_callers::api_callers(const config::http& settings,
                          base::token_rate of_each_key)
   : allowed_origins_(settings.allowed_origins.texts),
@@ -68,7 +75,9 @@ api_callers::api_callers(const config::http& settings,
       trusted_proxies_.push_back(std::get<auth::network>(parsed));
 }
 
-void api_callers::begin(actors::record_board& records) {
+void api_callers::begin(actors::record_board& records,
+                        const current_login_policy& logins) {
+  logins_ = &logins;
   records_ = &records;
   tokens_.emplace(records);
 }
@@ -89,7 +98,7 @@ api_callers::permission api_callers::check_key(std::string_view encoded,
     id.empty() ? nullptr
                : keys_.find(id, std::string_view{*both}.substr(colon + 1),
                             base::wall_ms());
-  if (key == nullptr) {
+  if (key == nullptr || !tenant_exists(*records_, key->tenant)) {
     // Only the name of a real key is kept: anything else may be a secret.
     const auto* named = keys_.find_by_id(id);
     return {named == nullptr ? api_caller{}
@@ -122,16 +131,26 @@ api_callers::permission api_callers::check_key(std::string_view encoded,
   return found;
 }
 
-api_callers::permission api_callers::check_token(std::string_view token) {
-  const auto user = tokens_->check(token, base::wall_ms());
-  if (!user)
+api_callers::permission api_callers::check_token(std::string_view token,
+                                                 const api_call& call) {
+  const auto now_ms = base::wall_ms();
+  const auto user = tokens_->check(token, now_ms);
+  const auto policy = logins_->get();
+  if (!user || !policy.accepts_token_of(*user)
+      || !tenant_exists(*records_, user->tenant))
     return {
       {},
       api_result::failure(
         401, "BAD_TOKEN",
         "the token is invalid or has expired: get a new one with POST /login")};
-  return {
-    {api_caller::kind::person, user->name, user->role, user->sees_payloads()}};
+  const auto remaining = policy.password_expires_in(*user, now_ms);
+  permission found{{api_caller::kind::person, user->name, user->role,
+                    user->sees_payloads(), user->tenant,
+                    remaining && remaining->count() <= 0}};
+  if (found.who.password_expired && call.path != "/users/{username}/change_pwd"
+      && call.path != "/logout" && call.path != "/whoami")
+    found.refusal = password_expired_refusal();
+  return found;
 }
 
 bool api_callers::nobody_is_known() const {
@@ -147,7 +166,7 @@ api_callers::check_credentials(std::string_view authorization,
     return {{},
             unauthorized("AUTHORIZATION_HEADER_ERROR",
                          "the Authorization header has to be Basic or Bearer")};
-  auto found = key ? check_key(*key, call, counts) : check_token(*token);
+  auto found = key ? check_key(*key, call, counts) : check_token(*token, call);
   if (!found.refusal)
     if (const auto allowed = check_route(found.who, found.key, call); !allowed)
       found.refusal = refusal_of(allowed.error());

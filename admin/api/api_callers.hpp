@@ -4,7 +4,7 @@
 
 #include "admin/api/api_call.hpp"
 #include "admin/operations/api_keys.hpp"
-#include "admin/operations/people.hpp"
+#include "admin/operations/login_policy.hpp"
 #include "auth/address.hpp"
 #include "base/result.hpp"
 
@@ -26,6 +26,9 @@ bool is_local_program(const http_request& request);
 /// The answer for an error of `check_route` or `check_targets`.
 api_result refusal_of(const base::error& error);
 
+/// The answer to a user who has to change their password first.
+api_result password_expired_refusal();
+
 /// Checks a request's origin, credentials, role and scopes. For one thread.
 class api_callers {
 public:
@@ -46,8 +49,8 @@ public:
   std::string address_of(const http_request& request) const;
 
   api_keys& keys() { return keys_; }
-  /// The node's records, from its start on; they outlive this.
-  void begin(actors::record_board& records);
+  /// To be called when the node has started. The arguments outlive this.
+  void begin(actors::record_board& records, const current_login_policy& logins);
   login_tokens& tokens() { return *tokens_; }
 
 private:
@@ -56,13 +59,14 @@ private:
                                const api_call& call, bool counts);
   permission check_key(std::string_view encoded, const api_call& call,
                        bool counts);
-  permission check_token(std::string_view token);
+  permission check_token(std::string_view token, const api_call& call);
   /// Whether nobody has a key or a password yet.
   bool nobody_is_known() const;
 
   std::vector<auth::network> trusted_proxies_;
   std::vector<std::string> allowed_origins_;
   actors::record_board* records_ = nullptr;
+  const current_login_policy* logins_ = nullptr;
   std::optional<login_tokens> tokens_;
   api_keys keys_;
 };

@@ -85,7 +85,7 @@ api_server::~api_server() = default;
 void api_server::start(std::vector<api_key> of_file) {
   auto& keys = state_->callers.keys();
   auto& records = node().shared().records;
-  state_->callers.begin(records);
+  state_->callers.begin(records, runner().services().logins);
   keys.set_file(std::move(of_file));
   for (const auto& [key, x] : records.all(api_key_records))
     keys.changed(key, &x.value);

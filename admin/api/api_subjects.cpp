@@ -43,6 +43,7 @@ std::span<const api_subject> api_subjects() {
     {"Configuration", configuration_calls()},
     {"Bans", ban_calls()},
     {"Traces", trace_calls()},
+    {"Logins", login_calls()},
     {"Dashboard users", people_calls()},
     {"Audit", audit_calls()},
     {"This document", document_calls()},

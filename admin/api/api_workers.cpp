@@ -22,6 +22,8 @@ void give_way() {
 } // namespace
 
 worker_pool& api_workers::pool_for(const api_call& route) {
+  if (route.path == "/sso/login/ldap")
+    return directory_logins_;
   const bool is_public = route.access == api_access::anybody;
   if (route.method != api_method::get)
     return route.path.ends_with("_probe") ? probes_
@@ -42,7 +44,8 @@ base::result<void> api_workers::submit(const api_call& route,
 }
 
 void api_workers::join() {
-  for (auto* pool : {&lookups_, &lists_, &changes_, &probes_, &logins_})
+  for (auto* pool :
+       {&lookups_, &lists_, &changes_, &probes_, &logins_, &directory_logins_})
     pool->join();
 }
 

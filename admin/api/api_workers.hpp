@@ -27,6 +27,8 @@ private:
   worker_pool probes_{8, 64};
   /// Logins, which anybody can send, and which hash a password.
   worker_pool logins_{2, 64};
+  /// LDAP logins. A directory that hangs must not keep local users out.
+  worker_pool directory_logins_{4, 64};
 };
 
 } // namespace troupe::admin

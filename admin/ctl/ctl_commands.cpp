@@ -184,7 +184,8 @@ constexpr ctl_argument lease_places[] = {
 constexpr ctl_argument api_key_places[] = {
   {"NAME", "name", "A unique name for the key"},
   {"--role", "role",
-   "administrator (the default), viewer, publisher or consumer"},
+   "administrator (the default), viewer, publisher or consumer; for a tenant, "
+   "ns:TENANT::administrator, ns:TENANT::viewer or ns:TENANT::publisher"},
   {"--scopes", "scopes",
    "The subjects that it may use, such as publish,monitoring, and extra "
    "rights, "
@@ -201,7 +202,9 @@ constexpr ctl_argument api_key_place[] = {
 };
 constexpr ctl_argument user_places[] = {
   {"NAME", "name", "The name to log in with"},
-  {"--role", "role", "administrator, or viewer (the default)"},
+  {"--role", "role",
+   "administrator, or viewer (the default); for a tenant, "
+   "ns:TENANT::administrator, ns:TENANT::viewer or ns:TENANT::publisher"},
   {"--scopes", "scopes", "payloads lets a viewer see the payloads of messages"},
   {"--password-file", "password_file",
    "The file with the password, or - for standard input; by default a password "
@@ -210,6 +213,11 @@ constexpr ctl_argument user_places[] = {
 };
 constexpr ctl_argument user_place[] = {
   {"NAME", "name", "Name of the user"},
+};
+constexpr ctl_argument user_mfa_places[] = {
+  {"NAME", "name", "Name of the user"},
+  {"ACTION", "action",
+   "require, reset (the user enrols again with a new secret) or disable"},
 };
 constexpr ctl_argument user_unlock_places[] = {
   {"[NAME]", "name", "The user name to unlock"},
@@ -440,6 +448,8 @@ constexpr ctl_command commands[] = {
    print_users},
   {"user delete", "Delete a user of the dashboard and end their logins",
    user_place, runs<ops::delete_user>, print_deleted_user},
+  {"user mfa", "Require, reset or disable the TOTP codes of a user",
+   user_mfa_places, runs<ops::change_user_mfa>, print_user_mfa},
   {"user unlock", "Allow logins again after too many wrong passwords",
    user_unlock_places, runs<ops::unlock_login>, print_unlocked_login},
   {"backup", "Copy the data of the running broker to a directory",

@@ -34,12 +34,13 @@ std::string print_created_user(const json::value& answer) {
 }
 
 std::string print_users(const json::value& answer) {
-  server::table rows({"user", "role", "note", "scopes"});
+  server::table rows({"user", "role", "note", "scopes", "mfa"});
   for (const auto& one : answer.as_array()) {
     const auto& x = one.as_object();
     rows.add({server::text_in(x, "username"), server::text_in(x, "role"),
               server::text_in(x, "description"),
-              x.contains("scopes") ? "payloads" : ""});
+              x.contains("scopes") ? "payloads" : "",
+              server::text_in(x, "mfa")});
   }
   return rows.text();
 }
@@ -47,6 +48,16 @@ std::string print_users(const json::value& answer) {
 std::string print_deleted_user(const json::value& answer) {
   return server::printable(server::text_in(answer.as_object(), "username"))
          + " is logged out, and may not log in any more\n";
+}
+
+std::string print_user_mfa(const json::value& answer) {
+  const auto& user = answer.as_object();
+  const auto state = server::text_in(user, "mfa");
+  return server::printable(server::text_in(user, "username"))
+         + (state == "totp" ? " needs a TOTP code to log in\n"
+            : state == "pending"
+              ? " enrols for TOTP at the next login\n"
+              : " needs no TOTP code, unless dashboard.default_mfa is totp\n");
 }
 
 std::string print_unlocked_login(const json::value&) { return "unlocked\n"; }

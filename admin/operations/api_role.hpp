@@ -17,7 +17,8 @@ enum class api_role : std::uint8_t {
 
 /// All role names, for error messages.
 inline constexpr std::string_view api_role_names =
-  "administrator, viewer, publisher or consumer";
+  "administrator, viewer, publisher or consumer, or a tenant's "
+  "ns:NAME::administrator, ns:NAME::viewer or ns:NAME::publisher";
 
 constexpr std::string_view to_string(api_role role) noexcept {
   switch (role) {

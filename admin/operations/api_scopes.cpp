@@ -51,7 +51,8 @@ bool has(const std::vector<std::string>& all, std::string_view name) {
 std::span<const api_scope> api_scopes() { return scopes; }
 
 std::string_view scope_of(std::string_view path) {
-  if (path == "/openapi.json" || path == "/api_key_scopes" || path == "/whoami")
+  if (path == "/openapi.json" || path == "/api_key_scopes" || path == "/whoami"
+      || path == "/logout")
     return {};
   if (path == "/clients/{clientid}/request")
     return "publish";

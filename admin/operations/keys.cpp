@@ -3,6 +3,7 @@
 #include "actors/node.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
+#include "admin/operations/tenant_roles.hpp"
 #include "base/wall_time.hpp"
 
 namespace troupe::admin::ops {
@@ -21,7 +22,30 @@ base::error no_such_key(const std::string& name) {
     + " that can be changed; troupe ctl api-key list shows all keys");
 }
 
+std::vector<api_key> stored_keys_of(actors::node& node,
+                                    const std::string& manager) {
+  std::vector<api_key> keys;
+  for (const auto& [name, record] : node.shared().records.all(api_key_records))
+    if (auto key = api_key_from(record.value);
+        key && manages(manager, key->tenant))
+      keys.push_back(std::move(*key));
+  return keys;
+}
+
 } // namespace
+
+base::result<scoped_role> grant_key_role(actors::node& node,
+                                         const std::string& text,
+                                         const std::string& manager) {
+  const auto role = scoped_role_from(text);
+  if (!role)
+    return invalid("the role has to be " + std::string{api_role_names}
+                   + ", not "
+                   + server::printable(server::shortened(text, 128)));
+  if (const auto allowed = check_grant(node, *role, manager); !allowed)
+    return allowed.error();
+  return *role;
+}
 
 operation_result create_key::run(const operation_context& context) const {
   using outcome = actors::record_board::outcome;
@@ -29,12 +53,19 @@ operation_result create_key::run(const operation_context& context) const {
   key.name = name;
   if (auto wrong = problem_of_key_name(name); !wrong.empty())
     return invalid(std::move(wrong));
-  const auto known_role =
-    role.empty() ? api_role::administrator : api_role_from(role);
-  if (!known_role)
-    return invalid("the role has to be " + std::string{api_role_names}
-                   + ", not " + server::printable(role));
-  key.role = *known_role;
+  const auto granted = grant_key_role(
+    context.node,
+    role.empty() ? role_text(api_role::administrator, manager) : role, manager);
+  if (!granted)
+    return granted.error();
+  key.role = granted->role;
+  key.tenant = granted->tenant;
+  if (!manager.empty()
+      && stored_keys_of(context.node, manager).size() >= tenant_credentials_max)
+    return base::error{base::error_kind::exhausted,
+                       "a tenant can have at most "
+                         + std::to_string(tenant_credentials_max)
+                         + " API keys; delete one first"};
   const auto expires_ms = read_expiry(expires);
   if (!expires_ms)
     return invalid("the expiry of a key has to be a time such as "
@@ -69,42 +100,51 @@ std::string create_key::log_text() const {
          + (scopes ? " --scopes " + log_word(*scopes) : "");
 }
 
-json::array key_rows(actors::node& node, const node_services& services) {
+json::array key_rows(actors::node& node, const node_services& services,
+                     const std::string& manager) {
   const auto now = base::wall_ms();
   json::array rows;
-  for (const auto& key : services.file_keys)
+  // A key of the file is the head office's to manage, whatever its role is.
+  if (manager.empty())
+    for (const auto& key : services.file_keys)
+      rows.push_back(api_key_object(key, now));
+  for (const auto& key : stored_keys_of(node, manager))
     rows.push_back(api_key_object(key, now));
-  for (const auto& [name, record] : node.shared().records.all(api_key_records))
-    if (const auto key = api_key_from(record.value))
-      rows.push_back(api_key_object(*key, now));
   return rows;
 }
 
 operation_result list_keys::run(const control_context& context) const {
-  return json::value(key_rows(context.node, context.services));
+  return json::value(key_rows(context.node, context.services, {}));
 }
 
 operation_result delete_key::run(const operation_context& context) const {
+  using outcome = actors::record_board::outcome;
   auto& records = context.node.shared().records;
-  if (!records.find(key_record(name)))
-    return no_such_key(name);
-  const auto stored = records.put_and_wait(key_record(name), std::nullopt,
-                                           shard::put_record_command::any);
-  if (stored.what == actors::record_board::outcome::no_majority)
-    return no_majority();
-  return json::value{{"name", name}, {"deleted", true}};
+  for (;;) {
+    const auto before = records.find(key_record(name));
+    const auto key = before ? api_key_from(before->value) : std::nullopt;
+    if (!before || !manages(manager, key ? key->tenant : std::string{}))
+      return no_such_key(name);
+    const auto stored =
+      records.put_and_wait(key_record(name), std::nullopt, before->revision);
+    if (stored.what == outcome::no_majority)
+      return no_majority();
+    if (stored.what == outcome::done)
+      return json::value{{"name", name}, {"deleted", true}};
+  }
 }
 
 std::string delete_key::log_text() const { return log_word(name); }
 
 operation_result change_api_key(actors::node& node, const std::string& name,
+                                const std::string& manager,
                                 const std::function<void(api_key&)>& change) {
   using outcome = actors::record_board::outcome;
   auto& records = node.shared().records;
   for (;;) {
     const auto before = records.find(key_record(name));
     auto key = before ? api_key_from(before->value) : std::nullopt;
-    if (!key)
+    if (!key || !manages(manager, key->tenant))
       return no_such_key(name);
     change(*key);
     if (const auto valid = key->bindings.validate(key->role); !valid)

@@ -1,5 +1,6 @@
 #pragma once
-// Operations on the keys of the HTTP API.
+// Operations on the keys of the HTTP API. `manager` is the tenant of the
+// administrator who asks, and is empty for the head office.
 
 #include "admin/operations/api_keys.hpp"
 #include "admin/operations/operation.hpp"
@@ -20,12 +21,13 @@ struct create_key {
   bool enable = true;
   std::vector<std::string> topics{};
   std::vector<std::string> groups{};
+  std::string manager{};
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
 BOOST_DESCRIBE_STRUCT(create_key, (),
                       (name, role, scopes, expires, note, enable, topics,
-                       groups))
+                       groups, manager))
 
 /// Includes the keys of `api_key.bootstrap_file`.
 struct list_keys {
@@ -38,16 +40,24 @@ struct delete_key {
   static constexpr operation_traits traits{
     .name = "api-key delete", .changes = true, .replicated = true};
   std::string name{};
+  std::string manager{};
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
-BOOST_DESCRIBE_STRUCT(delete_key, (), (name))
+BOOST_DESCRIBE_STRUCT(delete_key, (), (name, manager))
+
+/// Reads a role of a key, and checks that `manager` may grant it.
+base::result<scoped_role> grant_key_role(actors::node& node,
+                                         const std::string& text,
+                                         const std::string& manager);
 
 /// The reply of `list_keys`. For the control thread only.
-boost::json::array key_rows(actors::node& node, const node_services& services);
+boost::json::array key_rows(actors::node& node, const node_services& services,
+                            const std::string& manager);
 
 /// Changes a key with `change`, and waits until that is committed.
 operation_result change_api_key(actors::node& node, const std::string& name,
+                                const std::string& manager,
                                 const std::function<void(api_key&)>& change);
 
 } // namespace troupe::admin::ops

@@ -4,6 +4,7 @@
 #include "admin/operations/api_keys.hpp"
 #include "admin/operations/audit_log.hpp"
 #include "admin/operations/cluster_history.hpp"
+#include "admin/operations/login_policy.hpp"
 #include "admin/operations/monitor.hpp"
 #include "admin/operations/troubles.hpp"
 #include "server/operator_interfaces.hpp"
@@ -36,6 +37,7 @@ struct node_services {
   verification_service* verification = nullptr;
   audit_log audit;
   troubles troubled_clients;
+  current_login_policy logins;
   /// Empty on a node that does not serve HTTP.
   std::optional<monitor> history;
   cluster_history totals; ///< empty on a node that is in no cluster

@@ -123,6 +123,7 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::create_user>,
   entry_of<ops::list_users>,
   entry_of<ops::delete_user>,
+  entry_of<ops::change_user_mfa>,
   entry_of<ops::unlock_login>,
   entry_of<ops::start_trace>,
   entry_of<ops::stop_trace>,

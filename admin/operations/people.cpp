@@ -3,6 +3,8 @@
 #include "admin/operations/api_scopes.hpp"
 #include "auth/password_hash.hpp"
 #include "base/secrets.hpp"
+#include "base/text_file.hpp"
+#include "base/wall_time.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>
@@ -35,13 +37,40 @@ std::string ended_key(std::string_view token) {
 
 } // namespace
 
+bool is_user_role(const scoped_role& role) {
+  return role.role == api_role::administrator || role.role == api_role::viewer
+         || (role.role == api_role::publisher && !role.tenant.empty());
+}
+
+bool is_user_name(std::string_view name) {
+  return !name.empty() && name.size() <= person::name_max && base::is_utf8(name)
+         && std::none_of(name.begin(), name.end(), [](char c) {
+              return static_cast<unsigned char>(c) < 0x20 || c == 0x7F;
+            });
+}
+
+std::string_view backend_name(const person& user) {
+  return user.from_directory ? "ldap" : "local";
+}
+
 std::string to_record(const person& x) {
-  return json::serialize(json::object{{"username", x.name},
-                                      {"hash", x.hash},
-                                      {"role", to_string(x.role)},
-                                      {"description", x.description},
-                                      {"version", x.version},
-                                      {"payloads", x.has_payloads_scope}});
+  json::object record{{"username", x.name},
+                      {"hash", x.hash},
+                      {"role", role_text(x.role, x.tenant)},
+                      {"description", x.description},
+                      {"version", x.version},
+                      {"payloads", x.has_payloads_scope}};
+  if (x.from_directory)
+    record["backend"] = backend_name(x);
+  if (x.password_set_ms != 0)
+    record["password_set_at"] = x.password_set_ms;
+  if (x.totp.required)
+    record["totp_required"] = true;
+  if (!x.totp.secret.empty()) {
+    record["totp_secret"] = base::to_hex(x.totp.secret);
+    record["totp_step"] = x.totp.used_step;
+  }
+  return json::serialize(record);
 }
 
 std::optional<person> person_from(std::string_view record) {
@@ -49,24 +78,42 @@ std::optional<person> person_from(std::string_view record) {
   const auto read = json::parse(record, error);
   const auto* x = error ? nullptr : read.if_object();
   const auto role =
-    x == nullptr ? std::nullopt : api_role_from(server::text_in(*x, "role"));
+    x == nullptr ? std::nullopt : scoped_role_from(server::text_in(*x, "role"));
   if (!role)
     return std::nullopt;
-  return person{server::text_in(*x, "username"),
-                server::text_in(*x, "hash"),
-                *role,
-                server::text_in(*x, "description"),
-                server::text_in(*x, "version"),
-                server::text_in(*x, "payloads") == "true"};
+  const auto number = [&](std::string_view field) {
+    return static_cast<std::int64_t>(server::number_in(*x, field));
+  };
+  return person{
+    .name = server::text_in(*x, "username"),
+    .hash = server::text_in(*x, "hash"),
+    .role = role->role,
+    .description = server::text_in(*x, "description"),
+    .version = server::text_in(*x, "version"),
+    .has_payloads_scope = server::text_in(*x, "payloads") == "true",
+    .from_directory = server::text_in(*x, "backend") == "ldap",
+    .password_set_ms = number("password_set_at"),
+    .totp = {server::text_in(*x, "totp_required") == "true",
+             base::from_hex(server::text_in(*x, "totp_secret")).value_or(""),
+             number("totp_step")},
+    .tenant = role->tenant};
 }
 
 json::object person_object(const person& x) {
   json::object shown{{"username", x.name},
-                     {"role", to_string(x.role)},
-                     {"description", x.description}};
+                     {"role", role_text(x.role, x.tenant)},
+                     {"description", x.description},
+                     {"backend", backend_name(x)},
+                     {"mfa", x.totp.is_enrolled() ? "totp"
+                             : x.totp.required    ? "pending"
+                                                  : "none"}};
   if (x.has_payloads_scope)
     shown["scopes"].emplace_array().emplace_back(payloads_scope);
   return shown;
+}
+
+void end_logins(person& user) {
+  user.version = base::to_hex(base::random_bytes(8));
 }
 
 std::string set_password(person& of, std::string_view password) {
@@ -78,7 +125,8 @@ std::string set_password(person& of, std::string_view password) {
   if (!made)
     return made.error();
   of.hash = made.value().text();
-  of.version = base::to_hex(base::random_bytes(8));
+  of.password_set_ms = base::wall_ms();
+  end_logins(of);
   return {};
 }
 
@@ -140,7 +188,7 @@ std::optional<person> login_tokens::check(std::string_view token,
   return whose;
 }
 
-void login_tokens::end(std::string_view token, std::int64_t now_ms) {
+bool login_tokens::end(std::string_view token, std::int64_t now_ms) {
   constexpr auto any = shard::put_record_command::any;
   for (const auto& [ended, x] : records_.all(ended_records))
     if (std::strtoll(x.value.c_str(), nullptr, 10) <= now_ms)
@@ -148,7 +196,8 @@ void login_tokens::end(std::string_view token, std::int64_t now_ms) {
   const auto ends =
     now_ms
     + std::chrono::duration_cast<std::chrono::milliseconds>(lifetime).count();
-  records_.put_and_wait(ended_key(token), std::to_string(ends), any);
+  return records_.put_and_wait(ended_key(token), std::to_string(ends), any).what
+         != actors::record_board::outcome::no_majority;
 }
 
 } // namespace troupe::admin

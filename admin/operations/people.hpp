@@ -17,9 +17,21 @@ namespace troupe::admin {
 /// Where the records that all nodes share have them.
 inline constexpr std::string_view person_records = "api/user/";
 
+/// The second factor of a dashboard user.
+struct totp_state {
+  bool required = false;      ///< of this user, whatever the settings say
+  std::string secret{};       ///< empty until the enrolment begins
+  std::int64_t used_step = 0; ///< the time step of the last accepted code
+
+  /// The first accepted code confirms the secret.
+  bool is_enrolled() const noexcept { return used_step != 0; }
+};
+
 struct person {
   static constexpr std::size_t name_max = 100;   ///< bytes
   static constexpr std::size_t password_min = 8; ///< likewise
+  /// Keeps the names of LDAP users apart from those of local users.
+  static constexpr std::string_view directory_prefix = "ldap:";
 
   std::string name;
   std::string hash; ///< of the password, see `auth::password_hash`
@@ -28,17 +40,33 @@ struct person {
   /// Changes with password and role: tokens of before are over then.
   std::string version{};
   bool has_payloads_scope = false;
+  /// The LDAP directory checks the password and decides the role.
+  bool from_directory = false;
+  std::int64_t password_set_ms = 0; ///< 0: unknown
+  totp_state totp{};
+  std::string tenant{}; ///< to which the role is limited; empty: none
 
   bool sees_payloads() const noexcept {
     return has_payloads_scope || role == api_role::administrator;
   }
 };
 
+/// The roles that `is_user_role` accepts, for error messages.
+inline constexpr std::string_view user_role_names =
+  "administrator or viewer, or a tenant's ns:NAME::administrator, "
+  "ns:NAME::viewer or ns:NAME::publisher";
+bool is_user_role(const scoped_role& role);
+bool is_user_name(std::string_view name);
+/// `local` or `ldap`.
+std::string_view backend_name(const person& user);
+
 std::string to_record(const person& x);
 std::optional<person> person_from(std::string_view record);
 /// As it is shown.
 boost::json::object person_object(const person& x);
 
+/// Invalidates the user's tokens, once the change is stored.
+void end_logins(person& user);
 /// Takes some hundredths of a second. @returns why it is refused, or nothing.
 std::string set_password(person& of, std::string_view password);
 bool has_password(const person& of, std::string_view password);
@@ -58,8 +86,8 @@ public:
   std::string make(const person& of, std::int64_t now_ms);
   /// @returns whose it is; nullopt: it is none, or over.
   std::optional<person> check(std::string_view token, std::int64_t now_ms);
-  /// It is refused from now on; may wait.
-  void end(std::string_view token, std::int64_t now_ms);
+  /// It is refused from now on; may wait. @returns false: no majority answers.
+  bool end(std::string_view token, std::int64_t now_ms);
 
 private:
   std::string key(bool make_one);

@@ -1,9 +1,11 @@
 #include "admin/operations/users.hpp"
 
 #include "actors/node.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "admin/operations/api_scopes.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/login_limits.hpp"
+#include "admin/operations/tenant_roles.hpp"
 #include "auth/address.hpp"
 
 #include <algorithm>
@@ -18,48 +20,75 @@ std::string user_record(const std::string& name) {
   return std::string{person_records} + name;
 }
 
+/// Leaves out the field that nodes of an older release would drop.
+std::string user_record_value(actors::node& node, person user) {
+  if (!actors::has_feature(node.shared(), base::features::operator_logins))
+    user.password_set_ms = 0;
+  return to_record(user);
+}
+
+/// The users that an administrator of `manager` may see.
+std::vector<person> users_of(actors::node& node, const std::string& manager) {
+  std::vector<person> users;
+  for (const auto& [key, record] : node.shared().records.all(person_records))
+    if (auto user = person_from(record.value);
+        user && manages(manager, user->tenant))
+      users.push_back(std::move(*user));
+  return users;
+}
+
+} // namespace
+
 base::error no_such_user(const std::string& name) {
   return not_found("there is no user " + in_quotes(name)
                    + " of the dashboard; troupe ctl user list shows all users");
 }
 
-bool is_user_name(std::string_view x) {
-  return !x.empty() && x.size() <= person::name_max
-         && std::none_of(x.begin(), x.end(), [](char c) {
-              return static_cast<unsigned char>(c) < 0x20 || c == 0x7F;
-            });
+base::result<scoped_role> grant_user_role(actors::node& node,
+                                          const std::string& text,
+                                          const std::string& manager) {
+  const auto role = scoped_role_from(text);
+  if (!role || !is_user_role(*role))
+    return invalid("the role has to be " + std::string{user_role_names}
+                   + ", not "
+                   + server::printable(server::shortened(text, 128)));
+  if (const auto allowed = check_grant(node, *role, manager); !allowed)
+    return allowed.error();
+  return *role;
 }
 
-} // namespace
-
 operation_result create_user::run(const operation_context& context) const {
-  using outcome = actors::record_board::outcome;
   if (!is_user_name(name))
     return invalid(
       "a user name has to have 1 to 100 bytes, without control characters");
-  const auto known_role = role.empty() ? api_role::viewer : api_role_from(role);
-  if (known_role != api_role::administrator && known_role != api_role::viewer)
-    return invalid("the role has to be administrator or viewer, not "
-                   + server::printable(role));
+  if (name.starts_with(person::directory_prefix))
+    return invalid("names that begin with ldap: are reserved for LDAP users");
+  const auto granted = grant_user_role(
+    context.node, role.empty() ? role_text(api_role::viewer, manager) : role,
+    manager);
+  if (!granted)
+    return granted.error();
   if (!scopes.empty() && scopes != payloads_scope)
     return invalid("the only scope of a user is payloads, not "
                    + in_quotes(scopes));
+  if (!manager.empty()
+      && users_of(context.node, manager).size() >= tenant_credentials_max)
+    return base::error{base::error_kind::exhausted,
+                       "a tenant can have at most "
+                         + std::to_string(tenant_credentials_max)
+                         + " dashboard users; delete one first"};
   person user;
   user.has_payloads_scope = !scopes.empty();
   user.name = name;
-  user.role = *known_role;
+  user.role = granted->role;
+  user.tenant = granted->tenant;
   user.description = note;
   if (auto wrong = set_password(user, password); !wrong.empty())
     return invalid(std::move(wrong));
-  const auto stored = context.node.shared().records.put_and_wait(
-    user_record(name), to_record(user), 0);
-  if (stored.what == outcome::other_revision)
-    return base::error{base::error_kind::exists,
-                       "there is a user " + in_quotes(name)
-                         + " already: delete it first, or choose another name"};
-  if (stored.what == outcome::no_majority)
-    return no_majority();
-  auto reply = person_object(user);
+  const auto added = add_user(context.node, std::move(user));
+  if (!added)
+    return added.error();
+  auto reply = person_object(*added);
   if (generated)
     reply["password"] = password;
   return json::value(std::move(reply));
@@ -71,24 +100,55 @@ std::string create_user::log_text() const {
 
 operation_result list_users::run(const operation_context& context) const {
   json::array rows;
-  for (const auto& [key, record] :
-       context.node.shared().records.all(person_records))
-    if (const auto user = person_from(record.value))
-      rows.push_back(person_object(*user));
+  for (const auto& user : users_of(context.node, manager))
+    rows.push_back(person_object(user));
   return json::value(std::move(rows));
 }
 
 operation_result delete_user::run(const operation_context& context) const {
-  if (!find_user(context.node, name))
-    return no_such_user(name);
-  const auto stored = context.node.shared().records.put_and_wait(
-    user_record(name), std::nullopt, shard::put_record_command::any);
-  if (stored.what == actors::record_board::outcome::no_majority)
-    return no_majority();
-  return json::value{{"username", name}, {"deleted", true}};
+  using outcome = actors::record_board::outcome;
+  auto& records = context.node.shared().records;
+  for (;;) {
+    const auto before = records.find(user_record(name));
+    const auto user = before ? person_from(before->value) : std::nullopt;
+    if (!user || !manages(manager, user->tenant))
+      return no_such_user(name);
+    const auto stored =
+      records.put_and_wait(user_record(name), std::nullopt, before->revision);
+    if (stored.what == outcome::no_majority)
+      return no_majority();
+    if (stored.what == outcome::done)
+      return json::value{{"username", name}, {"deleted", true}};
+  }
 }
 
 std::string delete_user::log_text() const { return log_word(name); }
+
+operation_result change_user_mfa::run(const operation_context& context) const {
+  if (action != "require" && action != "reset" && action != "disable")
+    return invalid("the action has to be require, reset or disable, not "
+                   + in_quotes(action));
+  if (const auto ready = actors::require_feature(
+        context.node.shared(), base::features::operator_logins);
+      !ready)
+    return ready.error();
+  const auto changed =
+    change_user(context.node, name, manager, [&](person& user) {
+      if (action != "require") {
+        user.totp = {};
+        end_logins(user);
+      }
+      user.totp.required = action != "disable";
+      return base::result<void>{};
+    });
+  if (!changed)
+    return changed.error();
+  return json::value(person_object(*changed));
+}
+
+std::string change_user_mfa::log_text() const {
+  return log_word(name) + ' ' + log_word(action);
+}
 
 operation_result unlock_login::run(const operation_context& context) const {
   const auto parsed = auth::address::parse(address);
@@ -97,7 +157,9 @@ operation_result unlock_login::run(const operation_context& context) const {
   if (!address.empty() && !parsed)
     return invalid(in_quotes(address)
                    + " is not an IP address such as 192.0.2.7");
-  if (!name.empty() && !find_user(context.node, name))
+  // An LDAP user can be locked before their first login has added them.
+  if (!name.empty() && !name.starts_with(person::directory_prefix)
+      && !find_user(context.node, name))
     return no_such_user(name);
   if (!name.empty())
     login_limits::of_process().unlock_name(name);
@@ -116,24 +178,37 @@ std::optional<person> find_user(actors::node& node, const std::string& name) {
   return record ? person_from(record->value) : std::nullopt;
 }
 
-operation_result
-change_user(actors::node& node, const std::string& name,
-            const std::function<std::string(person&)>& change) {
+base::result<person> add_user(actors::node& node, person user) {
+  using outcome = actors::record_board::outcome;
+  const auto stored = node.shared().records.put_and_wait(
+    user_record(user.name), user_record_value(node, user), 0);
+  if (stored.what == outcome::other_revision)
+    return base::error{base::error_kind::exists,
+                       "there is a user " + in_quotes(user.name)
+                         + " already: delete it first, or choose another name"};
+  if (stored.what == outcome::no_majority)
+    return no_majority();
+  return user;
+}
+
+base::result<person> change_user(actors::node& node, const std::string& name,
+                                 const std::string& manager,
+                                 const user_change& change) {
   using outcome = actors::record_board::outcome;
   auto& records = node.shared().records;
   for (;;) {
     const auto before = records.find(user_record(name));
     auto user = before ? person_from(before->value) : std::nullopt;
-    if (!user)
+    if (!user || !manages(manager, user->tenant))
       return no_such_user(name);
-    if (auto wrong = change(*user); !wrong.empty())
-      return invalid(std::move(wrong));
+    if (const auto accepted = change(*user); !accepted)
+      return accepted.error();
     const auto stored = records.put_and_wait(
-      user_record(name), to_record(*user), before->revision);
+      user_record(name), user_record_value(node, *user), before->revision);
     if (stored.what == outcome::no_majority)
       return no_majority();
     if (stored.what == outcome::done)
-      return json::value(person_object(*user));
+      return std::move(*user);
   }
 }
 

@@ -1,5 +1,6 @@
 #pragma once
-// Operations on the users of the dashboard.
+// Operations on the users of the dashboard. `manager` is the tenant of the
+// administrator who asks, and is empty for the head office.
 
 #include "admin/operations/operation.hpp"
 #include "admin/operations/people.hpp"
@@ -17,26 +18,43 @@ struct create_user {
   std::string password{};
   bool generated = false; ///< the reply then has the password
   std::string scopes{};   ///< `payloads`, or empty
+  std::string manager{};
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
 BOOST_DESCRIBE_STRUCT(create_user, (),
-                      (name, role, note, password, generated, scopes))
+                      (name, role, note, password, generated, scopes, manager))
 
 struct list_users {
   static constexpr operation_traits traits{.name = "user list",
                                            .scope = operation_scope::shared};
+  std::string manager{};
   operation_result run(const operation_context& context) const;
 };
+BOOST_DESCRIBE_STRUCT(list_users, (), (manager))
 
 struct delete_user {
   static constexpr operation_traits traits{
     .name = "user delete", .changes = true, .replicated = true};
   std::string name{};
+  std::string manager{};
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
-BOOST_DESCRIBE_STRUCT(delete_user, (), (name))
+BOOST_DESCRIBE_STRUCT(delete_user, (), (name, manager))
+
+struct change_user_mfa {
+  static constexpr operation_traits traits{
+    .name = "user mfa", .changes = true, .replicated = true};
+  std::string name{};
+  /// `require` keeps a secret. `reset` discards it and requires a new one.
+  /// `disable` discards it.
+  std::string action{};
+  std::string manager{};
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(change_user_mfa, (), (name, action, manager))
 
 /// Lifts the lock of a user name, of a client address, or of both. Each node
 /// counts wrong passwords by itself, so this needs no majority.
@@ -52,10 +70,27 @@ struct unlock_login {
 };
 BOOST_DESCRIBE_STRUCT(unlock_login, (), (name, address))
 
+base::error no_such_user(const std::string& name);
+inline base::error managed_by_directory() {
+  return {base::error_kind::invalid,
+          "the password and the role of an LDAP user come from the directory; "
+          "change them there"};
+}
+
+/// Reads a role of a user, and checks that `manager` may grant it.
+base::result<scoped_role> grant_user_role(actors::node& node,
+                                          const std::string& text,
+                                          const std::string& manager);
+
 std::optional<person> find_user(actors::node& node, const std::string& name);
-/// Changes a user with `change`, which may return a refusal, and waits until
-/// that is committed.
-operation_result change_user(actors::node& node, const std::string& name,
-                             const std::function<std::string(person&)>& change);
+/// Stores a new user, and waits until that is committed.
+base::result<person> add_user(actors::node& node, person user);
+
+/// May refuse the change. It is called again if another change came first.
+using user_change = std::function<base::result<void>(person&)>;
+/// Changes a user, and waits until that is committed.
+base::result<person> change_user(actors::node& node, const std::string& name,
+                                 const std::string& manager,
+                                 const user_change& change);
 
 } // namespace troupe::admin::ops

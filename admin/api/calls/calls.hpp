@@ -25,6 +25,7 @@ std::span<const api_call> key_calls();
 std::span<const api_call> listener_calls();
 std::span<const api_call> load_rebalance_calls();
 std::span<const api_call> node_calls();
+std::span<const api_call> login_calls();
 std::span<const api_call> people_calls();
 std::span<const api_call> placement_calls();
 std::span<const api_call> prometheus_calls();

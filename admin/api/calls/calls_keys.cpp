@@ -19,8 +19,10 @@ namespace json = boost::json;
 namespace {
 namespace keys_routes {
 
-constexpr api_field role = text("role", "The role of the key")
-                             .one_of("administrator|viewer|publisher|consumer");
+constexpr api_field role =
+  text("role", "administrator, viewer, publisher or consumer; for a tenant's "
+               "key, ns:NAME::administrator, ns:NAME::viewer or "
+               "ns:NAME::publisher");
 constexpr api_field expired_at =
   any("expired_at",
       "When the key expires: RFC 3339, seconds since 1970 or infinity");
@@ -88,14 +90,16 @@ constexpr api_field made_fields[] = {
 constexpr api_field new_key = object(new_key_fields);
 constexpr api_field changed_key = object(changed_fields);
 
-json::array all_keys(api_server& api) {
+/// @param manager  the caller's tenant, or empty for the keys of all tenants
+json::array all_keys(api_server& api, const std::string& manager) {
   return api.on_control([&](server::broker&) {
-    return ops::key_rows(api.node(), api.runner().services());
+    return ops::key_rows(api.node(), api.runner().services(), manager);
   });
 }
 
-std::optional<json::object> find_key(api_server& api, const std::string& name) {
-  for (auto& x : all_keys(api))
+std::optional<json::object> find_key(api_server& api, const std::string& name,
+                                     const std::string& manager) {
+  for (auto& x : all_keys(api, manager))
     if (server::text_in(x.as_object(), "name") == name)
       return std::move(x.as_object());
   return std::nullopt;
@@ -108,8 +112,9 @@ api_result no_such_key(const std::string& name) {
 
 /// A key of a file cannot be changed here.
 std::optional<api_result> refuse_change(api_server& api,
-                                        const std::string& name) {
-  const auto its = find_key(api, name);
+                                        const std::string& name,
+                                        const std::string& manager) {
+  const auto its = find_key(api, name, manager);
   if (!its)
     return no_such_key(name);
   const auto file = server::text_in(*its, "file");
@@ -121,8 +126,8 @@ std::optional<api_result> refuse_change(api_server& api,
       + server::printable(file) + ": change it there, and reload");
 }
 
-api_result list_keys(api_server& api, const api_request&) {
-  return json::value(all_keys(api));
+api_result list_keys(api_server& api, const api_request& request) {
+  return json::value(all_keys(api, request.who.tenant));
 }
 
 /// @returns what is wrong with `expired_at`, or nothing.
@@ -183,8 +188,9 @@ api_result create_key(api_server& api, const api_request& request) {
                             .enable =
                               server::text_in(body, "enable") != "false",
                             .topics = texts_in(body, "topics"),
-                            .groups = texts_in(body, "groups")};
-  if (find_key(api, server::text_in(body, "name")))
+                            .groups = texts_in(body, "groups"),
+                            .manager = request.who.tenant};
+  if (find_key(api, server::text_in(body, "name"), {}))
     return api_result::failure(400, "BAD_REQUEST",
                                "an API key with this name exists already");
   return to_api(api.run(request, key));
@@ -192,7 +198,7 @@ api_result create_key(api_server& api, const api_request& request) {
 
 api_result show_key(api_server& api, const api_request& request) {
   const auto& name = request.parameter("name");
-  auto found = find_key(api, name);
+  auto found = find_key(api, name, request.who.tenant);
   if (!found)
     return no_such_key(name);
   return json::value(std::move(*found));
@@ -207,11 +213,22 @@ api_result change_key(api_server& api, const api_request& request) {
   std::string expires;
   if (const auto wrong = read_end(body, expires); !wrong.empty())
     return api_result::failure(400, "BAD_REQUEST", wrong);
-  if (auto no = refuse_change(api, name))
+  const auto& manager = request.who.tenant;
+  if (auto no = refuse_change(api, name, manager))
     return std::move(*no);
-  return to_api(ops::change_api_key(api.node(), name, [&](api_key& x) {
-    if (body.contains("role"))
-      x.role = *api_role_from(server::text_in(body, "role"));
+  std::optional<scoped_role> new_role;
+  if (body.contains("role")) {
+    const auto granted =
+      ops::grant_key_role(api.node(), server::text_in(body, "role"), manager);
+    if (!granted)
+      return to_api(granted.error());
+    new_role = *granted;
+  }
+  return to_api(ops::change_api_key(api.node(), name, manager, [&](api_key& x) {
+    if (new_role) {
+      x.role = new_role->role;
+      x.tenant = new_role->tenant;
+    }
     if (body.contains("scopes"))
       x.scopes = only;
     if (body.contains("topics"))
@@ -229,9 +246,10 @@ api_result change_key(api_server& api, const api_request& request) {
 
 api_result delete_key(api_server& api, const api_request& request) {
   const auto& name = request.parameter("name");
-  if (auto no = refuse_change(api, name))
+  if (auto no = refuse_change(api, name, request.who.tenant))
     return std::move(*no);
-  return no_content(api.run(request, ops::delete_key{name}));
+  return no_content(
+    api.run(request, ops::delete_key{name, request.who.tenant}));
 }
 
 constexpr api_field scope_fields[] = {
@@ -266,39 +284,45 @@ constexpr api_call calls[] = {
    .summary = "List all keys",
    .access = api_access::people,
    .answer = &list_keys,
-   .outcomes = listed},
+   .outcomes = listed,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/api_key",
    .summary = "Create a key",
    .access = api_access::people,
    .answer = &create_key,
    .outcomes = made,
-   .body = &new_key},
+   .body = &new_key,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::get,
    .path = "/api_key/{name}",
    .summary = "Show a key",
    .access = api_access::people,
    .answer = &show_key,
-   .outcomes = shown},
+   .outcomes = shown,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::put,
    .path = "/api_key/{name}",
    .summary = "Change the given fields of a key",
    .access = api_access::people,
    .answer = &change_key,
    .outcomes = changed,
-   .body = &changed_key},
+   .body = &changed_key,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::del,
    .path = "/api_key/{name}",
    .summary = "Delete a key",
    .access = api_access::people,
    .answer = &delete_key,
-   .outcomes = deleted},
+   .outcomes = deleted,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::get,
    .path = "/api_key_scopes",
    .summary = "List the scopes that a key can be limited to",
    .access = api_access::read,
    .answer = &list_scopes,
-   .outcomes = listed_scopes},
+   .outcomes = listed_scopes,
+   .tenants = api_tenancy::no_data},
 };
 
 } // namespace keys_routes

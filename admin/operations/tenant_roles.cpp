@@ -1,0 +1,35 @@
+#include "admin/operations/tenant_roles.hpp"
+
+#include "actors/node.hpp"
+#include "actors/operations/cluster_versions.hpp"
+#include "admin/operations/errors.hpp"
+#include "auth/tenant_name.hpp"
+
+namespace troupe::admin {
+
+bool tenant_exists(const actors::record_board& records,
+                   const std::string& tenant) {
+  return tenant.empty()
+         || records.find(auth::tenant_record_key(tenant)).has_value();
+}
+
+base::result<void> check_grant(actors::node& node, const scoped_role& role,
+                               const std::string& manager) {
+  if (!manages(manager, role.tenant))
+    return base::error{base::error_kind::forbidden,
+                       "you can grant only roles of your own tenant, such as "
+                         + role_text(api_role::viewer, manager)};
+  if (role.tenant.empty())
+    return {};
+  if (auto ready =
+        actors::require_feature(node.shared(), base::features::tenants);
+      !ready)
+    return ready;
+  if (!tenant_exists(node.shared().records, role.tenant))
+    return ops::invalid("there is no tenant "
+                        + ops::in_quotes(server::shortened(role.tenant, 64))
+                        + "; create it first with troupe ctl tenant create");
+  return {};
+}
+
+} // namespace troupe::admin

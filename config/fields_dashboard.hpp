@@ -1,0 +1,122 @@
+#pragma once
+
+#include "config/field.hpp"
+#include "config/sections.hpp"
+
+namespace troupe::config {
+
+template <>
+inline constexpr std::string_view about<dashboard> =
+  "The dashboard, which the HTTP listener serves at `/`.";
+
+template <>
+inline const auto fields<dashboard> = field_list{
+  field{&dashboard::root,
+        "root",
+        {0, 4'096, "bytes"},
+        reload::cold,
+        "Directory whose files are served instead of the built-in dashboard, "
+        "for developing the dashboard. The built-in files are served if this "
+        "is empty."},
+  field{&dashboard::default_mfa, "default_mfa", reload::hot,
+        "With `totp`, every dashboard user needs a code from an authenticator "
+        "app to log in, and enrols at the next login."},
+  field{&dashboard::password_expired_time,
+        "password_expired_time",
+        {0ms, 3'650 * 24h},
+        reload::hot,
+        "How long the password of a local dashboard user is valid. An expired "
+        "password only allows changing it. With 0, passwords do not expire."}};
+
+template <>
+inline constexpr std::string_view about<dashboard_ldap> =
+  "The LDAP directory through which dashboard users log in.";
+
+template <>
+inline const auto fields<dashboard_ldap> = field_list{
+  field{&dashboard_ldap::enable, "enable", reload::hot,
+        "Whether dashboard users can log in through the directory. Local users "
+        "can log in in either case."},
+  field{&dashboard_ldap::server,
+        "server",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "HOST or HOST:PORT. The default port is 389, or 636 with TLS."},
+  field{&dashboard_ldap::username,
+        "username",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "The DN of the account that searches. If this is empty, searches are "
+        "anonymous."},
+  secret(field{&dashboard_ldap::password,
+               "password",
+               {0, 4'096, "bytes"},
+               reload::hot,
+               "The password of that account, or `file://PATH` for the content "
+               "of a file."}),
+  field{&dashboard_ldap::base_dn,
+        "base_dn",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "The DN below which users are searched."},
+  field{&dashboard_ldap::filter,
+        "filter",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "The filter that finds the entry of a user. `${username}` is the name "
+        "that the user has typed."},
+  field{&dashboard_ldap::username_attribute,
+        "username_attribute",
+        {1, 256, "bytes"},
+        reload::hot,
+        "The attribute that has the unique name of a user, such as "
+        "`sAMAccountName` in Active Directory."},
+  field{&dashboard_ldap::group_base_dn,
+        "group_base_dn",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "The DN below which group_filter searches. If this is empty, base_dn "
+        "is used."},
+  field{&dashboard_ldap::group_filter,
+        "group_filter",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "The filter that finds the groups of a user, with `${dn}` or "
+        "`${username}`. If this is empty, the user's attribute `memberOf` "
+        "lists them."},
+  field{&dashboard_ldap::roles, "roles", reload::hot,
+        "Entries `ROLE=GROUP_DN`, or `ROLE=*` for all users. The first one "
+        "that matches gives the role, and a user without a role is refused. "
+        "DNs contain commas, so this has to be an array in the file."},
+  field{&dashboard_ldap::query_timeout,
+        "query_timeout",
+        {1ms, 1min},
+        reload::hot,
+        "How long the directory may take for one login."},
+  field{&dashboard_ldap::tls, "ssl.enable", reload::hot,
+        "Whether to connect with TLS (LDAPS). Without it, passwords cross the "
+        "network unencrypted."},
+  field{&dashboard_ldap::tls_verify, "ssl.verify", reload::hot,
+        "Whether the server's certificate and its name are verified."},
+  field{&dashboard_ldap::cacertfile,
+        "ssl.cacertfile",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "PEM file of the CAs to trust instead of the system's."},
+  field{&dashboard_ldap::certfile,
+        "ssl.certfile",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "PEM file of the certificate to present to the server."},
+  field{&dashboard_ldap::keyfile,
+        "ssl.keyfile",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "PEM file of that certificate's key."},
+  field{&dashboard_ldap::server_name,
+        "ssl.server_name_indication",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "The name in the server's certificate, if it differs from the host."}};
+
+} // namespace troupe::config
