@@ -36,6 +36,7 @@ inline constexpr feature early_claims{"granting claims early", 6};
 inline constexpr feature access_backends{"storing an access back end", 7};
 inline constexpr feature tenants{"a tenant", 7};
 inline constexpr feature operator_logins{"this login method", 7};
+inline constexpr feature sm3_hashes{"storing an SM3 hash", 7};
 } // namespace features
 
 } // namespace troupe::base

@@ -30,11 +30,12 @@ struct ldap_verdict {
   [[noreturn]] void fail(const std::string& operation) const {
     const auto reason = operation + ": " + ldap_err2string(code)
                         + (diagnostic.empty() ? "" : " (" + diagnostic + ")");
+    if (code == LDAP_FILTER_ERROR) // an empty value can cause it
+      throw rejected(reason);
     for (const int lasting :
          {LDAP_INVALID_CREDENTIALS, LDAP_INAPPROPRIATE_AUTH,
           LDAP_INSUFFICIENT_ACCESS, LDAP_STRONG_AUTH_REQUIRED,
-          LDAP_CONFIDENTIALITY_REQUIRED, LDAP_INVALID_DN_SYNTAX, LDAP_REFERRAL,
-          LDAP_FILTER_ERROR})
+          LDAP_CONFIDENTIALITY_REQUIRED, LDAP_INVALID_DN_SYNTAX, LDAP_REFERRAL})
       if (code == lasting)
         throw misconfigured(reason);
     throw unavailable(reason);
@@ -118,7 +119,7 @@ public:
         const bool is_full = verdict.code == LDAP_SIZELIMIT_EXCEEDED
                              && std::ssize(entries) == request.entries_max;
         if (verdict.code != LDAP_SUCCESS && verdict.code != LDAP_NO_SUCH_OBJECT
-            && !is_full)
+            && verdict.code != LDAP_INVALID_DN_SYNTAX && !is_full)
           verdict.fail("LDAP search");
         return entries;
       }

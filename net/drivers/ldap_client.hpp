@@ -74,7 +74,8 @@ public:
   /// refused without asking, because servers take it for an anonymous bind.
   bool bind(const std::string& dn, std::string_view password,
             const patience& limit);
-  /// A base DN that does not exist gives no entries.
+  /// A base DN that does not exist gives no entries, and so does one that
+  /// cannot exist, such as `uid=,dc=org`.
   std::vector<ldap_entry> search(const ldap_search& request,
                                  const patience& limit);
 

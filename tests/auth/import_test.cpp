@@ -106,6 +106,18 @@ BOOST_AUTO_TEST_CASE(a_csv_of_emqx_is_taken_when_its_hashes_are_named) {
                  "3: the file does not say how this hash was made"});
 }
 
+BOOST_AUTO_TEST_CASE(pbkdf2_with_sm3_is_imported) {
+  // From Python's hashlib.pbkdf2_hmac.
+  const auto found =
+    users("user_id,password_hash,salt\nalice,"
+          "56ea89594e32dda359c1fa8b65431305dff9d8c601fb6baf99f34386a046e425"
+          ",salt\n",
+          hashed("pbkdf2-sm3:1000"));
+  BOOST_TEST(found.at(0).who.hash.starts_with("$pbkdf2-sm3$1000$"));
+  BOOST_TEST(verifies(found.at(0), "secret"));
+  BOOST_TEST(!verifies(found.at(0), "secreT"));
+}
+
 BOOST_AUTO_TEST_CASE(pbkdf2_sha512_and_bcrypt_of_emqx_are_taken) {
   const auto derived =
     to_hex(pbkdf2(hmac_hash::sha256, "secret", "salt", 1'000, 32));

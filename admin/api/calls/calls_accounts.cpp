@@ -1,5 +1,6 @@
 // Users with passwords, as EMQX's built-in database has them.
 
+#include "actors/operations/cluster_versions.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "auth/user_import.hpp"
@@ -294,6 +295,14 @@ api_result import_users(api_server& api, const api_request& request) {
   if (all.empty())
     return api_result::failure(400, "BAD_REQUEST",
                                "the file contains no users");
+  // A node of an older version could not read such a hash.
+  if (std::ranges::any_of(all, [](const auth::user& user) {
+        return user.hash.starts_with("$pbkdf2-sm3$");
+      }))
+    if (const auto enabled = actors::require_feature(
+          api.node().shared(), base::features::sm3_hashes);
+        !enabled)
+      return to_api(enabled.error());
   auto& shared =
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
   if (auto no = not_kept(api, shared.put(all)))

@@ -1,0 +1,8 @@
+foreach(part POSTGRESQL MYSQL REDIS LDAP)
+  if(TROUPE_${part})
+    string(TOLOWER ${part} name)
+    troupe_scripts(logins TIER standard LABELS backends TIMEOUT 900 SCRIPTS ${name})
+    also_with_long_cases(logins_${name})
+  endif()
+endforeach()
+troupe_scripts(logins TIER standard LABELS backends SCRIPTS sm3)

@@ -1,0 +1,158 @@
+"""Logins and ACL rules from OpenLDAP."""
+
+import base64
+import hashlib
+import unittest
+from collections.abc import Sequence
+
+from tests.auth.databases import suite
+from tests.auth.databases.relay import Relay
+from tests.auth.databases.suite import (ACCEPTED, BAD_PASSWORD, NOT_AUTHORIZED, SECRET, UNAVAILABLE,
+                                        new_name)
+from tests.support.targets.slapd import Slapd, ldif
+from tests.support.targets.target import Json
+from tests.support.tiers import long_tier
+
+DEVICES = f"ou=devices,{Slapd.SUFFIX}"
+BIND = {"type": "bind", "bind_password": "${password}"}
+BY_FILTER = {"base_dn": DEVICES, "filter": "(&(objectClass=mqttUser)(uid=${username}))"}
+ATTRIBUTES = {"publish": "mqttPublishTopic", "subscribe": "mqttSubscriptionTopic",
+              "all": "mqttPubSubTopic"}
+
+
+def hashed(scheme: str, digest: str, password: str = SECRET, salt: bytes = b"") -> str:
+    made = hashlib.new(digest, password.encode() + salt).digest() + salt
+    return "{" + scheme + "}" + base64.b64encode(made).decode()
+
+
+def dn_of(name: str) -> str:
+    return "uid=" + "".join(f"\\{byte:02x}" for byte in name.encode()) + f",{DEVICES}"
+
+
+def entry(name: str, **attributes: str | Sequence[str]) -> str:
+    return ldif(dn_of(name), {"objectClass": ["account", "mqttUser"], "uid": name, **attributes})
+
+
+class Tests(suite.Suite):
+    backend = "ldap"
+    directory: Slapd
+
+    @classmethod
+    def start_server(cls) -> None:
+        cls.directory = cls.cleanup.enter_context(Slapd(cls.folder))
+        cls.directory.add(ldif(DEVICES, {"objectClass": "organizationalUnit", "ou": "devices"}))
+        cls.server, cls.port, cls.tls = cls.directory.server, cls.directory.port, cls.directory.tls
+
+    def connection(self) -> Json:
+        return {"username": Slapd.ADMIN, "password": Slapd.PASSWORD,
+                "base_dn": "uid=${username}," + DEVICES}
+
+    def tls_connection(self) -> Json:
+        return {"server": f"127.0.0.1:{self.directory.tls_port}"}
+
+    def login_settings(self) -> Json:
+        return {"method": {"type": "hash"}}
+
+    def source_settings(self) -> Json:
+        return {}
+
+    def add_users(self, names: Sequence[str], password: str = SECRET, superuser: bool = False,
+                  tenant: str | None = None) -> None:
+        self.directory.add("".join(
+            entry(name, userPassword=hashed("SSHA", "sha1", password, b"\0sal\xff"),
+                  isSuperuser=str(superuser).upper(), tns=[tenant] if tenant else [])
+            for name in names))
+
+    def allow(self, name: str, rules: dict[str, str]) -> None:
+        self.directory.add(f"dn: {dn_of(name)}\nchangetype: modify\n" + "".join(
+            f"add: {ATTRIBUTES[action]}\n{ATTRIBUTES[action]}: {topic}\n-\n"
+            for topic, action in rules.items()))
+
+    def test_every_scheme(self) -> None:
+        self.use()
+        stored = [hashed("SHA", "sha1"), hashed("MD5", "md5"), hashed("SHA256", "sha256"),
+                  hashed("sha384", "sha384"), hashed("SHA512", "sha512"), hashed("SM3", "sm3"),
+                  hashed("SSHA512", "sha512", salt=b"salt"),
+                  "{SHA256}" + hashlib.sha256(SECRET.encode()).hexdigest().upper(),
+                  base64.b64encode(hashed("SHA", "sha1").encode()).decode(),
+                  ["{CRYPT}other", hashed("MD5", "md5", "old"), hashed("MD5", "md5")]]
+        unusable = [SECRET, "{SHA}", "{SSHA}c2hvcnQ=", "{CRYPT}" + SECRET, []]
+        users = {new_name(): value for value in stored + unusable}
+        self.directory.add("".join(entry(name, userPassword=users[name]) for name in users))
+        for name, value in users.items():
+            self.assertEqual(value in stored, self.log_in(name) == ACCEPTED, value)
+            self.assertIn(self.log_in(name, "wrong"), (BAD_PASSWORD, NOT_AUTHORIZED), value)
+
+    def test_a_bind_verifies_the_password_and_is_never_made_with_an_empty_one(self) -> None:
+        names = [new_name() for _ in range(3)]
+        self.add_users(names)
+        with Relay(self.port) as relay:
+            self.use(self.authenticator(method=BIND, server=relay.address, pool_size=1))
+            for name in names:
+                self.assertEqual(ACCEPTED, self.log_in(name))
+                for wrong in ("wrong", "", SECRET + "\0"):
+                    self.assertEqual(BAD_PASSWORD, self.log_in(name, wrong), wrong)
+            self.assertEqual(2, relay.accepted)  # One searches, and the other binds.
+
+    def test_a_disabled_entry_is_denied(self) -> None:
+        name = new_name()
+        self.directory.add(entry(name, userPassword=hashed("SHA", "sha1"), isEnabled="FALSE"))
+        for method in ({"type": "hash"}, BIND):
+            self.use(self.authenticator(method=method))
+            self.assertIn(self.log_in(name), (BAD_PASSWORD, NOT_AUTHORIZED))
+
+    def test_values_in_a_filter_stay_text(self) -> None:
+        self.use(self.authenticator(**BY_FILTER))
+        name, odd = self.new_user(), "(odd*\\ name=)"
+        self.add_users([odd])
+        for hostile in (name[:-1] + "*", "*", f"{name})(uid=*", name[:-1] + "\\3" + name[-1], ""):
+            self.assertEqual(BAD_PASSWORD, self.log_in(hostile), hostile)
+        self.assertEqual(ACCEPTED, self.log_in(name))
+        self.assertEqual(ACCEPTED, self.log_in(odd))
+
+    def test_several_entries_are_a_failure(self) -> None:
+        names = [new_name() for _ in range(3)]
+        self.add_users(names)
+        for count in (2, 3):
+            others = "".join(f"(uid={name})" for name in names[:count])
+            self.use(self.authenticator(base_dn=DEVICES, filter=f"(|{others})"))
+            self.assertEqual(UNAVAILABLE, self.log_in(names[0]))
+
+    def test_the_directory_s_spelling_replaces_the_client_s(self) -> None:
+        name = self.new_user()
+        for settings in ({}, BY_FILTER):
+            self.use(self.authenticator(**settings))
+            client_id = new_name("id")
+            self.connected(f" {name.upper()}", client_id)
+            self.assertEqual(name, self.api().get(f"/clients/{client_id}")["username"])
+
+    def test_a_referral_is_not_followed(self) -> None:
+        with Relay(self.port) as elsewhere:
+            name = self.new_user()
+            self.directory.add(ldif(f"ou=moved,{Slapd.SUFFIX}", {
+                "objectClass": ["referral", "extensibleObject"], "ou": "moved",
+                "ref": f"ldap://{elsewhere.address}/{DEVICES}"}))
+            self.use(self.authenticator(base_dn="uid=${username},ou=moved," + Slapd.SUFFIX))
+            self.assertEqual(UNAVAILABLE, self.log_in(name))
+            self.use(self.authenticator(**{**BY_FILTER, "base_dn": Slapd.SUFFIX}))
+            self.assertEqual(ACCEPTED, self.log_in(name))
+            self.assertEqual(0, elsewhere.accepted)
+
+    @long_tier
+    def test_a_bind_that_gets_no_answer_is_a_failure_and_no_wrong_password(self) -> None:
+        name = self.new_user()
+        with Relay(self.port) as relay:
+            relay.spoilers[SECRET.encode()] = lambda broker, _: broker.recv(1)
+            self.use(self.authenticator(method=BIND, server=relay.address, query_timeout="1s"))
+            self.assertEqual(UNAVAILABLE, self.log_in(name))
+
+    def test_malformed_settings_are_refused(self) -> None:
+        self.assert_refused_setting("base_dn", base_dn="devices")
+        self.assert_refused_setting("filter", filter="(&(uid=${username})")
+        self.assert_refused_setting("password", password="")
+        self.assert_refused_setting("method.bind_password",
+                                    method={"type": "bind", "bind_password": "constant"})
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,45 @@
+"""Logins and ACL rules from MariaDB."""
+
+import unittest
+
+from tests.auth.databases import sql_suite
+from tests.auth.databases.suite import BAD_PASSWORD, UNAVAILABLE, new_name
+from tests.support.targets.mariadb import Mariadb
+from tests.support.tiers import long_tier
+from tests.support.waiting import eventually
+
+
+class Tests(sql_suite.SqlSuite):
+    backend = "mysql"
+    database_class = Mariadb
+    preamble = "SET sql_mode = NO_BACKSLASH_ESCAPES;"
+
+    @long_tier
+    def test_every_hash(self) -> None:
+        self.check_every_hash()
+
+    def test_the_returned_user_name_replaces_a_spelling_that_mysql_matches(self) -> None:
+        self.use(self.authenticator(query=sql_suite.LOGIN.replace("SELECT", "SELECT username,")))
+        name, client_id = self.new_user(), new_name("id")
+        self.connected(name.upper() + " ", client_id)
+        self.assertEqual(name, self.api().get(f"/clients/{client_id}")["username"])
+        self.assertEqual(BAD_PASSWORD, self.log_in("0"))  # As a number, it would equal any name.
+
+    def test_a_procedure_may_return_the_row(self) -> None:
+        self.database.sql("CREATE PROCEDURE find_user(wanted TEXT) "
+                          + sql_suite.LOGIN.replace("${username}", "wanted"))
+        self.use(self.authenticator(query="CALL find_user(${username})", pool_size=1))
+        for _ in range(2):
+            self.connected(self.new_user())
+
+    @long_tier
+    def test_the_server_gives_up_a_query_that_timed_out(self) -> None:
+        endless = "SELECT COUNT(*) FROM seq_1_to_100000000000 WHERE seq % 2"
+        self.use(self.authenticator(query=endless, query_timeout="1s"))
+        self.assertEqual(UNAVAILABLE, self.log_in("anybody"))
+        eventually(lambda: not self.database.sql(
+            "SELECT id FROM information_schema.processlist WHERE info LIKE 'SELECT COUNT%'"))
+
+
+if __name__ == "__main__":
+    unittest.main()

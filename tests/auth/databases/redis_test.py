@@ -1,0 +1,87 @@
+"""Logins and ACL rules from Redis."""
+
+import json
+import unittest
+
+from tests.auth.databases import suite
+from tests.auth.databases.suite import ACCEPTED, BAD_PASSWORD, NOT_AUTHORIZED, SECRET, UNAVAILABLE
+from tests.support.targets.redis import DATABASE, Redis
+from tests.support.targets.target import PASSWORD, Json
+from tests.support.tiers import long_tier
+
+STORE = """for key, fields in pairs(cjson.decode(ARGV[1])) do
+  for name, value in pairs(fields) do redis.call('HSET', key, name, value) end
+end"""
+
+
+class Tests(suite.HashSuite):
+    backend = "redis"
+    redis: Redis
+
+    @classmethod
+    def start_server(cls) -> None:
+        cls.redis = Redis(cls.folder, cls.cleanup)
+        cls.redis.start()
+        cls.server, cls.port, cls.tls = cls.redis.server, cls.redis.port, cls.redis.tls
+
+    def connection(self) -> Json:
+        return {"redis_type": "single", "database": DATABASE, "password": PASSWORD}
+
+    def tls_connection(self) -> Json:
+        return {"server": f"127.0.0.1:{self.redis.tls_port}"}
+
+    def login_settings(self) -> Json:
+        return {"cmd": "HMGET mqtt_user:${username} password_hash salt is_superuser tns"}
+
+    def source_settings(self) -> Json:
+        return {"cmd": "HGETALL mqtt_acl:${username}"}
+
+    def store(self, users: dict[str, dict[str, str]], prefix: str = "mqtt_user:") -> None:
+        self.redis.call("EVAL", STORE, 0,
+                        json.dumps({prefix + name: fields for name, fields in users.items()}))
+
+    def allow(self, name: str, rules: dict[str, str]) -> None:
+        self.store({name: rules}, "mqtt_acl:")
+
+    @long_tier
+    def test_every_hash(self) -> None:
+        self.check_every_hash()
+
+    def test_hget_reads_one_field_as_a_user_that_may_do_nothing_else(self) -> None:
+        self.redis.call("ACL", "SETUSER", "reader", "on", ">reads", "~*", "+hget", "+select")
+        name = suite.new_name()
+        self.store({name: {"password": SECRET}}, "two words:")
+        self.use(self.authenticator(cmd='hget "two words:${username}" password', username="reader",
+                                    password="reads", password_hash_algorithm={"name": "plain"}))
+        self.assertEqual(ACCEPTED, self.log_in(name))
+        self.assertEqual(BAD_PASSWORD, self.log_in(name, "wrong"))
+        self.assertEqual(ACCEPTED, self.log_in("local", suite.LOCAL_PASSWORD))
+
+    def test_a_key_of_another_type_fails_only_its_user(self) -> None:
+        self.use()
+        self.redis.call("SET", "mqtt_user:text", "x")
+        self.assertEqual(UNAVAILABLE, self.log_in("text"))
+        self.assertEqual(ACCEPTED, self.log_in(self.new_user()))
+
+    def test_an_acl_rule_may_be_json_and_a_malformed_one_is_a_failure(self) -> None:
+        self.use(source=self.source())
+        name = self.new_user()
+        self.allow(name, {"a": json.dumps({"action": "all", "qos": [0, 1], "retain": False})})
+        client = self.connected(name)
+        self.assertLess(client.publish_acked("a"), 0x80)
+        self.assertEqual(NOT_AUTHORIZED, client.publish_acked("a", retain=True))
+        client.subscribe("a", options=2, code=NOT_AUTHORIZED)
+        for value in ("sometimes", "{", json.dumps({"action": "all", "permission": "deny"})):
+            name = self.new_user()
+            self.allow(name, {"a": value})
+            self.assertIsNone(self.connected(name).publish_acked("a"), value)
+
+    def test_other_commands_are_refused(self) -> None:
+        for command in ("DEL ${username}", "HMGET key salt", "HGET key password_hash salt", "HMGET",
+                        "HMGET key password_hash ${username}", "HGET 'key password_hash"):
+            self.assert_refused_setting("cmd", cmd=command)
+        self.assert_refused_setting("redis_type", redis_type="cluster")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,112 @@
+"""What PostgreSQL and MySQL have to do besides the common suite."""
+
+from tests.auth.databases import suite
+from tests.auth.databases.suite import ACCEPTED, BAD_PASSWORD, NOT_AUTHORIZED, SECRET, UNAVAILABLE
+from tests.support.targets.database import Database
+from tests.support.targets.target import PASSWORD, Json
+
+TABLES = """
+CREATE TABLE mqtt_user (username VARCHAR(100), password_hash TEXT, salt TEXT,
+  is_superuser BOOLEAN, tns TEXT);
+CREATE TABLE mqtt_acl (id SERIAL, username VARCHAR(100), permission TEXT, action TEXT, topic TEXT,
+  qos SMALLINT, retain SMALLINT);
+"""
+LOGIN = "SELECT password_hash, salt, is_superuser, tns FROM mqtt_user WHERE username = ${username}"
+
+
+class SqlSuite(suite.HashSuite):
+    database_class: type[Database]
+    database: Database
+    preamble = ""  # makes a backslash in a literal an ordinary character
+
+    @classmethod
+    def start_server(cls) -> None:
+        cls.database = cls.database_class(cls.folder, cls.cleanup)
+        cls.database.start()
+        cls.database.sql(TABLES)
+        cls.server, cls.port, cls.tls = cls.database.server, cls.database.port, cls.database.tls
+
+    def connection(self) -> Json:
+        return {"database": "plant", "username": "plain", "password": PASSWORD}
+
+    def tls_connection(self) -> Json:
+        return {"username": "secure"}
+
+    def login_settings(self) -> Json:
+        return {"query": LOGIN}
+
+    def source_settings(self) -> Json:
+        return {"query": "SELECT permission, action, topic, qos, retain FROM mqtt_acl "
+                         "WHERE username = ${username} ORDER BY id"}
+
+    def insert(self, table: str, rows: list[dict[str, str]]) -> None:
+        self.database.sql(self.preamble + "".join(
+            f"INSERT INTO {table} ({', '.join(row)}) VALUES ("
+            + ", ".join("'" + value.replace("'", "''") + "'" for value in row.values()) + ");"
+            for row in rows))
+
+    def store(self, users: dict[str, dict[str, str]]) -> None:
+        self.insert("mqtt_user", [{"username": name, **fields} for name, fields in users.items()])
+
+    def add_rules(self, name: str, *rules: dict[str, str]) -> None:
+        self.insert("mqtt_acl", [{"username": name, **rule} for rule in rules])
+
+    def allow(self, name: str, rules: dict[str, str]) -> None:
+        self.add_rules(name, *({"permission": "allow", "action": action, "topic": topic}
+                               for topic, action in rules.items()))
+
+    def test_a_quoted_placeholder_is_a_parameter_too(self) -> None:
+        name = self.new_user()
+        for condition in ('= "${username}"', "= '${username}' LIMIT 1;", "LIKE ${username}"):
+            self.use(self.authenticator(query=LOGIN.replace("= ${username}", condition)))
+            self.assertEqual(ACCEPTED, self.log_in(name), condition)
+            for hostile in ("atm%", "_" * len(name), "x' OR ''='", 'x" OR ""="'):
+                self.assertEqual(BAD_PASSWORD, self.log_in(hostile), (condition, hostile))
+
+    def test_the_first_row_counts_and_may_rename_the_user_and_set_attributes(self) -> None:
+        name, client_id = suite.new_name(), suite.new_name("id")
+        self.store({name: {"password_hash": SECRET, "salt": "1"}})
+        self.store({name: {"password_hash": "second", "salt": "2"}})
+        self.use(self.authenticator(
+            password_hash_algorithm={"name": "plain", "salt_position": "disable"},
+            query='SELECT username, password_hash AS password, REPEAT(\'x\', 300) AS '
+                  '"client_attrs.long" FROM mqtt_user WHERE username = LOWER(${username}) '
+                  "AND ${cert_subject} = '' ORDER BY salt"))
+        self.assertEqual(BAD_PASSWORD, self.log_in(name, "second"))
+        self.connected(name.upper(), client_id)
+        shown = self.api().get(f"/clients/{client_id}")
+        self.assertEqual((name, {"long": "x" * 300}), (shown["username"], shown["client_attrs"]))
+
+    def test_the_first_acl_row_that_fits_decides_and_null_means_any(self) -> None:
+        self.use(source=self.source())
+        name = self.new_user()
+        self.add_rules(name,
+                       {"permission": "deny", "action": "pub", "topic": "a/#", "retain": "1"},
+                       {"permission": "deny", "action": "all", "topic": "a/secret"},
+                       {"permission": "allow", "action": "all", "topic": "a/#"},
+                       {"permission": "allow", "action": "sub", "topic": "b", "qos": "1"})
+        client = self.connected(name)
+        self.assertLess(client.publish_acked("a/x"), 0x80)
+        self.assertEqual(NOT_AUTHORIZED, client.publish_acked("a/x", retain=True))
+        self.assertEqual(NOT_AUTHORIZED, client.publish_acked("a/secret"))
+        client.subscribe("b", options=2, code=NOT_AUTHORIZED)
+        client.subscribe("b", options=1, code=1)
+
+    def test_a_malformed_acl_row_is_a_failure(self) -> None:
+        self.use(source=self.source())
+        name = self.new_user()
+        self.add_rules(name, {"permission": "perhaps", "action": "all", "topic": "a"},
+                       {"permission": "allow", "action": "all", "topic": "#"})
+        self.assertIsNone(self.connected(name).publish_acked("a"))
+
+    def test_a_missing_table_is_a_failure_that_the_test_names(self) -> None:
+        definition = self.authenticator(query=LOGIN.replace("mqtt_user", "absent_table"))
+        self.use(definition)
+        self.assertEqual(UNAVAILABLE, self.log_in("local", suite.LOCAL_PASSWORD))
+        self.assertIn("absent_table",
+                      str(self.api().ask("POST", "/authentication/test", definition)[1]))
+
+    def test_a_query_that_cannot_be_bound_is_refused(self) -> None:
+        for query in ("SELECT 1; DROP TABLE mqtt_user", "SELECT * FROM users_${username}",
+                      "SELECT ${nothing}", "SELECT 'open", ";"):
+            self.assert_refused_setting("query", query=query)
