@@ -43,7 +43,8 @@ troupe_batch(troupe_actors clients/client_checks.cpp clients/client_news.cpp
   clients/connection_open.cpp clients/connection_packets.cpp clients/connection_time.cpp
   clients/connection_trace.cpp clients/connection_write.cpp clients/housekeeper.cpp
   clients/inside_door.cpp clients/listener.cpp clients/session.cpp
-  clients/session_close.cpp clients/subscriptions.cpp)
+  clients/session_close.cpp clients/subscriptions.cpp clients/client_link.cpp
+  clients/handshake.cpp clients/writer.cpp)
 troupe_batch(troupe_actors clients/session_deliver.cpp clients/session_publish.cpp
   clients/session_qos2.cpp clients/session_retained.cpp clients/session_subscribe.cpp
   clients/session_trace.cpp clients/shared_refusals.cpp clients/topic_aliases.cpp

@@ -21,18 +21,13 @@ using protocol::reason_code;
 
 connection::connection(caf::actor_config& config, reactor& on, int fd,
                        const listener_state& of, const net::endpoint& peer)
-  : typed_pinned_actor(config, on),
+  : typed_pinned_actor(config, on, of, peer),
     fd_(fd),
-    scope_(of),
     login_(std::make_unique<login>()),
-    peer_(peer),
     last_heard_(on.now()),
     connected_at_(on.now()) {
-  const auto& options = of.options();
-  if (options.tls || options.websocket || options.proxy_protocol)
-    opening_ = std::make_unique<opening>();
-  if (options.proxy_protocol)
-    opening_->proxy.emplace();
+  if (handshake::is_needed(of.options()))
+    handshake_ = std::make_unique<handshake>(of, on.openings(), on.now());
 }
 
 connection::~connection() {
@@ -51,15 +46,6 @@ void connection::begin(actor_handle self) {
     end(false, false, {"the socket cannot be watched"});
 }
 
-const client_account& connection::account() const noexcept {
-  static const client_account anonymous{};
-  return account_ ? *account_ : anonymous;
-}
-
-std::string connection::peer() const {
-  return peer_.size() != 0 ? peer_.to_string() : std::string{};
-}
-
 std::optional<client_info> connection::describe() const {
   if (session_ == nullptr)
     return std::nullopt;
@@ -75,11 +61,11 @@ std::optional<client_info> connection::describe() const {
   x.subscriptions = session_->subscription_count();
   x.in_flight = session_->rules().unacknowledged();
   x.queued = session_->queued();
-  x.received = traffic_.received;
-  x.sent = traffic_.sent;
+  x.received = publishes_received_;
+  x.sent = publishes_sent_;
   x.awaiting_release = session_->rules().awaiting_release().size();
-  x.bytes_received = traffic_.bytes_received;
-  x.bytes_sent = traffic_.bytes_sent;
+  x.bytes_received = bytes_received_;
+  x.bytes_sent = writer_.bytes_sent();
   x.blocked_for = blocked_for();
   x.mountpoint = mount();
   x.superuser = account().superuser;
@@ -102,9 +88,9 @@ std::size_t connection::subscription_count() const noexcept {
 }
 
 std::chrono::milliseconds connection::blocked_for() const noexcept {
-  return write_blocked_ ? std::chrono::duration_cast<std::chrono::milliseconds>(
-           here().now() - blocked_since_)
-                        : std::chrono::milliseconds{0};
+  return blocked() ? std::chrono::duration_cast<std::chrono::milliseconds>(
+           here().now() - writer_.blocked_since())
+                   : std::chrono::milliseconds{0};
 }
 
 // ---- reading ---------------------------------------------------------------
@@ -114,13 +100,13 @@ void connection::on_ready(std::uint32_t events) {
   const caf::strong_actor_ptr keep{ctrl()};
   try {
     if ((events & EPOLLOUT) != 0 && fd_ >= 0)
-      write();
+      write(true);
     constexpr std::uint32_t ended = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
     if ((events & (EPOLLIN | ended)) == 0 || fd_ < 0)
       return;
     if (waits())
       pause_reading(true); // what follows a CONNECT waits for the answer to it
-    else if (opening_)
+    else if (handshake_)
       open_on((events & ended) != 0);
     else if (!reading_paused_)
       read((events & ended) != 0);
@@ -168,7 +154,7 @@ void connection::read(bool to_the_end) {
           wants_flush(); // an answer of its own
         return;
       }
-      if (got < 0 && transport_ && (opening_ || errno == EPROTO)) {
+      if (got < 0 && transport_ && (handshake_ || errno == EPROTO)) {
         transport_failed();
         return;
       }
@@ -181,7 +167,7 @@ void connection::read(bool to_the_end) {
     }
     count(numbers.reads);
     here().has_read(static_cast<std::size_t>(got));
-    traffic_.bytes_received += static_cast<std::uint64_t>(got);
+    bytes_received_ += static_cast<std::uint64_t>(got);
     if (kept != 0) { // the packet goes on where it broke off
       std::memcpy(buffer, input_.view().data(), kept);
       input_.clear();
@@ -224,13 +210,6 @@ void connection::take(protocol::bytes_view fresh) {
 
 // ---- the socket and its memory ---------------------------------------------
 
-void connection::hold_buffers() {
-  if (holds_buffers_ || here().dials().idle_buffer_release.count() == 0)
-    return;
-  holds_buffers_ = true;
-  here().release_later(self_);
-}
-
 bool connection::release_buffers() {
   if (here().now() - last_heard_ < here().dials().idle_buffer_release)
     return false;
@@ -245,7 +224,7 @@ bool connection::release_buffers() {
 std::uint32_t connection::wanted_events() const noexcept {
   constexpr std::uint32_t reading = EPOLLIN | EPOLLRDHUP;
   constexpr std::uint32_t writing = EPOLLOUT;
-  return EPOLLET | (write_blocked_ ? writing : 0U)
+  return EPOLLET | (blocked() ? writing : 0U)
          | (reading_paused_ ? 0U : reading);
 }
 
@@ -305,8 +284,7 @@ void connection::close(reason_code why, std::string_view cause, bool discard) {
 void connection::end(bool discard_will, bool discard, const ending& why) {
   if (fd_ < 0)
     return;
-  if (!write_blocked_ && has_output())
-    send_some();
+  writer_.write_once(write_target());
   if (here().tracing())
     trace_cause("disconnected", why.text);
   log(log_level::debug, "connection.closed", why.text);
@@ -328,8 +306,7 @@ void connection::end(bool discard_will, bool discard, const ending& why) {
 void connection::close_socket() {
   here().forget(*this);
   net::timing_wheel::disarm(*this);
-  output_.reset();
-  count_unsent();
+  writer_.close(here().numbers());
   if (fd_ < 0)
     return;
   end_transport();

@@ -2,14 +2,13 @@
 // One client's socket.
 
 #include "actors/clients/client_info.hpp"
+#include "actors/clients/client_link.hpp"
 #include "actors/clients/end_reasons.hpp"
+#include "actors/clients/handshake.hpp"
 #include "actors/clients/login.hpp"
-#include "actors/clients/output.hpp"
 #include "actors/clients/pace.hpp"
 #include "actors/clients/permissions.hpp"
-#include "actors/clients/topic_aliases.hpp"
 #include "actors/routing/reactor.hpp"
-#include "net/proxy_protocol.hpp"
 #include "net/tcp.hpp"
 #include "net/transport.hpp"
 #include "protocol/byte_buffer.hpp"
@@ -24,13 +23,13 @@ namespace troupe::actors {
 
 class session;
 
-/// Reads and cuts packets, encodes and writes them, and knows when to wait.
-/// What they mean is for others to say: `login` until the client has its
-/// session, then `session`; `permissions` has what the rules said.
+/// The `client_link` of an MQTT socket. It reads and decodes packets, and
+/// decides when to stop reading. `handshake` precedes MQTT, `login` handles the
+/// packets until the client has a session, and `session` handles the rest.
+/// `permissions` keeps the decisions of the ACL.
 class connection final
-  : public typed_pinned_actor<connection, connection_interface>,
+  : public typed_pinned_actor<connection, connection_interface, client_link>,
     private net::socket_handler,
-    private net::flushable,
     private net::timing_wheel::timer {
 public:
   connection(caf::actor_config& config, reactor& on, int fd,
@@ -55,25 +54,23 @@ public:
   void handle(const eviction& by);
   void handle(const kick& x);
 
-  // ---- for its session -----------------------------------------------------
+  // ---- for its session, see `client_link` ----------------------------------
 
-  protocol::protocol_version version() const noexcept { return version_; }
+  auth::identity identity() const override;
+  auth::decision
+  may_subscribe(const protocol::subscription_request& one) override;
+  bool may_have(std::string_view topic, protocol::qos qos) override;
+  void slow_down(std::size_t bytes) override;
+  void publications_committed() override;
+  void close(protocol::reason_code why, std::string_view cause,
+             bool discard = false) override;
+  std::uint16_t will_hold_s() const noexcept override;
+
+  // ---- for its reactor -----------------------------------------------------
+
   /// Gives buffers back that a quiet client does not need.
   /// @returns false if it was not quiet for `actors.idle_buffer_release`.
   bool release_buffers();
-  /// False while so much waits for the socket that more should be queued.
-  bool writable() const noexcept {
-    return !output_ || output_->size() < scope_.options().output_high_watermark;
-  }
-  /// Whether its socket takes no more for now.
-  bool blocked() const noexcept { return write_blocked_; }
-  /// Does not read it for a while: more waits than should.
-  /// @param bytes  that it has just published: small ones cause little of that.
-  void slow_down(std::size_t bytes);
-  /// Nothing that the client published waits in shards any more.
-  void publications_committed();
-  /// Whether the client may subscribe to it; `later`: its packet is held.
-  auth::decision may_subscribe(const protocol::subscription_request& one);
   /// Runs `f` for the client: what it throws ends this one and no other.
   template <class F>
   void guarded(F&& f) {
@@ -85,44 +82,6 @@ public:
       end(false, false, {"internal error"});
     }
   }
-  /// Which traces follow this client.
-  trace_mask traces_of_this() const;
-  /// A line of a trace about this client.
-  trace_event trace_line(std::string_view event) const;
-  trace_event trace_line(std::string_view event,
-                         const protocol::message& what) const;
-  void write_trace(trace_mask to, trace_event&& line) const {
-    here().write_trace(to, std::move(line));
-  }
-  /// What holds for clients of its listener.
-  const mqtt_options& limits() const noexcept { return scope_.mqtt(); }
-  /// What stands in front of all topics of this client; empty: nothing.
-  std::string_view mount() const noexcept {
-    return account_ ? std::string_view{account_->mountpoint}
-                    : std::string_view{};
-  }
-  /// Bytes of `topic`'s front that are its mountpoint.
-  std::uint16_t prefix_of(std::string_view topic) const noexcept {
-    return mount_size_ != 0 && topic.starts_with(mount()) ? mount_size_
-                                                          : std::uint16_t{0};
-  }
-  /// Whether the rules of now would let the client subscribe to `topic`.
-  bool may_have(std::string_view topic, protocol::qos qos);
-  /// The receiver's limit, fixed header included.
-  std::size_t packet_limit() const noexcept { return packet_limit_; }
-  void send(const protocol::message& message, const protocol::delivery& how);
-  void send_ack(protocol::packet_type type, std::uint16_t packet_identifier,
-                protocol::reason_code reason);
-  void send_suback(std::uint16_t packet_identifier,
-                   std::span<const protocol::reason_code> reasons);
-  void send_unsuback(std::uint16_t packet_identifier,
-                     std::span<const protocol::reason_code> reasons);
-  /// Ends the connection; in MQTT 5.0 says why first.
-  /// @param discard  the session ends, whatever its expiry.
-  void close(protocol::reason_code why, std::string_view cause,
-             bool discard = false);
-  /// How long the shard holds the Will back if the connection ends now.
-  std::uint16_t will_hold_s() const noexcept;
 
   // ---- for operators -------------------------------------------------------
 
@@ -137,43 +96,27 @@ public:
   std::size_t subscription_count() const noexcept;
   /// The limits of its listener have changed.
   void limits_changed();
-  const listener_state& scope() const noexcept { return scope_; }
   /// Nothing before CONNACK.
   std::optional<client_info> describe() const;
   session* its_session() const noexcept { return session_; }
-  client_ref self() const noexcept { return self_; }
   /// PUBLISH packets and bytes of MQTT, both ways.
   std::uint64_t messages() const noexcept {
-    return traffic_.received + traffic_.sent;
+    return publishes_received_ + publishes_sent_;
   }
   std::uint64_t bytes() const noexcept {
-    return traffic_.bytes_received + traffic_.bytes_sent;
+    return bytes_received_ + writer_.bytes_sent();
   }
   /// How long its socket has taken nothing.
   std::chrono::milliseconds blocked_for() const noexcept;
   const std::string* user_name() const noexcept {
     return account_ && account_->user_name ? &*account_->user_name : nullptr;
   }
-  const net::endpoint& remote() const noexcept { return peer_; }
   net::endpoint local() const { return net::endpoint::local_of(fd_); }
-  /// As far as it is known by now.
-  auth::identity identity() const;
   std::chrono::steady_clock::time_point connected_at() const noexcept {
     return connected_at_;
   }
 
 private:
-  /// What comes before MQTT, as long as it lasts: PROXY, TLS, WebSocket.
-  struct opening {
-    /// As much of a PROXY header as there is; none is waited for without.
-    std::optional<std::vector<std::uint8_t>> proxy;
-    bool certificate_told = false; ///< a balancer speaks for the client's TLS
-    bool to_the_end = false;       ///< the client has ended already
-    bool heard = false;            ///< a byte has come through the transport
-    bool queued = false;           ///< waits for `open`
-    bool has_turn = false;         ///< counts as a handshake under way
-    std::chrono::steady_clock::time_point queued_since; ///< last
-  };
   /// In a cluster: the shards that catch up for the SUBSCRIBE packets that have
   /// been read. Packets that are read later need another catch-up.
   struct catch_up {
@@ -190,9 +133,6 @@ private:
   enum class verdict : std::uint8_t { yes, no };
   static constexpr std::string_view subscription_lost =
     "the ACL no longer allows one of its subscriptions";
-
-  /// The account of a connected client.
-  const client_account& account() const noexcept;
 
   void on_end() override;
   void on_ready(std::uint32_t events) override;
@@ -218,17 +158,9 @@ private:
   void open_on(bool to_the_end);
   /// @returns whether what follows the header may be read now.
   bool read_proxy_header();
-  void take_proxy_header(net::proxy_header&& header);
-  void refuse_stranger(std::string_view why);
-  void begin_transport();
-  void give_turn_back() noexcept;
-  std::chrono::steady_clock::time_point turn_end() const noexcept;
   void opened();
-  void queue_opening(bool to_the_end);
   void end_transport() noexcept;
-  std::chrono::steady_clock::time_point opening_deadline() const noexcept;
-  /// @returns whether it was, and the connection is ended.
-  bool opening_overdue(std::chrono::steady_clock::time_point now);
+  void handshake_timed_out();
   void transport_failed();
   /// As recv(2).
   ssize_t receive_some(std::uint8_t* to, std::size_t room);
@@ -275,11 +207,6 @@ private:
   /// Publishes and logs that the connection of a client with a session ends.
   void report_end(const ending& why);
   // connection_access.cpp
-  /// Whether there are rules about what it may do.
-  bool asks_rules() const noexcept {
-    return here().access().authorization != nullptr
-           && scope_.options().authorization;
-  }
   /// @param holds  if `later` is answered: whether the packet is held until
   ///               the answer is there.
   auth::decision may(const auth::request& what, bool holds = true);
@@ -335,34 +262,15 @@ private:
   void close_socket();
   void leave_reactor();
   // connection_write.cpp
-  void write(bool may_end = true);
+  writer::target write_target() const noexcept;
+  void write(bool may_end) override;
   void on_write_error(int error, bool may_end);
-  void wants_flush();
-  /// Tells the reactor how much waits for the socket.
-  void count_unsent() noexcept;
-  void hold_buffers();
-  output& out();
-  /// Whether anything waits for the socket.
-  bool has_output() const noexcept;
-  /// One call of the socket, or of what lies before it. @returns as send(2).
-  ssize_t send_some();
-  ssize_t send_through();
-  /// Counts what went through the transport. @returns what it wrote.
-  std::uint64_t count_traffic() noexcept;
-  protocol::delivery for_this_client(const protocol::message& message,
-                                     protocol::delivery how);
-  void encode(const protocol::message& message, const protocol::delivery& how);
   // connection_trace.cpp; only while something is traced
-  trace_event with_names(trace_event line) const;
   void trace_connect() const;
   void trace_cause(std::string_view event, std::string_view cause) const;
   void trace_refused(protocol::reason_code why, std::string_view cause) const;
   void trace_connected(bool session_present) const;
   void trace_in(const protocol::frame& in) const;
-  void trace_out(protocol::packet_type type, std::uint16_t packet_identifier,
-                 std::span<const protocol::reason_code> reasons) const;
-  void trace_sent(const protocol::message& what,
-                  const protocol::delivery& how) const;
   void trace_decision(const auth::request& what, auth::decision answer,
                       std::string_view by) const;
   /// Edge-triggered: a change is told once, and what is there already when
@@ -370,19 +278,13 @@ private:
   std::uint32_t wanted_events() const noexcept;
   void watch_again();
   void pause_reading(bool pause);
-  std::string peer() const;
   /// A line of the log that says who it is.
   void log(log_level level, std::string_view cause, std::string_view text,
            std::string_view topic = {}) const;
   void log(const auth::identity& who, log_level level, std::string_view cause,
            std::string_view text, std::string_view topic = {}) const;
 
-  // A delivery reads only the members up to `traffic_`, so they lie together.
   int fd_; ///< -1: closed, but a claim may still be under way
-  protocol::protocol_version version_ = protocol::protocol_version::mqtt_5_0;
-  bool write_blocked_ = false;
-  bool writing_ = false;
-  bool awaits_routes_ = false; ///< see `await_routes`
   bool reading_paused_ = false;
   /// A SUBSCRIBE waits for what the client published before it.
   bool behind_publications_ = false;
@@ -391,25 +293,16 @@ private:
   bool done_in_part_ = false;
   bool left_unread_ = false; ///< `read` stopped before the socket was empty
   bool read_queued_ = false; ///< waits for `read_on`
-  bool holds_buffers_ = false;
   bool redirecting_ = false; ///< `giving_way_` is for a drain, not a takeover
   bool redirected_ = false;  ///< a drain has ended the connection
   claim_state claim_ = claim_state::committed;
   bool problem_information_ = true;
   bool clean_start_ = true;
   bool outlives_connection_ = false;   ///< the session was to, by the CONNECT
-  std::uint16_t mount_size_ = 0;       ///< of `mount`
   std::optional<eviction> giving_way_; ///< as soon as no packet is held
-  const listener_state& scope_;
-  std::unique_ptr<output> output_;         ///< null while nothing waits
-  std::unique_ptr<topic_aliases> aliases_; ///< null: there are none
-  std::size_t packet_limit_ = protocol::no_packet_limit;
-  struct {
-    std::uint64_t received = 0; ///< PUBLISH packets
-    std::uint64_t sent = 0;     ///< likewise
-    std::uint64_t bytes_received = 0;
-    std::uint64_t bytes_sent = 0;
-  } traffic_;
+  std::uint16_t keep_alive_ = 0;       ///< seconds, 0: off
+  std::uint64_t publishes_received_ = 0;
+  std::uint64_t bytes_received_ = 0; ///< of MQTT
 
   /// Limits that hold as its CONNACK said; 0: it was told none.
   struct {
@@ -417,22 +310,15 @@ private:
     std::uint32_t packet_max = 0;
   } told_;
   std::size_t last_words_ = 0;   ///< bytes to read while giving way
-  std::uint16_t keep_alive_ = 0; ///< seconds, 0: off
-  std::uint32_t unsent_ = 0;     ///< as counted
-  client_ref self_;
   session* session_ = nullptr;   ///< null: not connected yet, or any more
   std::unique_ptr<login> login_; ///< null: it is over
-  net::endpoint peer_; ///< kept: a socket that was reset cannot tell it
-  protocol::byte_buffer input_; ///< of an unfinished packet
-  std::unique_ptr<opening> opening_;
+  protocol::byte_buffer input_;  ///< of an unfinished packet
+  std::unique_ptr<handshake> handshake_;      ///< null: it is over
   std::unique_ptr<net::transport> transport_; ///< null: the socket itself
   std::unique_ptr<net::peer_certificate> certificate_; ///< of a TLS client
   /// When a packet came last, or a good part of a large one.
   std::chrono::steady_clock::time_point last_heard_;
-  std::chrono::steady_clock::time_point blocked_since_;
   std::chrono::steady_clock::time_point connected_at_;
-  /// Null until the session is there, and for an empty account.
-  std::unique_ptr<client_account> account_;
   std::unique_ptr<permissions> permissions_; ///< null: nothing was asked
   /// Whether the client may publish its Will; null: it has none, or no rules.
   std::unique_ptr<permissions::question> will_;

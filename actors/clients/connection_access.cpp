@@ -182,11 +182,10 @@ connection::may_subscribe(const protocol::subscription_request& one) {
 // ---- changes of the rules --------------------------------------------------
 
 bool connection::may_have(std::string_view topic, protocol::qos qos) {
-  return !asks_rules()
-         || may({auth::action::subscribe, topic.substr(prefix_of(topic)), qos,
-                 false},
-                false)
-              != auth::decision::deny;
+  return may({auth::action::subscribe, topic.substr(prefix_of(topic)), qos,
+              false},
+             false)
+         != auth::decision::deny;
 }
 
 std::size_t connection::drop_what_is_not_allowed() {

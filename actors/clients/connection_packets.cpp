@@ -146,7 +146,7 @@ bool connection::on_packet(const protocol::frame& in) {
 bool connection::on_publish(const protocol::frame& in) {
   if (!looks_again()) {
     count(here().numbers().publish_received);
-    ++traffic_.received;
+    ++publishes_received_;
   }
   auto decoded = protocol::decode_publish(in, version_);
   if (!decoded)

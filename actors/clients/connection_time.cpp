@@ -25,7 +25,7 @@ constexpr std::chrono::milliseconds routes_timeout{200};
 
 void connection::take_what_waited() {
   last_heard_ = here().now(); // it was our own choice not to listen
-  if (!write_blocked_ || writable()) {
+  if (!blocked() || writable()) {
     if (std::exchange(left_unread_, false) && !reading_paused_)
       watch_again();
     pause_reading(false);
@@ -163,11 +163,14 @@ void connection::await_routes(const shard::session_record& resumed) {
       here().after_catch_up(shard, arrived, true);
     }
   }
-  awaits_routes_ = *left != 0;
+  writer_.hold(*left != 0);
 }
 
 void connection::stop_awaiting_routes() {
-  if (std::exchange(awaits_routes_, false) && fd_ >= 0)
+  if (!writer_.is_held())
+    return;
+  writer_.hold(false);
+  if (fd_ >= 0)
     wants_flush();
 }
 
@@ -195,10 +198,8 @@ connection::keep_alive_end() const noexcept {
 
 void connection::arm_timer() {
   auto deadline = std::chrono::steady_clock::time_point::max();
-  if (opening_) {
-    if (!opening_->queued)
-      deadline = opening_->has_turn ? std::min(opening_deadline(), turn_end())
-                                    : opening_deadline();
+  if (handshake_) {
+    deadline = handshake_->next_deadline().value_or(deadline);
   } else if (login_) {
     deadline =
       login_->deadline(connected_at_, surroundings()).value_or(deadline);
@@ -209,11 +210,11 @@ void connection::arm_timer() {
     deadline = std::min(deadline, answer_deadline());
   if (paced())
     deadline = std::min(deadline, pace_->go_on_at());
-  if (awaits_routes_)
+  if (writer_.is_held())
     deadline = std::min(deadline, connected_at_ + routes_timeout);
-  if (write_blocked_)
-    deadline =
-      std::min(deadline, blocked_since_ + scope_.options().send_timeout);
+  if (blocked())
+    deadline = std::min(deadline, writer_.blocked_since()
+                                    + scope_.options().send_timeout);
   if (deadline != std::chrono::steady_clock::time_point::max())
     here().wheel().arm(*this, deadline);
   else
@@ -223,7 +224,8 @@ void connection::arm_timer() {
 void connection::time_passed() {
   const auto now = here().now();
   auto& numbers = here().numbers();
-  if (write_blocked_ && now >= blocked_since_ + scope_.options().send_timeout) {
+  if (blocked()
+      && now >= writer_.blocked_since() + scope_.options().send_timeout) {
     count(numbers.close_send_timeout);
     end(false, false,
         {after_time("the client does not read", scope_.options().send_timeout,
@@ -231,7 +233,7 @@ void connection::time_passed() {
          "send_timeout"});
     return;
   }
-  if (awaits_routes_ && now >= connected_at_ + routes_timeout)
+  if (writer_.is_held() && now >= connected_at_ + routes_timeout)
     stop_awaiting_routes();
   if (paced() && now >= pace_->go_on_at()) {
     if (pace_->waits_for_load() && commits_late()) {
@@ -249,11 +251,11 @@ void connection::time_passed() {
     if (fd_ < 0)
       return;
   }
-  if (opening_) {
-    if (!opening_->queued && opening_->has_turn && now >= turn_end())
-      give_turn_back();
-    if (opening_overdue(now))
+  if (handshake_) {
+    if (handshake_->is_overdue(now)) {
+      handshake_timed_out();
       return;
+    }
   } else if (login_) {
     const auto at = surroundings();
     if (const auto until = login_->deadline(connected_at_, at);

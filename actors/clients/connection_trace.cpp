@@ -10,29 +10,6 @@ namespace troupe::actors {
 
 using protocol::packet_type;
 
-trace_mask connection::traces_of_this() const {
-  const auto who = identity();
-  return here().traces().of_client({who.client_id, who.user_name.value_or(""),
-                                    peer_.size() != 0 ? &peer_ : nullptr});
-}
-
-trace_event connection::with_names(trace_event line) const {
-  const auto who = identity();
-  line.text("client", who.client_id).some("user", who.user_name.value_or(""));
-  return line;
-}
-
-trace_event connection::trace_line(std::string_view event) const {
-  auto line = with_names(here().trace_line(event));
-  line.some("peer", peer()).text("listener", scope_.id());
-  return line;
-}
-
-trace_event connection::trace_line(std::string_view event,
-                                   const protocol::message& what) const {
-  return with_names(here().trace_line(event, what));
-}
-
 void connection::trace_connect() const {
   const auto to = traces_of_this();
   if (to == 0)
@@ -107,51 +84,6 @@ void connection::trace_in(const protocol::frame& in) const {
         });
       line.text("filters", filters);
     }
-  write_trace(to, std::move(line));
-}
-
-void connection::trace_out(
-  packet_type type, std::uint16_t packet_identifier,
-  std::span<const protocol::reason_code> reasons) const {
-  const auto to = traces_of_this();
-  if (to == 0)
-    return;
-  auto line = trace_line("out");
-  line.text("packet", protocol::to_string(type));
-  if (packet_identifier != 0)
-    line.number("packet_identifier", packet_identifier);
-  if (reasons.size() == 1) {
-    line.reason(reasons[0]);
-  } else if (!reasons.empty()) {
-    std::string all;
-    for (const auto x : reasons)
-      all.append(all.empty() ? "" : " ")
-        .append(std::to_string(static_cast<int>(x)));
-    line.text("reasons", all);
-  }
-  write_trace(to, std::move(line));
-}
-
-void connection::trace_sent(const protocol::message& what,
-                            const protocol::delivery& how) const {
-  const auto to = traces_of_this() | here().traces_of(what);
-  if (to == 0)
-    return;
-  auto line = trace_line("sent", what);
-  line.number("qos", static_cast<int>(how.qos));
-  if (how.packet_identifier != 0)
-    line.number("packet_identifier", how.packet_identifier);
-  if (how.dup)
-    line.flag("dup", true);
-  if (how.retain)
-    line.flag("retain", true);
-  if (what.is_live())
-    line.number("after_us",
-                std::chrono::duration_cast<std::chrono::microseconds>(
-                  here().exact_now() - what.received_exactly())
-                  .count());
-  if (write_blocked_)
-    line.flag("socket_full", true);
   write_trace(to, std::move(line));
 }
 

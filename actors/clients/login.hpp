@@ -20,6 +20,7 @@ namespace troupe::actors {
 struct client_account {
   std::optional<std::string> user_name;
   std::string mountpoint; ///< in front of all its topics; empty: nothing
+  std::string tenant;     ///< empty: none
   bool superuser = false;
   std::uint64_t version = 0; ///< of the account, as `auth::account`
   std::shared_ptr<const auth::authenticator> by; ///< null: nobody knew it
@@ -27,8 +28,8 @@ struct client_account {
 
   /// Whether every member has its default, as for an anonymous client.
   bool empty() const noexcept {
-    return !user_name && mountpoint.empty() && !superuser && version == 0 && !by
-           && !exchange;
+    return !user_name && mountpoint.empty() && tenant.empty() && !superuser
+           && version == 0 && !by && !exchange;
   }
 };
 

@@ -1,6 +1,6 @@
 #include "actors/clients/session.hpp"
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/client_link.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "protocol/hash.hpp"
 
@@ -10,7 +10,7 @@ namespace troupe::actors {
 
 namespace {
 
-protocol::client_session_options options_for(const connection& link,
+protocol::client_session_options options_for(const client_link& link,
                                              reactor& on,
                                              std::uint16_t receive_maximum) {
   const auto& limits = link.limits();

@@ -18,7 +18,7 @@
 
 namespace troupe::actors {
 
-class connection;
+class client_link;
 
 /// Runs on the reactor of its connection and lives exactly as long as that:
 /// an offline durable session is a record in its shard. Carries packets and
@@ -29,7 +29,7 @@ class session final : public typed_pinned_actor<session, session_interface> {
 public:
   struct setup {
     client_ref self;
-    connection* link = nullptr;
+    client_link* link = nullptr;
     std::string client_id;
     std::uint64_t epoch = 0;           ///< as granted
     std::uint64_t incarnation = 0;     ///< likewise
@@ -390,7 +390,7 @@ private:
   std::shared_ptr<shard::session_record> make_record();
 
   // A delivery reads the members up to `rules_`, which share two cache lines.
-  connection* connection_;
+  client_link* connection_;
   std::unique_ptr<extras> extras_;
   std::uint64_t hash_;
   protocol::protocol_version version_;

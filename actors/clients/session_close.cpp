@@ -1,6 +1,6 @@
 // How a session ends, or goes to sleep in its shard.
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/client_link.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
 #include "protocol/hash.hpp"

@@ -1,6 +1,6 @@
 // What goes to a client.
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/client_link.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
@@ -318,7 +318,8 @@ void session::send_now(outbound&& x) {
 bool session::still_allowed(const outbound& x) const {
   const auto topic = x.message->topic();
   // Rules may allow a filter and not each topic in it.
-  return connection_->may_have(topic, x.qos) || subscriptions_.matches(topic);
+  return !connection_->asks_rules() || connection_->may_have(topic, x.qos)
+         || subscriptions_.matches(topic);
 }
 
 void session::pump() {

@@ -1,6 +1,6 @@
 // What a client publishes and acknowledges.
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/client_link.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"

@@ -1,7 +1,7 @@
 // QoS 2 of durable sessions: its states are committed before they are relied
 // on, so that a crash brings nothing twice.
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/client_link.hpp"
 #include "actors/clients/session.hpp"
 
 #include <algorithm>

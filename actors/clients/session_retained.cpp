@@ -1,7 +1,7 @@
 // Retained messages for new subscriptions, and the live ones that wait for
 // them.
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/client_link.hpp"
 #include "actors/clients/session.hpp"
 #include "shard/state/retained_scan.hpp"
 

@@ -1,6 +1,6 @@
 // SUBSCRIBE and UNSUBSCRIBE.
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/client_link.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "shard/rules.hpp"

@@ -1,7 +1,7 @@
 // What a session writes to traces: the journey of messages. Nothing here runs
 // while nothing is traced.
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/client_link.hpp"
 #include "actors/clients/session.hpp"
 
 namespace troupe::actors {

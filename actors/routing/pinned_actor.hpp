@@ -87,15 +87,15 @@ private:
 };
 
 /// A pinned actor that takes the messages of an `interface`: `Self::handle` is
-/// called with each.
-template <class Self, class Interface>
+/// called with each. `Base` is `pinned_actor` or derived from it.
+template <class Self, class Interface, class Base = pinned_actor>
 class typed_pinned_actor;
 
-template <class Self, class... Messages>
-class typed_pinned_actor<Self, interface<Messages...>> : public pinned_actor {
+template <class Self, class Base, class... Messages>
+class typed_pinned_actor<Self, interface<Messages...>, Base> : public Base {
 public:
   using actor_handle = actor_of<interface<Messages...>>;
-  using pinned_actor::pinned_actor;
+  using Base::Base;
 
 private:
   void receive(caf::type_erased_tuple& content) final {

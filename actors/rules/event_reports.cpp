@@ -46,7 +46,7 @@ json::object of_properties(protocol::user_properties_view all) {
   return made;
 }
 
-json::object of_client(const connection& who) {
+json::object of_client(const client_link& who) {
   const auto known = who.identity();
   json::object made{{"clientid", known.client_id},
                     {"peerhost", who.remote().address()},
@@ -105,7 +105,7 @@ bool is_told_of(const protocol::message& what) {
 
 // ---- messages --------------------------------------------------------------
 
-void report_delivered(reactor& on, const connection& to,
+void report_delivered(reactor& on, const client_link& to,
                       const protocol::message& what, protocol::qos level) {
   if (!is_told_of(what))
     return;
@@ -115,7 +115,7 @@ void report_delivered(reactor& on, const connection& to,
   report(on, rule_event::message_delivered, facts, &what);
 }
 
-void report_acked(reactor& on, const connection& by,
+void report_acked(reactor& on, const client_link& by,
                   const protocol::outbound& what,
                   const protocol::ack_packet& ack) {
   if (!is_told_of(*what.message))
@@ -141,7 +141,7 @@ void report_dropped(reactor& on, const protocol::message& what,
   report(on, rule_event::message_dropped, facts, &what);
 }
 
-void report_refused(reactor& on, const connection& who,
+void report_refused(reactor& on, const client_link& who,
                     const protocol::publish_packet& what, reason_code why) {
   const auto from = origin_of(on, who, what.dup);
   const auto made =
@@ -155,7 +155,7 @@ void report_refused(reactor& on, const connection& who,
   report_dropped(on, *made, word_of(why));
 }
 
-void report_undelivered(reactor& on, const connection& to,
+void report_undelivered(reactor& on, const client_link& to,
                         std::string_view client_id,
                         const protocol::message& what,
                         protocol::drop_reason why) {
@@ -243,7 +243,7 @@ void report_authorization(reactor& on, const connection& who,
   report(on, rule_event::authorization, facts);
 }
 
-void report_subscribed(reactor& on, const connection& who,
+void report_subscribed(reactor& on, const client_link& who,
                        std::string_view filter, protocol::qos granted,
                        protocol::user_properties_view properties) {
   auto facts = of_client(who);
@@ -253,7 +253,7 @@ void report_subscribed(reactor& on, const connection& who,
   report(on, rule_event::session_subscribed, facts);
 }
 
-void report_unsubscribed(reactor& on, const connection& who,
+void report_unsubscribed(reactor& on, const client_link& who,
                          std::string_view filter, protocol::qos had,
                          protocol::user_properties_view properties) {
   auto facts = of_client(who);

@@ -11,22 +11,23 @@
 
 namespace troupe::actors {
 
+class client_link;
 class connection;
 class reactor;
 struct lost_client;
 struct shared_state;
 
-void report_delivered(reactor& on, const connection& to,
+void report_delivered(reactor& on, const client_link& to,
                       const protocol::message& what, protocol::qos level);
-void report_acked(reactor& on, const connection& by,
+void report_acked(reactor& on, const client_link& by,
                   const protocol::outbound& what,
                   const protocol::ack_packet& ack);
 void report_dropped(reactor& on, const protocol::message& what,
                     std::string_view reason);
-void report_refused(reactor& on, const connection& who,
+void report_refused(reactor& on, const client_link& who,
                     const protocol::publish_packet& what,
                     protocol::reason_code why);
-void report_undelivered(reactor& on, const connection& to,
+void report_undelivered(reactor& on, const client_link& to,
                         std::string_view client_id,
                         const protocol::message& what,
                         protocol::drop_reason why);
@@ -46,10 +47,10 @@ void report_authentication(reactor& on, const connection& who, const login& how,
 void report_authorization(reactor& on, const connection& who,
                           const auth::request& what, auth::decision answer,
                           std::string_view by);
-void report_subscribed(reactor& on, const connection& who,
+void report_subscribed(reactor& on, const client_link& who,
                        std::string_view filter, protocol::qos granted,
                        protocol::user_properties_view properties);
-void report_unsubscribed(reactor& on, const connection& who,
+void report_unsubscribed(reactor& on, const client_link& who,
                          std::string_view filter, protocol::qos had,
                          protocol::user_properties_view properties);
 

@@ -1,6 +1,6 @@
 #include "actors/rules/origins.hpp"
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/client_link.hpp"
 #include "protocol/hash.hpp"
 
 #include <cstring>
@@ -31,7 +31,7 @@ std::uint64_t next_serial() {
   return ++last;
 }
 
-protocol::origin of_client(reactor& on, const connection& who) {
+protocol::origin of_client(reactor& on, const client_link& who) {
   const auto known = who.identity();
   auto made = new_origin(on.shared(), on.now());
   made.client_id = known.client_id;
@@ -42,14 +42,14 @@ protocol::origin of_client(reactor& on, const connection& who) {
 
 } // namespace
 
-std::string origin_of(reactor& on, const connection& who, bool dup) {
+std::string origin_of(reactor& on, const client_link& who, bool dup) {
   auto made = of_client(on, who);
   made.dup = dup;
   return protocol::encode_origin(made);
 }
 
 message_ptr with_origin(reactor& on, const protocol::message& will,
-                        const connection& who) {
+                        const client_link& who) {
   auto made = of_client(on, who);
   made.serial = 0; // nothing random in the log of a simulated node
   return protocol::with_origin(will, made);

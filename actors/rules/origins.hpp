@@ -7,15 +7,15 @@
 
 namespace troupe::actors {
 
-class connection;
+class client_link;
 class reactor;
 struct shared_state;
 
 /// Of what a client publishes now. On its reactor.
-std::string origin_of(reactor& on, const connection& who, bool dup);
+std::string origin_of(reactor& on, const client_link& who, bool dup);
 /// The Will of a client that logs in: a rule may be there when it is published.
 protocol::message_ptr with_origin(reactor& on, const protocol::message& will,
-                                  const connection& who);
+                                  const client_link& who);
 
 // Any thread:
 

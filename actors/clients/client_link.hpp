@@ -1,0 +1,149 @@
+#pragma once
+// What a session needs from whatever connects it to its client.
+
+#include "actors/clients/login.hpp"
+#include "actors/clients/topic_aliases.hpp"
+#include "actors/clients/writer.hpp"
+#include "actors/routing/reactor.hpp"
+#include "protocol/codec.hpp"
+
+#include <memory>
+#include <span>
+#include <string_view>
+
+namespace troupe::actors {
+
+/// The only view that `session` has of its client. It encodes packets into a
+/// `writer`. A derived class carries those bytes to the client and implements
+/// the virtual functions: `connection` does so for MQTT over a socket.
+///
+/// Everything that a delivery calls is not virtual, and reads only members of
+/// this class. For the reactor's thread.
+class client_link : public pinned_actor, protected net::flushable {
+public:
+  client_link(caf::actor_config& config, reactor& on, const listener_state& of,
+              const net::endpoint& peer)
+    : pinned_actor(config, on),
+      scope_(of),
+      peer_(peer) {}
+
+  // ---- the client ----------------------------------------------------------
+
+  protocol::protocol_version version() const noexcept { return version_; }
+  client_ref self() const noexcept { return self_; }
+  const net::endpoint& remote() const noexcept { return peer_; }
+  const listener_state& scope() const noexcept { return scope_; }
+  /// What holds for clients of its listener.
+  const mqtt_options& limits() const noexcept { return scope_.mqtt(); }
+  /// The receiver's limit, fixed header included.
+  std::size_t packet_limit() const noexcept { return packet_limit_; }
+  /// As far as it is known by now.
+  virtual auth::identity identity() const = 0;
+  /// The account of a connected client.
+  const client_account& account() const noexcept;
+  /// What stands in front of all topics of this client; empty: nothing.
+  std::string_view mount() const noexcept {
+    return account_ ? std::string_view{account_->mountpoint}
+                    : std::string_view{};
+  }
+  /// Bytes of `topic`'s front that are its mountpoint.
+  std::uint16_t prefix_of(std::string_view topic) const noexcept {
+    return mount_size_ != 0 && topic.starts_with(mount()) ? mount_size_
+                                                          : std::uint16_t{0};
+  }
+
+  // ---- packets to the client -----------------------------------------------
+
+  /// False while so much waits for the socket that more should be queued.
+  bool writable() const noexcept {
+    return !writer_.has_buffer()
+           || writer_.size() < scope_.options().output_high_watermark;
+  }
+  /// Whether its socket takes no more for now.
+  bool blocked() const noexcept { return writer_.is_blocked(); }
+  void send(const protocol::message& message, const protocol::delivery& how);
+  void send_ack(protocol::packet_type type, std::uint16_t packet_identifier,
+                protocol::reason_code reason);
+  void send_suback(std::uint16_t packet_identifier,
+                   std::span<const protocol::reason_code> reasons);
+  void send_unsuback(std::uint16_t packet_identifier,
+                     std::span<const protocol::reason_code> reasons);
+
+  // ---- authorization -------------------------------------------------------
+
+  /// Whether there are ACL rules for this client.
+  bool asks_rules() const noexcept {
+    return here().access().authorization != nullptr
+           && scope_.options().authorization;
+  }
+  /// Whether the client may subscribe to it; `later`: its packet is held.
+  virtual auth::decision
+  may_subscribe(const protocol::subscription_request& one) = 0;
+  /// Whether the current ACL would let the client subscribe to `topic`. Only if
+  /// `asks_rules()`.
+  virtual bool may_have(std::string_view topic, protocol::qos qos) = 0;
+
+  // ---- flow control and the end --------------------------------------------
+
+  /// Does not read it for a while: more waits than should.
+  /// @param bytes  that it has just published: small ones cause little of that.
+  virtual void slow_down(std::size_t bytes) = 0;
+  /// Nothing that the client published waits in shards any more.
+  virtual void publications_committed() = 0;
+  /// Ends the connection; in MQTT 5.0 says why first.
+  /// @param discard  the session ends, whatever its expiry.
+  virtual void close(protocol::reason_code why, std::string_view cause,
+                     bool discard = false) = 0;
+  /// How long the shard holds the Will back if the connection ends now.
+  virtual std::uint16_t will_hold_s() const noexcept = 0;
+
+  // ---- traces --------------------------------------------------------------
+
+  /// Which traces follow this client.
+  trace_mask traces_of_this() const;
+  /// A line of a trace about this client.
+  trace_event trace_line(std::string_view event) const;
+  trace_event trace_line(std::string_view event,
+                         const protocol::message& what) const;
+  void write_trace(trace_mask to, trace_event&& line) const {
+    here().write_trace(to, std::move(line));
+  }
+
+protected:
+  output& out() { return writer_.buffer(here().outputs()); }
+  /// Has the output written at the end of the iteration by `flush`, or at once
+  /// by `write` if there is a lot of it.
+  void wants_flush();
+  /// @param may_end  false: the session may be in the middle of a delivery, so
+  ///                 a broken socket is left to `flush`.
+  virtual void write(bool may_end) = 0;
+  /// Has the reactor release the buffers when the client has become quiet.
+  void hold_buffers();
+  std::string peer() const;
+  void trace_out(protocol::packet_type type, std::uint16_t packet_identifier,
+                 std::span<const protocol::reason_code> reasons) const;
+
+  // A delivery reads only the members up to `publishes_sent_`.
+  protocol::protocol_version version_ = protocol::protocol_version::mqtt_5_0;
+  bool holds_buffers_ = false;
+  std::uint16_t mount_size_ = 0; ///< of `mount`
+  const listener_state& scope_;
+  writer writer_;
+  std::unique_ptr<topic_aliases> aliases_; ///< null: there are none
+  std::size_t packet_limit_ = protocol::no_packet_limit;
+  std::uint64_t publishes_sent_ = 0;
+  /// Null until the session is there, and for an empty account.
+  std::unique_ptr<client_account> account_;
+  client_ref self_;
+  net::endpoint peer_; ///< kept: a socket that was reset cannot tell it
+
+private:
+  protocol::delivery for_this_client(const protocol::message& message,
+                                     protocol::delivery how);
+  void encode(const protocol::message& message, const protocol::delivery& how);
+  trace_event with_names(trace_event line) const;
+  void trace_sent(const protocol::message& what,
+                  const protocol::delivery& how) const;
+};
+
+} // namespace troupe::actors
