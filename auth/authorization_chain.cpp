@@ -208,8 +208,6 @@ authorization_chain::authorize(const identity& who, const client_rights& rights,
   if (rights.superuser)
     return {decision::allow, "superuser"};
   if (const auto* rules = rights.login_acl) {
-    if (rights.login_acl_expired)
-      return {decision::deny, "login"};
     if (const auto found = rules->decide(who, what).what;
         found != decision::ignore)
       return {found, "login"};

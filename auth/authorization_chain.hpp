@@ -25,7 +25,6 @@ using kept_acls = std::vector<kept_acl>;
 struct client_rights {
   bool superuser = false;         ///< The client is allowed everything.
   const acl* login_acl = nullptr; ///< It is asked before the links.
-  bool login_acl_expired = false; ///< An expired ACL denies everything.
   /// Replaces the chain's `no_match` if there is a `login_acl`.
   decision no_match = decision::deny;
   kept_acls* kept = nullptr;                   ///< may be null

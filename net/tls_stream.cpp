@@ -1,5 +1,6 @@
 #include "net/tls_stream.hpp"
 
+#include "base/secrets.hpp"
 #include "net/openssl.hpp"
 
 #include <openssl/bio.h>
@@ -375,6 +376,17 @@ transport::traffic tls_stream::take_traffic() noexcept {
 
 bool tls_stream::resumed() const noexcept {
   return SSL_session_reused(tls_) == 1;
+}
+
+std::string tls_stream::encoded_certificate() const {
+  const x509_ptr x{SSL_get1_peer_certificate(tls_)};
+  const int size = x ? i2d_X509(x.get(), nullptr) : 0;
+  if (size <= 0)
+    return {};
+  std::string der(static_cast<std::size_t>(size), '\0');
+  auto* to = reinterpret_cast<unsigned char*>(der.data());
+  i2d_X509(x.get(), &to);
+  return base::to_base64(der, base::base64::padded);
 }
 
 std::optional<peer_certificate> tls_stream::certificate() const {

@@ -40,6 +40,8 @@ public:
   bool resumed() const noexcept;
   /// Of a client whose certificate was asked for and verified.
   std::optional<peer_certificate> certificate() const;
+  /// The DER of the client's certificate in base64; empty without one.
+  std::string encoded_certificate() const;
   /// The identity of its pre-shared key; empty without.
   std::string psk_identity() const;
   std::string_view version() const noexcept; ///< `TLSv1.3`

@@ -36,20 +36,24 @@ void client_session::restore(in_flight&& x) {
   take_identifier();
 }
 
-const client_session::in_flight* client_session::take_resend() {
+const client_session::in_flight* client_session::next_resend() {
   if (waiting_ == 0 || unacknowledged_ >= send_quota_)
     return nullptr;
-  while (resend_at_ < in_flight_.size()) {
-    auto& x = in_flight_[resend_at_++];
-    if (x.now != in_flight::state::waiting)
-      continue;
-    x.now = in_flight::state::sent;
-    x.uses_quota = true;
-    --waiting_;
-    ++unacknowledged_;
-    return &x;
-  }
+  for (; resend_at_ < in_flight_.size(); ++resend_at_)
+    if (in_flight_[resend_at_].now == in_flight::state::waiting)
+      return &in_flight_[resend_at_];
   return nullptr;
+}
+
+const client_session::in_flight* client_session::take_resend() {
+  if (next_resend() == nullptr)
+    return nullptr;
+  auto& x = in_flight_[resend_at_++];
+  x.now = in_flight::state::sent;
+  x.uses_quota = true;
+  --waiting_;
+  ++unacknowledged_;
+  return &x;
 }
 
 client_session::victim client_session::make_room(outbound& x) {
@@ -80,12 +84,17 @@ void client_session::append(outbound&& x) {
   queue_.push_back(std::move(x));
 }
 
+const outbound* client_session::next_queued() {
+  if (queue_.empty()
+      || (queue_.front().qos != qos::at_most_once && !may_send()))
+    return nullptr;
+  return &queue_.front();
+}
+
 bool client_session::take_queued(outbound& out) {
-  if (queue_.empty())
+  if (next_queued() == nullptr)
     return false;
   auto& head = queue_.front();
-  if (head.qos != qos::at_most_once && !may_send())
-    return false;
   queue_bytes_ -= head.message->memory();
   if (head.qos == qos::at_most_once)
     --queued_qos0_;

@@ -122,6 +122,8 @@ public:
   /// Takes the message to send next off the queue.
   /// @returns false if the queue is empty or its head has to wait for quota.
   bool take_queued(outbound& out);
+  /// The message that `take_queued` would take, or null.
+  const outbound* next_queued();
   std::size_t queued() const noexcept { return queue_.size(); }
   /// Whether `take_resend` or `take_queued` may have anything to give.
   bool has_unsent() const noexcept { return waiting_ != 0 || !queue_.empty(); }
@@ -197,6 +199,8 @@ public:
   void restore(in_flight&& x);
   /// The next PUBLISH to send again, or null; it counts as sent now.
   const in_flight* take_resend();
+  /// The PUBLISH that `take_resend` would return, or null.
+  const in_flight* next_resend();
   void set_next_packet_identifier(std::uint16_t next) noexcept {
     if (in_flight_.empty() && next != 0)
       next_identifier_ = next;

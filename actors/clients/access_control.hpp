@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -27,6 +28,11 @@ struct access_control {
   /// Clients without a name are taken by every listener, and not only by those
   /// that no other machine reaches while there are no authenticators.
   bool allow_anonymous = false;
+  /// Computes `mqtt.client_attrs_init` from the client's names and the User
+  /// Properties of its CONNECT. It may be empty.
+  std::function<auth::client_attributes(const auth::identity&,
+                                        protocol::bytes_view)>
+    initial_attributes;
   /// How long authenticators may take for an answer.
   std::chrono::milliseconds authentication_timeout{15'000};
 

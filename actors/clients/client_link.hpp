@@ -73,15 +73,24 @@ public:
 
   /// Whether there are ACL rules for this client.
   bool asks_rules() const noexcept {
-    return here().access().authorization != nullptr
+    return (here().access().authorization != nullptr || has_login_acl_)
            && scope_.options().authorization;
   }
-  /// Whether the client may subscribe to it; `later`: its packet is held.
+  /// Whether an ACL source may answer late.
+  bool rules_may_wait() const noexcept {
+    const auto& chain = here().access().authorization;
+    return chain != nullptr && chain->may_wait();
+  }
+  /// Whether the client may subscribe to it. With `later`, its packet is held.
+  /// With a failure, the packet must not be acknowledged.
   virtual auth::decision
   may_subscribe(const protocol::subscription_request& one) = 0;
   /// Whether the current ACL would let the client subscribe to `topic`. Only if
   /// `asks_rules()`.
-  virtual bool may_have(std::string_view topic, protocol::qos qos) = 0;
+  /// @returns `allow`, `deny` or `later`. After `later`, the link either calls
+  ///          `session::acl_answered` or closes.
+  virtual auth::decision may_have(std::string_view topic,
+                                  protocol::qos qos) = 0;
 
   // ---- flow control and the end --------------------------------------------
 
@@ -126,6 +135,7 @@ protected:
   // A delivery reads only the members up to `publishes_sent_`.
   protocol::protocol_version version_ = protocol::protocol_version::mqtt_5_0;
   bool holds_buffers_ = false;
+  bool has_login_acl_ = false;
   std::uint16_t mount_size_ = 0; ///< of `mount`
   const listener_state& scope_;
   writer writer_;

@@ -285,6 +285,8 @@ void connection::end(bool discard_will, bool discard, const ending& why) {
   if (fd_ < 0)
     return;
   writer_.write_once(write_target());
+  if (session_ != nullptr && !discard_will)
+    discard_will = is_will_denied();
   if (here().tracing())
     trace_cause("disconnected", why.text);
   log(log_level::debug, "connection.closed", why.text);
@@ -295,6 +297,8 @@ void connection::end(bool discard_will, bool discard, const ending& why) {
   close_socket();
   if (login_ && login_->claims())
     return; // until the shard has answered
+  if (const auto* resumed = login_ ? login_->resuming() : nullptr)
+    return begin_session(*resumed->grant);
   if (auto* its = std::exchange(session_, nullptr)) {
     count(here().numbers().client_disconnected);
     count_flapping(its->client_id());

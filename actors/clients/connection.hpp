@@ -59,7 +59,7 @@ public:
   auth::identity identity() const override;
   auth::decision
   may_subscribe(const protocol::subscription_request& one) override;
-  bool may_have(std::string_view topic, protocol::qos qos) override;
+  auth::decision may_have(std::string_view topic, protocol::qos qos) override;
   void slow_down(std::size_t bytes) override;
   void publications_committed() override;
   void close(protocol::reason_code why, std::string_view cause,
@@ -88,6 +88,9 @@ public:
   /// Bans, and with `rules` also those about who may do what, have changed:
   /// ends it if it may not be here any more.
   void check_again(bool rules);
+  /// Ends the connection because an ACL source failed. The packet in question
+  /// is not acknowledged, and the end does not count as flapping.
+  void close_after_failure(bool busy);
   /// Sends a connected client to another node. As in a takeover, the packets
   /// that have arrived are handled and their publications are committed first.
   /// @param force  ends the connection now if it was asked to leave before.
@@ -130,9 +133,12 @@ private:
     awaited, ///< It is early, and a PUBLISH waits for the commit.
     lost,    ///< It was early, and another connection has got the session.
   };
-  enum class verdict : std::uint8_t { yes, no };
-  static constexpr std::string_view subscription_lost =
-    "the ACL no longer allows one of its subscriptions";
+  /// What happens if an ACL source cannot answer at once.
+  enum class if_late : std::uint8_t {
+    hold_packet,
+    go_on,      ///< The answer arrives in `on_decided`.
+    do_not_ask, ///< The source is not asked at all.
+  };
 
   void on_end() override;
   void on_ready(std::uint32_t events) override;
@@ -182,6 +188,11 @@ private:
   /// @param fresh_until  as `claim_command::fresh_until`, by this node's clock.
   void claim_session(shard::time_point fresh_until);
   void claim_again();
+  /// Checks the subscriptions of `login::resuming`, one after the other.
+  void check_resumed_session();
+  /// Creates the session and sends CONNACK. If the socket is closed already, it
+  /// gives the session back to its shard.
+  void begin_session(const shard::claim_granted& grant);
   void verified(const auth::chain_answer& answer);
   void send_auth(protocol::reason_code reason, std::string_view method,
                  protocol::bytes_view data);
@@ -207,22 +218,40 @@ private:
   /// Publishes and logs that the connection of a client with a session ends.
   void report_end(const ending& why);
   // connection_access.cpp
-  /// @param holds  if `later` is answered: whether the packet is held until
-  ///               the answer is there.
-  auth::decision may(const auth::request& what, bool holds = true);
+  auth::decision may(const auth::request& what, if_late late);
+  auth::authorization_chain::verdict ask_chain(const auth::request& what,
+                                               if_late late);
+  /// A callback for any thread that has `on_decided` called on the reactor.
+  auth::authorization_chain::answered
+  answer_callback(const auth::request& what) const;
+  /// The account of the login, and later that of the connected client.
+  const client_account& current_account() const noexcept {
+    return login_ ? login_->account() : account();
+  }
+  /// Keeps the whole certificate if a back end needs it.
+  void load_encoded_certificate();
+  void note_failure(std::string_view topic, std::string_view source) const;
   /// Tells traces and rules. @param by  empty: it was known already.
   void note_decision(const auth::request& what, auth::decision answer,
                      std::string_view by) const;
-  void on_decided(const permissions::question& asked, auth::decision answer,
+  void on_decided(const permissions::question& asked,
+                  const auth::authorization_chain::verdict& answer,
                   std::uint64_t generation);
   void go_on_after_answer();
-  std::chrono::steady_clock::time_point answer_deadline() const;
-  /// Nobody answered in time: that is a no.
-  void answer_overdue();
-  /// Only if `asks_rules()`. @returns false: the packet is held.
-  bool may_publish(const protocol::publish_packet& in, verdict& answer);
+  /// When `check_access_deadlines` is due next, for a connected client.
+  std::chrono::steady_clock::time_point access_deadline() const;
+  /// Handles an expired login, and answers that are overdue. It may end the
+  /// connection.
+  void check_access_deadlines();
+  void login_expired();
+  /// Only if `asks_rules()`. With `later`, the packet is held.
+  auth::decision may_publish(const protocol::publish_packet& in);
+  /// Whether the ACL now denies a Will that its shard cannot check.
+  bool is_will_denied();
   /// @returns how many subscriptions there were.
   std::size_t drop_what_is_not_allowed();
+  /// Ends the connection because a subscription was removed.
+  void close_after_lost_subscription();
   /// Whether a packet waits for the rules.
   bool holds() const noexcept { return permissions_ && permissions_->holds(); }
   /// Whether this packet was held, or a part of it is done: it is counted and
@@ -295,6 +324,7 @@ private:
   bool read_queued_ = false; ///< waits for `read_on`
   bool redirecting_ = false; ///< `giving_way_` is for a drain, not a takeover
   bool redirected_ = false;  ///< a drain has ended the connection
+  bool ended_by_failure_ = false; ///< see `close_after_failure`
   claim_state claim_ = claim_state::committed;
   bool problem_information_ = true;
   bool clean_start_ = true;
@@ -320,7 +350,8 @@ private:
   std::chrono::steady_clock::time_point last_heard_;
   std::chrono::steady_clock::time_point connected_at_;
   std::unique_ptr<permissions> permissions_; ///< null: nothing was asked
-  /// Whether the client may publish its Will; null: it has none, or no rules.
+  /// The ACL check of the Will. After the login it is kept only for
+  /// `is_will_denied`.
   std::unique_ptr<permissions::question> will_;
   std::unique_ptr<catch_up> catch_up_;
   std::unique_ptr<pace> pace_; ///< null: as it likes

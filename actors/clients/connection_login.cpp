@@ -61,11 +61,10 @@ auth::identity connection::identity() const {
     x.client_id = session_->client_id();
   else if (login_)
     x.client_id = login_->said().client_id;
-  const auto* as = account_ ? account_.get()
-                   : login_ ? &login_->account()
-                            : nullptr;
-  if (as != nullptr && as->user_name)
-    x.user_name = *as->user_name;
+  const auto& as = current_account();
+  if (as.user_name)
+    x.user_name = *as.user_name;
+  x.attributes = &as.attributes;
   x.peer = &peer_;
   x.listener = scope_.id();
   x.tls = certificate_.get();
@@ -75,6 +74,7 @@ auth::identity connection::identity() const {
 // ---- what a login wants done -----------------------------------------------
 
 bool connection::on_login(const protocol::frame& in) {
+  load_encoded_certificate();
   auto next = login_->receive(in, surroundings());
   const auto& said = login_->said();
   version_ = said.version;
@@ -158,6 +158,7 @@ void connection::verified(const auth::chain_answer& answer) {
 }
 
 bool connection::carry_out(const login::recognition& x) {
+  has_login_acl_ = login_->account().login_acl != nullptr;
   if (here().tracing())
     trace_cause("authenticated", x.by);
   if (here().rules_want(rule_event::authentication))
@@ -166,13 +167,15 @@ bool connection::carry_out(const login::recognition& x) {
 }
 
 bool connection::carry_out(const login::will_question& x) {
-  if (!will_ && asks_rules())
+  if (!will_ && (asks_rules() || login_->account().has_unstored_rights()))
     will_ = std::make_unique<permissions::question>(x.what);
-  const auto answer = may(x.what);
+  const auto answer = may(x.what, if_late::hold_packet);
   if (answer == auth::decision::later)
     return true; // `go_on_after_answer` comes back here
   if (permissions_)
     permissions_->end_packet();
+  if (auth::is_failure(answer))
+    return carry_out(login::authorization_failed(answer));
   return carry_out(
     login_->will_decided(answer == auth::decision::allow, surroundings()));
 }
@@ -198,7 +201,8 @@ void connection::claim_session(shard::time_point fresh_until) {
   if (command.will && command.will->message->origin().empty())
     command.will->message = with_origin(here(), *command.will->message, *this);
   if (command.will && scope_.options().authorization
-      && !login_->account().superuser) {
+      && !login_->account().superuser
+      && !login_->account().has_unstored_rights()) {
     shard::will_author author{peer_.address(), std::string{scope_.id()}};
     if (certificate_) {
       author.certificate_name = certificate_->common_name;
@@ -220,9 +224,51 @@ void connection::handle(const claim_granted_ptr& grant) {
       claim_committed(*grant);
     return;
   }
+  if (login_->resuming() != nullptr)
+    return;
+  if (fd_ < 0 || !grant->record || !asks_rules() || !rules_may_wait())
+    return begin_session(*grant);
+  login_->resume(grant);
+  check_resumed_session();
+}
+
+void connection::check_resumed_session() {
+  auto* resumed = login_->resuming();
+  if (resumed == nullptr)
+    return;
+  const std::string_view mountpoint = login_->account().mountpoint;
+  const auto& all = resumed->grant->record->subscriptions;
+  for (; resumed->checked < all.size(); ++resumed->checked) {
+    const auto& one = all[resumed->checked];
+    std::string_view filter = one.filter;
+    if (filter.starts_with(mountpoint))
+      filter.remove_prefix(mountpoint.size());
+    login_->await_answer(here().now());
+    const auto answer = may(
+      {auth::action::subscribe, filter, one.options.maximum_qos, false, true},
+      if_late::hold_packet);
+    if (answer == auth::decision::later)
+      return; // `go_on_after_answer` comes back here
+    if (permissions_)
+      permissions_->end_packet();
+    if (auth::is_failure(answer)) {
+      carry_out(login::authorization_failed(answer));
+      return;
+    }
+    if (answer == auth::decision::deny)
+      resumed->denied.emplace_back(one.filter, one.options.maximum_qos);
+  }
+  begin_session(*resumed->grant);
+}
+
+void connection::begin_session(const shard::claim_granted& grant) {
   auto& numbers = here().numbers();
   const auto over = std::move(login_);
-  will_.reset();
+  const auto* const resumed = over->resuming();
+  // The client gets no CONNACK, so its session has to stay as it is.
+  const bool is_refused = fd_ < 0 && resumed != nullptr;
+  if (!over->account().has_unstored_rights() && !rules_may_wait())
+    will_.reset();
   const auto& said = over->said();
   account_ = over->take_account();
   mount_size_ = static_cast<std::uint16_t>(account_->mountpoint.size());
@@ -240,11 +286,14 @@ void connection::handle(const claim_granted_ptr& grant) {
   setup.self = self_;
   setup.link = this;
   setup.client_id = said.client_id;
-  setup.epoch = grant->epoch;
-  setup.incarnation = grant->incarnation;
-  setup.expiry_interval = said.expiry_interval;
-  setup.resumed = grant->record != nullptr;
-  setup.former = grant->former;
+  setup.epoch = grant.epoch;
+  setup.incarnation = grant.incarnation;
+  setup.expiry_interval = is_refused && said.expiry_interval == 0
+                            ? std::min(limits().session_expiry_interval,
+                                       limits().max_session_expiry_interval)
+                            : said.expiry_interval;
+  setup.resumed = grant.record != nullptr;
+  setup.former = grant.former;
   setup.receive_maximum = said.receive_maximum;
   setup.version = version_;
   setup.bridge = said.bridge;
@@ -254,39 +303,48 @@ void connection::handle(const claim_granted_ptr& grant) {
   auto made =
     spawn_pinned<session>(here().shared().system, here(), std::move(setup));
   here().clients().set_session(self_, made.self, std::move(made.handle));
-  if (grant->record)
+  if (grant.record)
     try {
-      made.self->restore(*grant->record);
+      made.self->restore(*grant.record);
     } catch (const std::exception& e) {
       // Half of it is in the index, and the shard waits for its release.
       here().shared().fail("the session of " + said.client_id
                            + " cannot be resumed: " + e.what());
       return;
     }
-  count(grant->session_present ? numbers.session_resumed
-                               : numbers.session_created);
+  count(grant.session_present ? numbers.session_resumed
+                              : numbers.session_created);
   if (fd_ < 0) { // the socket ended meanwhile
-    made.self->on_connection_closed(false, false);
+    made.self->on_connection_closed(is_refused, false);
     leave_reactor();
     return;
   }
   session_ = made.self;
-  const bool lost = grant->record && drop_what_is_not_allowed() != 0;
+  const auto was_denied = [resumed](std::string_view filter,
+                                    protocol::qos qos) {
+    return std::any_of(resumed->denied.begin(), resumed->denied.end(),
+                       [&](const auto& one) {
+                         return one.first == filter && one.second == qos;
+                       });
+  };
+  const bool lost = resumed != nullptr
+                      ? session_->drop_subscriptions(was_denied) != 0
+                      : grant.record && drop_what_is_not_allowed() != 0;
   last_heard_ = connected_at_ = here().now();
   if (here().tracing())
-    trace_connected(grant->session_present);
-  if (grant->record && here().shared().clustered())
-    await_routes(*grant->record);
+    trace_connected(grant.session_present);
+  if (grant.record && here().shared().clustered())
+    await_routes(*grant.record);
   count(numbers.connack_sent);
   count(numbers.packets_sent);
   protocol::encode_connack(out().bytes(),
-                           over->connack(grant->session_present, limits()),
+                           over->connack(grant.session_present, limits()),
                            version_, packet_limit_);
   wants_flush();
-  if (grant->epoch == 0 && here().shared().clustered())
+  if (grant.epoch == 0 && here().shared().clustered())
     claim_ = claim_state::early;
   else
-    here().shared().news.connected(here(), *this, grant->session_present);
+    here().shared().news.connected(here(), *this, grant.session_present);
   if (here().rules_want(rule_event::client_connack))
     report_connack(here(), *this, *over, reason_code::success);
   if (here().rules_want(rule_event::client_connected))
@@ -294,8 +352,7 @@ void connection::handle(const claim_granted_ptr& grant) {
   count(numbers.client_connected);
   arm_timer();
   if (lost) { // it would wait for what does not come
-    count(numbers.ended_subscription);
-    close(reason_code::not_authorized, subscription_lost);
+    close_after_lost_subscription();
     return;
   }
   if (over->outdated()) {
@@ -450,6 +507,11 @@ bool connection::on_auth(const protocol::frame& in) {
 }
 
 void connection::handle(const eviction& by) {
+  if (fd_ >= 0 && login_ && login_->resuming() != nullptr) {
+    const caf::strong_actor_ptr keep{ctrl()};
+    carry_out(login_->superseded());
+    return;
+  }
   if (session_ == nullptr)
     return;
   // All that the client sent before it came back, but no more.
@@ -561,7 +623,8 @@ void connection::handle(const kick& x) {
 
 void connection::count_flapping(const std::string& client_id) {
   const auto& world = here().shared().options.world;
-  if (redirected_ || here().shared().stopping.load(std::memory_order_relaxed))
+  if (redirected_ || ended_by_failure_
+      || here().shared().stopping.load(std::memory_order_relaxed))
     return;
   auto who = identity();
   who.client_id = client_id; // its session has gone by now

@@ -105,6 +105,11 @@ bool connection::on_packet(const protocol::frame& in) {
     if (!packet)
       return fail(packet.error(), "malformed SUBSCRIBE");
     const auto answer = session_->on_subscribe(packet.value());
+    if (answer == reason_code::server_unavailable
+        || answer == reason_code::server_busy) {
+      close_after_failure(answer == reason_code::server_busy);
+      return false;
+    }
     done_in_part_ = session_->has_open_request();
     return answer == reason_code::success || fail(answer, "bad SUBSCRIBE");
   }
@@ -158,10 +163,15 @@ bool connection::on_publish(const protocol::frame& in) {
     if (const auto wrong = aliases_->resolve(packet, told_.topic_alias_maximum))
       return fail(wrong->reason, wrong->cause);
   }
-  auto allowed = verdict::yes;
-  if (asks_rules() && !may_publish(packet, allowed))
+  const auto allowed =
+    asks_rules() ? may_publish(packet) : auth::decision::allow;
+  if (allowed == auth::decision::later)
     return true; // it is held
-  if (allowed == verdict::no && here().access().disconnects_denied) {
+  if (auth::is_failure(allowed)) {
+    close_after_failure(allowed == auth::decision::busy);
+    return false;
+  }
+  if (allowed == auth::decision::deny && here().access().disconnects_denied) {
     close(reason_code::not_authorized, "a PUBLISH is not authorized");
     return false;
   }
@@ -169,7 +179,8 @@ bool connection::on_publish(const protocol::frame& in) {
     charge(1, 0);
   if (auto* looked_at = here().watched())
     looked_at->topics.add(packet.topic, packet.payload.size());
-  const auto answer = session_->on_publish(packet, in, allowed == verdict::yes);
+  const auto answer =
+    session_->on_publish(packet, in, allowed == auth::decision::allow);
   if (here().slows_publishers() && answer == reason_code::success)
     slow_down(packet.payload.size());
   return answer == reason_code::success

@@ -206,8 +206,8 @@ void connection::arm_timer() {
   } else if (keep_alive_ != 0) {
     deadline = keep_alive_end();
   }
-  if (session_ != nullptr && holds())
-    deadline = std::min(deadline, answer_deadline());
+  if (session_ != nullptr)
+    deadline = std::min(deadline, access_deadline());
   if (paced())
     deadline = std::min(deadline, pace_->go_on_at());
   if (writer_.is_held())
@@ -246,8 +246,8 @@ void connection::time_passed() {
         return;
     }
   }
-  if (session_ != nullptr && holds() && now >= answer_deadline()) {
-    answer_overdue();
+  if (session_ != nullptr) {
+    check_access_deadlines();
     if (fd_ < 0)
       return;
   }

@@ -71,6 +71,7 @@ auth::identity login::identity(const login_surroundings& at) const {
   x.peer = &at.peer;
   x.listener = at.listener.id();
   x.tls = at.certificate;
+  x.attributes = &account_->attributes;
   return x;
 }
 
@@ -179,8 +180,9 @@ login::step login::go_on(auth_exchange::answer&& answer,
     return refusal{answer.reason, std::string{answer.cause},
                    std::string{answer.told}, answer.locked};
   final_data_ = std::move(answer.data);
-  account_->superuser = answer.who.superuser;
-  account_->version = answer.who.version;
+  if (auto found = take_account_of(answer.who, at))
+    return std::move(*found);
+  account_->accepted_because = method_;
   account_->by = at.access.method_accounts;
   return recognition{method_};
 }
@@ -207,27 +209,60 @@ login::step login::ask_authenticators(const protocol::connect_packet& in,
   return inquiry{std::move(what), takes_anonymous(at.access, at.listener)};
 }
 
+login::objection login::take_account_of(const auth::account& who,
+                                        const login_surroundings& at) {
+  const auto denied = [](std::string_view cause) {
+    constexpr auto why = reason_code::not_authorized;
+    return refusal{why, std::string{cause}, std::string{told_of(why, cause)}};
+  };
+  if (who.expires_at_ms != 0 && who.expires_at_ms <= at.wall_ms)
+    return denied("the login has expired");
+  if (who.user_name.size() > 0xFFFF || !protocol::is_valid_utf8(who.user_name))
+    return denied("the account's name is not a valid User Name");
+  if (!account_->attributes.merge(who.attributes))
+    return denied("the client has too many attributes");
+  if (!who.user_name.empty())
+    account_->user_name = who.user_name;
+  account_->superuser = who.superuser;
+  account_->version = who.version;
+  account_->tenant = who.tenant;
+  account_->login_acl = who.login_acl;
+  account_->expires_at_ms = who.expires_at_ms;
+  account_->disconnect_after_expire = who.disconnect_after_expire;
+  return std::nullopt;
+}
+
 login::step login::verified(const auth::chain_answer& answer,
                             const login_surroundings& at) {
   const auto& said = answer.said;
   if (!answer.allowed()) {
-    count(at.numbers.authentication_failure);
+    const bool failed =
+      said.what == auth::authentication_answer::outcome::failure;
+    count(failed ? at.numbers.authentication_error
+                 : at.numbers.authentication_failure);
     refusal wrong{said.reason, std::string{said.cause},
                   std::string{told_of(said.reason, said.cause)}};
+    wrong.link = answer.link;
+    if (failed)
+      wrong.cause += " (" + answer.link + ')';
+    if (!said.detail.empty())
+      wrong.cause += ": " + said.detail;
     if (said.reason == reason_code::bad_user_name_or_password)
       wrong.locked = at.admission.failed(identity(at), at.now);
     return wrong;
   }
-  if (!said.who.user_name.empty())
-    account_->user_name = said.who.user_name;
+  if (auto found = take_account_of(said.who, at)) {
+    count(at.numbers.authentication_failure);
+    found->link = answer.link;
+    return std::move(*found);
+  }
   if (answer.by)
     at.admission.succeeded(identity(at), at.now);
   else
     count(at.numbers.authentication_anonymous);
   count(at.numbers.authentication_success);
-  account_->superuser = said.who.superuser;
-  account_->version = said.who.version;
   account_->by = answer.by;
+  account_->accepted_because = said.cause;
   return recognition{answer.by ? answer.by->name()
                                : std::string_view{"anonymous"}};
 }
@@ -241,8 +276,12 @@ login::objection login::mount(const login_surroundings& at) {
   auto made = auth::filled(pattern, identity(at));
   if (!made)
     return no(reason_code::client_identifier_not_valid,
-              "the Client Identifier or User Name cannot be used in the "
-              "listener's mountpoint");
+              pattern.find(auth::client_attributes::placeholder_prefix)
+                  == std::string::npos
+                ? "the Client Identifier or User Name cannot be used in the "
+                  "listener's mountpoint"
+                : "a name or attribute of the client is missing, or cannot be "
+                  "used in the listener's mountpoint");
   account_->mountpoint = std::move(*made);
   return std::nullopt;
 }
@@ -258,7 +297,7 @@ login::step login::admit(const login_surroundings& at) {
     const auto& will = *said_.will->message;
     return will_question{{auth::action::publish,
                           split_will(will.topic()).second, will.qos(),
-                          will.retain()}};
+                          will.retain(), true}};
   }
   return claim_session(at);
 }
@@ -323,6 +362,14 @@ login::refusal login::not_the_owner() {
   return made;
 }
 
+login::refusal login::authorization_failed(auth::decision failure) {
+  return failure == auth::decision::busy
+           ? no(reason_code::server_busy,
+                "too many authorization checks are waiting")
+           : no(reason_code::server_unavailable,
+                "the authorization back end failed");
+}
+
 login::refusal login::superseded() {
   state_ = refused{};
   return no(reason_code::server_busy,
@@ -358,8 +405,10 @@ login::deadline(time_point since, const login_surroundings& at) const {
 }
 
 login::step login::overdue(const login_surroundings& at) {
-  if (waits())
+  if (waits()) {
+    count(at.numbers.authentication_error);
     return no(reason_code::server_unavailable, "authentication timed out");
+  }
   count(at.numbers.close_idle);
   return dismissal{after_time(
     std::holds_alternative<authenticating>(state_) ? "no AUTH in time"

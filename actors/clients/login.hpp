@@ -11,8 +11,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
+
+namespace troupe::shard {
+struct claim_granted;
+} // namespace troupe::shard
 
 namespace troupe::actors {
 
@@ -25,11 +30,22 @@ struct client_account {
   std::uint64_t version = 0; ///< of the account, as `auth::account`
   std::shared_ptr<const auth::authenticator> by; ///< null: nobody knew it
   std::unique_ptr<auth_exchange> exchange;       ///< null: no such method
+  std::string_view accepted_because;             ///< a fixed text of `by`
+  auth::client_attributes attributes;
+  std::shared_ptr<const auth::acl> login_acl; ///< null: none
+  /// Milliseconds since 1970; 0: never, or the expiry has been handled.
+  std::int64_t expires_at_ms = 0;
+  bool disconnect_after_expire = true;
+  bool login_acl_expired = false;
 
+  /// Whether the ACL needs facts that a shard does not store with a Will.
+  bool has_unstored_rights() const noexcept {
+    return login_acl != nullptr || !attributes.empty();
+  }
   /// Whether every member has its default, as for an anonymous client.
   bool empty() const noexcept {
     return !user_name && mountpoint.empty() && tenant.empty() && !superuser
-           && version == 0 && !by && !exchange;
+           && version == 0 && !by && !exchange && attributes.empty();
   }
 };
 
@@ -67,6 +83,7 @@ public:
     /// For the client: whose login is wrong learns nothing about who there is.
     std::string told;
     std::optional<auth::locked> locked{}; ///< whom this login locked out
+    std::string link{}; ///< the authenticator that denied or failed, if any
   };
   /// The end without a word: it is no client, or not one that would read it.
   struct dismissal {
@@ -103,12 +120,31 @@ public:
   step verified(const auth::chain_answer& answer, const login_surroundings& at);
   step admit(const login_surroundings& at);
   step will_decided(bool allowed, const login_surroundings& at);
+  /// An ACL source failed for the Will or for a resumed subscription.
+  static refusal authorization_failed(auth::decision failure);
   /// A later CONNECT with the same Client Identifier claimed the session.
   refusal superseded();
   /// The shard has no room for another durable session.
   refusal no_room();
   /// The session of the Client Identifier belongs to another user.
   refusal not_the_owner();
+
+  /// A granted session whose subscriptions are checked before CONNACK, because
+  /// the ACL sources may answer late or fail.
+  struct resumption {
+    std::shared_ptr<const shard::claim_granted> grant;
+    std::size_t checked = 0; ///< subscriptions of the grant's record
+    std::vector<std::pair<std::string, protocol::qos>> denied{};
+  };
+  void resume(std::shared_ptr<const shard::claim_granted> grant) {
+    resumption_.emplace(resumption{std::move(grant)});
+  }
+  /// Null before `resume`.
+  resumption* resuming() noexcept {
+    return resumption_ ? &*resumption_ : nullptr;
+  }
+  /// Starts the timeout for one answer about a resumed subscription.
+  void await_answer(time_point now) noexcept { state_ = verifying{now}; }
 
   /// Whether an answer is waited for, and not a packet.
   bool waits() const noexcept;
@@ -193,6 +229,9 @@ private:
   step go_on(auth_exchange::answer&& answer, const login_surroundings& at);
   step ask_authenticators(const protocol::connect_packet& in,
                           const login_surroundings& at);
+  /// Takes over what an authenticator or a method says about the client.
+  objection take_account_of(const auth::account& who,
+                            const login_surroundings& at);
   objection mount(const login_surroundings& at);
   step claim_session(const login_surroundings& at);
   static refusal drained(const login_surroundings& at,
@@ -204,6 +243,7 @@ private:
   std::unique_ptr<client_account> account_ = std::make_unique<client_account>();
   std::string_view method_;              ///< of `account_`; empty: none
   std::vector<std::uint8_t> final_data_; ///< Authentication Data of CONNACK
+  std::optional<resumption> resumption_;
   bool outdated_ = false;
 };
 

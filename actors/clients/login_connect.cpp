@@ -71,6 +71,9 @@ login::step login::connect(const protocol::frame& in,
     return std::move(*found);
   if (auto found = locked_out(packet, at))
     return std::move(*found);
+  if (at.access.initial_attributes)
+    account_->attributes =
+      at.access.initial_attributes(identity(at), said_.user_properties);
   return packet.authentication_method ? begin_exchange(packet, at)
                                       : ask_authenticators(packet, at);
 }

@@ -1,5 +1,6 @@
 #include "actors/clients/permissions.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::actors {
@@ -47,8 +48,8 @@ bool permissions::end_packet() noexcept {
 
 bool permissions::answered(const question& asked, auth::decision answer,
                            std::uint64_t generation, bool current,
-                           time_point now) {
-  cache_.store(asked.request(), answer, generation, false, now);
+                           time_point now, auth::validity valid_for) {
+  cache_.store(asked.request(), answer, generation, false, now, valid_for);
   if (!holds() || !asked_->is(asked.request()))
     return false;
   if (current)
@@ -59,9 +60,74 @@ bool permissions::answered(const question& asked, auth::decision answer,
 
 std::string permissions::give_up() {
   auto topic = asked_->topic;
-  late_.push_back({std::move(*asked_), auth::decision::deny});
+  late_.push_back({std::move(*asked_), auth::decision::failure});
   packet_ = packet::ready;
   return topic;
+}
+
+auth::kept_acls& permissions::kept_rules(std::uint64_t generation) {
+  if (std::exchange(kept_generation_, generation) != generation)
+    kept_.clear();
+  return kept_;
+}
+
+void permissions::await_delivery(const auth::request& what, time_point now) {
+  if (!deliveries_)
+    deliveries_ = std::make_unique<deliveries>();
+  deliveries_->awaited.emplace(what);
+  deliveries_->since = now;
+}
+
+std::optional<permissions::time_point>
+permissions::delivery_awaited_since() const noexcept {
+  if (!deliveries_ || !deliveries_->awaited)
+    return std::nullopt;
+  return deliveries_->since;
+}
+
+bool permissions::delivery_answered(const question& asked,
+                                    auth::decision answer,
+                                    std::uint64_t generation) {
+  if (!deliveries_ || !deliveries_->awaited
+      || !deliveries_->awaited->is(asked.request()))
+    return false;
+  deliveries_->awaited.reset();
+  auto& answers = deliveries_->answers;
+  // An answer is left over only if its message expired meanwhile.
+  constexpr std::size_t answers_max = 256;
+  if (std::exchange(deliveries_->generation, generation) != generation
+      || answers.size() == answers_max)
+    answers.clear();
+  answers.push_back({asked, answer});
+  return true;
+}
+
+std::optional<auth::decision>
+permissions::take_delivery_answer(const auth::request& what,
+                                  std::uint64_t generation) {
+  if (!deliveries_ || deliveries_->generation != generation)
+    return std::nullopt;
+  auto& answers = deliveries_->answers;
+  const auto found =
+    std::find_if(answers.begin(), answers.end(),
+                 [&](const late_answer& x) { return x.asked.is(what); });
+  if (found == answers.end())
+    return std::nullopt;
+  const auto answer = found->answer;
+  answers.erase(found);
+  return answer;
+}
+
+void permissions::recheck_later(time_point now) noexcept {
+  constexpr std::chrono::seconds interval{10};
+  recheck_at_ = std::min<time_point>(recheck_at_, now + interval);
+}
+
+bool permissions::take_due_recheck(time_point now) noexcept {
+  if (now < recheck_at_)
+    return false;
+  recheck_at_ = time_point::max();
+  return true;
 }
 
 } // namespace troupe::actors

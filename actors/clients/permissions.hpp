@@ -2,11 +2,13 @@
 // What the rules have said about one client, and the packet that waits for
 // them.
 
+#include "auth/authorization_chain.hpp"
 #include "auth/decision_cache.hpp"
 #include "protocol/control_packet.hpp"
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -27,17 +29,21 @@ public:
       : topic(x.topic),
         what(x.what),
         qos(x.qos),
-        retain(x.retain) {}
+        retain(x.retain),
+        connecting(x.connecting) {}
     bool is(const auth::request& x) const {
       return topic == x.topic && what == x.what && qos == x.qos
              && retain == x.retain;
     }
-    auth::request request() const { return {what, topic, qos, retain}; }
+    auth::request request() const {
+      return {what, topic, qos, retain, connecting};
+    }
 
     std::string topic;
     auth::action what;
     protocol::qos qos;
     bool retain;
+    bool connecting;
   };
 
   /// @param how  outlives this.
@@ -54,9 +60,13 @@ public:
   std::optional<auth::decision> decided_late(const auth::request& what) const;
   /// The rules have answered at once.
   void store(const auth::request& what, auth::decision answer,
-             std::uint64_t generation, time_point now) {
-    cache_.store(what, answer, generation, true, now);
+             std::uint64_t generation, time_point now,
+             auth::validity valid_for) {
+    cache_.store(what, answer, generation, valid_for == auth::until_acl_changes,
+                 now, valid_for);
   }
+  /// The rules that the ACL sources have returned for this client.
+  auth::kept_acls& kept_rules(std::uint64_t generation);
   /// Whether the publication is as the one that was allowed last in this turn:
   /// most are, and within a turn no decision ends.
   bool allowed_just_now(const protocol::publish_packet& in,
@@ -83,10 +93,34 @@ public:
   ///                 they are asked again.
   /// @returns whether the packet waited for it and is to be looked at again.
   bool answered(const question& asked, auth::decision answer,
-                std::uint64_t generation, bool current, time_point now);
-  /// Nobody answered in time, which is a no.
+                std::uint64_t generation, bool current, time_point now,
+                auth::validity valid_for = auth::until_acl_changes);
+  /// Nobody answered in time, which is a failure.
   /// @returns the topic.
   std::string give_up();
+
+  // ---- stored messages -----------------------------------------------------
+
+  /// The session sends no stored message until `what` is answered.
+  void await_delivery(const auth::request& what, time_point now);
+  /// Since when the session waits; nothing if it does not.
+  std::optional<time_point> delivery_awaited_since() const noexcept;
+  /// @returns whether the session waited for this answer.
+  bool delivery_answered(const question& asked, auth::decision answer,
+                         std::uint64_t generation);
+  /// Takes an answer for which the session has waited. These are kept apart
+  /// from the cache, so that delivery goes on even if nothing may be cached.
+  std::optional<auth::decision> take_delivery_answer(const auth::request& what,
+                                                     std::uint64_t generation);
+
+  // ---- subscriptions -------------------------------------------------------
+
+  /// A source failed while the subscriptions were checked again. They stay, and
+  /// the check is repeated at `recheck_at`.
+  void recheck_later(time_point now) noexcept;
+  time_point recheck_at() const noexcept { return recheck_at_; }
+  /// @returns true once when the time has come.
+  bool take_due_recheck(time_point now) noexcept;
 
 private:
   enum class packet : std::uint8_t {
@@ -100,7 +134,18 @@ private:
     auth::decision answer;
   };
 
+  struct deliveries {
+    std::optional<question> awaited;
+    time_point since;
+    std::vector<late_answer> answers;
+    std::uint64_t generation = 0; ///< of `answers`
+  };
+
   auth::decision_cache cache_;
+  auth::kept_acls kept_;
+  std::uint64_t kept_generation_ = 0;
+  std::unique_ptr<deliveries> deliveries_; ///< null: the session never waited
+  time_point recheck_at_ = time_point::max();
   packet packet_ = packet::fresh;
   std::optional<question> asked_; ///< what it is held for
   time_point asked_at_;

@@ -98,6 +98,7 @@ public:
   bool has_prepared_routes() const noexcept {
     return extras_ && !extras_->prepared_routes.empty();
   }
+  /// @returns `server_unavailable` or `server_busy` if an ACL source failed.
   protocol::reason_code on_subscribe(const protocol::subscribe_packet& in);
   /// Takes subscriptions away that the client may not have any more.
   /// @param which  of a filter as it is here, and its QoS.
@@ -113,6 +114,11 @@ public:
   void pump();
   /// The rules have changed: what waits is looked at before it is sent.
   void check_what_waits() noexcept { checks_queue_ = rules_.queued() != 0; }
+  /// The ACL has answered about the stored message that is to be sent next.
+  void acl_answered() {
+    awaits_acl_ = false;
+    pump();
+  }
   /// The connection is gone. Gives the session up and ends the actor.
   /// @param discard_will  after DISCONNECT 0x00 [MQTT-3.14.4-3].
   /// @param discard       the session ends, whatever its expiry.
@@ -339,7 +345,9 @@ private:
   bool is_too_large(const protocol::outbound& x) const;
   bool expired_or_too_large(const protocol::outbound& x);
   /// Whether the client may still have what was queued or sent before.
-  bool still_allowed(const protocol::outbound& x) const;
+  /// @returns `allow`, `deny` or `later`, which stops `pump` until
+  ///          `acl_answered`.
+  auth::decision still_allowed(const protocol::outbound& x);
   void lose(protocol::outbound&& x, protocol::drop_reason why);
   /// Counts a failed delivery, and offers the message to the group again.
   void return_to_group(protocol::outbound&& x);
@@ -402,6 +410,7 @@ private:
   bool has_user_ : 1;
   /// What waits in the queue may be older than the ACL.
   bool checks_queue_ : 1 = false;
+  bool awaits_acl_ : 1 = false; ///< see `still_allowed`
   std::uint32_t expiry_interval_;
   protocol::client_session rules_;
   std::string client_id_;

@@ -315,32 +315,58 @@ void session::send_now(outbound&& x) {
     connection_->send(*message, how);
 }
 
-bool session::still_allowed(const outbound& x) const {
+auth::decision session::still_allowed(const outbound& x) {
+  using auth::decision;
+  if (!connection_->asks_rules())
+    return decision::allow;
+  // Rules may allow a filter and not each topic in it. The cheaper of the two
+  // checks comes first.
   const auto topic = x.message->topic();
-  // Rules may allow a filter and not each topic in it.
-  return !connection_->asks_rules() || connection_->may_have(topic, x.qos)
-         || subscriptions_.matches(topic);
+  const bool is_slow = connection_->rules_may_wait();
+  if (is_slow && subscriptions_.matches(topic))
+    return decision::allow;
+  const auto answer = connection_->may_have(topic, x.qos);
+  if (answer != decision::allow && !is_slow && subscriptions_.matches(topic))
+    return decision::allow;
+  if (answer == decision::later)
+    awaits_acl_ = true;
+  return answer;
 }
 
 void session::pump() {
-  if (recovering())
+  using auth::decision;
+  if (recovering() || awaits_acl_)
     return; // nothing goes before what was sent already
   auto& numbers = here().numbers();
-  while (connection_->writable())
-    if (const auto* again = rules_.take_resend(); again == nullptr) {
+  while (connection_->writable()) {
+    const auto* again = rules_.next_resend();
+    if (again == nullptr)
       break;
-    } else if (is_too_large(again->what)) {
-      give_up(*again, drop_reason::too_large);
-    } else if (!still_allowed(again->what)) {
-      give_up(*again, drop_reason::not_allowed);
-    } else {
+    const bool too_large = is_too_large(again->what);
+    const auto allowed =
+      too_large ? decision::deny : still_allowed(again->what);
+    if (allowed == decision::later)
+      return;
+    rules_.take_resend();
+    if (allowed == decision::allow) {
       count(numbers.messages_resent);
       send_in_flight(*again, true);
+    } else {
+      give_up(*again,
+              too_large ? drop_reason::too_large : drop_reason::not_allowed);
     }
+  }
   outbound x;
-  while (may_start() && rules_.take_queued(x)) {
+  while (may_start()) {
+    const auto* next = checks_queue_ ? rules_.next_queued() : nullptr;
+    const auto allowed =
+      next != nullptr ? still_allowed(*next) : decision::allow;
+    if (allowed == decision::later)
+      return;
+    if (!rules_.take_queued(x))
+      break;
     left_queue(*x.message);
-    if (checks_queue_ && !still_allowed(x))
+    if (allowed != decision::allow)
       lose(std::move(x), drop_reason::not_allowed);
     else if (!expired_or_too_large(x))
       send_now(std::move(x));
@@ -470,13 +496,18 @@ void session::handle(const fetched_page_ptr& found) {
       progress.accept(x.position.sequence);
       continue;
     }
+    // Its shard may not know yet that a filter is gone.
+    const auto allowed = still_allowed(x);
+    whole = allowed != auth::decision::later;
+    if (!whole)
+      break;
     count(here().numbers().routed);
     if (here().tracing() && x.message)
       trace_outbound("read of its shard", *x.message, {}, x.position);
     progress.accept(x.position.sequence);
     if (forgets)
       progress.mark_uncertain(x.position.sequence);
-    if (still_allowed(x)) // its shard may not know yet that a filter is gone
+    if (allowed == auth::decision::allow)
       send_in_order(std::move(x));
     else
       lose(std::move(x), drop_reason::not_allowed);

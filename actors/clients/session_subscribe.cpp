@@ -78,12 +78,15 @@ reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
   const auto first = request.reasons.size();
   std::size_t at = 0;
   bool goes_on = true;
+  auto failure = reason_code::success;
   protocol::for_each_subscription(
     in, [&](const protocol::subscription_request& x) {
       if (at++ != request.reasons.size() || !goes_on)
         return; // it has its answer, or is for another turn
       const auto allowed = connection_->may_subscribe(x);
-      if (allowed == auth::decision::later) {
+      if (auth::is_failure(allowed))
+        failure = login::authorization_failed(allowed).reason;
+      if (allowed == auth::decision::later || auth::is_failure(allowed)) {
         goes_on = false;
         return;
       }
@@ -99,6 +102,8 @@ reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
                           static_cast<qos>(answer), in.user_properties);
       goes_on = answer_filter(request, answer, first);
     });
+  if (failure != reason_code::success)
+    return failure;
   if (request.reasons.size() == in.filter_count)
     part_of_request_done(extras_->requests.close());
   release_unused_extras();

@@ -175,6 +175,12 @@ namespace troupe::actors {
   X(ended_banned, "client.ended.banned", "Connections ended by a new ban")     \
   X(ended_account, "client.ended.account",                                     \
     "Connections closed because their user was changed or deleted")            \
+  X(ended_expired, "client.ended.expired",                                     \
+    "Clients disconnected because their token or login expired")               \
+  X(authentication_error, "authentication.error",                              \
+    "Logins refused because a back end failed, was busy or timed out")         \
+  X(authorization_error, "authorization.error",                                \
+    "Authorization checks in which a source failed, was busy or timed out")    \
   X(ended_subscription, "client.ended.subscription",                           \
     "Connections closed because the ACL no longer allows one of their "        \
     "subscriptions")                                                           \

@@ -102,8 +102,8 @@ subscribed subscribe_for(node& of, const std::string& client_id,
     const protocol::subscription_request one{filter, how};
     const auto may = at.may_subscribe(one);
     if (may != auth::decision::allow)
-      return may == auth::decision::later ? subscribed::busy
-                                          : subscribed::refused;
+      return may == auth::decision::deny ? subscribed::refused
+                                         : subscribed::busy;
     protocol::byte_buffer bytes;
     bytes.append_u16(static_cast<std::uint16_t>(filter.size()));
     bytes.append(std::string_view{filter});
@@ -114,7 +114,12 @@ subscribed subscribe_for(node& of, const std::string& client_id,
     protocol::subscribe_packet packet; // without identifier: no SUBACK
     packet.filters = bytes.view();
     packet.filter_count = 1;
-    its.on_subscribe(packet);
+    if (const auto failure = its.on_subscribe(packet);
+        failure == protocol::reason_code::server_unavailable
+        || failure == protocol::reason_code::server_busy) {
+      at.close_after_failure(failure == protocol::reason_code::server_busy);
+      return subscribed::busy;
+    }
     return has(its, filter) ? subscribed::done : subscribed::refused;
   });
 }

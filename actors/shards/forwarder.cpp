@@ -21,8 +21,8 @@ void forwarder::forward(std::uint16_t to, shard::forward_command&& what) {
 }
 
 /// Whether a Will may not be published any more, though its CONNECT was let in.
-/// Rules that answer later are not waited for: then what CONNECT was told
-/// holds.
+/// Sources that may answer later are not asked, and a failure is no denial: in
+/// both cases, the decision at CONNECT holds.
 bool forwarder::is_denied(const shard::publish_command::will_source& of,
                           const protocol::message& message) {
   const auto& access = reactor_.access();
@@ -49,7 +49,7 @@ bool forwarder::is_denied(const shard::publish_command::will_source& of,
     who.tls = &certificate;
   const auto said = access.authorization->authorize(
     who, false, {auth::action::publish, topic, message.qos(), message.retain()},
-    [](const auto&) {});
+    {});
   if (said.what != auth::decision::deny)
     return false;
   count(reactor_.numbers().authorization_denied_publish);
