@@ -18,7 +18,7 @@ inline constexpr std::size_t acl_topics_max = 10'000;
 /// `permission`, `action`, and `topic` or `topics`, and may have `qos`,
 /// `retain`, `ipaddr`, `listener`, `clientid_re` and `username_re`. Values may
 /// be text, as databases return them, and null means any.
-/// @returns null for an empty list. An error names the rule and its field.
+/// @returns an ACL that is never null. An error names the rule and its field.
 base::result<std::shared_ptr<const acl>>
 acl_from_rules(const boost::json::array& rules);
 

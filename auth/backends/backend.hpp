@@ -31,6 +31,9 @@ struct reply {
   account who{}; ///< of an allowed login
   /// The client's ACL rules from a source. If set, they decide and not `what`.
   std::shared_ptr<const acl> rules{};
+  /// Whether a denied login gets 0x86 and counts towards lockouts. False if the
+  /// credentials may have been right, as with a disabled account.
+  bool wrong_password = true;
 };
 
 /// An open connection, used by one worker. Calls block for a limited time, and

@@ -5,15 +5,28 @@
 
 #include <boost/json/fwd.hpp>
 
+#include <optional>
+#include <string>
 #include <string_view>
 
 namespace troupe::auth::backends {
+
+/// A string as it is, and any other value as JSON.
+std::string as_plain_text(const boost::json::value& given);
+
+/// A finite number, which may be written as text.
+std::optional<double> as_number(const boost::json::value& given);
+
+/// The member `name`, or null if it is missing or null.
+const boost::json::value* member_of(const boost::json::object& fields,
+                                    std::string_view name);
 
 /// The meaning of `is_superuser`: true for `true`, `"true"` and numbers from 1,
 /// also as text.
 bool means_true(const boost::json::value& given);
 
-/// Sets a client attribute. `tns` also sets the tenant.
+/// Sets a client attribute, unless its name or value is invalid. `tns` also
+/// sets the tenant, even then, so that the client cannot end up without one.
 void set_attribute(account& who, std::string_view name, std::string_view value);
 
 /// Reads `is_superuser`, `client_attrs` and the ACL from an HTTP answer or the

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace troupe::auth::backends {
@@ -41,7 +42,7 @@ private:
   enum class kind : std::uint8_t;
 
   kind kind_;
-  std::string attribute_; ///< the NAME of `client_attrs.NAME`
+  std::string name_;
 };
 
 /// A text with placeholders. `${$}` stands for a dollar sign.
@@ -56,6 +57,7 @@ public:
   /// @throws net::drivers::bad_setting
   request_template(std::string_view text, template_scope scope,
                    std::string_view setting);
+  explicit request_template(std::vector<part> all) : parts_{std::move(all)} {}
 
   /// @param escaped  is applied to each value, and not to the literals.
   std::string render(const client_values& client,

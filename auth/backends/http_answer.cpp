@@ -1,0 +1,112 @@
+#include "auth/backends/http_answer.hpp"
+
+#include "auth/backends/login_fields.hpp"
+#include "base/secrets.hpp"
+#include "net/drivers/failure.hpp"
+
+#include <boost/json/parse.hpp>
+
+namespace troupe::auth::backends {
+
+namespace json = boost::json;
+namespace drivers = net::drivers;
+
+namespace {
+
+std::string form_decoded(std::string_view text) {
+  std::string decoded;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] != '%') {
+      decoded += text[i] == '+' ? ' ' : text[i];
+      continue;
+    }
+    const auto byte = base::from_hex(text.substr(i + 1, 2));
+    if (!byte || byte->size() != 1)
+      throw drivers::rejected("the answer is not a valid form");
+    decoded += *byte;
+    i += 2;
+  }
+  return decoded;
+}
+
+json::object form_fields(std::string_view body) {
+  json::object fields;
+  body = body.substr(0, body.find_last_not_of("\r\n") + 1);
+  for (const auto field : drivers::split(body, '&')) {
+    const auto equals = field.find('=');
+    if (equals == std::string_view::npos)
+      throw drivers::rejected("the answer is not a valid form");
+    fields[form_decoded(field.substr(0, equals))] =
+      form_decoded(field.substr(equals + 1));
+  }
+  return fields;
+}
+
+json::object answer_fields(const drivers::http_response& response) {
+  if (response.truncated)
+    throw drivers::rejected("the answer is larger than 1 MiB");
+  const auto type = drivers::lower_case(response.content_type);
+  if (type.starts_with("application/x-www-form-urlencoded"))
+    return form_fields(response.body);
+  if (!type.empty() && !type.starts_with("application/json"))
+    throw drivers::rejected("the Content-Type of the answer is "
+                            + drivers::cited(type)
+                            + ", and must be that of JSON or a form");
+  json::error_code error;
+  auto parsed = json::parse(response.body, error);
+  if (error || !parsed.is_object())
+    throw drivers::rejected("the answer is not a JSON object");
+  return std::move(parsed.get_object());
+}
+
+/// @returns the cause for denying the login, or an empty text.
+std::string_view read_expire_at(const json::object& fields, std::int64_t now_ms,
+                                account& who) {
+  const auto* given = member_of(fields, "expire_at");
+  if (given == nullptr)
+    return {};
+  if (!given->is_int64() || given->get_int64() > now_ms / 2)
+    return "expire_at is not a time in whole seconds";
+  if (given->get_int64() <= now_ms / 1'000)
+    return "expire_at is in the past";
+  who.expires_at_ms = given->get_int64() * 1'000;
+  return {};
+}
+
+} // namespace
+
+reply read_http_answer(const drivers::http_response& response, purpose used_for,
+                       std::int64_t now_ms) {
+  const auto status = response.status;
+  if (status == 204)
+    return {decision::allow, "the service allowed the client"};
+  if (status / 100 == 4 && status != 408 && status != 429)
+    return {decision::ignore, "the service answered with a 4xx status"};
+  if (status != 200)
+    throw drivers::rejected(
+      "the service answered with HTTP status " + std::to_string(status)
+      + (status / 100 == 3 ? ", and redirects are not followed" : ""));
+
+  const auto fields = answer_fields(response);
+  const auto* given = member_of(fields, "result");
+  const auto result = given != nullptr ? as_plain_text(*given) : "ignore";
+  if (result == "ignore")
+    return {decision::ignore, "the service ignored the client"};
+  if (result == "deny")
+    return {decision::deny, "the service denied the client"};
+  if (result != "allow")
+    throw drivers::rejected(
+      "the result in the answer is none of allow, deny and ignore");
+
+  reply allowed{decision::allow, "the service allowed the client"};
+  if (used_for == purpose::authorization)
+    return allowed;
+  auto problem = read_expire_at(fields, now_ms, allowed.who);
+  if (problem.empty())
+    problem = read_login_fields(fields, "acl", allowed.who);
+  if (!problem.empty())
+    return {.what = decision::deny, .cause = problem, .wrong_password = false};
+  return allowed;
+}
+
+} // namespace troupe::auth::backends

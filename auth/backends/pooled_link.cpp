@@ -1,0 +1,166 @@
+#include "auth/backends/pooled_link.hpp"
+
+namespace troupe::auth::backends {
+
+namespace {
+
+class pooled_authenticator final
+  : public backend_authenticator,
+    public std::enable_shared_from_this<pooled_authenticator> {
+public:
+  pooled_authenticator(std::shared_ptr<link_common> common,
+                       std::shared_ptr<worker_pool> pool)
+    : backend_authenticator{std::move(common)},
+      pool_{std::move(pool)} {}
+
+  void authenticate(std::shared_ptr<const credentials> login,
+                    answered then) override {
+    const auto& target = pool_->target();
+    if (target.checks_password() && !login->password)
+      return finish(authentication_answer::ignored("no password"), then);
+    const auto who = login->who.view();
+    const auto password =
+      login->password ? std::string_view{*login->password} : std::string_view{};
+    query asked;
+    try {
+      asked.values = target.render({who, password});
+    } catch (const std::exception&) {
+      return finish(authentication_answer::wrong_password(
+                      "the credentials cannot be sent to the back end"),
+                    then);
+    }
+    if (target.checks_password())
+      asked.password = password;
+    pool_->ask_and_call(std::move(asked),
+                        [self = shared_from_this(),
+                         done = std::move(then)](const query_result& result) {
+                          self->finish(login_answer_of(result), done);
+                        });
+  }
+
+private:
+  std::shared_ptr<worker_pool> pool_;
+};
+
+authorization_answer acl_answer_of(const query_result& result,
+                                   const identity& who, const request& what) {
+  if (!result.answer)
+    return {result.queue_full ? decision::busy : decision::failure,
+            validity::zero()};
+  const auto& rules = result.answer->rules;
+  return {rules ? rules->decide(who, what).what : result.answer->what,
+          result.valid_for, rules};
+}
+
+class pooled_authorizer final : public authorizer {
+public:
+  pooled_authorizer(std::shared_ptr<link_common> common,
+                    std::shared_ptr<worker_pool> pool)
+    : common_{std::move(common)},
+      pool_{std::move(pool)} {}
+
+  std::string_view name() const noexcept override { return common_->name; }
+  bool ignores_errors() const noexcept override {
+    return common_->ignores_errors;
+  }
+
+  authorization_answer authorize(const identity& who, const request& what,
+                                 const answered& then) override {
+    query asked;
+    try {
+      asked.values = pool_->target().render({who, {}, &what});
+    } catch (const std::exception&) {
+      common_->count(decision::deny);
+      return decision::deny;
+    }
+    const auto result = pool_->ask(std::move(asked), !what.connecting,
+                                   answer_later(who, what, then));
+    if (!result)
+      return decision::later;
+    auto answer = acl_answer_of(*result, who, what);
+    common_->count(answer.what);
+    return answer;
+  }
+
+private:
+  /// The handler has copies of `who` and `what`, which are only borrowed.
+  result_handler answer_later(const identity& who, const request& what,
+                              const answered& then) const {
+    return [common = common_, client = client_facts::of(who),
+            topic = std::string{what.topic}, what,
+            then](const query_result& result) {
+      auto kept = what;
+      kept.topic = topic;
+      const auto answer = acl_answer_of(result, client.view(), kept);
+      common->count(answer.what);
+      then(answer);
+    };
+  }
+
+  std::shared_ptr<link_common> common_;
+  std::shared_ptr<worker_pool> pool_;
+};
+
+} // namespace
+
+void link_common::count(decision what) noexcept {
+  counts_[static_cast<std::size_t>(what)].fetch_add(1,
+                                                    std::memory_order_relaxed);
+}
+
+void link_common::count(const authentication_answer& answer) noexcept {
+  switch (answer.what) {
+  case authentication_answer::outcome::allow:
+    return count(decision::allow);
+  case authentication_answer::outcome::deny:
+    return count(decision::deny);
+  case authentication_answer::outcome::ignore:
+    return count(decision::ignore);
+  case authentication_answer::outcome::failure:
+    return count(answer.reason == protocol::reason_code::server_busy
+                   ? decision::busy
+                   : decision::failure);
+  }
+}
+
+void link_common::add_to(link_stats& stats) const noexcept {
+  const auto count_of = [this](decision what) {
+    return counts_[static_cast<std::size_t>(what)].load(
+      std::memory_order_relaxed);
+  };
+  stats.allowed = count_of(decision::allow);
+  stats.denied = count_of(decision::deny);
+  stats.ignored = count_of(decision::ignore);
+  stats.queue_full = count_of(decision::busy);
+  stats.failed = count_of(decision::failure) + stats.queue_full;
+  stats.total = stats.allowed + stats.denied + stats.ignored + stats.failed;
+}
+
+authentication_answer login_answer_of(const query_result& result) {
+  if (!result.answer)
+    return result.queue_full ? authentication_answer::busy()
+                             : authentication_answer::failed(result.error);
+  const auto& answer = *result.answer;
+  if (answer.what == decision::allow)
+    return authentication_answer::allowed(
+      answer.who, answer.cause == reply{}.cause ? "password" : answer.cause);
+  if (answer.what == decision::ignore)
+    return authentication_answer::ignored(answer.cause);
+  return answer.wrong_password
+           ? authentication_answer::wrong_password(answer.cause)
+           : authentication_answer::denied(answer.cause);
+}
+
+link_parts pooled_parts(purpose used_for, std::shared_ptr<link_common> common,
+                        const std::shared_ptr<worker_pool>& pool) {
+  link_parts parts;
+  parts.pools.push_back(pool);
+  if (used_for == purpose::authentication)
+    parts.login =
+      std::make_shared<pooled_authenticator>(std::move(common), pool);
+  else
+    parts.source = std::make_shared<pooled_authorizer>(std::move(common), pool);
+  return parts;
+}
+
+} // namespace troupe::auth::backends
