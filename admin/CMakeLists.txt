@@ -63,6 +63,8 @@ troupe_batch(troupe_admin operations/totp.cpp)
 troupe_batch(troupe_admin operations/cluster_history.cpp operations/sampler.cpp)
 troupe_batch(troupe_admin api/calls/calls_drain.cpp api/calls/calls_load_rebalance.cpp
   ctl/ctl_drain.cpp operations/drain.cpp operations/drain_service.cpp)
+troupe_batch(troupe_admin api/calls/calls_backends.cpp api/chain_handlers.cpp
+  ctl/ctl_backends.cpp operations/backends.cpp)
 troupe_batch(troupe_admin api/calls/calls_backups.cpp ctl/ctl_backups.cpp
   operations/backups.cpp)
 troupe_batch(troupe_admin api/calls/calls_upgrade.cpp ctl/ctl_upgrade.cpp

@@ -113,6 +113,9 @@ void file_authenticator::authenticate(std::shared_ptr<const credentials> what,
     return then(found
                   ? deny(reason_code::bad_user_name_or_password, "no password")
                   : checker_->unknown());
+  if (!found && has_successor_
+      && checker_->options.unknown == unknown_user::ignore)
+    return then(checker_->unknown());
   if (found && checker_->remembers(name, *found, *what->password))
     return then(allow(name, *found));
   const auto from = address_key(what->who.peer);

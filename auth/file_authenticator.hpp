@@ -6,6 +6,7 @@
 #include "auth/user_table.hpp"
 #include "auth/verified_cache.hpp"
 
+#include <atomic>
 #include <memory>
 
 namespace troupe::auth {
@@ -39,8 +40,13 @@ public:
                     answered then) override;
   std::optional<std::uint64_t>
   version_of(std::string_view user_name) const override;
+  /// While a back end follows in the chain, an unknown user is passed on
+  /// without a decoy hash, which would otherwise delay every login of that back
+  /// end.
+  void set_has_successor(bool has) noexcept { has_successor_ = has; }
 
 private:
+  std::atomic<bool> has_successor_{false};
   struct checker;
   std::shared_ptr<checker> checker_; ///< shared with jobs on the pool
   std::shared_ptr<hash_pool> pool_;

@@ -7,7 +7,7 @@ troupe_batch(troupe_cli data_check.cpp data_commands.cpp log_check.cpp outbox_ch
   shard_check.cpp)
 troupe_batch(troupe_cli import/emqx_values.cpp import/emqx_import.cpp
   import/emqx_listeners.cpp import/emqx_authentication.cpp import/emqx_authorization.cpp
-  import/emqx_rules.cpp import/emqx_definitions.cpp)
+  import/emqx_rules.cpp import/emqx_definitions.cpp import/emqx_backends.cpp)
 troupe_batch(troupe_cli import/import_draft.cpp import/import_rule.cpp
   import/import_files.cpp import/mosquitto_import.cpp import/mosquitto_listeners.cpp
   import/mosquitto_access.cpp import/mosquitto_rules.cpp)

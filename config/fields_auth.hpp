@@ -138,6 +138,36 @@ inline const auto fields<auth_acl> = field_list{
     "How long a decision is cached if it does not come from the ACL file."}};
 
 template <>
+inline constexpr std::string_view about<auth_cache> =
+  "Each node caches the answers of its authentication and authorization back "
+  "ends. See docs/operating/backends.md.";
+
+template <>
+inline const auto fields<auth_cache> =
+  field_list{field{&auth_cache::cache_ttl,
+                   "cache_ttl",
+                   {0ms, 24h},
+                   reload::cold,
+                   "How long an answer is cached. 0 turns the cache off."},
+             field{&auth_cache::max_count,
+                   "max_count",
+                   {0, 100'000'000, "answers"},
+                   reload::cold,
+                   "Maximum number of cached answers of each back end."}};
+
+template <>
+inline constexpr std::string_view about<authorization> =
+  "The end of the authorization chain. docs/operating/backends.md describes "
+  "`[[authorization.sources]]` and `[[authentication]]`.";
+
+template <>
+inline const auto fields<authorization> = field_list{
+  field{&authorization::no_match, "no_match", reload::hot,
+        "The decision if no ACL rule matches. With auto, the ACL file's "
+        "no_match decides. If that is not set either, the request is denied "
+        "when there is an ACL file, an ACL source or an ACL from the login."}};
+
+template <>
 inline constexpr std::string_view about<flapping_detect> =
   "Detection of clients that connect and disconnect repeatedly.";
 

@@ -56,6 +56,12 @@ std::string without_value(const std::string& argument) {
   return end == argument.npos ? argument : argument.substr(0, end + 1) + "...";
 }
 
+bool defines_backends(const std::vector<std::string>& path) {
+  return path[0] == "authentication"
+         || (path[0] == "authorization" && path.size() > 1
+             && path[1] == "sources");
+}
+
 /// What `*` stands for in a key that matches a pattern.
 struct matched {
   std::string_view instance; ///< empty if the pattern has no `*`
@@ -218,7 +224,13 @@ void loader::read_file(const sources& from) {
     return report(from.file, "", why.what());
   }
   for (const auto& e : read_toml(text, from.file, problems_))
-    if (std::ranges::count(rule_sections, e.path.front()) == 0)
+    if (defines_backends(e.path)) {
+      if (values_.text_with_backends.empty())
+        values_.text_with_backends = text;
+      if (e.path.front() == "authentication"
+          && !std::holds_alternative<text_list>(e.value)) // an empty list
+        values_.has_authenticators = true;
+    } else if (std::ranges::count(rule_sections, e.path.front()) == 0)
       take(e);
     else if (values_.text_with_rules.empty())
       values_.text_with_rules = text;

@@ -80,7 +80,8 @@ std::vector<std::pair<std::string, address>> checker::opened() const {
 void checker::anonymous_access() {
   if (is_wrong("allow_anonymous"))
     return;
-  const bool knows = !s_.auth_users.file.empty() || s_.auth_certificate.enable;
+  const bool knows = !s_.auth_users.file.empty() || s_.auth_certificate.enable
+                     || s_.has_authenticators;
   for_each_kind(s_.listeners, [&](auto kind, const auto& all) {
     if constexpr (kind != listener_kind::local)
       for (const auto& [name, x] : all) {

@@ -306,6 +306,11 @@ schema_data make_schema() {
     all, "auth.guard", [](auto& s, name) -> auto& { return s.auth_guard; });
   add<auth_acl>(
     all, "auth.acl", [](auto& s, name) -> auto& { return s.auth_acl; });
+  add<auth_cache>(
+    all, "auth.cache", [](auto& s, name) -> auto& { return s.auth_cache; });
+  add<authorization>(
+    all, "authorization",
+    [](auto& s, name) -> auto& { return s.authorization; });
   add<flapping_detect>(
     all, "flapping_detect",
     [](auto& s, name) -> auto& { return s.flapping_detect; });

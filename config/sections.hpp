@@ -79,6 +79,11 @@ template <>
 inline constexpr std::array choices<deny_action> =
   std::to_array<std::string_view>({"ignore", "disconnect"});
 
+enum class no_match_policy : std::uint8_t { automatic, allow, deny };
+template <>
+inline constexpr std::array choices<no_match_policy> =
+  std::to_array<std::string_view>({"auto", "allow", "deny"});
+
 /// `[mqtt]`: what the standard leaves to a server, and its limits.
 struct mqtt {
   milliseconds idle_timeout = 15s;
@@ -264,6 +269,17 @@ struct auth_acl {
   milliseconds cache_ttl = 1min;
 };
 
+/// `[auth.cache]`
+struct auth_cache {
+  milliseconds cache_ttl = 1min;
+  std::uint32_t max_count = 1'000'000;
+};
+
+/// `[authorization]`, without its sources.
+struct authorization {
+  no_match_policy no_match = no_match_policy::automatic;
+};
+
 /// `[flapping_detect]`
 struct flapping_detect {
   bool enable = false;
@@ -406,6 +422,8 @@ struct settings {
   config::auth_certificate auth_certificate;
   config::auth_guard auth_guard;
   config::auth_acl auth_acl;
+  config::auth_cache auth_cache;
+  config::authorization authorization;
   config::flapping_detect flapping_detect;
   config::overload overload;
   config::slow_subs slow_subs;
@@ -422,6 +440,10 @@ struct settings {
   /// The whole file, if it has sections of `rule_sections`: what these may hold
   /// depends on the type of a connector, and is checked by who knows that.
   std::string text_with_rules;
+  /// The whole file, if it has `[[authentication]]` or
+  /// `[[authorization.sources]]`, which `server::backends_of_file` checks.
+  std::string text_with_backends;
+  bool has_authenticators = false; ///< The file has `[[authentication]]`.
 
   /// Whether anything is answered over HTTP.
   [[nodiscard]] bool serves_http() const { return http.enable || https.enable; }

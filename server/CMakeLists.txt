@@ -1,7 +1,7 @@
 find_package(spdlog REQUIRED)
 find_package(ZLIB REQUIRED)
 
-troupe_library(server DEPENDS troupe::config troupe::auth troupe::actors troupe::links
+troupe_library(server DEPENDS troupe::config troupe::auth troupe::backends troupe::actors troupe::links
   troupe::sinks spdlog::spdlog)
 troupe_optimize(troupe_server 1)
 troupe_batch(troupe_server access/access.cpp access/access_warnings.cpp access/bans.cpp
@@ -16,6 +16,8 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   settings/changed_settings.cpp settings/checked_settings.cpp settings/listeners.cpp
   settings/ocsp_stapler.cpp settings/options.cpp settings/shared_settings.cpp
   text/json_fields.cpp text/table.cpp)
+troupe_batch(troupe_server access/backend_file.cpp access/backend_set.cpp
+  access/chain_editor.cpp access/chain_plan.cpp monitoring/backend_monitoring.cpp)
 troupe_batch(troupe_server monitoring/disk_alarms.cpp process/space_wait.cpp)
 troupe_batch(troupe_server membership/drain_policy.cpp membership/drain_progress.cpp)
 troupe_batch(troupe_server membership/placement_checks.cpp)

@@ -209,6 +209,7 @@ void broker::start(operator_interfaces& operators) {
     node_->shared().no_more_questions = true;
     if (rules_)
       rules_->stop();
+    access_.stop();
     node_->stop();
     membership_->stop();
   };
@@ -252,8 +253,8 @@ void broker::start(operator_interfaces& operators) {
   bans_.hand_over();
   node_->on_bans_changed([this] { bans_.changed(); });
   bans_.watch();
-  health_.emplace(control_, *node_, *membership_, log_, settings_,
-                  https_.get());
+  health_.emplace(control_, *node_, *membership_, log_, access_.backends(),
+                  settings_, https_.get());
   health_->change(settings_, listeners_, https_.get()); // with the API's
   health_->start();
   for (const auto& x : node_->listeners())
@@ -317,6 +318,8 @@ observation broker::look() {
   made.cluster = membership_->view();
   made.rules = rules_->engine().look();
   made.backups = backups_->stats();
+  made.backends = std::make_shared<const std::vector<backend_report>>(
+    access_.backends().reports());
   return made;
 }
 
@@ -357,17 +360,25 @@ void broker::start_anew() {
 }
 
 void broker::say_who_may_come() const {
-  const bool knows = !settings_.auth_users.file.empty()
-                     || settings_.auth_certificate.enable
-                     || access_.shared_users();
+  const bool knows =
+    !settings_.auth_users.file.empty() || settings_.auth_certificate.enable
+    || access_.shared_users()
+    || access_.backends().has_definitions(chain_kind::authentication);
   if (!knows && !settings_.root_keys.allow_anonymous)
     log_.info("access",
               "there are no users (auth.users.file): any program on this "
               "machine may connect to listeners on loopback addresses and "
               "Unix sockets; other listeners refuse every client");
-  if (settings_.auth_acl.file.empty())
+  if (settings_.auth_acl.file.empty()
+      && access_.no_match() == auth::decision::allow
+      && !access_.backends().has_definitions(chain_kind::authorization))
     log_.info("access", "there are no ACL rules (auth.acl.file): clients may "
                         "publish and subscribe to every topic");
+}
+
+void broker::reset_backend_caches(chain_kind kind) {
+  if (auto renewed = access_.reset_caches(kind))
+    node_->set_access(std::move(renewed));
 }
 
 void broker::run() {

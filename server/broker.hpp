@@ -102,6 +102,8 @@ public:
   /// Users and rules that all nodes share.
   shared_access& shared_accounts() { return *shared_access_; }
   const access& accounts() const { return access_; }
+  /// Empties the caches of a chain's back ends, and the decisions made by them.
+  void reset_backend_caches(chain_kind kind);
   log_writer& log() { return log_; }
   /// In force.
   const config::settings& settings() const { return settings_; }

@@ -5,6 +5,7 @@
 #include "actors/shards/node_storage.hpp"
 #include "net/tls_context.hpp"
 #include "server/membership/membership.hpp"
+#include "server/monitoring/backend_monitoring.hpp"
 #include "server/monitoring/log.hpp"
 #include "server/monitoring/process_figures.hpp"
 #include "server/settings/options.hpp"
@@ -74,10 +75,12 @@ struct health::answers {
 
 health::health(boost::asio::io_context& control, actors::node& of,
                membership& cluster, log_writer& log,
-               const config::settings& settings, const net::tls_context* https)
+               const backend_set& backends, const config::settings& settings,
+               const net::tls_context* https)
   : node_(of),
     cluster_(cluster),
     log_(log),
+    backends_(backends),
     timer_(control),
     rules_(health_options_of(settings)) {
   change(settings, of.options().listeners, https);
@@ -201,6 +204,7 @@ void health::look() {
                   now.wall_ms);
     else
       board.clear(x.name, now.wall_ms);
+  update_backend_alarms(board, backends_.reports(), now.wall_ms);
   const auto bound = refuse_at_ * static_cast<double>(now.memory_max);
   memory_high_ =
     bound > 0

@@ -14,6 +14,7 @@
 
 namespace troupe::server {
 
+class backend_set;
 class log_writer;
 class membership;
 
@@ -26,8 +27,8 @@ public:
   /// Each parameter but the last outlives this.
   /// @param https  of the HTTP listener with TLS; null: there is none.
   health(boost::asio::io_context& control, actors::node& of,
-         membership& cluster, log_writer& log, const config::settings& settings,
-         const net::tls_context* https);
+         membership& cluster, log_writer& log, const backend_set& backends,
+         const config::settings& settings, const net::tls_context* https);
   ~health();
   health(const health&) = delete;
   health& operator=(const health&) = delete;
@@ -53,6 +54,7 @@ private:
   actors::node& node_;
   membership& cluster_;
   log_writer& log_;
+  const backend_set& backends_;
   boost::asio::steady_timer timer_;
   health_rules rules_;
   cluster_rules cluster_rules_;

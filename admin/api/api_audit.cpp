@@ -25,6 +25,8 @@ json::value made_by(const api_request& request, const api_result& result) {
   // A probe makes nothing, and only answers hide the secrets of a connector.
   if (result.status >= 300 || request.call->path.ends_with("_probe"))
     return nullptr;
+  if (result.audited)
+    return without_secrets(*result.audited);
   if (result.body)
     return without_secrets(*result.body);
   return request.body.is_structured() ? without_secrets(request.body) : nullptr;

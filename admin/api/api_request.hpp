@@ -57,6 +57,8 @@ struct api_result {
   std::optional<boost::json::value> body{};
   std::vector<std::pair<std::string_view, std::string>> headers{};
   std::string_view content_type{}; ///< static; if set, `body` is the bytes
+  /// What the audit log records in place of a request body that has secrets.
+  std::optional<boost::json::value> audited{};
 
   api_result(boost::json::value x) : body(std::move(x)) {} // NOLINT: an answer
   api_result(unsigned code, std::optional<boost::json::value> x)

@@ -15,6 +15,7 @@ std::span<const api_subject> api_subjects() {
     {"Requests to devices", device_calls()},
     {"Consume", consumer_calls()},
     {"API keys", key_calls()},
+    {"Authenticators and ACL sources", backend_calls()},
     {"Users", account_calls()},
     {"ACL rules", rule_calls()},
     {"Rules", rule_engine_calls()},

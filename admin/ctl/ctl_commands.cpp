@@ -2,6 +2,7 @@
 
 #include "admin/ctl/ctl_alarms.hpp"
 #include "admin/ctl/ctl_api_keys.hpp"
+#include "admin/ctl/ctl_backends.hpp"
 #include "admin/ctl/ctl_backlog.hpp"
 #include "admin/ctl/ctl_backups.hpp"
 #include "admin/ctl/ctl_bans.hpp"
@@ -22,6 +23,7 @@
 #include "admin/ctl/ctl_trace.hpp"
 #include "admin/ctl/ctl_upgrade.hpp"
 #include "admin/ctl/ctl_users.hpp"
+#include "admin/operations/backends.hpp"
 #include "admin/operations/backups.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/cluster_nodes.hpp"
@@ -372,6 +374,14 @@ constexpr ctl_command commands[] = {
    {},
    runs<ops::list_slow_subscribers>,
    print_slow},
+  {"backends list",
+   "Show the status of authentication and authorization back ends",
+   {},
+   runs<ops::list_backends>,
+   print_backends},
+  {"backends reset-cache", "Empty the caches of the back ends on all nodes",
+   backend_cache_places, runs<ops::reset_backend_cache>,
+   print_backend_cache_reset},
   {"rules list",
    "Show the status of rules, actions, sources and connectors",
    {},

@@ -1,5 +1,6 @@
 // The operations that this node runs for other nodes.
 
+#include "admin/operations/backends.hpp"
 #include "admin/operations/backups.hpp"
 #include "admin/operations/bans.hpp"
 #include "admin/operations/client_pages.hpp"
@@ -108,6 +109,8 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::start_backup>,
   entry_of<ops::list_backups>,
   entry_of<ops::delete_backup>,
+  entry_of<ops::list_backends>,
+  entry_of<ops::reset_backend_cache>,
   entry_of<ops::list_rules>,
   entry_of<ops::show_rule>,
   entry_of<ops::reset_rule_metrics>,

@@ -1,6 +1,9 @@
 #include "cli/import/emqx_authentication.hpp"
 
+#include "cli/import/emqx_backends.hpp"
 #include "cli/import/emqx_values.hpp"
+
+#include <set>
 
 namespace troupe::cli {
 
@@ -43,8 +46,9 @@ std::string hash_name(const hocon_value& authenticator) {
 std::string obstacle_of(const hocon_value& first, const hocon_value* database) {
   if (authenticator_id(first) != built_in)
     return "the authenticator " + authenticator_id(first)
-           + " cannot be carried over; give the clients passwords (troupe "
-             "passwd) or certificates";
+           + " is not carried over; fix the cause in its own note, or give the "
+             "clients "
+             "passwords (troupe passwd) or certificates";
   if (!has_user_names(first))
     return "its users are identified by client ID, and this broker identifies "
            "them by user name";
@@ -54,6 +58,47 @@ std::string obstacle_of(const hocon_value& first, const hocon_value* database) {
     return "it has its own users in EMQX, and all listeners share one list of "
            "users here; restrict each user with listener in acl.toml";
   return {};
+}
+
+/// The beginning of a chain, up to the first authenticator that cannot be
+/// carried over. That one might refuse a client whom a later one accepts.
+struct carried_chain {
+  authenticators links;
+  std::vector<std::string> tables; ///< one for each link
+  bool has_backend = false;
+  const hocon_value* obstacle = nullptr;
+  std::string reason; ///< why the obstacle is not carried over
+};
+
+constexpr auto built_in_table =
+  "[[authentication]]\nmechanism = \"password_based\"\nbackend = "
+  "\"built_in_database\"\n";
+
+carried_chain carry_chain(const import_files& from, const authenticators& chain,
+                          const hocon_value* database) {
+  carried_chain carried;
+  std::set<std::string> ids;
+  for (const auto* authenticator : chain) {
+    const auto id = authenticator_id(*authenticator);
+    const auto table = id == built_in
+                         ? base::result<std::string>{built_in_table}
+                         : backend_table(server::chain_kind::authentication,
+                                         from, *authenticator);
+    if (!ids.insert(id).second)
+      carried.reason = "a chain has each type only once";
+    else if (!table)
+      carried.reason = table.error().message;
+    else if (id == built_in)
+      carried.reason = obstacle_of(*authenticator, database);
+    if (!carried.reason.empty()) {
+      carried.obstacle = authenticator;
+      break;
+    }
+    carried.links.push_back(authenticator);
+    carried.tables.push_back(*table);
+    carried.has_backend = carried.has_backend || id != built_in;
+  }
+  return carried;
 }
 
 /// @param database  null if the configuration has no built-in database
@@ -102,13 +147,28 @@ void import_emqx_authentication(import_draft& into, const import_files& from,
   });
   const auto* const database = found == all.end() ? nullptr : *found;
   const bool requires_login = !all.empty() || !exports.empty();
+  // All listeners share one chain here: the global one, or else the first.
+  auto shared_chain = global;
+  for (const auto& listener : listeners)
+    if (shared_chain.empty())
+      shared_chain = enabled_entries(listener.find("authentication"));
+  const auto carried = carry_chain(from, shared_chain, database);
+  const auto is_carried = [&carried](const hocon_value* authenticator) {
+    return std::find(carried.links.begin(), carried.links.end(), authenticator)
+           != carried.links.end();
+  };
 
   for (const auto& listener : listeners) {
     auto chain = enabled_entries(listener.find("authentication"));
     if (chain.empty())
       chain = global;
     const auto* const enabled = listener.find("enable_authn");
-    if (!is_off(enabled) && !chain.empty()) {
+    if (!is_off(enabled) && !chain.empty() && carried.has_backend) {
+      if (!is_carried(chain[0]))
+        into.close(listener.section, place_of(*chain[0]),
+                   "it has its own authenticators in EMQX, and all listeners "
+                   "share one chain here");
+    } else if (!is_off(enabled) && !chain.empty()) {
       if (const auto why = obstacle_of(*chain[0], database); !why.empty())
         into.close(listener.section, place_of(*chain[0]), why);
     } else if (!is_off(enabled) && enabled != nullptr && !is_on(enabled)) {
@@ -120,16 +180,32 @@ void import_emqx_authentication(import_draft& into, const import_files& from,
     }
   }
   for (const auto* authenticator : all)
-    if (authenticator_id(*authenticator) != built_in)
+    if (!is_carried(authenticator)
+        && (carried.has_backend
+            || authenticator_id(*authenticator) != built_in))
       into.leave_out(place_of(*authenticator),
                      "the authenticator " + authenticator_id(*authenticator)
-                       + " is left out, so its clients cannot log in");
+                       + " is left out, so its clients cannot log in: "
+                       + (authenticator == carried.obstacle
+                            ? carried.reason
+                            : "it follows one that is left out, or belongs to "
+                              "another listener's chain"));
+  const bool has_users = !carried.has_backend || is_carried(database)
+                         || (database == nullptr && !exports.empty());
+  if (carried.has_backend) {
+    for (const auto& table : carried.tables)
+      into.add_backend(table);
+    if (has_users && database == nullptr)
+      into.add_backend(built_in_table);
+  }
 
   const import_place whole_file{from.named().front().name};
   if (requires_login) {
     into.set("allow_anonymous", "false", whole_file);
-    into.ask_for_users();
-    carry_users(into, from, database, std::move(exports));
+    if (has_users) {
+      into.ask_for_users();
+      carry_users(into, from, database, std::move(exports));
+    }
   } else if (!listeners.empty()) {
     into.set("allow_anonymous", "true", whole_file);
     into.leave_out(whole_file,

@@ -7,8 +7,9 @@
 
 namespace troupe::cli {
 
-/// This broker has one list of users. A listener that authenticates stays open
-/// only if its first authenticator is the built-in database with those users.
+/// This broker has one chain and one list of users. A listener that
+/// authenticates stays open only if its first authenticator is the first one of
+/// that chain.
 /// @param exports  the files of users that were named on the command line
 void import_emqx_authentication(import_draft& into, const import_files& from,
                                 const hocon_value& conf,

@@ -1,8 +1,10 @@
 #include "cli/import/emqx_authorization.hpp"
 
+#include "cli/import/emqx_backends.hpp"
 #include "cli/import/emqx_rules.hpp"
 #include "cli/import/emqx_values.hpp"
 
+#include <set>
 #include <utility>
 
 namespace troupe::cli {
@@ -44,12 +46,20 @@ public:
 private:
   void carry_source(const hocon_value& source) {
     const auto type = text_or(source.find("type"), "without a type");
-    if (type != "file")
+    if (type == "built_in_database")
       return into_.deny_the_rest(
         place_of(source),
         "the authorization source " + type
           + " cannot be carried over: write its rules into acl.toml, or create "
             "them with the HTTP API");
+    if (type != "file")
+      return carry_backend(source, type);
+    if (has_file_ && backend_follows_file_)
+      into_.deny_the_rest(
+        place_of(source),
+        "a second ACL file cannot follow another source: merge the files");
+    if (!std::exchange(has_file_, true) && !backend_types_.empty())
+      into_.add_backend("[[authorization.sources]]\ntype = \"file\"\n");
     if (has_precondition(source))
       into_.deny_the_rest(
         place_of(source),
@@ -60,6 +70,24 @@ private:
                         {&listeners_, rules->line});
     else
       carry_file(text_or(source.find("path"), "acl.conf"), place_of(source));
+  }
+
+  void carry_backend(const hocon_value& source, const std::string& type) {
+    const auto at = place_of(source);
+    const auto title = "the authorization source " + type;
+    if (into_.denies_the_rest())
+      return into_.leave_out(at, title
+                                   + " is left out, because it follows rules "
+                                     "that were not carried over");
+    if (!backend_types_.insert(type).second)
+      return into_.deny_the_rest(at, title + " is there twice: merge the two");
+    const auto table =
+      backend_table(server::chain_kind::authorization, from_, source);
+    if (!table)
+      return into_.deny_the_rest(
+        at, title + " cannot be carried over: " + table.error().message);
+    into_.add_backend(*table);
+    backend_follows_file_ = has_file_;
   }
 
   /// @param at  the place that refers to the file
@@ -89,6 +117,9 @@ private:
   const import_files& from_;
   const std::vector<emqx_listener>& listeners_;
   const import_file* unused_file_;
+  std::set<std::string> backend_types_;
+  bool has_file_ = false;
+  bool backend_follows_file_ = false;
 };
 
 } // namespace

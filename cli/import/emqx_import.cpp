@@ -2,6 +2,7 @@
 
 #include "cli/import/emqx_authentication.hpp"
 #include "cli/import/emqx_authorization.hpp"
+#include "cli/import/emqx_backends.hpp"
 #include "cli/import/emqx_definitions.hpp"
 #include "cli/import/emqx_values.hpp"
 
@@ -17,8 +18,9 @@ namespace {
 
 /// Sections that the other files of this folder import.
 constexpr auto sections_read_elsewhere = std::to_array<std::string_view>(
-  {"actions", "authentication", "authorization", "connectors", "listeners",
-   "rule_engine", "schema_registry", "sources", "zones"});
+  {"actions", "authentication", "authentication_settings", "authorization",
+   "connectors", "listeners", "rule_engine", "schema_registry", "sources",
+   "zones"});
 
 /// Sections whose settings have the same names here.
 constexpr auto sections_with_same_names =
@@ -31,7 +33,6 @@ constexpr auto harmless_sections =
   std::to_array<std::string_view>({"a2a_registry",
                                    "ai",
                                    "alarm",
-                                   "authentication_settings",
                                    "auto_subscribe",
                                    "banned",
                                    "broker",
@@ -154,6 +155,7 @@ public:
     import_emqx_authentication(into_, from_, conf_, listeners, users_);
     import_emqx_authorization(into_, from_, has_settings ? &conf_ : nullptr,
                               listeners, acl_);
+    import_emqx_caches(into_, conf_);
     import_emqx_definitions(into_, from_, conf_);
   }
 
@@ -284,6 +286,8 @@ private:
   }
 
   void carry_alike(const std::string& path, const hocon_value& value) {
+    if (path == "mqtt.client_attrs_init")
+      return import_emqx_attributes(into_, from_, value);
     if (value.what == hocon_value::kind::object) {
       for (const auto& [name, x] : value.members)
         carry_alike(path + '.' + name, x);

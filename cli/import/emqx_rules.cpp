@@ -121,7 +121,8 @@ import_topic read_topic(const erlang_term& term) {
     // EMQX replaces no placeholder in a literal topic.
     if (topic.literal
         || (placeholder != "${username}" && placeholder != "${clientid}"
-            && placeholder != "${cert_common_name}")) {
+            && placeholder != "${cert_common_name}"
+            && !placeholder.starts_with("${client_attrs."))) {
       topic.unsupported = placeholder;
       break;
     }

@@ -272,6 +272,8 @@ std::string import_draft::settings_text(const std::string& title) const {
     section = its;
     text += key.substr(its.size() + 1) + " = " + x.toml + '\n';
   }
+  for (const auto& table : backend_tables_)
+    text += '\n' + table;
   return text;
 }
 

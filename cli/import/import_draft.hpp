@@ -57,6 +57,7 @@ public:
   /// Rules are missing at this position, so everything that the rules so far do
   /// not allow is denied. Later rules are written as comments.
   void deny_the_rest(const import_place& where, const std::string& why);
+  bool denies_the_rest() const { return denies_the_rest_; }
   bool has_rules() const { return no_match_ || !rules_.empty(); }
 
   /// Adds the users of a text and hashes their plain passwords. A user with an
@@ -70,6 +71,10 @@ public:
   /// Appends a checked TOML table, such as `[connectors.http.erp]`.
   /// @returns false if troupe.toml would become too large.
   bool add_definition(const std::string& toml);
+
+  /// Appends a table of `[[authentication]]` or `[[authorization.sources]]`.
+  void add_backend(const std::string& toml) { backend_tables_.push_back(toml); }
+  std::size_t backends() const { return backend_tables_.size(); }
 
   /// Removes the settings that this broker refuses, as `if_refused` says, and
   /// closes the listeners that cannot be opened.
@@ -115,6 +120,7 @@ private:
   std::vector<import_rule> commented_rules_;
   std::map<std::string, known_user> users_;
   bool asks_ = false;
+  std::vector<std::string> backend_tables_;
   std::string definitions_text_;
   std::size_t definitions_ = 0;
   std::vector<note> notes_;

@@ -11,6 +11,7 @@
 #include "server/access/access_warnings.hpp"
 #include "server/text/text.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <stdexcept>
 
@@ -136,7 +137,10 @@ access::access(const config::settings& at_start)
 
 access::~access() { stop(); }
 
-void access::stop() { pool_->stop(); }
+void access::stop() {
+  pool_->stop();
+  backends_.stop();
+}
 
 std::vector<std::shared_ptr<auth::method>>& access::further_methods() {
   static std::vector<std::shared_ptr<auth::method>> all;
@@ -185,7 +189,9 @@ bool access::is_as_before(const config::auth_certificate& x) const {
 bool access::asks_everybody(const prepared& what) const {
   return !what.settings.root_keys.allow_anonymous
          && (what.users || shared_.users
-             || what.settings.auth_certificate.enable);
+             || what.settings.auth_certificate.enable
+             || what.settings.has_authenticators
+             || !shared_.chains.authentication.links.empty());
 }
 
 std::shared_ptr<const auth::user_table> access::all_users() const {
@@ -198,13 +204,40 @@ std::shared_ptr<const auth::user_table> access::all_users() const {
 std::shared_ptr<const actors::access_control>
 access::put_in_force(prepared what) {
   files_ = std::move(what);
+  follow_backends();
   return make();
 }
 
 std::shared_ptr<const actors::access_control>
 access::put_in_force(shared_part what) {
+  const bool same_chains =
+    std::all_of(chain_kinds.begin(), chain_kinds.end(), [&](chain_kind kind) {
+      return what.chains[kind].to_record() == shared_.chains[kind].to_record();
+    });
   shared_ = std::move(what);
+  if (!same_chains) // A new user must not make the back ends reread their
+                    // files.
+    follow_backends();
   return make();
+}
+
+void access::follow_backends() {
+  auth::backends::link_options options;
+  options.cache_ttl = files_.settings.auth_cache.cache_ttl;
+  options.max_count = files_.settings.auth_cache.max_count;
+  options.queue_timeout = files_.settings.auth.timeout;
+  for (const auto kind : chain_kinds)
+    backends_.follow(
+      kind, assemble_chain(kind, files_.chains[kind], shared_.chains[kind]),
+      options);
+}
+
+std::shared_ptr<const actors::access_control>
+access::reset_caches(chain_kind kind) {
+  backends_.reset_caches(kind);
+  return kind == chain_kind::authorization && backends_.has_definitions(kind)
+           ? make()
+           : nullptr;
 }
 
 void access::add_users(std::shared_ptr<const auth::user_table> all) {
@@ -234,8 +267,8 @@ std::shared_ptr<const actors::access_control> access::make() {
   certificate_ = certificate;
   if (by_certificate_)
     made->authenticators.push_back(by_certificate_);
-  if (has_users)
-    made->authenticators.push_back(by_password_);
+  add_authenticators(*made, has_users);
+  made->needs_encoded_certificate = backends_.mentions("${cert_pem}");
   made->authentication =
     std::make_shared<const auth::authentication_chain>(made->authenticators);
   if (has_users && from.auth_users.scram)
@@ -253,24 +286,63 @@ std::shared_ptr<const actors::access_control> access::make() {
   return made;
 }
 
-/// The file's rules come first. What no rule is about is as the file says;
-/// without one it stays allowed.
+void access::add_authenticators(actors::access_control& to, bool has_users) {
+  constexpr auto kind = chain_kind::authentication;
+  for (const auto& link : backends_.links(kind))
+    if (const auto* backend = backends_.find(kind, link.id))
+      to.authenticators.push_back(backend->as_authenticator());
+    else if (has_users && link.id == built_in_users_id)
+      to.authenticators.push_back(by_password_);
+  // Disabling the last back end must not admit clients without a login.
+  if (to.authenticators.empty() && backends_.has_definitions(kind))
+    to.authenticators.push_back(by_password_);
+  by_password_->set_has_successor(has_users
+                                  && to.authenticators.back() != by_password_);
+}
+
+auth::decision access::chosen_no_match() const {
+  using auth::decision;
+  if (const auto& stored = shared_.chains.authorization.no_match;
+      !stored.empty())
+    return stored == "allow" ? decision::allow : decision::deny;
+  const auto setting = files_.settings.authorization.no_match;
+  if (setting != config::no_match_policy::automatic)
+    return setting == config::no_match_policy::allow ? decision::allow
+                                                     : decision::deny;
+  return files_.rules ? files_.rules->no_match() : decision::ignore;
+}
+
+auth::decision access::no_match() const {
+  if (const auto chosen = chosen_no_match(); chosen != auth::decision::ignore)
+    return chosen;
+  // A disabled source counts too, so that disabling it allows nothing new.
+  return files_.rules || backends_.has_definitions(chain_kind::authorization)
+           ? auth::decision::deny
+           : auth::decision::allow;
+}
+
 void access::set_rules(actors::access_control& of) {
+  constexpr auto kind = chain_kind::authorization;
+  // If nothing else has a say, the file is also named for its `no_match`.
+  const bool file_decides_all = files_.rules && !shared_.rules
+                                && !backends_.has_definitions(kind)
+                                && no_match() == files_.rules->no_match();
+  const auto& by_file = file_decides_all ? by_rules_ : by_rules_first_;
+  if (files_.rules)
+    by_file->replace(files_.rules);
   std::vector<std::shared_ptr<auth::authorizer>> links;
+  for (const auto& link : backends_.links(kind))
+    if (const auto* backend = backends_.find(kind, link.id))
+      links.push_back(backend->as_authorizer());
+    else if (files_.rules && link.id == acl_file_id)
+      links.push_back(by_file);
+    else if (shared_.rules && link.id == built_in_acl_id)
+      links.push_back(shared_.rules);
   auth::authorization_chain::options options;
-  if (shared_.rules) {
-    if (files_.rules) {
-      by_rules_first_->replace(files_.rules);
-      links.push_back(by_rules_first_);
-    }
-    links.push_back(shared_.rules);
-    options.no_match =
-      files_.rules ? files_.rules->no_match() : auth::decision::allow;
-  } else if (files_.rules) {
-    by_rules_->replace(files_.rules);
-    links.push_back(by_rules_);
-  }
-  if (!links.empty())
+  options.no_match = no_match();
+  if (chosen_no_match() == auth::decision::allow)
+    of.no_match_with_login_acl = auth::decision::allow;
+  if (!links.empty() || options.no_match == auth::decision::deny)
     of.authorization = std::make_shared<const auth::authorization_chain>(
       std::move(links), options);
 }

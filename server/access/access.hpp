@@ -5,6 +5,7 @@
 #include "actors/clients/admission.hpp"
 #include "config/load.hpp"
 #include "config/sections.hpp"
+#include "server/access/backend_set.hpp"
 
 #include <memory>
 #include <string>
@@ -42,6 +43,7 @@ public:
     std::shared_ptr<const auth::acl> rules;        ///< likewise
     config::settings settings;
     std::vector<config::problem> warnings;
+    per_chain<chain_links> chains{}; ///< from `backends_of_file`
   };
   /// Beside the files: what was made over the API, and all nodes share.
   struct shared_part {
@@ -49,6 +51,7 @@ public:
     /// clients log in.
     std::shared_ptr<const auth::user_table> users;
     std::shared_ptr<auth::subject_acl> rules; ///< null if there are none
+    per_chain<stored_chain> chains{};
   };
   /// @throws std::runtime_error with every mistake of the files, a line each
   static prepared read(const config::settings& from);
@@ -69,7 +72,15 @@ public:
   /// What the files say now.
   const prepared& of_files() const { return files_; }
 
-  /// Answers logins that still wait for a hash; before the node ends.
+  const backend_set& backends() const { return backends_; }
+  /// The decision if no ACL rule matches a client without an ACL of its own.
+  auth::decision no_match() const;
+  /// @returns the object for the node, or null if no cached decision depends on
+  ///          those back ends.
+  std::shared_ptr<const actors::access_control> reset_caches(chain_kind kind);
+
+  /// Answers logins that still wait for a hash or a back end; before the node
+  /// ends.
   void stop();
 
 private:
@@ -78,10 +89,15 @@ private:
   bool asks_everybody(const prepared& what) const;
   std::shared_ptr<const auth::user_table> all_users() const;
   std::shared_ptr<const actors::access_control> make();
+  void follow_backends();
+  /// The `no_match` that an operator has set; `ignore` if there is none.
+  auth::decision chosen_no_match() const;
+  void add_authenticators(actors::access_control& to, bool has_users);
   void set_rules(actors::access_control& of);
 
   prepared files_;
   shared_part shared_;
+  backend_set backends_;
   std::shared_ptr<auth::user_source> users_;
   std::shared_ptr<auth::hash_pool> pool_;
   std::shared_ptr<auth::file_authenticator> by_password_;

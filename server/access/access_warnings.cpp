@@ -32,7 +32,8 @@ bool verifies_user_names(const Listener& x, const config::settings& from) {
   if (from_certificate && x.ssl.fail_if_no_peer_cert)
     return true;
   return x.common.enable_authn
-         && (!from.auth_users.file.empty() || from.auth_certificate.enable);
+         && (!from.auth_users.file.empty() || from.auth_certificate.enable
+             || from.has_authenticators);
 }
 
 /// What to do about it.

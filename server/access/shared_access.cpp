@@ -1,5 +1,6 @@
 #include "server/access/shared_access.hpp"
 
+#include "server/access/chain_editor.hpp"
 #include "server/text/text.hpp"
 
 #include <boost/asio/post.hpp>
@@ -65,7 +66,8 @@ shared_access::shared_access(actors::record_board& records, access& of,
     change_(std::move(change)) {}
 
 void shared_access::watch() {
-  for (const auto prefix : {users_prefix, rules_prefix, login_key})
+  for (const auto prefix :
+       {users_prefix, rules_prefix, login_key, chain_record_prefix})
     records_.watch(
       std::string{prefix},
       [this](const std::string& key, const actors::record_board::record* now) {
@@ -79,6 +81,8 @@ void shared_access::changed(const std::string& key,
   const std::lock_guard lock(mutex_);
   if (key.starts_with(login_key))
     due_.login = true;
+  else if (key.starts_with(chain_record_prefix))
+    due_.chains = true;
   else
     (key.starts_with(users_prefix) ? due_.users : due_.rules)[key] =
       now == nullptr ? std::nullopt : std::optional{now->value};
@@ -100,8 +104,15 @@ void shared_access::begin() {
   };
   change_users(stored(users_prefix));
   change_rules(stored(rules_prefix));
-  if (users_ || rules_)
-    change_({users_, rules_});
+  if (users_ || rules_ || !records_.all(chain_record_prefix).empty())
+    put_in_force();
+}
+
+void shared_access::put_in_force() {
+  change_({users_,
+           rules_,
+           {stored_chain_of(records_, chain_kind::authentication),
+            stored_chain_of(records_, chain_kind::authorization)}});
 }
 
 void shared_access::apply() {
@@ -110,15 +121,16 @@ void shared_access::apply() {
     const std::lock_guard lock(mutex_);
     now = std::exchange(due_, {});
   }
-  if (now.users.empty() && now.rules.empty() && !now.login)
+  if (now.users.empty() && now.rules.empty() && !now.login && !now.chains)
     return;
   const bool only_new =
     (now.users.empty() && !now.login) || change_users(now.users);
   change_rules(now.rules);
-  if (only_new && now.rules.empty() && users_ && access_.shared_users())
+  if (only_new && now.rules.empty() && !now.chains && users_
+      && access_.shared_users())
     access_.add_users(users_);
   else
-    change_({users_, rules_});
+    put_in_force();
 }
 
 bool shared_access::change_users(const changed_records& what) {

@@ -88,6 +88,7 @@ private:
   answer put_all(const std::vector<std::pair<std::string, std::string>>& all,
                  bool are_new);
   void changed(const std::string& key, const actors::record_board::record* now);
+  void put_in_force();
   /// @returns whether all of them are new users.
   bool change_users(const changed_records& what);
   std::shared_ptr<const auth::user_table> part_of(std::string&& text) const;
@@ -108,6 +109,7 @@ private:
     changed_records users;
     changed_records rules;
     bool login = false;   ///< the record of `require_login` has changed
+    bool chains = false;  ///< a record of `chain_editor` has changed
     bool awaited = false; ///< `apply` will be called
   };
   std::mutex mutex_;

@@ -3,6 +3,7 @@
 #include "base/version.hpp"
 #include "server/backup/backup_metrics.hpp"
 #include "server/membership/placement_checks.hpp"
+#include "server/monitoring/backend_monitoring.hpp"
 #include "server/monitoring/rule_metrics.hpp"
 #include "server/upgrade/upgrade_monitoring.hpp"
 
@@ -535,6 +536,7 @@ const std::vector<metric>& all_metrics() {
     add_upgrade_metrics(all.rows);
     add_cluster(all);
     add_rule_metrics(all.rows);
+    add_backend_metrics(all.rows);
     add_process(all);
     return std::move(all.rows);
   }();

@@ -17,6 +17,8 @@ struct figures;
 
 namespace troupe::server {
 
+struct backend_report;
+
 /// Everything that metrics are read from, at one moment.
 struct observation {
   actors::node::numbers node;
@@ -38,6 +40,8 @@ struct observation {
     std::uint64_t differing_shards = 0;
   };
   upgrade_stats upgrade{};
+  std::shared_ptr<const std::vector<backend_report>>
+    backends{}; ///< may be null
 };
 
 /// Asks the reactors and the system. Not on a reactor's thread: it waits.

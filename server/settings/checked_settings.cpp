@@ -2,6 +2,7 @@
 
 #include "auth/address.hpp"
 #include "rules/sinks/rule_file.hpp"
+#include "server/access/backend_file.hpp"
 #include "server/membership/membership.hpp"
 #include "server/settings/listeners.hpp"
 
@@ -14,6 +15,10 @@ check_settings(const config::settings& settings, const std::string& file,
   checked_settings checked;
   auto& problems = checked.problems;
   attempt(problems, [&] { checked.accounts = access::read(settings); });
+  if (auto backends = backends_of_file(settings.text_with_backends, file))
+    checked.accounts.chains = std::move(*backends);
+  else
+    problems.push_back(backends.error().message);
   attempt(problems,
           [&] { checked.listeners = listeners_of(settings, listeners); });
   attempt(problems, [&] { checked.https = https_context_of(settings, https); });

@@ -182,7 +182,8 @@ class Emqx:
         if listener.get("enable_authn") is False or not chain:
             return True
         owner = name if "authentication" in listener else "global"
-        return (chain[0] == DATABASE and owner == self.owner_of_users()
+        chain = [x for x in chain if x["mechanism"] != "jwt"]  # No visitor has a token.
+        return (chain[:1] == [DATABASE] and owner == self.owner_of_users()
                 and who.user in self.users and self.users[who.user] == who.password)
 
     def selects(self, condition: Any, name: str, who: Visitor) -> bool:

@@ -74,7 +74,7 @@ mqtt.max_packet_size = 1MB
 authentication = [
   { backend = built_in_database, mechanism = password_based
     password_hash_algorithm { name = sha256, salt_position = suffix } }
-  { mechanism = jwt, secret = "x" }
+  { mechanism = password_based, backend = mongodb }
 ]
 authorization {
   no_match = deny, deny_action = disconnect
@@ -266,7 +266,7 @@ class Emqx(InFolder):
                 (r"emqx\.conf:4", "node.cookie"),
                 (r"emqx\.conf:8", "enable = false: .*cannot be read"),
                 (r"emqx\.conf:11", "retry_interval.*no counterpart"),
-                (r"cluster\.hocon:5", "authenticator jwt"),
+                (r"cluster\.hocon:5", "authenticator password_based:mongodb"),
                 (r"users\.csv:3", "too short to be safe")):
             self.assertRegex(said, rf"(?m){place}: .*{text}")
 

@@ -9,6 +9,7 @@ namespace troupe::admin {
 
 std::span<const api_call> account_calls();
 std::span<const api_call> audit_calls();
+std::span<const api_call> backend_calls();
 std::span<const api_call> backup_calls();
 std::span<const api_call> ban_calls();
 std::span<const api_call> client_calls();

@@ -3,6 +3,7 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/chain_handlers.hpp"
 #include "auth/user_import.hpp"
 #include "server/access/password_hasher.hpp"
 #include "server/broker.hpp"
@@ -244,10 +245,11 @@ api_result delete_user(api_server& api, const api_request& request) {
   return api_result::nothing();
 }
 
-/// Undoes what the first user did: clients no longer have to log in.
+/// For the built-in database, clients no longer have to log in.
 api_result delete_authenticator(api_server& api, const api_request& request) {
-  if (auto no = wrong_place(request))
-    return std::move(*no);
+  if (request.parameter("id") != database)
+    return chain_handlers{api, request, server::chain_kind::authentication}
+      .remove();
   auto& shared =
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
   if (const auto stopped = shared.stop_requiring_login(); !stopped)
@@ -353,17 +355,18 @@ constexpr api_outcome deleted[] = {
   {404, "The user does not exist"},
   {409, "The user is defined in the password file, and must be changed there"}};
 constexpr api_outcome authenticator_deleted[] = {
-  {204, "Clients have to log in only if the configuration file demands it"},
+  {204, "It was deleted. Connected clients of a back end stay connected"},
   {404, "There is no such authenticator"},
-  {409, "The built-in database still has users"}};
+  {409, "The built-in database still has users, or the authenticator is "
+        "defined in the configuration file"}};
 
 constexpr api_call calls[] = {
   {.method = api_method::del,
    .path = "/authentication/{id}",
-   .summary = "Stop requiring logins after the last user was deleted",
+   .summary = "Delete an authenticator, or stop requiring logins for the empty "
+              "built-in database",
    .access = api_access::change,
    .answer = &delete_authenticator,
-   .parameters = {&authenticator, 1},
    .outcomes = authenticator_deleted},
   {.method = api_method::get,
    .path = "/authentication/{id}/users",

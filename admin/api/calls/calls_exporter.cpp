@@ -3,6 +3,7 @@
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/chain_handlers.hpp"
 #include "admin/api/rules/definition_desk.hpp"
 #include "admin/operations/node_reports.hpp"
 #include "server/broker.hpp"
@@ -112,9 +113,8 @@ api_result authenticator_status(api_server& api, const api_request& request) {
     return status_of(api, request, &login_metrics);
   if (id == "scram:built_in_database" || id == "certificate")
     return status_of(api, request, nullptr);
-  return api_result::failure(
-    404, "NOT_FOUND",
-    "there is no such authenticator; GET /authentication lists all");
+  return chain_handlers{api, request, server::chain_kind::authentication}
+    .status();
 }
 
 api_result acl_source_status(api_server& api, const api_request& request) {
@@ -125,17 +125,20 @@ api_result acl_source_status(api_server& api, const api_request& request) {
         return !broker.settings().auth_acl.file.empty();
       }))
     return status_of(api, request, nullptr);
-  return api_result::failure(
-    404, "NOT_FOUND",
-    "there is no such ACL source; GET /authorization/sources lists all");
+  return chain_handlers{api, request, server::chain_kind::authorization}
+    .status();
 }
 
 constexpr api_field status_fields[] = {
-  text("status", "Always connected, because no other server is involved")
+  text("status", "connected, connecting, disconnected, disabled, or "
+                 "inconsistent if the nodes differ")
     .must(),
+  text("status_reason", "The last error of a back end; empty while it works"),
+  any("node_error", "The node and error of each node on which a back end fails")
+    .many(),
   any("node_status", "The node and status of each node").many().must(),
   any("metrics", "The counters of all nodes. The built-in database reports "
-                 "those of the whole chain, and the others report none")
+                 "those of the whole chain, and each back end its own")
     .must(),
   any("node_metrics", "The node and metrics of each node").many().must(),
 };

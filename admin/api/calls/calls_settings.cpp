@@ -1,11 +1,10 @@
-// Settings of retained messages and of access; what the API has changed.
+// Settings of retained messages, and what the API has changed.
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/setting_changes.hpp"
 #include "admin/operations/audit_log.hpp"
-#include "admin/operations/clients.hpp"
 #include "admin/operations/node_reports.hpp"
 #include "config/text.hpp"
 #include "server/broker.hpp"
@@ -85,53 +84,6 @@ api_result reset_changes(api_server& api, const api_request& request) {
   return no ? std::move(*no) : list_changes(api, request);
 }
 
-json::object authenticator(std::string_view mechanism, bool enable) {
-  return {{"id", std::string{mechanism} + ":built_in_database"},
-          {"mechanism", mechanism},
-          {"backend", "built_in_database"},
-          {"enable", enable}};
-}
-
-api_result list_authenticators(api_server& api, const api_request&) {
-  const auto now = api.on_control([](server::broker& of) {
-    return std::pair{of.settings().auth_users,
-                     of.settings().auth_certificate.enable};
-  });
-  json::array all{authenticator("password_based", true),
-                  authenticator("scram", now.first.scram)};
-  if (!now.first.file.empty())
-    for (auto& x : all)
-      x.as_object()["file"] = now.first.file;
-  all.push_back(json::object{{"id", "certificate"},
-                             {"mechanism", "certificate"},
-                             {"enable", now.second}});
-  return json::value(std::move(all));
-}
-
-api_result list_sources(api_server& api, const api_request&) {
-  const auto file = api.on_control(
-    [](server::broker& of) { return of.settings().auth_acl.file; });
-  json::array all;
-  if (!file.empty())
-    all.push_back(
-      json::object{{"type", "file"}, {"enable", true}, {"path", file}});
-  all.push_back(json::object{{"type", "built_in_database"}, {"enable", true}});
-  return json::value(json::object{{"sources", std::move(all)}});
-}
-
-// ---- decisions -------------------------------------------------------------
-
-/// Those that were made by other rules than the present ones count no more, so
-/// there is none to be forgotten.
-api_result forget_decisions(api_server&, const api_request&) {
-  return api_result::nothing();
-}
-api_result forget_decisions_of(api_server& api, const api_request& request) {
-  return no_content(
-    api.run(request, ops::show_client{request.parameter("clientid")}),
-    "CLIENTID_NOT_FOUND");
-}
-
 // ---- declarations ----------------------------------------------------------
 
 constexpr api_field backend_fields[] = {
@@ -144,24 +96,6 @@ constexpr api_field retainer_fields[] = {
   boolean("enable", "Whether messages are retained").must(),
   text("max_payload_size", "The largest payload that is retained").must(),
   object("backend", "The storage of retained messages", backend_fields).must(),
-};
-constexpr api_field authenticator_fields[] = {
-  text("id", "The id that paths use").must(),
-  text("mechanism", "password_based, scram or certificate").must(),
-  text("backend", "The store of its users"),
-  boolean("enable", "Whether clients can log in with this mechanism").must(),
-  text("file", "A file with further users"),
-};
-constexpr api_field source_fields[] = {
-  text("type", "file or built_in_database").must(),
-  boolean("enable", "Whether the source is used").must(),
-  text("path", "The path of the ACL file"),
-};
-constexpr api_field sources_fields[] = {
-  object("sources", "The ACL sources, in the order in which they are checked",
-         source_fields)
-    .must()
-    .many(),
 };
 constexpr api_field new_retainer_fields[] = {
   boolean("enable", "Whether messages are retained"),
@@ -192,16 +126,6 @@ constexpr api_outcome retainer[] = {
 constexpr api_outcome changes[] = {
   {200, "These changes override the configuration file",
    object(changes_fields)}};
-constexpr api_outcome authenticators[] = {
-  {200, "The authenticators", object(authenticator_fields).many()}};
-constexpr api_outcome sources[] = {
-  {200, "The ACL sources", object(sources_fields)}};
-constexpr api_outcome forgotten[] = {
-  {204,
-   "Nothing had to be done: cached decisions expire when the ACL changes"}};
-constexpr api_outcome forgotten_of[] = {
-  {204, "Nothing had to be done: cached decisions expire when the ACL changes"},
-  {404, "The client is not connected and has no session"}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,
@@ -229,30 +153,6 @@ constexpr api_call calls[] = {
    .access = api_access::change,
    .answer = &reset_changes,
    .outcomes = changes},
-  {.method = api_method::get,
-   .path = "/authentication",
-   .summary = "List the authenticators",
-   .access = api_access::read,
-   .answer = &list_authenticators,
-   .outcomes = authenticators},
-  {.method = api_method::get,
-   .path = "/authorization/sources",
-   .summary = "List the ACL sources",
-   .access = api_access::read,
-   .answer = &list_sources,
-   .outcomes = sources},
-  {.method = api_method::del,
-   .path = "/authorization/cache",
-   .summary = "Clear the cache of authorization decisions",
-   .access = api_access::change,
-   .answer = &forget_decisions,
-   .outcomes = forgotten},
-  {.method = api_method::del,
-   .path = "/clients/{clientid}/authorization/cache",
-   .summary = "Clear a client's cache of authorization decisions",
-   .access = api_access::change,
-   .answer = &forget_decisions_of,
-   .outcomes = forgotten_of},
 };
 
 } // namespace settings_routes

@@ -18,7 +18,7 @@ export type ChainLink = Json & { id?: string; type?: string; enable: boolean; fr
 interface BackendType {
   id: string;
   title: string;
-  settings: Setting[];
+  fields: Setting[];
 }
 
 export const linkId = (x: ChainLink) => x.id ?? x.type ?? "";
@@ -45,7 +45,7 @@ export function BackendDialog({ chain, of, used, done, close }: {
   const [chosen, choose] = useState<string>();
   const types = (value ?? []).filter((x) => (of ? x.id === linkId(of) : x.id === chosen || !used.includes(x.id)));
   const type = types.find((x) => x.id === chosen) ?? types[0];
-  const settings = type?.settings.filter((x) => !/^(enable|mechanism|backend|type)$/.test(x.name)) ?? [];
+  const settings = type?.fields.filter((x) => x.name !== "enable") ?? [];
   const before = of ?? emptyDefinition(chain, type?.id ?? "");
   const save = async (form: HTMLFormElement) => {
     if (!type) throw new Error(t("backend.all_used"));

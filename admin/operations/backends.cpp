@@ -1,0 +1,55 @@
+#include "admin/operations/backends.hpp"
+
+#include "admin/operations/errors.hpp"
+#include "server/broker.hpp"
+
+namespace troupe::admin::ops {
+
+namespace json = boost::json;
+
+operation_result list_backends::run(const control_context& context) const {
+  json::array rows;
+  for (const auto& backend : context.broker.accounts().backends().reports()) {
+    const bool of_logins = backend.kind == server::chain_kind::authentication;
+    const auto& stats = backend.stats;
+    json::object metrics; // The first four have EMQX's names.
+    metrics["total"] = stats.total;
+    metrics[of_logins ? "success" : "allow"] = stats.allowed;
+    metrics[of_logins ? "failed" : "deny"] = stats.denied;
+    metrics["nomatch"] = stats.ignored;
+    metrics["errors"] = stats.failed;
+    metrics["cache_hits"] = stats.cache_hits;
+    metrics["requests"] = stats.requests;
+    metrics["queued"] = stats.queued;
+    rows.push_back(
+      json::object{{"kind", server::chain_name(backend.kind)},
+                   {"id", backend.id},
+                   {"from_file", backend.from_file},
+                   {"status", backend.status_name()},
+                   {"reason", server::printable(backend.status.error)},
+                   {"metrics", std::move(metrics)}});
+  }
+  return json::value(std::move(rows));
+}
+
+operation_result
+reset_backend_cache::run(const control_context& context) const {
+  json::array emptied;
+  for (const auto chain : server::chain_kinds)
+    if (kind.empty() || kind == server::chain_name(chain)) {
+      context.broker.reset_backend_caches(chain);
+      emptied.emplace_back(server::chain_name(chain));
+    }
+  if (emptied.empty())
+    return invalid("there is no chain " + in_quotes(kind)
+                   + ": write authentication or authorization");
+  json::object reply;
+  reply["emptied"] = std::move(emptied);
+  return json::value(std::move(reply));
+}
+
+std::string reset_backend_cache::log_text() const {
+  return kind.empty() ? std::string{"all"} : log_word(kind);
+}
+
+} // namespace troupe::admin::ops

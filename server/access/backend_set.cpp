@@ -1,0 +1,123 @@
+#include "server/access/backend_set.hpp"
+
+#include "base/whole_file.hpp"
+
+#include <boost/json/serialize.hpp>
+
+#include <algorithm>
+#include <filesystem>
+
+namespace troupe::server {
+
+namespace {
+
+namespace json = boost::json;
+using link_state = auth::backends::link_status::state;
+
+/// Appends a hash of each file that the settings name.
+void append_file_hashes(const json::object& settings, std::string& into) {
+  constexpr std::string_view scheme = "file://";
+  constexpr std::size_t file_bytes_max = 1U << 20U;
+  for (const auto& member : settings) {
+    if (const auto* nested = member.value().if_object())
+      append_file_hashes(*nested, into);
+    if (!member.value().is_string())
+      continue;
+    std::string_view path = member.value().get_string();
+    const std::string_view key = member.key();
+    if (path.starts_with(scheme))
+      path.remove_prefix(scheme.size());
+    else if (!key.ends_with("file") && key != "public_key")
+      continue;
+    try {
+      into += std::to_string(std::hash<std::string>{}(
+        base::read_whole_file(std::string{path}, file_bytes_max)));
+    } catch (const std::filesystem::filesystem_error&) {
+      into += '-'; // The back end reports the file.
+    }
+  }
+}
+
+std::string fingerprint_of(const chain_link& link) {
+  auto fingerprint = json::serialize(link.definition);
+  append_file_hashes(link.definition, fingerprint);
+  return fingerprint;
+}
+
+} // namespace
+
+std::string_view backend_report::status_name() const {
+  if (!enabled)
+    return "disabled";
+  return status.now == link_state::connected    ? "connected"
+         : status.now == link_state::connecting ? "connecting"
+                                                : "disconnected";
+}
+
+bool backend_report::is_failing() const {
+  return status.now == link_state::disconnected || !status.error.empty();
+}
+
+void backend_set::follow(chain_kind kind, chain_links links,
+                         const auth::backends::link_options& options) {
+  std::map<std::string, running> now;
+  for (const auto& link : links) {
+    if (is_built_in(kind, link.id)
+        || !auth::backends::is_enabled(link.definition))
+      continue;
+    auto fingerprint = fingerprint_of(link);
+    const auto before = running_[kind].find(link.id);
+    if (before != running_[kind].end()
+        && before->second.fingerprint == fingerprint)
+      now.insert(*before);
+    else
+      now[link.id] = {std::move(fingerprint),
+                      runtime_.start(kind, link.definition, options)};
+  }
+  running_[kind] = std::move(now);
+  links_[kind] = std::move(links);
+}
+
+auth::backends::backend_link* backend_set::find(chain_kind kind,
+                                                const std::string& id) const {
+  const auto found = running_[kind].find(id);
+  return found == running_[kind].end() ? nullptr : found->second.link.get();
+}
+
+bool backend_set::has_definitions(chain_kind kind) const {
+  return std::any_of(
+    links_[kind].begin(), links_[kind].end(),
+    [kind](const auto& link) { return !is_built_in(kind, link.id); });
+}
+
+bool backend_set::mentions(std::string_view placeholder) const {
+  for (const auto kind : chain_kinds)
+    for (const auto& entry : running_[kind])
+      if (entry.second.fingerprint.find(placeholder) != std::string::npos)
+        return true;
+  return false;
+}
+
+std::vector<backend_report> backend_set::reports() const {
+  std::vector<backend_report> all;
+  for (const auto kind : chain_kinds)
+    for (const auto& link : links_[kind]) {
+      if (is_built_in(kind, link.id))
+        continue;
+      backend_report report{kind, link.id, link.from_file};
+      if (const auto* backend = find(kind, link.id)) {
+        report.enabled = true;
+        report.status = backend->status();
+        report.stats = backend->stats();
+      }
+      all.push_back(std::move(report));
+    }
+  return all;
+}
+
+void backend_set::reset_caches(chain_kind kind) {
+  for (const auto& entry : running_[kind])
+    entry.second.link->reset_cache();
+}
+
+} // namespace troupe::server

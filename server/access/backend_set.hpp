@@ -1,0 +1,58 @@
+#pragma once
+// The back ends that run on this node.
+
+#include "auth/backends/runtime.hpp"
+#include "server/access/chain_plan.hpp"
+
+#include <map>
+#include <memory>
+
+namespace troupe::server {
+
+struct backend_report {
+  chain_kind kind = chain_kind::authentication;
+  std::string id;
+  bool from_file = false;
+  bool enabled = false; ///< A disabled back end has no status and no counters.
+  auth::backends::link_status status{};
+  auth::backends::link_stats stats{};
+
+  /// `connected`, `connecting`, `disconnected` or `disabled`.
+  std::string_view status_name() const;
+  /// Whether it cannot be reached, or its last answer was an error.
+  bool is_failing() const;
+};
+
+/// It belongs to the control thread, except for `stop`.
+class backend_set {
+public:
+  /// Starts the enabled back ends among `links`, and retires the others. A back
+  /// end goes on running if neither its definition nor its files have changed,
+  /// and so keeps its cache and its connections.
+  void follow(chain_kind kind, chain_links links,
+              const auth::backends::link_options& options);
+
+  const chain_links& links(chain_kind kind) const { return links_[kind]; }
+  /// @returns null for a built-in or disabled link.
+  auth::backends::backend_link* find(chain_kind kind,
+                                     const std::string& id) const;
+  /// Whether the chain has a back end, even a disabled one.
+  bool has_definitions(chain_kind kind) const;
+  bool mentions(std::string_view placeholder) const;
+  std::vector<backend_report> reports() const;
+
+  void reset_caches(chain_kind kind);
+  void stop() { runtime_.stop(); }
+
+private:
+  struct running {
+    std::string fingerprint; ///< the definition, and hashes of its files
+    std::shared_ptr<auth::backends::backend_link> link;
+  };
+
+  auth::backends::runtime runtime_;
+  per_chain<chain_links> links_;
+  per_chain<std::map<std::string, running>> running_; ///< by id
+};
+
+} // namespace troupe::server
