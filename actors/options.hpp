@@ -29,8 +29,9 @@ class Env;
 }
 
 namespace troupe::storage {
+class key_ring;
 class log_store;
-}
+} // namespace troupe::storage
 
 namespace troupe::actors {
 
@@ -96,6 +97,8 @@ struct storage_options {
   /// If set, called once in place of `on_failure` when a write failed because
   /// the disk is full. It returns, and that database writes nothing any more.
   std::function<void(std::string_view what)> on_out_of_space{};
+  /// They decrypt the directory, if its format says that it is encrypted.
+  std::shared_ptr<const storage::key_ring> keys{};
 };
 
 /// What the log of a shard is made of. `store` and `times` outlive it.

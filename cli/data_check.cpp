@@ -6,6 +6,7 @@
 #include "server/backup/row_archive.hpp"
 #include "server/backup/row_restore.hpp"
 #include "server/text/table.hpp"
+#include "storage/encryption/directory_keys.hpp"
 #include "storage/keys.hpp"
 
 #include <boost/scope_exit.hpp>
@@ -18,15 +19,19 @@ namespace troupe::cli {
 
 namespace {
 
-storage::log_store_options log_in(const std::filesystem::path& directory) {
+storage::log_store_options log_in(const std::filesystem::path& directory,
+                                  rocksdb::Env* env) {
   storage::log_store_options options;
   options.directory = directory / "log.db";
+  options.env = env;
   return options;
 }
 
-storage::state_store_options state_in(const std::filesystem::path& directory) {
+storage::state_store_options state_in(const std::filesystem::path& directory,
+                                      rocksdb::Env* env) {
   storage::state_store_options options;
   options.directory = directory / "state.db";
+  options.env = env;
   options.families.assign(shard::row_family_names.begin(),
                           shard::row_family_names.end());
   return options;
@@ -84,10 +89,12 @@ storage::data_format require_databases(const std::filesystem::path& directory) {
   return format;
 }
 
-databases::databases(const std::filesystem::path& directory)
+databases::databases(const std::filesystem::path& directory,
+                     const shared_keys& keys)
   : format(require_databases(directory)),
-    log(log_in(directory)),
-    state(state_in(directory)) {}
+    env(storage::unlock_directory(directory, keys)),
+    log(log_in(directory, env.get())),
+    state(state_in(directory, env.get())) {}
 
 data_findings check_databases(const databases& in) {
   const shard::stored_rows rows{in.state};
@@ -149,7 +156,8 @@ bool is_cluster_backup(const std::filesystem::path& directory) {
 }
 
 base::result<server::backup_manifest>
-verify_cluster_backup(const std::filesystem::path& directory) {
+verify_cluster_backup(const std::filesystem::path& directory,
+                      const shared_keys& keys) {
   if (!server::backup_manifest::exists(directory))
     return base::error{base::error_kind::invalid,
                        "the backup is damaged: " + directory.string()
@@ -161,15 +169,18 @@ verify_cluster_backup(const std::filesystem::path& directory) {
   if (const auto intact = server::verify_row_files(directory, *manifest);
       !intact)
     return intact.error();
+  if (manifest->is_encrypted)
+    storage::require_keys(directory, keys.get());
   return manifest;
 }
 
 base::result<data_findings>
 check_cluster_backup(const std::filesystem::path& directory,
-                     const server::backup_manifest& manifest) {
+                     const server::backup_manifest& manifest,
+                     const shared_keys& keys) {
   std::uint64_t row_bytes = 0;
   const auto read = server::read_row_files(
-    directory,
+    directory, keys.get(),
     [&](shard::row_family, std::string_view key, std::string_view value) {
       if (key.size() < sizeof(std::uint16_t)
           || storage::get<std::uint16_t>(key) >= manifest.shards)
@@ -188,13 +199,16 @@ check_cluster_backup(const std::filesystem::path& directory,
     std::error_code ignored;
     std::filesystem::remove_all(*scratch, ignored);
   };
-  if (const auto restored = server::restore_rows(directory, manifest, *scratch);
+  if (const auto restored =
+        server::restore_rows(directory, manifest, *scratch, keys);
       !restored)
     return restored.error();
   storage::data_format format;
   format.shards = manifest.shards;
+  if (keys)
+    format.encryption = storage::encryption_state::encrypted;
   format.write(*scratch);
-  return check_databases(databases{*scratch});
+  return check_databases(databases{*scratch, keys});
 }
 
 } // namespace troupe::cli

@@ -1,17 +1,19 @@
 #include "cli/data_commands.hpp"
 
 #include "cli/data_check.hpp"
+#include "cli/offline_command.hpp"
 #include "server/backup/audit_copy.hpp"
 #include "server/backup/row_restore.hpp"
 #include "server/monitoring/cluster_rules.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
-#include "server/process/user_eyes.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"
-#include "shard/record_error.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/data_format.hpp"
+#include "storage/encryption/conversion.hpp"
+#include "storage/encryption/directory_keys.hpp"
+#include "storage/encryption/stream_file.hpp"
 #include "storage/error.hpp"
 #include "storage/keys.hpp"
 #include "storage/log_store.hpp"
@@ -21,7 +23,6 @@
 
 #include <cerrno>
 #include <cstdio>
-#include <fcntl.h>
 #include <optional>
 #include <stdexcept>
 #include <sys/stat.h>
@@ -38,20 +39,6 @@ constexpr std::size_t families = shard::row_family_names.size();
 /// it is written when the others are on the disk.
 constexpr const char* data_names[] = {"log.db", "state.db",
                                       server::bans_file_name, "format"};
-
-int report_failure(const std::exception& why) {
-  std::fprintf(stderr, "troupe: %s\n", why.what());
-  const bool of_data =
-    dynamic_cast<const storage::storage_error*>(&why) != nullptr
-    || dynamic_cast<const shard::record_error*>(&why) != nullptr;
-  return of_data ? server::exit_storage : server::exit_unavailable;
-}
-
-int report_failure(const base::error& why) {
-  std::fprintf(stderr, "troupe: %s\n", server::printable(why.message).c_str());
-  return why.kind == base::error_kind::unavailable ? server::exit_unavailable
-                                                   : server::exit_storage;
-}
 
 /// @param advice  follows the number of problems, if there are any.
 int report_findings(const data_findings& found, std::uint32_t shards,
@@ -88,30 +75,6 @@ void close_to_others(const std::filesystem::path& of) {
       close(x.path());
 }
 
-/// A database writes as it opens: as the user who will run on it, if that one
-/// can come there. A copy may be where only root does.
-class owner_rights {
-public:
-  explicit owner_rights(const std::filesystem::path& directory) {
-    as_.emplace(directory);
-    if (::eaccess(directory.c_str(), R_OK | W_OK | X_OK) != 0)
-      as_.reset();
-  }
-
-private:
-  std::optional<server::user_eyes> as_;
-};
-
-void sync_file_system(const std::filesystem::path& directory) {
-  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const bool synced = fd >= 0 && ::syncfs(fd) == 0;
-  const std::error_code why{errno, std::generic_category()};
-  if (fd >= 0)
-    ::close(fd);
-  if (!synced)
-    throw std::filesystem::filesystem_error("cannot sync", directory, why);
-}
-
 /// Copies the backup of a single node, except for the file `format`.
 void copy_databases(const std::filesystem::path& from,
                     const std::filesystem::path& to) {
@@ -122,6 +85,26 @@ void copy_databases(const std::filesystem::path& from,
                           std::filesystem::copy_options::recursive);
     close_to_others(to / name); // A copy has the permissions of its original.
   }
+}
+
+/// Like `copy_databases`, but encrypts a plain backup on its way, so that no
+/// readable copy reaches the disk.
+base::result<void> copy_databases_encrypted(const std::filesystem::path& from,
+                                            const std::filesystem::path& to,
+                                            const storage::key_ring& keys) {
+  for (const auto* name : storage::database_names)
+    std::filesystem::create_directory(to / name);
+  for (const auto& file : storage::list_data_files(from))
+    if (auto copied = storage::copy_content(
+          file.path,
+          to / file.path.parent_path().filename() / file.path.filename(), keys,
+          true);
+        !copied)
+      return copied;
+  if (const auto* bans = server::bans_file_name;
+      std::filesystem::exists(from / bans))
+    return storage::copy_content(from / bans, to / bans, keys, false);
+  return {};
 }
 
 /// Lets the broker's user open what root has restored into its directory.
@@ -181,7 +164,8 @@ private:
 };
 
 /// @throws storage::storage_error  it is not a whole backup of a single node.
-storage::data_format format_of_backup(const std::filesystem::path& backup) {
+storage::data_format format_of_backup(const std::filesystem::path& backup,
+                                      const shared_keys& keys) {
   auto format = require_databases(backup);
   if (format.member)
     throw storage::storage_error(
@@ -190,14 +174,17 @@ storage::data_format format_of_backup(const std::filesystem::path& backup) {
       + format.member->cluster_name
       + "; make a backup with troupe ctl backup, or, if the cluster is lost, "
         "run troupe ctl cluster recover on this directory");
+  if (format.encryption != storage::encryption_state::plain)
+    storage::require_keys(backup, keys.get());
   return format;
 }
 
-int check_backup(const std::filesystem::path& directory) {
-  const auto manifest = verify_cluster_backup(directory);
+int check_backup(const std::filesystem::path& directory,
+                 const shared_keys& keys) {
+  const auto manifest = verify_cluster_backup(directory, keys);
   if (!manifest)
     return report_failure(manifest.error());
-  const auto found = check_cluster_backup(directory, *manifest);
+  const auto found = check_cluster_backup(directory, *manifest, keys);
   if (!found)
     return report_failure(found.error());
   return report_findings(*found, manifest->shards, "restore another backup");
@@ -205,13 +192,14 @@ int check_backup(const std::filesystem::path& directory) {
 
 } // namespace
 
-int check_data(const std::filesystem::path& directory) try {
+int check_data(const std::filesystem::path& directory,
+               const shared_keys& keys) try {
   if (is_cluster_backup(directory))
-    return check_backup(directory);
+    return check_backup(directory, keys);
   const owner_rights as{directory};
   require_databases(directory); // The lock would create a missing directory.
   const server::data_directory lock{directory};
-  const databases in{directory};
+  const databases in{directory, keys};
   return report_findings(
     check_databases(in), in.format.shards,
     in.format.member
@@ -222,11 +210,12 @@ int check_data(const std::filesystem::path& directory) try {
   return report_failure(e);
 }
 
-int show_data(const std::filesystem::path& directory, bool as_json) try {
+int show_data(const std::filesystem::path& directory, const shared_keys& keys,
+              bool as_json) try {
   const owner_rights as{directory};
   require_databases(directory); // The lock would create a missing directory.
   const server::data_directory lock{directory};
-  const databases in{directory};
+  const databases in{directory, keys};
   boost::json::array shards;
   std::vector<std::string> heading{"shard", "first entry", "last entry"};
   for (const auto* name : shard::row_family_names)
@@ -273,32 +262,40 @@ int show_data(const std::filesystem::path& directory, bool as_json) try {
 }
 
 int restore_data(const std::filesystem::path& backup,
-                 const std::filesystem::path& directory) try {
+                 const std::filesystem::path& directory,
+                 const shared_keys& keys) try {
   const bool of_cluster = is_cluster_backup(backup);
-  auto format = of_cluster ? storage::data_format{} : format_of_backup(backup);
+  auto format =
+    of_cluster ? storage::data_format{} : format_of_backup(backup, keys);
   // Existing data is refused before the checksums take their time, but a bad
   // backup creates no directory.
   std::optional<restore_target> target;
   if (!of_cluster || std::filesystem::exists(directory))
     target.emplace(directory);
   if (of_cluster) {
-    const auto manifest = verify_cluster_backup(backup);
+    const auto manifest = verify_cluster_backup(backup, keys);
     if (!manifest)
       return report_failure(manifest.error());
     if (!target)
       target.emplace(directory);
     if (const auto restored =
-          server::restore_rows(backup, *manifest, directory);
+          server::restore_rows(backup, *manifest, directory, keys);
         !restored)
       return report_failure(restored.error());
     format.shards = manifest->shards;
+  } else if (keys && format.encryption == storage::encryption_state::plain) {
+    if (const auto copied = copy_databases_encrypted(backup, directory, *keys);
+        !copied)
+      return report_failure(copied.error());
   } else {
     copy_databases(backup, directory);
   }
+  if (keys && format.encryption == storage::encryption_state::plain)
+    format.encryption = storage::encryption_state::encrypted;
   const auto audit_files = server::copy_audit_files(backup, directory);
-  sync_file_system(directory);
+  storage::sync_file_system(directory);
   format.write(directory);
-  const auto found = check_databases(databases{directory});
+  const auto found = check_databases(databases{directory, keys});
   give_to_owner(directory, audit_files);
   // Data that can be read stays, since it may be the operator's only copy.
   target->keep();

@@ -1,21 +1,30 @@
 #pragma once
 // `troupe data` and `troupe restore`: a data directory without a broker.
+// `keys` is null if no key file is set.
+
+#include "storage/encryption/key_ring.hpp"
 
 #include <filesystem>
+#include <memory>
 
 namespace troupe::cli {
 
 /// Checks a data directory or a backup, and prints every problem: checksums,
 /// the entries of each log, each row, the references between rows, and the
 /// outboxes of the shards. @returns an exit code.
-int check_data(const std::filesystem::path& directory);
+int check_data(const std::filesystem::path& directory,
+               const std::shared_ptr<const storage::key_ring>& keys);
 
 /// Prints the rows of each shard by kind. @returns an exit code.
-int show_data(const std::filesystem::path& directory, bool as_json);
+int show_data(const std::filesystem::path& directory,
+              const std::shared_ptr<const storage::key_ring>& keys,
+              bool as_json);
 
 /// Makes a single node's data directory from a backup of `troupe ctl backup`,
-/// and checks it. The directory must have no data. @returns an exit code.
+/// and checks it. The directory must have no data, and is encrypted if there
+/// are keys. @returns an exit code.
 int restore_data(const std::filesystem::path& backup,
-                 const std::filesystem::path& directory);
+                 const std::filesystem::path& directory,
+                 const std::shared_ptr<const storage::key_ring>& keys);
 
 } // namespace troupe::cli

@@ -5,6 +5,7 @@
 #include "cli/config_commands.hpp"
 #include "cli/ctl_client.hpp"
 #include "cli/data_commands.hpp"
+#include "cli/encryption_commands.hpp"
 #include "cli/import/import_commands.hpp"
 #include "cli/passwd_commands.hpp"
 #include "cli/self_description.hpp"
@@ -16,6 +17,7 @@
 #include "server/membership/recover_command.hpp"
 #include "server/monitoring/metrics.hpp"
 #include "server/process/exit_codes.hpp"
+#include "server/settings/encryption_keys.hpp"
 #include "server/text/text.hpp"
 
 #include <CLI/CLI.hpp>
@@ -23,6 +25,8 @@
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
+#include <memory>
+#include <stdexcept>
 
 namespace {
 
@@ -31,6 +35,7 @@ using namespace troupe;
 struct configuration_options {
   std::string file;
   std::string data_dir;
+  std::string key_file;
   std::vector<std::string> overrides;
 
   void add_files_to(CLI::App& app) {
@@ -38,6 +43,15 @@ struct configuration_options {
       ->type_name("FILE");
     app.add_option("-d,--data-dir", data_dir, "Directory for data")
       ->type_name("DIR");
+  }
+
+  /// For the commands that read data without a broker.
+  void add_files_and_key_to(CLI::App& app) {
+    add_files_to(app);
+    app
+      .add_option("--key-file", key_file,
+                  "Overrides storage.encryption_key_file")
+      ->type_name("FILE");
   }
 
   void add_to(CLI::App& app) {
@@ -60,6 +74,8 @@ struct configuration_options {
     from.overrides = overrides;
     if (!data_dir.empty())
       from.overrides.push_back("node.data_dir=" + data_dir);
+    if (!key_file.empty())
+      from.overrides.push_back("storage.encryption_key_file=" + key_file);
     return from;
   }
 
@@ -129,10 +145,10 @@ int main(int argc, char** argv) {
   auto* data_check = data->add_subcommand(
     "check",
     "Read all data, and verify its checksums and the references between rows");
-  from.add_files_to(*data_check);
+  from.add_files_and_key_to(*data_check);
   auto* data_show = data->add_subcommand(
     "show", "Print how many rows of each kind each shard has");
-  from.add_files_to(*data_show);
+  from.add_files_and_key_to(*data_show);
   bool data_json = false;
   data_show->add_flag("--json", data_json, "Print JSON, for programs");
   auto* restore = app.add_subcommand(
@@ -141,7 +157,33 @@ int main(int argc, char** argv) {
   restore
     ->add_option("BACKUP", backup, "The directory that troupe ctl backup made")
     ->required();
-  from.add_files_to(*restore);
+  from.add_files_and_key_to(*restore);
+  auto* encryption = app.add_subcommand(
+    "encryption", "Manage the encryption of the data on disk");
+  encryption->require_subcommand(1);
+  auto* create_key = encryption->add_subcommand(
+    "create-key", "Add a new active key to a key file, or create the file");
+  std::string cipher = "aes-256-ctr";
+  create_key->add_option("FILE", from.key_file, "The key file")->required();
+  create_key
+    ->add_option("--cipher", cipher, "aes-256-ctr (the default) or sm4-ctr")
+    ->type_name("NAME");
+  auto* key_status = encryption->add_subcommand(
+    "status", "Show which keys the data and its named backups use");
+  from.add_files_and_key_to(*key_status);
+  key_status->add_flag("--json", data_json, "Print JSON, for programs");
+  auto* convert = encryption->add_subcommand(
+    "convert", "Encrypt all data of a stopped broker with the active key");
+  from.add_files_and_key_to(*convert);
+  bool decrypts = false;
+  convert->add_flag("--decrypt", decrypts, "Make the data plain instead");
+  auto* remove_key = encryption->add_subcommand(
+    "remove-key", "Remove a key that is no longer used from the key file");
+  std::string key_id;
+  remove_key
+    ->add_option("ID", key_id, "The key, as troupe encryption status names it")
+    ->required();
+  from.add_files_and_key_to(*remove_key);
   auto* ctl = app.add_subcommand("ctl", "Inspect or change a running broker");
   from.add_files_to(*ctl);
   std::string socket;
@@ -190,6 +232,8 @@ int main(int argc, char** argv) {
     std::fputs(server::metrics_markdown().c_str(), stdout);
     return server::exit_success;
   }
+  if (create_key->parsed())
+    return cli::create_encryption_key(from.key_file, cipher);
   if (passwd.chosen())
     return passwd.run();
   if (certs.chosen())
@@ -216,12 +260,26 @@ int main(int argc, char** argv) {
     return server::exit_success;
   }
   const auto& directory = loaded.values.node.data_dir;
+  std::shared_ptr<const storage::key_ring> keys;
+  try {
+    if (data->parsed() || restore->parsed() || encryption->parsed())
+      keys = server::encryption_keys_of(loaded.values);
+  } catch (const std::runtime_error& e) {
+    std::fprintf(stderr, "troupe: %s\n", e.what());
+    return server::exit_configuration;
+  }
+  if (key_status->parsed())
+    return cli::show_encryption(loaded.values, keys.get(), data_json);
+  if (convert->parsed())
+    return cli::convert_encryption(loaded.values, keys, decrypts);
+  if (remove_key->parsed())
+    return cli::remove_encryption_key(loaded.values, keys.get(), key_id);
   if (data_check->parsed())
-    return cli::check_data(directory);
+    return cli::check_data(directory, keys);
   if (data_show->parsed())
-    return cli::show_data(directory, data_json);
+    return cli::show_data(directory, keys, data_json);
   if (restore->parsed())
-    return cli::restore_data(backup, directory);
+    return cli::restore_data(backup, directory, keys);
   if (client.recovers())
     return server::recover_cluster(loaded.values, client.recovery());
   if (ctl->parsed() || diff->parsed()) {

@@ -222,6 +222,11 @@ inline const auto fields<storage> = field_list{
   field{&storage::backup_dir, "backup_dir", reload::cold,
         "Directory for the backups that the HTTP API, the dashboard and troupe "
         "ctl backups start. A relative path starts in node.data_dir. Choose "
-        "another disk, so that the backups survive the loss of this one."}};
+        "another disk, so that the backups survive the loss of this one."},
+  field{&storage::encryption_key_file, "encryption_key_file", reload::cold,
+        "File with the keys that encrypt the databases and the backups of this "
+        "node. Create it with troupe encryption create-key, outside "
+        "node.data_dir. Existing data needs troupe encryption convert first. "
+        "Without this setting, nothing is encrypted."}};
 
 } // namespace troupe::config

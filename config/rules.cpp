@@ -170,6 +170,7 @@ void checker::paths() {
   };
   check("node.data_dir", s_.node.data_dir);
   check("storage.backup_dir", s_.storage.backup_dir);
+  check("storage.encryption_key_file", s_.storage.encryption_key_file);
   check("log.file", s_.log.file);
   check("ctl.socket", s_.ctl.socket);
 }

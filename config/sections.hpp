@@ -228,6 +228,7 @@ struct storage {
   byte_size full_space = 256_MB;
   byte_size reserve = 16_MB;
   std::string backup_dir = "backups";
+  std::string encryption_key_file;
 };
 
 /// `[auth]`

@@ -13,7 +13,8 @@ troupe_batch(troupe_server access/access.cpp access/access_warnings.cpp access/b
 troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   monitoring/process_figures.cpp process/start_resources.cpp process/start_wait.cpp
   process/user_eyes.cpp process/watchdog.cpp process/watchdog_rules.cpp
-  settings/changed_settings.cpp settings/checked_settings.cpp settings/listeners.cpp
+  settings/changed_settings.cpp settings/checked_settings.cpp settings/encryption_keys.cpp
+  settings/listeners.cpp
   settings/ocsp_stapler.cpp settings/options.cpp settings/shared_settings.cpp
   text/json_fields.cpp text/table.cpp)
 troupe_batch(troupe_server access/backend_file.cpp access/backend_set.cpp
@@ -24,7 +25,7 @@ troupe_batch(troupe_server membership/placement_checks.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp
-  backup/row_restore.cpp backup/single_node_rows.cpp)
+  backup/gzip_file.cpp backup/row_restore.cpp backup/single_node_rows.cpp)
 troupe_batch(troupe_server upgrade/data_version.cpp upgrade/upgrade_monitoring.cpp
   upgrade/upgrade_policy.cpp upgrade/verification_report.cpp)
 

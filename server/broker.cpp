@@ -12,6 +12,7 @@
 #include "server/settings/options.hpp"
 #include "server/settings/shared_settings.hpp"
 #include "server/upgrade/data_version.hpp"
+#include "storage/encryption/directory_keys.hpp"
 
 #include <boost/algorithm/string/join.hpp>
 #include <boost/asio/post.hpp>
@@ -188,6 +189,15 @@ void broker::start(operator_interfaces& operators) {
     std::thread([this] { start_anew(); }).detach();
   };
   check_max_version(settings_);
+  if (options.storage) {
+    // Before the node waits for its cluster, so that a wrong key fails at once.
+    storage::prepare_encryption(options.storage->directory,
+                                settings_.shards.count, checked.keys.get());
+    options.storage->keys = checked.keys;
+    if (checked.keys)
+      log_.info("storage", "new files are encrypted with the key "
+                             + checked.keys->active().id);
+  }
   if (settings_.cluster.enable)
     operators_->report_progress(start_wait_);
   membership_.emplace(

@@ -15,6 +15,10 @@ namespace troupe::storage {
 
 namespace {
 
+/// Is added to the version of a directory that is not plain, so that programs
+/// without encryption refuse it as too new.
+constexpr std::uint32_t encrypted_offset = 1'000;
+
 std::filesystem::path file_in(const std::filesystem::path& directory) {
   return directory / "format";
 }
@@ -34,8 +38,8 @@ void sync(const std::filesystem::path& directory) {
 
 /// The lines behind those of every data directory; unknown ones are of later
 /// versions.
-std::optional<member_identity> read_member(std::istream& in,
-                                           const std::filesystem::path& path) {
+void read_further_lines(std::istream& in, const std::filesystem::path& path,
+                        data_format& format) {
   member_identity x;
   int found = 0;
   for (std::string line; std::getline(in, line);) {
@@ -52,14 +56,16 @@ std::optional<member_identity> read_member(std::istream& in,
       words >> x.voters;
     else if (word == "edge")
       x.is_edge = true;
+    else if (word == "converting")
+      format.encryption = encryption_state::converting;
   }
   if (found == 0)
-    return std::nullopt;
+    return;
   if (found != 3)
     throw storage_error(path.string()
                         + " does not fully identify the node and cluster that "
                           "own this data: restore the file");
-  return x;
+  format.member = x;
 }
 
 } // namespace
@@ -98,6 +104,10 @@ data_format data_format::read(const std::filesystem::path& directory) {
   if (!(in >> version) || troupe != "troupe-data" || version < 1)
     throw storage_error(path.string()
                         + " is damaged: restore the directory from a backup");
+  const bool is_encrypted =
+    version > encrypted_offset && version <= encrypted_offset + newest;
+  if (is_encrypted)
+    version -= encrypted_offset;
   if (version > newest)
     throw storage_error(
       directory.string() + " has data of format " + std::to_string(version)
@@ -118,15 +128,24 @@ data_format data_format::read(const std::filesystem::path& directory) {
     throw storage_error(path.string()
                         + " does not say how many shards the "
                           "data has: restore it from a backup");
-  return {static_cast<std::uint32_t>(version),
-          static_cast<std::uint32_t>(shards), read_member(in, path)};
+  data_format format{static_cast<std::uint32_t>(version),
+                     static_cast<std::uint32_t>(shards)};
+  if (is_encrypted)
+    format.encryption = encryption_state::encrypted;
+  read_further_lines(in, path, format);
+  return format;
 }
 
 void data_format::write(const std::filesystem::path& directory) const {
   const auto path = file_in(directory);
   const auto fresh = path.string() + ".new";
   std::ostringstream text;
-  text << "troupe-data " << version << "\nshards " << shards << '\n';
+  text << "troupe-data "
+       << version
+            + (encryption == encryption_state::plain ? 0 : encrypted_offset)
+       << "\nshards " << shards << '\n';
+  if (encryption == encryption_state::converting)
+    text << "converting\n";
   if (member)
     text << "cluster " << member->cluster << ' ' << member->cluster_name
          << "\nnode " << member->node << "\nstarts " << member->starts

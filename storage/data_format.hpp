@@ -20,6 +20,12 @@ struct member_identity {
   bool is_edge = false; ///< the node has the role `edge`, and stores no shard
 };
 
+enum class encryption_state : std::uint8_t {
+  plain,
+  encrypted,
+  converting, ///< The databases have files of both kinds, and must not open.
+};
+
 /// The file `format` beside the databases.
 struct data_format {
   /// The format is the cluster version that a program must support to open the
@@ -37,6 +43,7 @@ struct data_format {
   std::uint32_t version = newest;
   std::uint32_t shards = 0;                ///< that keys were made with
   std::optional<member_identity> member{}; ///< none: of a node that is alone
+  encryption_state encryption = encryption_state::plain;
 
   base::cluster_version cluster_version() const noexcept {
     return version == 1 ? base::first_cluster_version

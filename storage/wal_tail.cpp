@@ -15,7 +15,6 @@ namespace troupe::storage {
 
 namespace {
 
-constexpr std::size_t block_size = std::size_t{32} << 10;
 constexpr std::size_t header_size = 7;
 constexpr std::uint8_t last_type = 4; ///< whole, first, middle, last
 
@@ -51,6 +50,13 @@ bool is_whole(std::string_view block, std::size_t at) {
 }
 
 } // namespace
+
+std::size_t end_of_whole_records(std::string_view block) {
+  std::size_t at = 0;
+  while (at + header_size <= block.size() && is_whole(block, at))
+    at = record_at(block, at).end;
+  return at;
+}
 
 std::optional<std::size_t> wrong_length_in(std::string_view block) {
   std::size_t at = 0;
@@ -97,7 +103,7 @@ void check_wal_tails(const std::filesystem::path& directory,
   for_each_wal(directory, env, [&](const std::string& file) {
     std::uint64_t size = 0;
     must(env->GetFileSize(file, &size), file);
-    const auto begin = size / block_size * block_size;
+    const auto begin = size / wal_block_size * wal_block_size;
     std::string bytes(size - begin, '\0');
     if (bytes.empty())
       return;

@@ -5,6 +5,7 @@
 #include "shard/log_codec.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/data_format.hpp"
+#include "storage/encryption/directory_keys.hpp"
 
 #include <algorithm>
 #include <array>
@@ -26,7 +27,7 @@ storage::running running_in(const environment& world) {
 
 storage::log_store_options
 log_options(const storage_options& from, const environment& world,
-            std::function<void(std::string_view)> on_fatal) {
+            rocksdb::Env* env, std::function<void(std::string_view)> on_fatal) {
   storage::log_store_options to;
   to.directory = from.directory / "log.db";
   to.sync = from.sync;
@@ -34,13 +35,14 @@ log_options(const storage_options& from, const environment& world,
   // is gone then before a file is made of it.
   to.memtable_bytes = std::size_t{64} << 20;
   to.on_fatal = std::move(on_fatal);
-  to.env = world.disk;
+  to.env = env;
   to.how = running_in(world);
   return to;
 }
 
 storage::state_store_options
 state_options(const storage_options& from, const environment& world,
+              rocksdb::Env* env,
               std::function<void(std::string_view)> on_fatal) {
   storage::state_store_options to;
   to.directory = from.directory / "state.db";
@@ -48,7 +50,7 @@ state_options(const storage_options& from, const environment& world,
                      shard::row_family_names.end());
   to.cache_bytes = from.cache_bytes;
   to.on_fatal = std::move(on_fatal);
-  to.env = world.disk;
+  to.env = env;
   to.how = running_in(world);
   return to;
 }
@@ -112,10 +114,13 @@ node_storage::node_storage(const storage_options& options,
               options)),
     stepped_(static_cast<bool>(world.drive)),
     trims_(!world.make_log),
-    log_(log_options(options, world,
+    env_(storage::unlock_directory(options.directory, options.keys),
+         world.disk),
+    log_(log_options(options, world, env_.get(),
                      [this](std::string_view what) { write_failed(what); })),
-    state_(state_options(
-      options, world, [this](std::string_view what) { write_failed(what); })),
+    state_(
+      state_options(options, world, env_.get(),
+                    [this](std::string_view what) { write_failed(what); })),
     clock_(agreed(read_clock(state_, log_, shards, options, world), world)),
     times_(shard::time_base::going_on(world.now(), clock_)),
     shares_(shards, options.shares),

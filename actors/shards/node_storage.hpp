@@ -8,6 +8,7 @@
 #include "shard/log/local_log.hpp"
 #include "shard/state/row_reads.hpp"
 #include "shard/time_base.hpp"
+#include "storage/encryption/encrypted_env.hpp"
 #include "storage/log_store.hpp"
 #include "storage/reader.hpp"
 #include "storage/space_guard.hpp"
@@ -40,6 +41,8 @@ public:
   const shard::time_base& times() const noexcept { return times_; }
   const shard::clock_at_start& clock() const noexcept { return clock_; }
   const storage_options& options() const noexcept { return options_; }
+  /// Other files for the databases must be written through this `Env` too.
+  rocksdb::Env* env() const noexcept { return env_.get(); }
 
   /// Whether a cluster member had a replica of the shard when the databases
   /// were opened. Before `start`.
@@ -109,6 +112,7 @@ private:
   bool trims_; ///< the log itself: nobody else needs it
   shared_state* shared_ = nullptr;
   replica_checksums checksums_{*this}; ///< outlives the threads below
+  storage::encrypted_env env_;
   storage::log_store log_;
   storage::state_store state_;
   shard::clock_at_start clock_;

@@ -100,36 +100,35 @@ std::vector<storage::row> state_receiver::read(const state_part& x) {
 /// On a thread that may wait; the sender does so for the answer.
 void state_receiver::write(std::vector<storage::row> rows, bool last) {
   now_->writes = true;
-  at_.disk.run_later(
-    [this, to = now_->rows, rows = std::move(rows), last, on = &at_.on,
-     disk = &at_.disk, env = at_.on.shared().options.world.disk,
-     shard = at_.shard, number = now_->number, alive = std::weak_ptr{alive_}] {
-      bool written = true;
-      try {
-        if (!to->many)
-          to->many = std::make_unique<storage::row_files>(
-            disk->options().directory / "state.new" / std::to_string(shard),
-            storage::key_of(shard), shard::row_family_names.size(), env);
-        for (const auto* some : {&std::as_const(to->few), &rows})
-          for (const auto& x : *some)
-            to->many->add(x.family, x.key, *x.value);
-        to->few = {};
-        if (last)
-          to->few = to->many->finish();
-      } catch (const storage::storage_error&) {
-        written = false; // the sender's order is wrong, or there is no room
-      }
-      on->post([this, alive, number, written, last] {
-        if (alive.expired() || !now_ || now_->number != number)
-          return;
-        now_->writes = false;
-        now_->heard = at_.on.now();
-        if (written)
-          go_on(last);
-        else
-          give_up();
-      });
+  at_.disk.run_later([this, to = now_->rows, rows = std::move(rows), last,
+                      on = &at_.on, disk = &at_.disk, shard = at_.shard,
+                      number = now_->number, alive = std::weak_ptr{alive_}] {
+    bool written = true;
+    try {
+      if (!to->many)
+        to->many = std::make_unique<storage::row_files>(
+          disk->options().directory / "state.new" / std::to_string(shard),
+          storage::key_of(shard), shard::row_family_names.size(), disk->env());
+      for (const auto* some : {&std::as_const(to->few), &rows})
+        for (const auto& x : *some)
+          to->many->add(x.family, x.key, *x.value);
+      to->few = {};
+      if (last)
+        to->few = to->many->finish();
+    } catch (const storage::storage_error&) {
+      written = false; // the sender's order is wrong, or there is no room
+    }
+    on->post([this, alive, number, written, last] {
+      if (alive.expired() || !now_ || now_->number != number)
+        return;
+      now_->writes = false;
+      now_->heard = at_.on.now();
+      if (written)
+        go_on(last);
+      else
+        give_up();
     });
+  });
 }
 
 void state_receiver::go_on(bool last) {

@@ -74,8 +74,7 @@ log_tail read_tail(offline_shards& shards, std::uint16_t number) {
 surviving_replicas::surviving_replicas(
   const actors::node_options& own,
   const std::vector<std::filesystem::path>& donors)
-  : env_(own.world.disk),
-    own_(own),
+  : own_(own),
     choices_(own_.count()) {
   donors_.reserve(donors.size());
   for (const auto& directory : donors) {
@@ -107,9 +106,9 @@ offline_shards& surviving_replicas::directory_of(std::uint16_t number) {
 
 void surviving_replicas::copy_rows(std::uint16_t number, offline_shards& from) {
   const auto prefix = storage::key_of(number);
-  storage::row_files files{own_.disk().options().directory / "state.new"
-                             / std::to_string(number),
-                           prefix, shard::row_family_names.size(), env_};
+  storage::row_files files{
+    own_.disk().options().directory / "state.new" / std::to_string(number),
+    prefix, shard::row_family_names.size(), own_.disk().env()};
   for (std::size_t i = 0; i < shard::row_family_names.size(); ++i) {
     const auto family = static_cast<std::uint8_t>(i);
     from.disk().state().scan(family, prefix,

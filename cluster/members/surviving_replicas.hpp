@@ -46,7 +46,6 @@ private:
   void copy_rows(std::uint16_t number, offline_shards& from);
   void create_empty(std::uint16_t number, const shard::log_start& start);
 
-  rocksdb::Env* env_;
   offline_shards own_;
   std::vector<std::unique_ptr<offline_shards>> donors_;
   std::vector<std::optional<choice>> choices_;

@@ -56,6 +56,7 @@ backup_job::backup_job(actors::node& node, std::filesystem::path directory)
     directory_(std::move(directory)),
     started_ms_(base::wall_ms()) {
   manifest_.has_row_files = node.shared().clustered();
+  manifest_.is_encrypted = node.storage()->options().keys != nullptr;
   manifest_.node = node.options().name;
   manifest_.shards = static_cast<std::uint32_t>(node.options().actors.shards);
   manifest_.started_ms = started_ms_;
@@ -227,7 +228,8 @@ base::result<void> backup_job::copy_rows() {
   for (std::size_t i = 0; i < snapshot->families.size(); ++i) {
     const auto name = row_file_name(static_cast<shard::row_family>(i));
     const auto written =
-      write_row_file(directory_ / name, *snapshot->families[i], note_progress);
+      write_row_file(directory_ / name, *snapshot->families[i],
+                     node_.storage()->options().keys.get(), note_progress);
     if (!written)
       return written.error();
     manifest_.files[name] = *written;

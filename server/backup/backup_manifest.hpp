@@ -12,7 +12,7 @@ namespace troupe::server {
 
 struct backup_manifest {
   static constexpr const char* file_name = "backup.json";
-  static constexpr std::uint32_t newest_format = 1;
+  static constexpr std::uint32_t newest_format = 2;
 
   struct file {
     std::uint64_t bytes = 0;
@@ -23,6 +23,8 @@ struct backup_manifest {
   /// databases, which have their own checksums.
   bool has_row_files = false;
   bool complete = false;
+  /// Such a backup has format 2, which programs without encryption refuse.
+  bool is_encrypted = false;
   std::string node;
   std::uint32_t shards = 0;
   std::int64_t started_ms = 0; ///< Unix time

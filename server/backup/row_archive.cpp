@@ -1,18 +1,16 @@
 #include "server/backup/row_archive.hpp"
 
 #include "base/secrets.hpp"
+#include "server/backup/gzip_file.hpp"
 #include "storage/keys.hpp"
 
 #include <openssl/evp.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
-#include <fcntl.h>
 #include <memory>
-#include <unistd.h>
-#include <zlib.h>
+#include <utility>
 
 namespace troupe::server {
 
@@ -22,15 +20,7 @@ constexpr std::size_t archive_chunk = std::size_t{1} << 20;
 /// A row begins with the sizes of its key and its value.
 constexpr std::size_t row_head_size = 2 * sizeof(std::uint32_t);
 
-struct gzip_closer {
-  void operator()(gzFile file) const noexcept { ::gzclose(file); }
-};
-using gzip_file = std::unique_ptr<gzFile_s, gzip_closer>;
-
-struct stdio_closer {
-  void operator()(std::FILE* file) const noexcept { std::fclose(file); }
-};
-using stdio_file = std::unique_ptr<std::FILE, stdio_closer>;
+using stdio_file = std::unique_ptr<std::FILE, storage::file_closer>;
 
 /// The error for a system call that has just failed.
 base::error file_error(const std::filesystem::path& path, const char* what) {
@@ -80,35 +70,26 @@ std::string row_file_name(shard::row_family family) {
 
 base::result<backup_manifest::file>
 write_row_file(const std::filesystem::path& path, storage::row_cursor& rows,
-               const row_progress& progress) {
-  // zlib closes its own descriptor, and this one remains for the sync.
-  const stdio_file file{std::fopen(path.c_str(), "wbxe")};
+               const storage::key_ring* keys, const row_progress& progress) {
+  auto file = storage::file_writer::create(path, keys);
   if (!file)
-    return file_error(path, "created");
-  const int fd = ::fileno(file.get());
-  gzip_file out{::gzdopen(::fcntl(fd, F_DUPFD_CLOEXEC, 0), "wb1")};
-  if (!out)
-    return file_error(path, "created");
+    return file.error();
+  gzip_writer out{std::move(*file)};
   std::string chunk;
-  const auto write_chunk = [&] {
-    const bool written =
-      ::gzfwrite(chunk.data(), 1, chunk.size(), out.get()) == chunk.size();
-    chunk.clear();
-    return written;
-  };
   for (rows.seek({}); rows.valid(); rows.next()) {
     storage::put(chunk, static_cast<std::uint32_t>(rows.key().size()));
     storage::put(chunk, static_cast<std::uint32_t>(rows.value().size()));
     chunk.append(rows.key()).append(rows.value());
     if (chunk.size() < archive_chunk)
       continue;
-    if (!write_chunk())
-      return file_error(path, "written");
+    if (const auto written = out.write(chunk, false); !written)
+      return written.error();
+    chunk.clear();
     if (const auto goes_on = progress(); !goes_on)
       return goes_on.error();
   }
-  if (!write_chunk() || ::gzclose(out.release()) != Z_OK || ::fsync(fd) != 0)
-    return file_error(path, "written");
+  if (const auto written = out.write(chunk, true); !written)
+    return written.error();
   return hash_file(path);
 }
 
@@ -147,41 +128,27 @@ base::result<void> verify_row_files(const std::filesystem::path& directory,
 }
 
 base::result<void> read_row_files(
-  const std::filesystem::path& directory,
+  const std::filesystem::path& directory, const storage::key_ring* keys,
   const std::function<void(shard::row_family family, std::string_view key,
                            std::string_view value)>& each) {
   for (std::size_t i = 0; i < shard::row_family_names.size(); ++i) {
     const auto family = static_cast<shard::row_family>(i);
     const auto path = directory / row_file_name(family);
-    const gzip_file in{::gzopen(path.c_str(), "rbe")};
-    if (!in)
-      return file_error(path, "read");
-    // In chunks, so that a wrong size does not allocate gigabytes.
-    const auto read = [&](std::string& into, std::size_t size) {
-      for (into.clear(); into.size() < size;) {
-        const auto before = into.size();
-        const auto part = std::min(size - before, archive_chunk);
-        into.resize(before + part);
-        const auto got = ::gzfread(into.data() + before, 1, part, in.get());
-        into.resize(before + got);
-        if (got != part)
-          return false;
-      }
-      return true;
-    };
+    auto file = storage::file_reader::open(path, keys);
+    if (!file)
+      return file.error();
+    gzip_reader in{std::move(*file)};
     std::string head;
     std::string key;
     std::string value;
-    while (read(head, row_head_size)) {
-      if (!read(key, storage::get<std::uint32_t>(head))
-          || !read(value,
-                   storage::get<std::uint32_t>(head, sizeof(std::uint32_t))))
+    while (in.read(head, row_head_size)) {
+      if (!in.read(key, storage::get<std::uint32_t>(head))
+          || !in.read(value,
+                      storage::get<std::uint32_t>(head, sizeof(std::uint32_t))))
         break;
       each(family, key, value);
     }
-    int status = Z_OK;
-    ::gzerror(in.get(), &status);
-    if (!head.empty() || status != Z_OK)
+    if (!head.empty() || !in.is_at_end())
       return damaged_file(path, "cannot be decoded");
   }
   return {};

@@ -5,6 +5,7 @@
 #include "server/backup/single_node_rows.hpp"
 #include "server/process/data_directory.hpp"
 #include "shard/log_codec.hpp"
+#include "storage/encryption/encrypted_env.hpp"
 #include "storage/log_store.hpp"
 
 #include <atomic>
@@ -37,12 +38,15 @@ private:
 
 base::result<void> restore_state(const std::filesystem::path& backup,
                                  const std::filesystem::path& directory,
+                                 const storage::key_ring* keys,
+                                 rocksdb::Env* env,
                                  single_node_rows& converter) {
   constexpr std::size_t batch_bytes_max = std::size_t{4} << 20;
   constexpr std::uint64_t batches_max = 4;
   write_failure failure;
   storage::state_store_options options;
   options.directory = directory / "state.db";
+  options.env = env;
   options.families.assign(shard::row_family_names.begin(),
                           shard::row_family_names.end());
   options.on_fatal = failure.handler();
@@ -50,9 +54,10 @@ base::result<void> restore_state(const std::filesystem::path& backup,
   state.start([](std::uint16_t, std::uint64_t) {});
   std::vector<storage::row> batch;
   std::size_t batch_bytes = 0;
-  auto read =
-    read_row_files(backup, [&](shard::row_family family, std::string_view key,
-                               std::string_view value) {
+  auto read = read_row_files(
+    backup, keys,
+    [&](shard::row_family family, std::string_view key,
+        std::string_view value) {
       if (failure.happened())
         return;
       if (auto converted = converter.convert(family, key, value))
@@ -73,11 +78,13 @@ base::result<void> restore_state(const std::filesystem::path& backup,
 /// A node takes a log and a state to belong together if the log has the last
 /// entry that the state has applied.
 base::result<void> restore_log(const std::filesystem::path& directory,
+                               rocksdb::Env* env,
                                const single_node_rows& converter,
                                const shard::time_base& times) {
   write_failure failure;
   storage::log_store_options options;
   options.directory = directory / "log.db";
+  options.env = env;
   options.on_fatal = failure.handler();
   storage::log_store log{std::move(options)};
   for (const auto& [number, position] : converter.positions()) {
@@ -92,12 +99,17 @@ base::result<void> restore_log(const std::filesystem::path& directory,
 
 } // namespace
 
-base::result<void> restore_rows(const std::filesystem::path& backup,
-                                const backup_manifest& manifest,
-                                const std::filesystem::path& directory) {
+base::result<void>
+restore_rows(const std::filesystem::path& backup,
+             const backup_manifest& manifest,
+             const std::filesystem::path& directory,
+             const std::shared_ptr<const storage::key_ring>& keys) {
+  const storage::encrypted_env env{keys};
   const shard::time_base times{shard::time_point{}, manifest.started_ms};
   single_node_rows converter{times};
-  if (auto restored = restore_state(backup, directory, converter); !restored)
+  if (auto restored =
+        restore_state(backup, directory, keys.get(), env.get(), converter);
+      !restored)
     return restored;
   if (converter.positions().size() != manifest.shards)
     return base::error{base::error_kind::invalid,
@@ -108,7 +120,7 @@ base::result<void> restore_rows(const std::filesystem::path& backup,
                          + "; restore another backup"};
   if (!converter.bans().empty())
     base::replace_file(directory / bans_file_name, converter.bans());
-  return restore_log(directory, converter, times);
+  return restore_log(directory, env.get(), converter, times);
 }
 
 } // namespace troupe::server

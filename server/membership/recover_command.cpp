@@ -11,6 +11,7 @@
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
 #include "server/process/user_eyes.hpp"
+#include "server/settings/encryption_keys.hpp"
 #include "server/settings/options.hpp"
 #include "storage/error.hpp"
 #include "storage/member_data.hpp"
@@ -148,6 +149,7 @@ int recover_cluster(const config::settings& from,
     throw std::runtime_error{"an edge node stores no shard: run this command "
                              "on a storing node"};
   const auto& directory = from.node.data_dir;
+  const auto keys = encryption_keys_of(from);
   const user_eyes as_broker{directory};  // whose files they stay
   storage::data_format::read(directory); // the lock would make a wrong name one
   const data_directory lock{directory};
@@ -163,7 +165,9 @@ int recover_cluster(const config::settings& from,
         "recover from this node instead, first stop that cluster for good, and "
         "delete "
       + directory + "/superseded"};
-  const auto as = node_options_of(from, {});
+  auto as = node_options_of(from, {});
+  if (as.storage)
+    as.storage->keys = keys;
   const shard::node_id self{own->number};
   const std::vector<std::filesystem::path> donors{request.donors.begin(),
                                                   request.donors.end()};

@@ -4,6 +4,7 @@
 #include "rules/sinks/rule_file.hpp"
 #include "server/access/backend_file.hpp"
 #include "server/membership/membership.hpp"
+#include "server/settings/encryption_keys.hpp"
 #include "server/settings/listeners.hpp"
 
 namespace troupe::server {
@@ -22,6 +23,7 @@ check_settings(const config::settings& settings, const std::string& file,
   attempt(problems,
           [&] { checked.listeners = listeners_of(settings, listeners); });
   attempt(problems, [&] { checked.https = https_context_of(settings, https); });
+  attempt(problems, [&] { checked.keys = encryption_keys_of(settings); });
   attempt(problems, [&] { membership::check(settings); });
   for (const auto& proxy : settings.http.trusted_proxies.texts)
     if (const auto parsed = auth::network::parse(proxy);

@@ -5,6 +5,7 @@
 #include "config/sections.hpp"
 #include "rules/sinks/definitions/definition.hpp"
 #include "server/access/access.hpp"
+#include "storage/encryption/key_ring.hpp"
 
 #include <memory>
 #include <stdexcept>
@@ -19,6 +20,7 @@ struct checked_settings {
   std::vector<actors::listener_options> listeners;
   std::shared_ptr<const net::tls_context> https; ///< null without HTTPS
   std::vector<rules::sinks::definition> definitions;
+  std::shared_ptr<const storage::key_ring> keys; ///< null without encryption
   /// Every error that was found. A part with an error is empty above.
   std::vector<std::string> problems;
 };

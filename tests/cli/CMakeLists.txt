@@ -3,3 +3,5 @@ troupe_suites(cli emqx_formats_test.cpp outbox_check_test.cpp shard_check_test.c
 
 troupe_scripts(cli TIER standard LABELS cli SCRIPTS data description import
   import_access import_property passwd)
+troupe_scripts(cli TIER standard LABELS cli SCRIPTS encryption)
+also_with_long_cases(cli_encryption)

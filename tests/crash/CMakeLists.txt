@@ -2,6 +2,10 @@ set(one_node Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/crash_test.py)
 troupe_test(crash TIER quick LABELS crash TIMEOUT 120 COMMAND ${one_node} --kills 5)
 also_with_four_reactors(crash)
 troupe_test(crash_chaos TIER chaos COMMAND ${one_node} --chaos --kills 50)
+set(key_file TROUPE_STORAGE__ENCRYPTION_KEY_FILE=${PROJECT_SOURCE_DIR}/tests/support/keys)
+troupe_repeat(crash encrypted ${key_file}/sm4.keys)
+troupe_test(crash_encrypted_chaos TIER chaos ENVIRONMENT ${key_file}/aes.keys
+  COMMAND ${one_node} --chaos --kills 50)
 
 # The checks of that test, against histories in which something is wrong.
 troupe_scripts(crash TIER quick LABELS crash TIMEOUT 60 SCRIPTS checker)
@@ -21,6 +25,8 @@ endif()
 set(nodes Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/cluster_crash_test.py)
 troupe_test(cluster_crash TIER standard LABELS crash members COMMAND ${nodes} --kills 10)
 troupe_test(cluster_crash_chaos TIER chaos COMMAND ${nodes} --chaos --kills 50)
+troupe_test(cluster_crash_encrypted_chaos TIER chaos ENVIRONMENT ${key_file}/aes.keys
+  COMMAND ${nodes} --chaos --kills 50)
 troupe_scripts(crash TIER long LABELS crash members TIMEOUT 600 SCRIPTS fault_report)
 # A node wakes up as its lease ends, and finds CONNECTs that have waited.
 string(REPEAT "--trouble;pause;" 6 pauses)

@@ -1,2 +1,2 @@
-troupe_scripts(formats TIER quick LABELS formats SCRIPTS fixture offered)
+troupe_scripts(formats TIER quick LABELS formats SCRIPTS encryption fixture offered)
 troupe_scripts(formats TIER standard LABELS formats members SCRIPTS cluster_fixture)

@@ -296,6 +296,8 @@ def pack(folder: pathlib.Path, to: pathlib.Path) -> None:
         with tarfile.open(fileobj=out, mode="w") as archive:
             for name in ("owed.json", "data"):
                 archive.add(folder / name, name, filter=plain)
+            if keys := os.environ.get("TROUPE_STORAGE__ENCRYPTION_KEY_FILE"):
+                archive.add(keys, "keys", filter=plain)
 
 
 def main() -> None:

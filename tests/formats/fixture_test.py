@@ -46,11 +46,13 @@ class Opened:
         self.known = json.loads((self.folder / "owed.json").read_text())
         self.clients = [owed_of(x) for x in self.known["clients"]]
         self.data = self.folder / "data"
+        keys = self.folder / "keys"  # Only an encrypted fixture has this file.
+        self.env = {"TROUPE_STORAGE__ENCRYPTION_KEY_FILE": str(keys)} if keys.exists() else {}
 
     def start(self) -> Broker:
         # An hour counts of all that has passed since the data was written.
         made = Broker(*self.known["settings"], "durability.max_clock_jump=1h",
-                      data_dir=self.data, http=True)
+                      data_dir=self.data, http=True, env=self.env)
         self.case.addCleanup(made.close)
         return made
 
@@ -102,7 +104,7 @@ class FixtureTest(unittest.TestCase):
         self.check(data)
 
     def check(self, data: Opened) -> None:
-        answer = troupe("data", "check", "--data-dir", data.data)
+        answer = troupe("data", "check", "--data-dir", data.data, env=data.env)
         self.assertEqual(0, answer.returncode, answer.stdout + answer.stderr)
 
     def compare_lists(self, data: Opened, broker: Broker) -> None:

@@ -7,3 +7,10 @@ troupe_suites(storage data_format_test.cpp keys_test.cpp log_faults_test.cpp
   space_guard_test.cpp space_test.cpp state_faults_test.cpp state_test.cpp
   wal_pages_test.cpp wal_tail_test.cpp)
 troupe_suites(storage erasing_test.cpp)
+troupe_suites(storage encryption_test.cpp)
+
+# Power failures, full disks and snapshot files again, with encryption.
+set(keys TROUPE_TEST_KEY_FILE=${PROJECT_SOURCE_DIR}/tests/support/keys)
+troupe_repeat(storage_log_faults encrypted ${keys}/aes.keys)
+troupe_repeat(storage_state_faults encrypted ${keys}/aes.keys)
+troupe_repeat(storage_row_files encrypted ${keys}/sm4.keys)

@@ -1,14 +1,18 @@
 #include "tests/storage/support/faulty_env.hpp"
 
+#include "storage/encryption/key_ring.hpp"
+
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <limits>
 #include <map>
 #include <mutex>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -29,6 +33,16 @@ struct sizes {
   std::uint64_t written = 0;
   std::uint64_t synced = 0;
 };
+
+std::shared_ptr<const storage::key_ring> keys_of_environment() {
+  const char* file = std::getenv("TROUPE_TEST_KEY_FILE");
+  if (file == nullptr)
+    return nullptr;
+  const auto keys = storage::key_ring::read(file);
+  if (!keys)
+    throw std::runtime_error{keys.error().message};
+  return std::make_shared<const storage::key_ring>(*keys);
+}
 
 } // namespace
 
@@ -216,11 +230,12 @@ private:
 
 faulty_env::faulty_env()
   : disk_(std::make_shared<disk>()),
-    env_(rocksdb::NewCompositeEnv(std::make_shared<files>(disk_))) {}
+    env_(rocksdb::NewCompositeEnv(std::make_shared<files>(disk_))),
+    encrypted_(keys_of_environment(), env_.get()) {}
 
 faulty_env::~faulty_env() = default;
 
-rocksdb::Env* faulty_env::get() const noexcept { return env_.get(); }
+rocksdb::Env* faulty_env::get() const noexcept { return encrypted_.get(); }
 
 void faulty_env::fail_after(std::uint64_t bytes, fault what) {
   const std::lock_guard guard{disk_->mutex};

@@ -1,6 +1,8 @@
 #pragma once
 // A disk that fills up, breaks, is slow, and loses power.
 
+#include "storage/encryption/encrypted_env.hpp"
+
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -15,6 +17,7 @@ namespace troupe::test {
 
 /// The system's files with faults that a test asks for. What is written goes to
 /// real files; a sync is only noted, so that many rounds go quickly.
+/// If TROUPE_TEST_KEY_FILE names a key file, the files are encrypted.
 /// Thread-safe. Outlives the databases that use it.
 class faulty_env {
 public:
@@ -57,6 +60,7 @@ private:
   class files;
   std::shared_ptr<disk> disk_;
   std::unique_ptr<rocksdb::Env> env_;
+  storage::encrypted_env encrypted_;
 };
 
 } // namespace troupe::test

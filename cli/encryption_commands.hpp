@@ -1,0 +1,33 @@
+#pragma once
+// `troupe encryption`: key files, and the conversion of a data directory.
+// Each function returns an exit code.
+
+#include "config/sections.hpp"
+#include "storage/encryption/key_ring.hpp"
+
+#include <filesystem>
+#include <memory>
+#include <string>
+
+namespace troupe::cli {
+
+/// Adds a new active key to a key file, which is created if it is missing.
+int create_encryption_key(const std::filesystem::path& file,
+                          const std::string& cipher);
+
+/// Prints which keys the data directory and its named backups use. The broker
+/// may be running.
+/// @param keys  null if no key file is set.
+int show_encryption(const config::settings& settings,
+                    const storage::key_ring* keys, bool as_json);
+
+/// Encrypts all data of a stopped broker with the active key, or decrypts it.
+int convert_encryption(const config::settings& settings,
+                       const std::shared_ptr<const storage::key_ring>& keys,
+                       bool decrypts);
+
+/// Removes a key that neither the data directory nor a named backup uses.
+int remove_encryption_key(const config::settings& settings,
+                          const storage::key_ring* keys, const std::string& id);
+
+} // namespace troupe::cli

@@ -1,0 +1,17 @@
+#pragma once
+// The keys that `storage.encryption_key_file` names.
+
+#include "config/sections.hpp"
+#include "storage/encryption/key_ring.hpp"
+
+#include <memory>
+
+namespace troupe::server {
+
+/// Reads the key file. Returns null if the setting is empty.
+/// @throws std::runtime_error  the file cannot be read, has an error, or is in
+///         the data directory.
+std::shared_ptr<const storage::key_ring>
+encryption_keys_of(const config::settings& settings);
+
+} // namespace troupe::server

@@ -1,0 +1,74 @@
+#include "storage/encryption/conversion.hpp"
+
+#include "storage/data_format.hpp"
+#include "storage/encryption/directory_keys.hpp"
+#include "storage/encryption/stream_file.hpp"
+
+#include <cerrno>
+#include <fcntl.h>
+#include <system_error>
+#include <unistd.h>
+
+namespace troupe::storage {
+
+namespace {
+
+void sync_databases(const std::filesystem::path& directory) {
+  for (const auto* name : database_names)
+    if (std::filesystem::exists(directory / name))
+      sync_file_system(directory / name);
+}
+
+} // namespace
+
+base::result<std::size_t>
+convert_directory(const std::filesystem::path& directory, const key_ring& keys,
+                  bool encrypts, const conversion_progress& progress) {
+  require_keys(directory, &keys);
+  // A crash may have left the files of a snapshot, which nothing reads again.
+  std::filesystem::remove_all(directory / "state.new");
+  for (const auto* name : database_names)
+    std::filesystem::remove(directory / name / conversion_file_name);
+  sync_databases(directory);
+
+  const auto wanted =
+    encrypts ? encryption_state::encrypted : encryption_state::plain;
+  auto format = data_format::read(directory);
+  // A rotation needs no mark, since a broker reads files of all its keys.
+  if (format.encryption != wanted) {
+    format.encryption = encryption_state::converting;
+    format.write(directory);
+  }
+  auto files = list_data_files(directory);
+  std::erase_if(files, [&](const data_file& file) {
+    return encrypts ? file.key_id == keys.active().id : !file.is_encrypted;
+  });
+  for (std::size_t i = 0; i < files.size(); ++i) {
+    const auto copy = files[i].path.parent_path() / conversion_file_name;
+    progress(i, files.size());
+    if (const auto copied = copy_content(files[i].path, copy, keys, encrypts);
+        !copied) {
+      std::error_code ignored;
+      std::filesystem::remove(copy, ignored);
+      return copied.error();
+    }
+    progress(i, files.size());
+    std::filesystem::rename(copy, files[i].path);
+  }
+  sync_databases(directory);
+  format.encryption = wanted;
+  format.write(directory);
+  return files.size();
+}
+
+void sync_file_system(const std::filesystem::path& directory) {
+  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const bool synced = fd >= 0 && ::syncfs(fd) == 0;
+  const std::error_code why{errno, std::generic_category()};
+  if (fd >= 0)
+    ::close(fd);
+  if (!synced)
+    throw std::filesystem::filesystem_error("cannot sync", directory, why);
+}
+
+} // namespace troupe::storage

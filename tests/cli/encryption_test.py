@@ -1,0 +1,294 @@
+#!/usr/bin/env python3
+"""Encryption at rest, as an operator uses it on a single node and in a cluster."""
+
+import gzip
+import json
+import os
+import pathlib
+import secrets
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+from typing import Any
+
+from tests.support.api import Api, administrator
+from tests.support.broker import PROGRAM, Broker, troupe
+from tests.support.client import Client
+from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
+from tests.support.disk_faults import SLOW_SYNCS, DiskFaults
+from tests.support.tiers import long_tier
+from tests.support.waiting import PATIENCE, wait_until
+
+EXIT_FAILURE, EXIT_USAGE, EXIT_CONFIGURATION, EXIT_UNAVAILABLE, EXIT_STORAGE = 1, 2, 3, 4, 5
+SMALL = ("shards.count=2", "storage.reserve=0")
+
+
+class EncryptionCase(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = pathlib.Path(
+            self.enterContext(tempfile.TemporaryDirectory(prefix="troupe-test-")))
+        self.data = self.folder / "data"
+        self.keys = self.folder / "keys"
+        self.key_setting = f"storage.encryption_key_file={self.keys}"
+        self.secrets = {x: secrets.token_urlsafe(18) for x in ("payload", "connector", "back end")}
+
+    def run_troupe(self, *words: object, code: int = 0, says: str = "") -> str:
+        answer = troupe(*words)
+        text: str = answer.stdout + answer.stderr
+        self.assertEqual(code, answer.returncode, text)
+        self.assertIn(says, text)
+        return text
+
+    def encryption(self, *words: object, code: int = 0, says: str = "") -> str:
+        return self.run_troupe("encryption", *words, "-d", self.data, "--key-file", self.keys,
+                               code=code, says=says)
+
+    def create_key(self, file: pathlib.Path, cipher: str = "aes-256-ctr") -> str:
+        """Returns the ID of the new key."""
+        text = self.run_troupe("encryption", "create-key", file, "--cipher", cipher)
+        self.assertNotIn(file.read_text().splitlines()[-1].split()[1], text)
+        return text.split()[3]
+
+    def key_status(self) -> dict[str, Any]:
+        return {x["id"]: x for x in json.loads(self.encryption("status", "--json"))["keys"]}
+
+    def start(self, *settings: str, data: pathlib.Path | None = None) -> Broker:
+        broker = Broker(*SMALL, *settings, data_dir=data or self.data, http=True)
+        self.addCleanup(broker.close)
+        return broker
+
+    def assert_refused(self, *settings: str, code: int = EXIT_STORAGE, says: str) -> None:
+        with Broker(*SMALL, *settings, data_dir=self.data, wait=False) as broker:
+            self.assertEqual(code, broker.process.wait(PATIENCE), broker.log())
+            self.assertIn(says, broker.log())
+
+    def store_secrets(self, broker: Broker) -> None:
+        with Client(broker.port).connect("publisher") as client:
+            self.assertIn(client.publish_acked("vault", self.secrets["payload"].encode(), True),
+                          (0, 0x10))
+        with Api(broker, administrator(broker)) as api:
+            api.post("/connectors", {
+                "type": "mqtt", "name": "own", "enable": False, "username": "bridge",
+                "server": f"127.0.0.1:{broker.port}", "password": self.secrets["connector"]}, 201)
+            status, answer, _ = api.ask("POST", "/authentication", {
+                "mechanism": "jwt", "algorithm": "hmac-based", "enable": False,
+                "secret": self.secrets["back end"]})
+            self.assertIn(status, (200, 201), answer)
+
+    def assert_serves_payload(self, broker: Broker) -> None:
+        with Client(broker.port).connect("subscriber") as client:
+            client.subscribe("vault")
+            self.assertEqual(self.secrets["payload"].encode(), client.take(1)[0][1])
+
+    def readable_in(self, directory: pathlib.Path) -> set[str]:
+        """The names of the secrets that a search through all files finds."""
+        found = set()
+        for file in directory.rglob("*"):
+            if file.is_file():
+                content = file.read_bytes()
+                if content.startswith(b"\x1f\x8b") and file.suffix == ".gz":
+                    content = gzip.decompress(content)
+                found |= {name for name, text in self.secrets.items() if text.encode() in content}
+        return found
+
+
+class SingleNodeTest(EncryptionCase):
+    def test_data_and_backups_show_secrets_only_without_a_key(self) -> None:
+        for cipher in ("", "aes-256-ctr", "sm4-ctr"):
+            with self.subTest(cipher or "plain"):
+                data, backup, restored = (self.folder / f"{x}-{cipher}" for x in "dbr")
+                settings, options = [], []
+                if cipher:
+                    self.create_key(self.keys, cipher)
+                    settings, options = [self.key_setting], ["--key-file", str(self.keys)]
+                broker = self.start(*settings, data=data)
+                self.store_secrets(broker)
+                self.run_troupe("ctl", "-d", data, "backup", backup)
+                broker.end(signal.SIGKILL)
+                expected = set() if cipher else set(self.secrets)
+                self.assertEqual(expected, self.readable_in(data))
+                self.assertEqual(expected, self.readable_in(backup))
+                self.run_troupe("data", "check", "-d", data, *options, says="sound")
+                if cipher:
+                    self.run_troupe("restore", backup, "-d", restored, code=EXIT_STORAGE,
+                                    says="missing encryption key")
+                self.run_troupe("restore", backup, "-d", restored, *options, says="sound")
+                self.assert_serves_payload(self.start(*settings, data=restored))
+
+    def test_a_wrong_or_missing_key_is_named_and_changes_nothing(self) -> None:
+        key = self.create_key(self.keys)
+        self.assertEqual(0, self.keys.stat().st_mode & 0o077)
+        broker = self.start(self.key_setting)
+        self.store_secrets(broker)
+        self.assertEqual(0, broker.end())
+        other = self.folder / "other"
+        self.create_key(other)
+        self.assert_refused(says=f"missing encryption key: {self.data} is encrypted with the "
+                            f"key {key}")
+        self.assert_refused(f"storage.encryption_key_file={other}",
+                            says=f"wrong encryption key: {self.data} needs the key {key}")
+        self.run_troupe("data", "check", "-d", self.data, "--key-file", other,
+                        code=EXIT_STORAGE, says="wrong encryption key")
+        self.assert_refused(f"storage.encryption_key_file={self.folder}/none",
+                            code=EXIT_CONFIGURATION, says="cannot be read")
+        inside = shutil.copy(self.keys, self.data)
+        self.assert_refused(f"storage.encryption_key_file={inside}",
+                            code=EXIT_CONFIGURATION, says="is in the data directory")
+        self.assert_serves_payload(self.start(self.key_setting))
+
+    def test_create_key_refuses_an_unknown_cipher_and_another_kind_of_file(self) -> None:
+        self.run_troupe("encryption", "create-key", self.keys, "--cipher", "des",
+                        code=EXIT_USAGE, says="sm4-ctr")
+        self.assertFalse(self.keys.exists())
+        self.keys.write_text("[node]\n")
+        self.run_troupe("encryption", "create-key", self.keys, code=EXIT_CONFIGURATION,
+                        says="line 1")
+        self.assertEqual("[node]\n", self.keys.read_text())
+
+    def test_a_directory_is_encrypted_gets_a_new_key_and_is_decrypted(self) -> None:
+        old = self.create_key(self.keys)
+        broker = self.start()
+        self.store_secrets(broker)
+        plain_backup, restored = self.folder / "plain", self.folder / "restored"
+        self.run_troupe("ctl", "-d", self.data, "backup", plain_backup)
+        self.encryption("convert", code=EXIT_UNAVAILABLE, says="stop that broker")
+        broker.end(signal.SIGKILL)
+        self.assert_refused(self.key_setting, says="troupe encryption convert")
+        self.encryption("convert", says=f"is encrypted with the key {old}")
+        self.assertEqual(set(), self.readable_in(self.data))
+        # The backup shared files with the directory, and is as it was.
+        self.run_troupe("restore", plain_backup, "-d", restored, "--key-file", self.keys,
+                        says="sound")
+        self.assertEqual(set(), self.readable_in(restored))
+        self.assert_serves_payload(self.start(self.key_setting, data=restored))
+
+        broker = self.start(self.key_setting)
+        (self.data / "backups").mkdir()
+        self.run_troupe("ctl", "-d", self.data, "backup", self.data / "backups" / "monday")
+        self.assertEqual(0, broker.end())
+        new = self.create_key(self.keys, "sm4-ctr")
+        broker = self.start(self.key_setting)
+        self.assert_serves_payload(broker)
+        self.assertEqual(0, broker.end())
+        self.assertEqual({old: "old", new: "active"},
+                         {x["id"]: x["status"] for x in self.key_status().values()})
+        self.encryption("remove-key", old, code=EXIT_FAILURE, says="still need the key")
+        self.encryption("remove-key", new, code=EXIT_FAILURE, says="the active one")
+        self.encryption("convert", says="monday")
+        self.assertEqual(0, self.key_status()[old]["files"])
+        self.encryption("remove-key", old, code=EXIT_FAILURE, says="monday")
+        shutil.rmtree(self.data / "backups")
+        self.assertEqual("unused", self.key_status()[old]["status"])
+        self.encryption("remove-key", old)
+        self.assertEqual([new], list(self.key_status()))
+
+        self.encryption("convert", "--decrypt", says="is plain")
+        self.assert_serves_payload(self.start())
+
+    @long_tier
+    def test_a_conversion_survives_a_kill_at_each_sync(self) -> None:
+        self.create_key(self.keys)
+        broker = self.start()
+        self.store_secrets(broker)
+        self.assertEqual(0, broker.end())
+        faults = DiskFaults(self.folder / "faults")
+        self.addCleanup(faults.close)
+        faults.delay_syncs(5)
+        for direction, settings in (([], [self.key_setting]), (["--decrypt"], [])):
+            states: set[str] = set()
+            limit = 0
+            while True:
+                # Once the databases are closed for good, four syncs convert at least one file.
+                limit = 4 if "converting" in states else limit + 1
+                faults.set(SLOW_SYNCS, 0)
+                with subprocess.Popen(
+                        [PROGRAM, "encryption", "convert", *direction, "-d", self.data,
+                         "--key-file", self.keys], stdout=subprocess.DEVNULL,
+                        env={**os.environ, **faults.env}) as process:
+                    wait_until(lambda: faults.get(SLOW_SYNCS) >= limit
+                               or process.poll() is not None, interval=0.001)
+                    process.kill()
+                self.assertIn(process.returncode, (0, -signal.SIGKILL))
+                state = json.loads(self.encryption("status", "--json"))["state"]
+                if state == ("plain" if direction else "encrypted"):
+                    break
+                if state == "converting" and state not in states:
+                    self.assert_refused(*settings, says="was interrupted")
+                states.add(state)
+            broker = self.start(*settings)
+            self.assert_serves_payload(broker)
+            self.assertEqual(0, broker.end())
+
+    @unittest.skipUnless(os.environ.get("TROUPE_PREVIOUS_PROGRAM"),
+                         "set TROUPE_PREVIOUS_PROGRAM to a release without encryption")
+    def test_an_older_program_refuses_an_encrypted_directory(self) -> None:
+        self.create_key(self.keys)
+        self.assertEqual(0, self.start(self.key_setting, "cluster.max_version=6").end())
+        with Broker(*SMALL, data_dir=self.data, wait=False,
+                    program=os.environ["TROUPE_PREVIOUS_PROGRAM"]) as older:
+            self.assertEqual(EXIT_STORAGE, older.process.wait(PATIENCE))
+            self.assertIn("use the version that wrote it", older.log())
+
+
+@long_tier
+@unittest.skipUnless(os.environ.get("TROUPE_TEST_RAFT") == "1", "the build has no cluster")
+class ClusterTest(EncryptionCase):
+    def test_nodes_are_converted_one_by_one_and_have_different_keys_or_none(self) -> None:
+        cluster = self.enterContext(Cluster(*SMALL, TOLERATE_SLOW_DISKS, edges=1, http=True))
+        a, b, c, edge = cluster.nodes
+        self.store_secrets(a)
+        # So many rows make a snapshot go through files.
+        with Client(a.port).connect("filler") as client:
+            for number in range(60):
+                client.publish_acked(f"filler/{number}", os.urandom(200_000), True)
+        for node, cipher in ((a, "aes-256-ctr"), (b, "sm4-ctr"), (edge, "aes-256-ctr")):
+            keys = self.folder / f"{node.name}.keys"
+            self.create_key(keys, cipher)
+            self.assertEqual(0, node.end())
+            self.run_troupe("encryption", "convert", "-d", node.data_dir, "--key-file", keys)
+            node.settings.append(f"storage.encryption_key_file={keys}")
+            cluster.start(node)
+            self.assert_serves_payload(node)
+        b.kill()
+        shutil.rmtree(b.data_dir)
+        cluster.start(b)
+        cluster.wait_until_placed()
+
+        encrypted, plain = self.folder / "encrypted", self.folder / "plain"
+        self.run_troupe("ctl", "-d", b.data_dir, "backup", encrypted)
+        self.run_troupe("ctl", "-d", c.data_dir, "backup", plain)
+        cluster.end()
+        for directory in (a.data_dir, b.data_dir, edge.data_dir, encrypted):
+            self.assertEqual(set(), self.readable_in(directory), directory)
+        self.assertEqual(set(self.secrets), self.readable_in(plain))
+        self.assertEqual(2, json.loads((encrypted / "backup.json").read_text())["troupe_backup"])
+
+        key_of_a, key_of_b = self.folder / "a.keys", self.folder / "b.keys"
+        self.run_troupe("data", "check", "-d", b.data_dir, "--key-file", key_of_b, says="sound")
+        self.run_troupe("data", "check", "-d", encrypted, "--key-file", key_of_b, says="sound")
+        self.run_troupe("restore", encrypted, "-d", self.data, code=EXIT_STORAGE,
+                        says="missing encryption key")
+        self.run_troupe("restore", encrypted, "-d", self.data, "--key-file", key_of_a,
+                        code=EXIT_STORAGE, says="wrong encryption key")
+        self.run_troupe("restore", encrypted, "-d", self.data, "--key-file", key_of_b)
+        self.assertEqual(set(), self.readable_in(self.data))
+        self.assert_serves_payload(self.start(f"storage.encryption_key_file={key_of_b}"))
+
+        # A recovery reads the directories of other nodes, whether they are plain or not.
+        def recover() -> Any:
+            return troupe("ctl", "-c", a.configuration, "-d", a.data_dir, "cluster", "recover",
+                          "--accept-loss", "--from", b.data_dir, "--from", c.data_dir,
+                          env={"TROUPE_STORAGE__ENCRYPTION_KEY_FILE": str(key_of_a),
+                               "TROUPE_SHARDS__COUNT": "2"})
+        self.assertIn("wrong encryption key", recover().stderr)
+        key_of_a.write_text(key_of_b.read_text() + key_of_a.read_text())
+        answer = recover()
+        self.assertEqual(0, answer.returncode, answer.stderr)
+        cluster.start(a)
+        self.assert_serves_payload(a)
+
+
+if __name__ == "__main__":
+    unittest.main()
