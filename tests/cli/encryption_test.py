@@ -239,9 +239,9 @@ class ClusterTest(EncryptionCase):
         cluster = self.enterContext(Cluster(*SMALL, TOLERATE_SLOW_DISKS, edges=1, http=True))
         a, b, c, edge = cluster.nodes
         self.store_secrets(a)
-        # So many rows make a snapshot go through files.
+        # A snapshot goes through files if its shard has more than 16 MB.
         with Client(a.port).connect("filler") as client:
-            for number in range(60):
+            for number in range(200):
                 client.publish_acked(f"filler/{number}", os.urandom(200_000), True)
         for node, cipher in ((a, "aes-256-ctr"), (b, "sm4-ctr"), (edge, "aes-256-ctr")):
             keys = self.folder / f"{node.name}.keys"
