@@ -5,3 +5,4 @@ troupe_scripts(cli TIER standard LABELS cli SCRIPTS data description import
   import_access import_property passwd)
 troupe_scripts(cli TIER standard LABELS cli SCRIPTS encryption)
 also_with_long_cases(cli_encryption)
+set_property(TEST cli_encryption APPEND PROPERTY LABELS sm)
