@@ -28,6 +28,7 @@ troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries
 troupe_batch(troupe_actor_logic backup/backup_messages.cpp backup/captured_rows.cpp
   backup/fetched_rows.cpp)
 troupe_batch(troupe_actor_logic claims/early_claimant.cpp claims/early_claim_table.cpp)
+troupe_batch(troupe_actor_logic tenants/tenant_state.cpp tenants/tenant_table.cpp)
 
 if(TROUPE_WITHOUT_CAF)
   return()

@@ -57,6 +57,12 @@ struct claim_command {
   /// In a cluster: what is committed later takes no session before its client
   /// was asked again. It may have given up and gone on elsewhere.
   time_point fresh_until = never;
+  /// The client's tenant has `max_sessions` sessions, so the claim may only
+  /// resume or replace the session of its Client Identifier.
+  bool tenant_is_full = false;
+  /// The client's tenant has a limit, so the session has to be counted before
+  /// it is granted. This is not logged.
+  bool tenant_has_limit = false;
 };
 
 /// What a claim may do with a session that is there already.

@@ -140,4 +140,11 @@ struct SessionUser {
   # Whose a session is.
   name @0 :Text;       # User Name; empty: an anonymous client
   mountpoint @1 :Text; # that the client is behind; empty: none
+  tenant @2 :Text;     # empty: none; since cluster version 7
+}
+
+struct TenantCount {
+  # The sessions that one tenant has in a shard.
+  tenant @0 :Text;
+  sessions @1 :UInt64; # not 0
 }

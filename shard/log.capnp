@@ -107,6 +107,8 @@ struct Claim {
   patience @7 :UInt32; # milliseconds, until the owner has handed over
   onlyResumes @8 :Bool; # no session is made that outlives the connection
   freshUntil @9 :Int64 = 0x7fffffffffffffff; # later its client is asked again
+  # Since cluster version 7:
+  tenantIsFull @10 :Bool; # the claim may only resume or replace a session
 }
 
 struct Release {

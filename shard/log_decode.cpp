@@ -263,6 +263,7 @@ claim_command read(wire::Claim::Reader from, const source& in) {
     x.who = read(from.getWho());
   x.patience = std::chrono::milliseconds{from.getPatience()};
   x.only_resumes = from.getOnlyResumes();
+  x.tenant_is_full = from.getTenantIsFull();
   x.fresh_until = in.times.from_stored(from.getFreshUntil());
   return x;
 }

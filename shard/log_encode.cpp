@@ -412,6 +412,7 @@ void write(wire::Claim::Builder to, const claim_command& x,
     write(to.initWho(), x.who);
   to.setPatience(static_cast<std::uint32_t>(x.patience.count()));
   to.setOnlyResumes(x.only_resumes);
+  to.setTenantIsFull(x.tenant_is_full);
   to.setFreshUntil(times.to_stored(x.fresh_until));
 }
 

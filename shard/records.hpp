@@ -4,6 +4,7 @@
 #include "protocol/client_session.hpp"
 #include "protocol/topic.hpp"
 #include "shard/client_ref.hpp"
+#include "shard/tenant_counts.hpp"
 
 #include <memory>
 #include <string>
@@ -155,6 +156,7 @@ struct will_record {
 struct session_user {
   std::string name;       ///< User Name; empty: an anonymous client
   std::string mountpoint; ///< that the client is behind; empty: none
+  std::string tenant{};   ///< empty: none
 };
 /// Null: not known; the session is of whoever resumes it first.
 using session_user_ptr = std::shared_ptr<const session_user>;

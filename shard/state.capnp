@@ -36,6 +36,7 @@ struct AppliedRow {
   proposers @16 :List(Proposer); # in a cluster, one of each node
   former @17 :List(FormerOwner); # in a cluster, the oldest first
   clusterVersion @18 :UInt16;    # 0: the first one, which is 5
+  tenantSessions @19 :List(Common.TenantCount); # by name; since cluster version 7
 }
 
 struct Proposer {

@@ -112,7 +112,15 @@ std::size_t words(const will_record& x) {
 
 std::size_t words(const session_user& x) {
   return words_of<wire::SessionUser> + text_words(x.name.size())
-         + text_words(x.mountpoint.size());
+         + text_words(x.mountpoint.size())
+         + (x.tenant.empty() ? 0 : text_words(x.tenant.size()));
+}
+
+std::size_t words(const tenant_counts& x) {
+  std::size_t sum = x.empty() ? 0 : 1;
+  for (const auto& one : x)
+    sum += words_of<wire::TenantCount> + text_words(one.first.size());
+  return sum;
 }
 
 std::uint8_t to_byte(const protocol::subscription_options& x) noexcept {
@@ -272,6 +280,17 @@ void write(wire::SessionUser::Builder to, const session_user& x) {
     copy_to(to.initName(size_of(x.name)), x.name);
   if (!x.mountpoint.empty())
     copy_to(to.initMountpoint(size_of(x.mountpoint)), x.mountpoint);
+  if (!x.tenant.empty())
+    copy_to(to.initTenant(size_of(x.tenant)), x.tenant);
+}
+
+void write(capnp::List<wire::TenantCount>::Builder to, const tenant_counts& x) {
+  unsigned next = 0;
+  for (const auto& [name, sessions] : x) {
+    auto one = to[next++];
+    copy_to(one.initTenant(size_of(name)), name);
+    one.setSessions(sessions);
+  }
 }
 
 // ---- reading ----------------------------------------------------------------
@@ -547,7 +566,17 @@ session_user_ptr read(wire::SessionUser::Reader from) {
   auto x = std::make_shared<session_user>();
   x->name = checked_text(from.getName(), "a User Name");
   x->mountpoint = view(from.getMountpoint()); // may have several names in it
+  x->tenant = checked_text(from.getTenant(), "the name of a tenant");
   return x;
+}
+
+tenant_counts read(capnp::List<wire::TenantCount>::Reader from,
+                   const source& in) {
+  tenant_counts counts;
+  for (const auto one : checked(from, in))
+    counts.emplace(checked_text(one.getTenant(), "the name of a tenant"),
+                   one.getSessions());
+  return counts;
 }
 
 } // namespace troupe::shard

@@ -76,6 +76,7 @@ std::size_t words(const std::vector<group_place>& x);
 std::size_t words(const session_record& x);
 std::size_t words(const will_record& x);
 std::size_t words(const session_user& x);
+std::size_t words(const tenant_counts& x);
 std::size_t words(const claim_command& x);
 inline std::size_t words(const inbound_identity& x) {
   return words_of<wire::InboundIdentity> + text_words(x.client_id.size());
@@ -145,6 +146,7 @@ void write(wire::SessionRecord::Builder to, const session_record& x,
 void write(wire::Will::Builder to, const will_record& x,
            const time_base& times);
 void write(wire::SessionUser::Builder to, const session_user& x);
+void write(capnp::List<wire::TenantCount>::Builder to, const tenant_counts& x);
 void write(wire::Claim::Builder to, const claim_command& x,
            const time_base& times);
 void write(wire::Forward::Builder to, const forward_command& x,
@@ -272,6 +274,8 @@ std::shared_ptr<session_record> read(wire::SessionRecord::Reader from,
                                      const source& in);
 std::shared_ptr<will_record> read(wire::Will::Reader from, const source& in);
 session_user_ptr read(wire::SessionUser::Reader from);
+tenant_counts read(capnp::List<wire::TenantCount>::Reader from,
+                   const source& in);
 claim_command read(wire::Claim::Reader from, const source& in);
 forward_command read(wire::Forward::Reader from, const source& in);
 

@@ -40,7 +40,7 @@ public:
   /// Whether the claim is of a kind that may be granted early.
   static bool qualifies(const shard::claim_command& claim) noexcept {
     return claim.expiry_interval == 0 && claim.will == nullptr
-           && claim.user != nullptr;
+           && claim.user != nullptr && !claim.tenant_has_limit;
   }
   /// Sees each command of a reactor first.
   /// @returns true if the command is consumed and must not be proposed.

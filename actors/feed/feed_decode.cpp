@@ -311,7 +311,7 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
   }
   case feed_wire::Item::TOTALS:
     return std::make_shared<const shard_totals>(
-      read_shard_totals(from.getTotals()));
+      read_shard_totals(from.getTotals(), in));
   case feed_wire::Item::FORWARD_APPLIED: {
     const auto at = from.getForwardApplied();
     return forward_applied{{at.getShard(), at.getSequence()}};

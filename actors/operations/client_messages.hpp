@@ -24,9 +24,10 @@ enum class open_messages : std::uint8_t {
 };
 
 /// The oldest first, without the first `skip`. Waits for a reactor.
+/// @param tenant  see `with_client`.
 /// @returns nullopt: the client is not connected to this node.
 std::optional<std::vector<open_message>>
 messages_of(node& of, const std::string& client_id, open_messages which,
-            std::size_t skip, std::size_t most);
+            std::size_t skip, std::size_t most, const std::string& tenant = {});
 
 } // namespace troupe::actors

@@ -20,15 +20,24 @@ namespace {
 /// `f(connection&, session&)` where the client is, if it does nothing of the
 /// kind itself.
 subscribed if_free(node& of, const std::string& client_id,
+                   const std::string& tenant,
                    const std::function<subscribed(connection&, session&)>& f) {
   auto said = subscribed::no_client;
-  with_client(of, client_id, [&](connection& at, session& its) {
+  with_client(of, client_id, tenant, [&](connection& at, session& its) {
     said = its.has_open_request() ? subscribed::busy : f(at, its);
   });
   return said;
 }
 
-bool has(const session& its, const std::string& filter) {
+/// @param as_sent  a filter as the client sends it, without its mountpoint.
+bool has(const session& its, const std::string& as_sent) {
+  const auto parsed = protocol::parse_subscription_filter(as_sent);
+  if (!parsed)
+    return false;
+  const auto plain = parsed.value().filter;
+  std::string room;
+  const auto filter = as_sent.substr(0, as_sent.size() - plain.size())
+                      + std::string{its.mounted(plain, room)};
   const auto all = its.describe_subscriptions();
   return std::any_of(all.begin(), all.end(), [&](const subscription_info& x) {
     if (x.share_name.empty())
@@ -86,19 +95,20 @@ private:
 
 subscribed subscribe_for(node& of, const std::string& client_id,
                          const std::string& filter,
-                         const protocol::subscription_options& how) {
+                         const protocol::subscription_options& how,
+                         const std::string& tenant) {
   const auto parsed = protocol::parse_subscription_filter(filter);
   if (!parsed)
     return subscribed::refused;
   prepared_route route;
   if (of.shared().clustered()
-      && !with_client(of, client_id, [&](connection&, session& its) {
+      && !with_client(of, client_id, tenant, [&](connection&, session& its) {
            route.add(its, parsed.value().filter);
          }))
     return subscribed::no_client;
   if (!route.wait())
     return subscribed::busy;
-  return if_free(of, client_id, [&](connection& at, session& its) {
+  return if_free(of, client_id, tenant, [&](connection& at, session& its) {
     const protocol::subscription_request one{filter, how};
     const auto may = at.may_subscribe(one);
     if (may != auth::decision::allow)
@@ -125,8 +135,9 @@ subscribed subscribe_for(node& of, const std::string& client_id,
 }
 
 subscribed unsubscribe_for(node& of, const std::string& client_id,
-                           const std::string& filter) {
-  return if_free(of, client_id, [&](connection&, session& its) {
+                           const std::string& filter,
+                           const std::string& tenant) {
+  return if_free(of, client_id, tenant, [&](connection&, session& its) {
     if (!has(its, filter))
       return subscribed::no_subscription;
     protocol::byte_buffer bytes;

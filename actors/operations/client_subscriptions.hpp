@@ -21,11 +21,14 @@ enum class subscribed : std::uint8_t {
 /// As if the client had sent SUBSCRIBE; it is not told. Waits for a reactor,
 /// not for shards. Not on a reactor.
 /// @param filter  may begin with `$share/`
+/// @param tenant  see `with_client`.
 subscribed subscribe_for(node& of, const std::string& client_id,
                          const std::string& filter,
-                         const protocol::subscription_options& how);
+                         const protocol::subscription_options& how,
+                         const std::string& tenant = {});
 /// Likewise UNSUBSCRIBE.
 subscribed unsubscribe_for(node& of, const std::string& client_id,
-                           const std::string& filter);
+                           const std::string& filter,
+                           const std::string& tenant = {});
 
 } // namespace troupe::actors

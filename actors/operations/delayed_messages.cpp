@@ -71,23 +71,27 @@ private:
   bool ended_ = false;
 };
 
-delayed_messages::delayed_messages(node& of)
+delayed_messages::delayed_messages(node& of, std::string prefix)
   : node_(of),
-    times_(of.storage() != nullptr ? of.storage()->times() : unstored_times) {}
+    times_(of.storage() != nullptr ? of.storage()->times() : unstored_times),
+    prefix_(std::move(prefix)) {}
 
 base::result<delayed_messages::page>
 delayed_messages::list(std::size_t skip, std::size_t limit) const {
   page found;
   std::deque<shard_cursor> cursors;
+  // The shards do not count by prefix, so all their messages are read then.
+  const bool reads_all = !prefix_.empty();
+  const delayed_query query{.limit =
+                              reads_all ? page_limits::rows : skip + limit};
   for (std::uint16_t i = 0; i < node_.options().actors.shards; ++i) {
-    auto& cursor =
-      cursors.emplace_back(*this, i, delayed_query{.limit = skip + limit});
+    auto& cursor = cursors.emplace_back(*this, i, query);
     if (const auto read = cursor.fill(); !read)
       return read.error();
     found.total += cursor.total();
   }
-  for (std::size_t passed = 0; skip < found.total && found.rows.size() < limit;
-       ++passed) {
+  std::size_t passed = 0;
+  while (reads_all || (skip < found.total && found.rows.size() < limit)) {
     shard_cursor* earliest = nullptr;
     for (auto& cursor : cursors) {
       if (const auto read = cursor.fill(); !read)
@@ -99,10 +103,13 @@ delayed_messages::list(std::size_t skip, std::size_t limit) const {
     }
     if (earliest == nullptr)
       break;
-    if (passed >= skip)
+    if (sees(*earliest->front()) && passed++ >= skip
+        && found.rows.size() < limit)
       found.rows.push_back(*earliest->front());
     earliest->pop();
   }
+  if (reads_all)
+    found.total = passed;
   return found;
 }
 
@@ -115,7 +122,7 @@ delayed_messages::find(const delayed_id& id) const {
         return read.error();
       if (cursor.front() == nullptr || cursor.front()->id.due_ms != id.due_ms)
         break;
-      if (cursor.front()->id.number == id.number)
+      if (cursor.front()->id.number == id.number && sees(*cursor.front()))
         return *cursor.front();
     }
   }
@@ -137,7 +144,20 @@ base::result<void> delayed_messages::remove(const delayed_id& id) const {
 
 base::result<std::size_t>
 delayed_messages::remove_topic(std::string_view topic) const {
-  const auto index = shard::shard_of(topic, node_.options().actors.shards);
+  return remove_found(shard::shard_of(topic, node_.options().actors.shards),
+                      topic);
+}
+
+base::result<void> delayed_messages::remove_all() const {
+  for (std::uint16_t i = 0; i < node_.options().actors.shards; ++i)
+    if (const auto removed = remove_found(i, {}); !removed)
+      return removed.error();
+  return {};
+}
+
+base::result<std::size_t>
+delayed_messages::remove_found(std::uint16_t index,
+                               std::string_view topic) const {
   shard_cursor cursor(*this, index, {.topic = std::string{topic}});
   for (std::size_t removed = 0;;) {
     if (const auto read = cursor.fill(); !read)
@@ -145,9 +165,12 @@ delayed_messages::remove_topic(std::string_view topic) const {
     if (cursor.front() == nullptr)
       return removed;
     commands_by_shard commands;
-    for (; cursor.front() != nullptr; cursor.pop(), ++removed)
-      commands[index].emplace_back(removal_of(*cursor.front()));
-    if (!apply_and_wait(node_, std::move(commands)))
+    for (; cursor.front() != nullptr; cursor.pop())
+      if (sees(*cursor.front())) {
+        commands[index].emplace_back(removal_of(*cursor.front()));
+        ++removed;
+      }
+    if (!commands.empty() && !apply_and_wait(node_, std::move(commands)))
       return delayed_unavailable();
   }
 }

@@ -6,6 +6,7 @@
 #include "shard/time_base.hpp"
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -30,7 +31,8 @@ struct delayed_message {
 /// quorum. Blocks; not on a reactor.
 class delayed_messages {
 public:
-  explicit delayed_messages(node& of);
+  /// @param prefix  messages for topics that begin otherwise count as missing.
+  explicit delayed_messages(node& of, std::string prefix = {});
 
   struct page {
     std::vector<delayed_message> rows; ///< the earliest first, without payloads
@@ -41,12 +43,21 @@ public:
   base::result<void> remove(const delayed_id& id) const;
   /// Removes all messages for a topic name. @returns how many there were.
   base::result<std::size_t> remove_topic(std::string_view topic) const;
+  base::result<void> remove_all() const;
 
 private:
   class shard_cursor;
 
+  bool sees(const delayed_message& x) const {
+    return x.message->topic().starts_with(prefix_);
+  }
+  /// Removes the messages of a shard that a query finds.
+  base::result<std::size_t> remove_found(std::uint16_t index,
+                                         std::string_view topic) const;
+
   node& node_;
   shard::time_base times_;
+  std::string prefix_;
 };
 
 } // namespace troupe::actors

@@ -63,6 +63,7 @@ shard::client_ref find_client(shared_state& of, const std::string& client_id) {
 }
 
 bool with_client(node& of, const std::string& client_id,
+                 const std::string& tenant,
                  const std::function<void(connection&, session&)>& f) {
   auto& shared = of.shared();
   const auto who = find_client(shared, client_id);
@@ -70,7 +71,8 @@ bool with_client(node& of, const std::string& client_id,
   if (who)
     run_on(*shared.reactors[who.reactor], [&] {
       auto* x = shared.reactors[who.reactor]->clients().connection_of(who);
-      found = x != nullptr && x->its_session() != nullptr;
+      found = x != nullptr && x->its_session() != nullptr
+              && (tenant.empty() || x->tenant_name() == tenant);
       if (found)
         f(*x, *x->its_session());
     });

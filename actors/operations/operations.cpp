@@ -62,7 +62,10 @@ void operations::on_clients(
   for (std::size_t from = 0; more.exchange(false); from += clients_at_once)
     on_all([&](reactor& on) {
       if (on.clients().for_each_connection(from, clients_at_once,
-                                           [&](connection& x) { f(on, x); }))
+                                           [&](connection& x) {
+                                             if (sees(x.tenant_name()))
+                                               f(on, x);
+                                           }))
         more = true;
     });
 }

@@ -29,7 +29,13 @@ class operations {
 public:
   static constexpr std::chrono::seconds patience{10};
 
-  explicit operations(node& of) : of_(of), shared_(of.shared()) {}
+  /// @param tenant  if not empty, the clients and sessions of all other tenants
+  ///                and of the head office count as missing. Pages and counts
+  ///                of clients follow `client_query::tenant` instead.
+  explicit operations(node& of, std::string tenant = {})
+    : of_(of),
+      shared_(of.shared()),
+      tenant_(std::move(tenant)) {}
 
   // ---- clients -------------------------------------------------------------
 
@@ -59,6 +65,7 @@ public:
     std::optional<int> version;                         ///< 3, 4 or 5
     std::optional<std::chrono::seconds> connected_most; ///< for so long
     std::optional<std::chrono::seconds> connected_least;
+    std::string tenant;
 
     bool takes_all() const;
     bool takes(const client_info& x) const;
@@ -154,6 +161,10 @@ public:
     none, ///< there was no such thing
     late, ///< no answer in time: it may be done later
   };
+  /// Whether a session of this tenant, or of none, is visible.
+  bool sees(std::string_view tenant) const noexcept {
+    return tenant_.empty() || tenant == tenant_;
+  }
   /// Ends a session without a connection, as Clean Start does.
   outcome end_session(const std::string& client_id);
 
@@ -246,6 +257,7 @@ private:
 
   node& of_;
   shared_state& shared_;
+  std::string tenant_;
 };
 
 } // namespace troupe::actors

@@ -70,7 +70,8 @@ bool operations::disconnect(const std::string& client_id, bool discard) {
   bool was_there = false;
   if (its)
     on_one(its.reactor, [&](reactor& on) {
-      if (auto* x = on.clients().connection_of(its)) {
+      if (auto* x = on.clients().connection_of(its);
+          x != nullptr && sees(x->tenant_name())) {
         was_there = true;
         x->handle(kick{protocol::reason_code::administrative_action, discard});
       }

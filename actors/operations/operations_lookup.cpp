@@ -38,6 +38,7 @@ bool may_pass(const operations::client_query& which, const connection& x) {
            != std::string::npos
          && (which.user_names.empty()
              || (user != nullptr && is_one_of(which.user_names, *user)))
+         && (which.tenant.empty() || x.tenant_name() == which.tenant)
          && (which.listener.empty() || x.scope().id() == which.listener);
 }
 
@@ -135,11 +136,13 @@ struct page_search {
 bool operations::client_query::takes_all() const {
   return client_ids.empty() && user_names.empty() && like_client_id.empty()
          && like_user_name.empty() && address.empty() && listener.empty()
-         && !clean_start && !version && !connected_most && !connected_least;
+         && !clean_start && !version && !connected_most && !connected_least
+         && tenant.empty();
 }
 
 bool operations::client_query::takes(const client_info& x) const {
-  return is_one_of(client_ids, x.client_id)
+  return (tenant.empty() || x.tenant == tenant)
+         && is_one_of(client_ids, x.client_id)
          && is_one_of(user_names, x.user_name)
          && x.client_id.find(like_client_id) != std::string::npos
          && x.user_name.find(like_user_name) != std::string::npos
@@ -174,7 +177,8 @@ std::optional<client_info> operations::client(const std::string& client_id) {
   std::optional<client_info> found;
   if (const auto who = find(client_id))
     on_one(who.reactor, [&](reactor& on) {
-      if (const auto* x = on.clients().connection_of(who))
+      if (const auto* x = on.clients().connection_of(who);
+          x != nullptr && sees(x->tenant_name()))
         found = x->describe();
     });
   return found;

@@ -50,6 +50,8 @@ operations::offline(const std::string& client_id, bool with_messages) {
   }
   if (!found)
     return found.error();
+  if (found->offline && !sees(found->offline->tenant))
+    found->offline.reset();
   return std::move(found->offline);
 }
 
@@ -74,6 +76,8 @@ operations::for_each_offline(const std::function<bool(offline_session&&)>& use,
                              sessions_query query) {
   const shard_queries queries{shared_, {freshness::current_or_isolated}};
   const auto shards = shared_.options.actors.shards;
+  if (!tenant_.empty())
+    query.filter.tenant = tenant_;
   std::size_t index =
     query.after.empty() ? 0 : shard::shard_of(query.after, shards);
   for (std::size_t used = 0; index < shards;) {

@@ -22,6 +22,7 @@ struct Query {
       likeClientId @5 :Data;
       likeUserName @6 :Data;
       userNames @7 :List(Data);
+      tenant @14 :Data;
     }
     users @8 :List(Data); # client ids
     delayed :group {
@@ -76,6 +77,7 @@ struct OfflineSession {
   kept @7 :UInt64;
   keptMessages @8 :List(OpenMessage);
   hasWill @9 :Bool;
+  tenant @10 :Data;
 }
 
 struct OpenMessage {
@@ -123,4 +125,5 @@ struct Totals {
   stored @3 :UInt64;
   fullFilters @4 :List(UInt32); # ascending
   hasEventGroup @5 :Bool;
+  tenantSessions @6 :List(Common.TenantCount);
 }

@@ -21,6 +21,7 @@ shard_query read_shard_query(query_wire::Query::Reader from,
                              const shard::source& in);
 shard_answer read_shard_answer(query_wire::Answer::Reader from,
                                const shard::source& in);
-shard_totals read_shard_totals(query_wire::Totals::Reader from);
+shard_totals read_shard_totals(query_wire::Totals::Reader from,
+                               const shard::source& in);
 
 } // namespace troupe::actors

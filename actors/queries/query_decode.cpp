@@ -47,6 +47,7 @@ offline_session read_offline_session(query_wire::OfflineSession::Reader from,
   offline_session session;
   session.client_id = query_string(from.getClientId());
   session.user_name = query_string(from.getUserName());
+  session.tenant = query_string(from.getTenant());
   session.expiry_interval = from.getExpiryInterval();
   if (from.getExpiresIn() >= 0)
     session.expires_in = std::chrono::seconds{
@@ -128,7 +129,8 @@ shard_query read_shard_query(query_wire::Query::Reader from,
                           from.getLimit(),
                           {query_string(at.getLikeClientId()),
                            query_string(at.getLikeUserName()),
-                           read_each(at.getUserNames(), in, query_string)}};
+                           read_each(at.getUserNames(), in, query_string),
+                           query_string(at.getTenant())}};
   }
   case query_wire::Query::USERS:
     return users_query{read_each(from.getUsers(), in, query_string)};
@@ -179,11 +181,13 @@ shard_answer read_shard_answer(query_wire::Answer::Reader from,
   throw shard::record_error{"a feed frame has an answer of an unknown kind"};
 }
 
-shard_totals read_shard_totals(query_wire::Totals::Reader from) {
+shard_totals read_shard_totals(query_wire::Totals::Reader from,
+                               const shard::source& in) {
   shard_totals totals{{from.getRetained(), from.getDelayed(),
                        from.getOfflineSessions(), from.getStored()},
                       read_numbers(from.getFullFilters()),
-                      from.getHasEventGroup()};
+                      from.getHasEventGroup(),
+                      shard::read(from.getTenantSessions(), in)};
   if (!std::is_sorted(totals.full_filters.begin(), totals.full_filters.end()))
     throw shard::record_error{"the full filters of a shard are not in order"};
   return totals;

@@ -39,6 +39,8 @@ void write_session(query_wire::OfflineSession::Builder to,
                    const shard::time_base& times) {
   to.setClientId(query_data(session.client_id));
   to.setUserName(query_data(session.user_name));
+  if (!session.tenant.empty())
+    to.setTenant(query_data(session.tenant));
   to.setExpiryInterval(session.expiry_interval);
   if (session.expires_in)
     to.setExpiresIn(session.expires_in->count());
@@ -80,6 +82,8 @@ struct shard_query_writer {
     at.setLikeUserName(query_data(query.filter.like_user_name));
     write_part(at.initUserNames(shard::size_of(query.filter.user_names)),
                query.filter.user_names);
+    if (!query.filter.tenant.empty())
+      at.setTenant(query_data(query.filter.tenant));
   }
   void operator()(const users_query& query) {
     write_part(to.initUsers(shard::size_of(query.client_ids)),
@@ -193,6 +197,9 @@ void write_shard_totals(query_wire::Totals::Builder to,
     write_part(to.initFullFilters(shard::size_of(totals.full_filters)),
                totals.full_filters);
   to.setHasEventGroup(totals.has_event_group);
+  if (const auto& counts = totals.tenant_sessions; !counts.empty())
+    shard::write(to.initTenantSessions(static_cast<unsigned>(counts.size())),
+                 counts);
 }
 
 } // namespace troupe::actors

@@ -13,8 +13,10 @@ offline_session summarize_session(const std::string& client_id,
                                   shard::time_point now) {
   offline_session session;
   session.client_id = client_id;
-  if (row.user)
+  if (row.user) {
     session.user_name = row.user->name;
+    session.tenant = row.user->tenant;
+  }
   session.expiry_interval = row.expiry_interval;
   if (row.expires != shard::never)
     session.expires_in = std::max(
@@ -87,6 +89,9 @@ session_scan::match(const std::string& client_id,
   if (row == nullptr || row->owned)
     return std::nullopt;
   const auto& filter = query_.filter;
+  if (!filter.tenant.empty()
+      && !(row->user && row->user->tenant == filter.tenant))
+    return std::nullopt;
   const auto user =
     row->user ? std::string_view{row->user->name} : std::string_view{};
   if (client_id.find(filter.like_client_id) == std::string::npos

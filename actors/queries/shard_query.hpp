@@ -49,6 +49,7 @@ struct offline_session {
   std::uint64_t kept = 0; ///< messages in its record, in flight or waiting
   std::vector<open_message> kept_messages; ///< see `with_messages`
   bool has_will = false;
+  std::string tenant{}; ///< empty: none
 };
 struct session_answer {
   std::optional<offline_session> offline{};
@@ -65,6 +66,7 @@ struct session_filter {
   std::string like_client_id{}; ///< a part of it
   std::string like_user_name{};
   std::vector<std::string> user_names{};
+  std::string tenant{};
 };
 struct session_page {
   std::vector<offline_session> rows{}; ///< by client id

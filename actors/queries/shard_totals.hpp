@@ -1,6 +1,8 @@
 #pragma once
 // What every node has to know about a shard without asking.
 
+#include "shard/tenant_counts.hpp"
+
 #include <cstdint>
 #include <memory>
 #include <vector>
@@ -25,6 +27,7 @@ struct shard_totals {
   std::vector<std::uint32_t> full_filters{};
   /// A shared group has subscribed to the `$SYS` events of a single client.
   bool has_event_group = false;
+  shard::tenant_counts tenant_sessions{};
 
   friend bool operator==(const shard_totals&, const shard_totals&) = default;
 };

@@ -17,6 +17,7 @@
 #include "actors/shards/node_quota.hpp"
 #include "actors/shards/record_board.hpp"
 #include "actors/shards/shard_locations.hpp"
+#include "actors/tenants/tenant_table.hpp"
 #include "shard/time_base.hpp"
 
 #include <atomic>
@@ -97,6 +98,7 @@ struct shared_state {
   alarm_board alarms;
   drain_gate drain;
   exclusive_filters exclusive;
+  tenant_table tenants;
 
   std::atomic<std::size_t> connections{0};
   std::atomic<bool> stopping{false};

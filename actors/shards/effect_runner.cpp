@@ -227,8 +227,11 @@ void effect_runner::evict(client_ref owner, bool discard) {
   answer(owner, eviction{discard});
 }
 
-void effect_runner::no_room_for(client_ref who, const std::string& /*client*/) {
-  answer(who, claim_refused{});
+void effect_runner::no_room_for(client_ref who, const std::string& client_id) {
+  if (replica_.clustered())
+    answer(who, claim_refused{});
+  else
+    claims_.no_room_for(who, client_id);
 }
 
 void effect_runner::claim_again(client_ref who) { answer(who, claim_late{}); }

@@ -162,6 +162,8 @@ void feed_consumer::take(const retained_presence& x) {
 
 void feed_consumer::take(const shard_totals_ptr& x) {
   access_.set_totals(*x);
+  reactor_.shared().tenants.set_stored_sessions(access_.number(),
+                                                x->tenant_sessions);
   has_totals_ = true;
   reactor_.shared().event_groups[access_.number()].store(x->has_event_group);
 }

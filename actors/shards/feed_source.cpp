@@ -188,12 +188,17 @@ void feed_source::announce_totals(bool is_tick) {
     return;
   const auto* known = server_.totals();
   const auto counts = counts_of(replica_.state());
-  // Limits depend on these two. The others would cost a frame to every node for
-  // each stored message and each reconnect.
+  const auto& tenant_sessions = replica_.state().tenant_sessions();
+  const auto revision = replica_.state().sessions_revision();
+  const bool is_unchanged = std::exchange(sessions_seen_, revision) == revision;
+  // Limits depend on these three. The others would cost a frame to every node
+  // for each stored message and each reconnect.
   if (known != nullptr && !is_tick && counts.retained == known->counts.retained
-      && counts.delayed == known->counts.delayed)
+      && counts.delayed == known->counts.delayed
+      && (is_unchanged || tenant_sessions == known->tenant_sessions))
     return;
   shard_totals next{counts};
+  next.tenant_sessions = tenant_sessions;
   if (auto* disk = replica_.storage();
       disk->space() != storage::space_level::enough)
     next.full_filters = disk->shares().full_in(replica_.number());

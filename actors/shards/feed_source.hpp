@@ -80,6 +80,8 @@ private:
   std::uint64_t readers_term_ = 0;
   std::vector<shard::node_life> lives_; ///< as the window has reported them
   shard::log_index groups_seen_at_ = 0; ///< by `announce_totals`
+  /// The state's `sessions_revision` at the last `announce_totals`.
+  std::pair<std::uint64_t, std::uint64_t> sessions_seen_{};
   // Of the open entry:
   shard::node_life proposer_ = shard::node_life::alone;
   std::uint32_t metadata_changes_ = 0;

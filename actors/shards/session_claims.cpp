@@ -24,10 +24,12 @@ void session_claims::admit(shard::claim_command&& x) {
   const auto kept = replica_.state().keeps_session(x.client_id);
   if (!kept) {
     awaiting_rows_.push_back(std::move(x));
-  } else if (!*kept && x.expiry_interval != 0
-             && reactor_.shared().disk_full.load(std::memory_order_relaxed)) {
-    reactor_.router().to_client(x.who, claim_refused{});
-    registry_.refused(x.client_id);
+  } else if (!*kept
+             && (x.tenant_is_full
+                 || (x.expiry_interval != 0
+                     && reactor_.shared().disk_full.load(
+                       std::memory_order_relaxed)))) {
+    no_room_for(x.who, x.client_id);
   } else if (*kept || x.expiry_interval != 0 || x.will != nullptr) {
     proposer_.add(std::move(x));
   } else { // nothing of it outlives its connection
@@ -76,6 +78,13 @@ void session_claims::not_granted(client_ref who, const std::string& client_id) {
   if (replica_.is_replaying())
     return;
   refuse(who);
+  registry_.refused(client_id);
+}
+
+void session_claims::no_room_for(client_ref who, const std::string& client_id) {
+  if (replica_.is_replaying())
+    return;
+  reactor_.router().to_client(who, claim_refused{});
   registry_.refused(client_id);
 }
 

@@ -39,6 +39,7 @@ public:
   void granted(client_ref who, const std::string& client_id,
                const shard::claim_granted& what);
   void not_granted(client_ref who, const std::string& client_id);
+  void no_room_for(client_ref who, const std::string& client_id);
   void released(const std::string& client_id);
 
 private:

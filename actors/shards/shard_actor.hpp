@@ -59,7 +59,10 @@ public:
   void propose_held_commands();
   /// Whether commands wait to be committed or applied.
   bool busy() const noexcept;
-  void update_gauges() { gauges_.update(access_, here().numbers()); }
+  void update_gauges() {
+    gauges_.update(access_, here().numbers());
+    gauges_.update(access_, here().shared().tenants);
+  }
   /// Has the leader or this node's replica answer; see `ask_shard`.
   void ask(shard_query query, freshness wanted,
            std::chrono::milliseconds timeout, query_callback done);

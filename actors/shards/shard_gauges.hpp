@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstdint>
+#include <utility>
 
 namespace troupe::actors {
 
@@ -32,7 +33,17 @@ public:
     shown_ = now;
   }
 
+  /// Reports the shard's sessions to their tenants.
+  void update(const shard_access& access, tenant_table& tenants) {
+    // In a cluster, `feed_consumer` reports the leader's counts.
+    const auto revision = access.state().sessions_revision();
+    if (!access.clustered() && std::exchange(reported_, revision) != revision)
+      tenants.set_stored_sessions(access.number(),
+                                  access.state().tenant_sessions());
+  }
+
 private:
+  std::pair<std::uint64_t, std::uint64_t> reported_{};
   std::array<std::int64_t, 6> shown_{};
 };
 

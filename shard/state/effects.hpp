@@ -98,7 +98,7 @@ public:
   virtual void granted(client_ref who, const std::string& client_id,
                        const claim_granted& what) = 0;
   /// There is no session yet, and no room for one:
-  /// `claim_command::only_resumes`.
+  /// `claim_command::only_resumes` or `claim_command::tenant_is_full`.
   virtual void no_room_for(client_ref who, const std::string& client_id) = 0;
   /// The session is another user's, and stays as it was.
   virtual void not_granted(client_ref who, const std::string& client_id) = 0;

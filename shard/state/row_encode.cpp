@@ -148,7 +148,7 @@ std::string encode_row(const applied_row& x, const time_base& times) {
       + list_words<wire::Cursor>(x.applied_from)
       + list_words<wire::Proposer>(x.proposers) + endings
       + list_words<wire::FormerOwner>(former)
-      + former.size() * words_of<wire::ClientRef>,
+      + former.size() * words_of<wire::ClientRef> + words(x.tenant_sessions),
     [&](wire::AppliedRow::Builder to) {
       to.setIndex(x.index);
       to.setNow(times.to_stored(x.now));
@@ -172,6 +172,10 @@ std::string encode_row(const applied_row& x, const time_base& times) {
         write(to.initAppliedFrom(size_of(x.applied_from)), x.applied_from);
       if (!former.empty())
         write_former(to.initFormer(size_of(former)), former, times);
+      if (!x.tenant_sessions.empty())
+        write(to.initTenantSessions(
+                static_cast<unsigned>(x.tenant_sessions.size())),
+              x.tenant_sessions);
       if (x.proposers.empty())
         return;
       auto proposers = to.initProposers(size_of(x.proposers));

@@ -81,6 +81,7 @@ struct applied_row {
   /// Whether new owners in a cluster are indexed by their node.
   bool indexes_owners = false;
   base::cluster_version version = base::oldest_cluster_version;
+  tenant_counts tenant_sessions{}; ///< the part of `sessions` that tenants have
 };
 
 /// A session that outlives its connection, or has a Will.

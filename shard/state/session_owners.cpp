@@ -9,9 +9,14 @@ namespace troupe::shard {
 
 session_right right_to(const session_user_ptr& of,
                        const claim_command& claim) noexcept {
-  if (of == nullptr || claim.user == nullptr)
+  if (claim.user == nullptr)
     return session_right::resume;
   const auto& by = *claim.user;
+  // Tenants stay apart even with `any_user`.
+  if (of == nullptr)
+    return by.tenant.empty() ? session_right::resume : session_right::none;
+  if (of->tenant != by.tenant)
+    return session_right::none;
   if (of->mountpoint != by.mountpoint) // its filters lie behind the other one
     return claim.any_user ? session_right::discard : session_right::none;
   return claim.any_user || of->name.empty() || of->name == by.name
@@ -28,6 +33,10 @@ void session_owners::on(claim_command& x, time_point now) {
     context_.effects.claim_again(x.who);
     return;
   }
+  // A takeover adds no session, even if the old one ends before it is granted.
+  if (x.tenant_is_full)
+    if (const auto* row = sessions_.find(x.client_id))
+      x.tenant_is_full = right_to(row->user, x) == session_right::none;
   // The owner is asked first. A node that is alone has asked already, before it
   // logged the claim: see `session_registry`.
   if (const auto* row = sessions_.find(x.client_id);
@@ -157,7 +166,8 @@ void session_owners::own(claim_command& x, time_point now) {
     context_.effects.not_granted(x.who, x.client_id);
     return;
   }
-  if (row == nullptr && x.only_resumes && x.expiry_interval != 0) {
+  if (row == nullptr
+      && (x.tenant_is_full || (x.only_resumes && x.expiry_interval != 0))) {
     context_.effects.no_room_for(x.who, x.client_id);
     return;
   }
@@ -182,6 +192,8 @@ void session_owners::own(claim_command& x, time_point now) {
     made.record = std::make_shared<session_record>();
     made.incarnation = context_.applied.last_epoch + 1;
     ++context_.applied.sessions;
+    if (x.user != nullptr && !x.user->tenant.empty())
+      ++context_.applied.tenant_sessions[x.user->tenant];
     row = &made;
   }
   if (row != nullptr) {

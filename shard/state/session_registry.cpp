@@ -3,7 +3,8 @@
 namespace troupe::shard {
 
 void session_registry::evict(owner& x) {
-  const auto& next = x.waiting.front();
+  auto& next = x.waiting.front();
+  next.tenant_is_full = false; // A takeover adds no session.
   if (!std::exchange(x.evicted, true))
     actions_.evict(x.who,
                    next.clean_start

@@ -147,6 +147,10 @@ void session_store::end(const std::string& client_id, time_point now) {
       context_.effects.session_ended(client_id, *row.record);
   }
   if (!keeps_will) {
+    auto& counts = context_.applied.tenant_sessions;
+    if (const auto at = row.user ? counts.find(row.user->tenant) : counts.end();
+        at != counts.end() && --at->second == 0)
+      counts.erase(at);
     rows_.erase(client_id);
     return;
   }

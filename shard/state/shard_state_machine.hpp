@@ -212,6 +212,14 @@ public:
   std::size_t offline_count() const noexcept {
     return context_.applied.offline;
   }
+  const tenant_counts& tenant_sessions() const noexcept {
+    return context_.applied.tenant_sessions;
+  }
+  /// Changes whenever `tenant_sessions` does: a new session takes an epoch, and
+  /// the end of one lowers the count.
+  std::pair<std::uint64_t, std::uint64_t> sessions_revision() const noexcept {
+    return {context_.applied.last_epoch, context_.applied.sessions};
+  }
   /// Rows in memory, of all kinds.
   std::size_t resident_count() const noexcept;
   /// Calls `f(filter_name, durable members, whether it is declared, messages

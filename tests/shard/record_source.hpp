@@ -161,7 +161,7 @@ public:
   }
   shard::session_user_ptr user() {
     return std::make_shared<const shard::session_user>(
-      shard::session_user{text(0, 9), text(0, 9)});
+      shard::session_user{text(0, 9), text(0, 9), text(0, 9)});
   }
   std::shared_ptr<shard::session_record> record() {
     auto x = std::make_shared<shard::session_record>();
@@ -347,6 +347,7 @@ public:
       x.who = client();
       x.patience = std::chrono::milliseconds{below(10'000)};
       x.only_resumes = coin();
+      x.tenant_is_full = coin();
       x.fresh_until = coin() ? time() : shard::never;
     }
     return x;

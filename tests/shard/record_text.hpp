@@ -116,7 +116,8 @@ public:
   record_text& operator<<(const shard::claim_command& x) {
     return *this << "claim" << x.client_id << x.who << x.clean_start
                  << x.expiry_interval << x.will << x.user << x.any_user
-                 << x.patience.count() << x.only_resumes << x.fresh_until;
+                 << x.patience.count() << x.only_resumes << x.fresh_until
+                 << x.tenant_is_full;
   }
   record_text& operator<<(const shard::node_ended_command& x) {
     return *this << "node ended" << x.before << x.after << x.gives_back
@@ -135,7 +136,7 @@ public:
     return *this << "checksum" << x.round;
   }
   record_text& operator<<(const shard::session_user& x) {
-    return *this << x.name << x.mountpoint;
+    return *this << x.name << x.mountpoint << x.tenant;
   }
   record_text& operator<<(const shard::release_command& x) {
     return *this << "release" << x.client_id << x.who << x.epoch << x.record
