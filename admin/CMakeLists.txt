@@ -71,3 +71,5 @@ troupe_batch(troupe_admin api/calls/calls_upgrade.cpp ctl/ctl_upgrade.cpp
   operations/upgrade.cpp operations/verification.cpp operations/verification_service.cpp)
 troupe_batch(troupe_admin api/calls/calls_placement.cpp ctl/ctl_placement.cpp
   operations/replica_placement.cpp)
+troupe_batch(troupe_admin api/calls/calls_tenants.cpp api/tenant_topics.cpp
+  ctl/ctl_tenants.cpp operations/tenant_deletion.cpp operations/tenants.cpp)

@@ -56,6 +56,8 @@ void certificate_authenticator::authenticate(
   made.reason = protocol::reason_code::success;
   made.cause = "certificate";
   made.who.superuser = found && found->superuser;
+  if (found)
+    made.who.tenant = found->tenant;
   made.who.version = found ? found->version : users_ ? version_without_line : 0;
   then(made);
 }

@@ -22,7 +22,8 @@ authentication_answer allow(std::string_view name,
   made.what = outcome::allow;
   made.reason = reason_code::success;
   made.cause = "password";
-  made.who = {std::string{name}, as.superuser, as.version};
+  made.who = {std::string{name}, as.superuser, as.version,
+              std::string{as.tenant}};
   return made;
 }
 

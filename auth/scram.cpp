@@ -74,6 +74,7 @@ struct shared {
       made.real = true;
       made.who.superuser = found->superuser;
       made.who.version = found->version;
+      made.who.tenant = found->tenant;
     }
     return made;
   }

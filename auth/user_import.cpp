@@ -2,6 +2,7 @@
 
 #include "auth/user_import_json.hpp"
 #include "base/csv.hpp"
+#include "base/tenant_name.hpp"
 #include "base/text_file.hpp"
 
 #include <algorithm>
@@ -196,9 +197,10 @@ private:
     made.who.superuser = flag == "true" || flag == "1";
     if (!made.who.superuser && flag != "false" && flag != "0" && !flag.empty())
       return add("is_superuser must be true or false");
-    if (!row.tenant.empty())
-      return add("the user belongs to a namespace, and this broker has none: "
-                 "clear the field to make it a global user");
+    if (!row.tenant.empty() && !base::is_tenant_name(row.tenant))
+      return add("the user's namespace is not valid: "
+                 + std::string{base::tenant_name_help});
+    made.who.tenant = row.tenant;
     if (!made.password && row.hash.empty())
       return add("the user has no password: set password or password_hash");
     if (!base::is_utf8(row.salt))

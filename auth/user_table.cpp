@@ -1,5 +1,6 @@
 #include "auth/user_table.hpp"
 
+#include "auth/tenant_name.hpp"
 #include "protocol/hash.hpp"
 #include "protocol/utf8.hpp"
 
@@ -50,12 +51,35 @@ fields fields_of(std::string_view line) noexcept {
   return made;
 }
 
+constexpr std::string_view tenant_option = "namespace=";
+
+/// `superuser`, `namespace=NAME`, both in this order with a comma, or nothing.
+struct user_options {
+  bool superuser = false;
+  std::string_view tenant{};
+  bool is_valid = true;
+};
+
+user_options options_of(std::string_view text) noexcept {
+  constexpr std::string_view superuser_and_more = "superuser,";
+  if (text.empty() || text == "superuser")
+    return {!text.empty()};
+  const bool superuser = text.starts_with(superuser_and_more);
+  text.remove_prefix(superuser ? superuser_and_more.size() : 0);
+  if (!text.starts_with(tenant_option))
+    return {false, {}, false};
+  text.remove_prefix(tenant_option.size());
+  return {superuser, text, is_tenant_name(text)};
+}
+
 user_table::record record_of(std::string_view line, const fields& from) {
   user_table::record made;
   made.line = line;
   made.hash = from.hash;
   made.scram = from.scram;
-  made.superuser = from.options == "superuser";
+  const auto options = options_of(from.options);
+  made.superuser = options.superuser;
+  made.tenant = options.tenant;
   made.version = std::max<std::uint64_t>(1, protocol::hash64(line));
   return made;
 }
@@ -154,9 +178,10 @@ private:
       add("the name begins or ends with a space: remove it, or write it as "
           "%20");
     read_hash(from.hash, add);
-    if (!from.options.empty() && from.options != "superuser")
-      add("the only option is `superuser`: remove what is after the second "
-          "colon");
+    if (!options_of(from.options).is_valid)
+      add("the options must be `superuser`, `namespace=NAME` or "
+          "`superuser,namespace=NAME`, where "
+          + std::string{tenant_name_help});
     if (!from.scram.empty())
       read_scram(from.scram, add);
     keep(number, at, *name, add);
@@ -345,8 +370,10 @@ std::uint64_t user_table::memory() const noexcept {
 
 std::string user::line() const {
   auto made = escape_name(name) + ":" + hash;
-  if (superuser || !scram.empty())
+  if (superuser || !tenant.empty() || !scram.empty())
     made += superuser ? ":superuser" : ":";
+  if (!tenant.empty())
+    made.append(superuser ? "," : "").append(tenant_option).append(tenant);
   if (!scram.empty())
     made += ":" + scram;
   return made;

@@ -23,6 +23,7 @@ struct user {
   std::string hash; ///< of `password_hash`; `*`: no password is right
   bool superuser = false; ///< `options`
   std::string scram;      ///< of `scram_keys`; empty: none
+  std::string tenant{};   ///< `options`; empty: none
 
   /// Without the line's end.
   std::string line() const;
@@ -70,6 +71,7 @@ public:
     bool superuser = false;
     /// A hash of the line: changes when anything about the user does. Not 0.
     std::uint64_t version = 0;
+    std::string_view tenant{}; ///< empty: none
   };
 
   /// @error  every line that is wrong, and names that are there twice.

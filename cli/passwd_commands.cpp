@@ -1,6 +1,7 @@
 #include "cli/passwd_commands.hpp"
 
 #include "admin/ctl/password_input.hpp"
+#include "auth/tenant_name.hpp"
 #include "auth/user_file.hpp"
 #include "base/text_file.hpp"
 #include "server/access/password_hasher.hpp"
@@ -143,6 +144,10 @@ void passwd_commands::add_to(CLI::App& app) {
     ->add_flag("--no-superuser", no_superuser_,
                "With --replace: remove the user's superuser status")
     ->excludes(super);
+  add_
+    ->add_option("--namespace", tenant_,
+                 "The user's tenant; with --replace, empty text removes it")
+    ->type_name("TENANT");
   add_hashing(*add_);
 
   delete_ = passwd_->add_subcommand("delete", "Delete a user");
@@ -226,6 +231,9 @@ std::uint32_t passwd_commands::scram_iterations() const {
 int passwd_commands::add() const {
   if (auto problem = auth::problem_of_name(user_); !problem.empty())
     throw command_error(server::exit_usage, problem);
+  if (!tenant_.empty() && !auth::is_tenant_name(tenant_))
+    throw command_error(server::exit_usage,
+                        "--namespace: " + std::string{auth::tenant_name_help});
   server::password_hasher with{algorithm(), cost_, scram_iterations()};
   const auto refuse_existing = [this](const table_pointer& table) {
     if (!replace_ && table->find(user_))
@@ -252,6 +260,9 @@ int passwd_commands::add() const {
   const auto before = table->find(user_);
   made.superuser =
     superuser_ || (before && before->superuser && !no_superuser_);
+  made.tenant = before && add_->count("--namespace") == 0
+                  ? std::string{before->tenant}
+                  : tenant_;
   auth::user_edit edit{table};
   edit.put(made);
   write(file_, edit);
@@ -304,8 +315,13 @@ int passwd_commands::import() const {
   const auto table = load_if_there(file_);
   refuse(table);
   auth::user_edit edit{table};
-  for (auto& x : found.users)
+  for (auto& x : found.users) {
+    // A replaced user must not move to the head office.
+    if (const auto before = table->find(x.who.name);
+        before && x.who.tenant.empty())
+      x.who.tenant = before->tenant;
     edit.put(x.who);
+  }
   write(file_, edit);
   with.tell();
   std::printf("%zu user%s imported\n", found.users.size(),

@@ -42,6 +42,7 @@ private:
 
   std::string file_;
   std::string user_;
+  std::string tenant_;
   std::string from_;
   std::string password_file_;
   std::string algorithm_ = "argon2id";

@@ -1,6 +1,7 @@
 #include "config/rules.hpp"
 
 #include "base/cluster_version.hpp"
+#include "base/tenant_name.hpp"
 #include "config/cluster_nodes.hpp"
 #include "config/text.hpp"
 
@@ -282,6 +283,10 @@ void checker::listeners() {
       if (x.common.mountpoint.find_first_of("+#") != std::string::npos)
         problems_.push_back(
           about(section + ".mountpoint", "has a wildcard in it"));
+      if (!x.common.tenant.empty() && !base::is_tenant_name(x.common.tenant))
+        problems_.push_back(about(section + ".namespace",
+                                  quoted(x.common.tenant) + " is not valid: "
+                                    + std::string{base::tenant_name_help}));
       const auto& mountpoint = x.common.mountpoint;
       if (mountpoint.find("${") != std::string::npos
           && !mountpoint.ends_with('/'))

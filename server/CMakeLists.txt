@@ -19,7 +19,8 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   text/json_fields.cpp text/table.cpp)
 troupe_batch(troupe_server access/backend_file.cpp access/backend_set.cpp
   access/chain_editor.cpp access/chain_plan.cpp monitoring/backend_monitoring.cpp)
-troupe_batch(troupe_server monitoring/disk_alarms.cpp process/space_wait.cpp)
+troupe_batch(troupe_server access/tenant_records.cpp monitoring/disk_alarms.cpp
+  monitoring/tenant_metrics.cpp process/space_wait.cpp)
 troupe_batch(troupe_server membership/drain_policy.cpp membership/drain_progress.cpp)
 troupe_batch(troupe_server membership/placement_checks.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)

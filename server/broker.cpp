@@ -2,6 +2,7 @@
 
 #include "actors/shards/node_storage.hpp"
 #include "rules/sinks/rule_service.hpp"
+#include "server/access/tenant_records.hpp"
 #include "server/backup/backup_service.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
@@ -237,6 +238,7 @@ void broker::start(operator_interfaces& operators) {
                              access_.put_in_force(std::move(now)));
                          });
   shared_access_->watch();
+  follow_tenant_records(node_->shared());
   {
     const actors::node::closed_doors closed{*node_};
     node_->start();

@@ -60,6 +60,8 @@ public:
   void set_bans(std::shared_ptr<const auth::ban_list> to) {
     checks_.set_bans(std::move(to));
   }
+  /// A tenant was changed or deleted, which may affect connected clients.
+  void check_clients() { checks_.check_admission(); }
   /// What `of` is here; made if it was not known.
   listener_state& scope(const listener_options& of);
   /// Null if no listener of that name was ever opened here.

@@ -35,6 +35,19 @@ tenant_state::time_point tenant_state::charge(std::uint64_t messages,
   return ready;
 }
 
+tenant_state::time_point tenant_state::charge_if_ready(std::uint64_t messages,
+                                                       std::uint64_t bytes,
+                                                       time_point now) {
+  const std::lock_guard lock(mutex_);
+  const auto ready =
+    std::max(messages_.ready_at(1, now), bytes_.ready_at(1, now));
+  if (ready <= now) {
+    messages_.charge(messages, now);
+    bytes_.charge(bytes, now);
+  }
+  return ready;
+}
+
 void tenant_state::add_sessions(std::int64_t change) {
   const std::lock_guard lock(mutex_);
   sessions_ += change;

@@ -59,6 +59,10 @@ public:
   ///          earlier ones, so the tenant's clients share the rate evenly.
   time_point charge(std::uint64_t messages, std::uint64_t bytes,
                     time_point now);
+  /// Takes the tokens only if the buckets are not in debt.
+  /// @returns `now` if it took them, or else when the debt is paid.
+  time_point charge_if_ready(std::uint64_t messages, std::uint64_t bytes,
+                             time_point now);
   /// @param reactor  spreads the counters over cache lines.
   void count(std::size_t reactor, tenant_counter which,
              std::uint64_t amount = 1) noexcept {

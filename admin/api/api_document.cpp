@@ -226,11 +226,29 @@ std::string_view access_level(api_access access) {
   return "people";
 }
 
+/// The value of `x-tenants`, which says how a route filters for tenants.
+std::string_view tenancy_name(api_tenancy how) {
+  switch (how) {
+  case api_tenancy::no_data:
+    return "no_data";
+  case api_tenancy::by_owner:
+    return "by_owner";
+  case api_tenancy::by_topic:
+    return "by_topic";
+  case api_tenancy::by_name:
+    return "by_name";
+  case api_tenancy::closed:
+    break;
+  }
+  return "closed";
+}
+
 json::object operation_of(const api_call& x, std::string_view subject) {
   json::object made{{"tags", json::array{subject}},
                     {"summary", x.summary},
                     {"description", access_name(x.access)},
                     {"x-access", access_level(x.access)},
+                    {"x-tenants", tenancy_name(x.tenants)},
                     {"responses", responses_of(x)}};
   if (auto its = parameters_of(x); !its.empty())
     made["parameters"] = std::move(its);

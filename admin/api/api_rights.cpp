@@ -1,5 +1,6 @@
 #include "admin/api/api_rights.hpp"
 
+#include "admin/operations/tenants.hpp"
 #include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
@@ -142,6 +143,10 @@ base::error payloads_forbidden() {
 
 base::result<void> check_route(const api_caller& caller, const api_key* key,
                                const api_call& call) {
+  if (!caller.tenant.empty() && call.tenants == api_tenancy::closed)
+    return right_missing("this call is only for the head office, not for the "
+                         "keys and users of the tenant "
+                         + caller.tenant);
   if (!role_allows(caller.role, call))
     return right_missing("this call is not allowed for the role "
                          + std::string{to_string(caller.role)});
@@ -155,6 +160,9 @@ base::result<void> check_route(const api_caller& caller, const api_key* key,
 base::result<void> check_targets(const api_request& request,
                                  const api_key* key) {
   const auto& call = *request.call;
+  if (call.tenants == api_tenancy::by_name && !request.who.tenant.empty()
+      && request.parameter("ns") != request.who.tenant)
+    return ops::no_such_tenant(request.parameter("ns"));
   if (call.path == "/messages/stream")
     return check_stream(request);
   if (call.path == own_password_path

@@ -18,6 +18,7 @@ std::span<const api_subject> api_subjects() {
     {"Authenticators and ACL sources", backend_calls()},
     {"Users", account_calls()},
     {"ACL rules", rule_calls()},
+    {"Tenants", tenant_calls()},
     {"Rules", rule_engine_calls()},
     {"Connectors", connector_calls()},
     {"Actions", action_calls()},

@@ -1,6 +1,7 @@
 #include "admin/api/http_publisher.hpp"
 
 #include "admin/api/api_request.hpp"
+#include "auth/tenant_name.hpp"
 #include "base/secrets.hpp"
 #include "protocol/publish_rules.hpp"
 #include "protocol/topic.hpp"
@@ -108,12 +109,46 @@ std::string write_properties(const json::object& from, std::string& to) {
   return {};
 }
 
+/// A request cannot wait as a socket does, so it is refused while the tenant is
+/// over its rates.
+std::optional<api_result>
+charge_tenant(actors::tenant_state* tenant,
+              const std::vector<http_publication>& messages,
+              std::chrono::steady_clock::time_point now) {
+  using actors::tenant_counter;
+  if (tenant == nullptr)
+    return api_result::failure(403, "FORBIDDEN", "the tenant has been deleted");
+  std::uint64_t payload_bytes = 0;
+  std::uint64_t other_bytes = 0;
+  for (const auto& x : messages) {
+    payload_bytes += x.message->payload().size();
+    other_bytes += x.message->topic().size() + x.message->properties().size();
+  }
+  const auto ready =
+    tenant->charge_if_ready(messages.size(), payload_bytes + other_bytes, now);
+  if (ready <= now) {
+    tenant->count(0, tenant_counter::messages_received, messages.size());
+    tenant->count(0, tenant_counter::bytes_received, payload_bytes);
+    return std::nullopt;
+  }
+  tenant->count(0, tenant_counter::rate_limited);
+  const auto seconds = std::to_string(
+    std::chrono::ceil<std::chrono::seconds>(ready - now).count());
+  auto refusal = api_result::failure(
+    429, "TOO_MANY_REQUESTS",
+    "the tenant has exceeded its rate of messages or bytes; try again in "
+      + seconds + " s");
+  refusal.headers.emplace_back("Retry-After", seconds);
+  return refusal;
+}
+
 } // namespace
 
 std::variant<http_publication, publish_refusal>
 read_publication(const json::object& from, const actors::mqtt_options& limits,
                  std::chrono::steady_clock::time_point now,
-                 std::chrono::steady_clock::time_point received_at) {
+                 std::chrono::steady_clock::time_point received_at,
+                 std::string_view topic_prefix) {
   protocol::publish_packet in;
   std::string decoded;
   bool is_encoded = false;
@@ -162,7 +197,13 @@ read_publication(const json::object& from, const actors::mqtt_options& limits,
   if (in.topic.size() + in.payload.size() + properties.size()
       > limits.max_packet_size)
     return publish_refusal{reason_code::quota_exceeded, "packet_too_large"};
+  std::string mounted;
   made.topic = answer.topic;
+  if (!topic_prefix.empty())
+    made.topic = mounted.assign(topic_prefix).append(answer.topic);
+  if (made.topic.size() > text_max)
+    return publish_refusal{reason_code::topic_name_invalid,
+                           "topic_name_invalid"};
   made.payload = in.payload;
   made.properties = {bytes_of(properties)};
   made.qos = in.qos;
@@ -185,7 +226,7 @@ http_publisher::http_publisher(boost::asio::io_context& io, actors::node& of,
       of, [this, &io] { boost::asio::post(io, [this] { take_answers(); }); }) {}
 
 void http_publisher::publish(const json::value& body, bool bulk,
-                             const http_reply& to) {
+                             const std::string& tenant, const http_reply& to) {
   const auto refuse = [&](unsigned status, const publish_refusal& why,
                           std::size_t at) {
     json::object no{
@@ -198,9 +239,11 @@ void http_publisher::publish(const json::value& body, bool bulk,
   };
   const auto now = clock::now();
   const auto received_at = node_.shared().as_stored(now);
+  const auto prefix = auth::tenant_prefix(tenant);
   std::vector<http_publication> all;
   const auto take = [&](const json::value& x) {
-    auto read = read_publication(x.get_object(), limits_, now, received_at);
+    auto read =
+      read_publication(x.get_object(), limits_, now, received_at, prefix);
     if (const auto* why = std::get_if<publish_refusal>(&read)) {
       refuse(400, *why, all.size());
       return false;
@@ -230,6 +273,10 @@ void http_publisher::publish(const json::value& body, bool bulk,
       {reason_code::quota_exceeded,
        "too many messages are waiting to be stored; try again later"},
       0);
+  if (!tenant.empty())
+    if (auto refusal =
+          charge_tenant(node_.shared().tenants.find(tenant).get(), all, now))
+      return to(to_http(std::move(*refusal)));
   open_bytes_ += made->bytes;
   made->to = to;
   made->bulk = bulk;

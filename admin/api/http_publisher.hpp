@@ -35,7 +35,8 @@ std::variant<http_publication, publish_refusal>
 read_publication(const boost::json::object& from,
                  const actors::mqtt_options& limits,
                  std::chrono::steady_clock::time_point now,
-                 std::chrono::steady_clock::time_point received_at);
+                 std::chrono::steady_clock::time_point received_at,
+                 std::string_view topic_prefix = {});
 
 /// Takes requests to publish and answers them when what a PUBACK promises
 /// holds. What comes in one turn of the thread goes to each reactor as one
@@ -53,7 +54,9 @@ public:
   void set_limits(const actors::mqtt_options& to) { limits_ = to; }
 
   /// @param body  an object, or with `bulk` an array of them; checked.
-  void publish(const boost::json::value& body, bool bulk, const http_reply& to);
+  /// @param tenant  if not empty, its prefix and its rates apply.
+  void publish(const boost::json::value& body, bool bulk,
+               const std::string& tenant, const http_reply& to);
   /// Sends what has come together.
   void flush();
 

@@ -24,9 +24,10 @@ constexpr std::chrono::seconds sign_of_life{15};
 /// Lives until one of its sides ends.
 class message_stream final : private inside_client::owner {
 public:
-  message_stream(asio::io_context& io, std::string filter, protocol::qos qos,
-                 const http_reply& to)
+  message_stream(asio::io_context& io, std::string filter, std::string prefix,
+                 protocol::qos qos, const http_reply& to)
     : filter_(std::move(filter)),
+      prefix_(std::move(prefix)),
       qos_(qos),
       to_(to),
       timer_(io) {}
@@ -49,8 +50,10 @@ private:
   void on_subscribed(std::uint16_t, protocol::reason_code) override {}
   void on_message(inside_message&& x) override {
     client_->take(x);
+    if (x.topic.size() <= prefix_.size() || !x.topic.starts_with(prefix_))
+      return;
     lines_ += json::serialize(json::object{
-      {"topic", x.topic},
+      {"topic", x.topic.substr(prefix_.size())},
       {"qos", static_cast<int>(x.qos)},
       {"retain", x.retain},
       {"payload", base::to_base64(x.payload, base::base64::padded)},
@@ -83,6 +86,7 @@ private:
   }
 
   std::string filter_;
+  std::string prefix_;
   protocol::qos qos_;
   http_reply to_;
   asio::steady_timer timer_;
@@ -94,11 +98,11 @@ private:
 } // namespace
 
 void stream_messages(asio::io_context& io, actors::inside_door& by,
-                     const std::string& filter, protocol::qos qos,
-                     const http_reply& to) {
+                     const std::string& filter, const std::string& prefix,
+                     protocol::qos qos, const http_reply& to) {
   to.begin({.content_type = "application/x-ndjson"});
-  message_stream::begin(std::make_shared<message_stream>(io, filter, qos, to),
-                        io, by);
+  message_stream::begin(
+    std::make_shared<message_stream>(io, filter, prefix, qos, to), io, by);
 }
 
 } // namespace troupe::admin

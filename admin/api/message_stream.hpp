@@ -16,8 +16,9 @@ namespace troupe::admin {
 
 /// Subscribes to `filter` and sends each message as a line of JSON, until the
 /// other side goes. On the thread that runs `io`.
+/// @param prefix  is removed from each topic. Messages without it are skipped.
 void stream_messages(boost::asio::io_context& io, actors::inside_door& by,
-                     const std::string& filter, protocol::qos qos,
-                     const http_reply& to);
+                     const std::string& filter, const std::string& prefix,
+                     protocol::qos qos, const http_reply& to);
 
 } // namespace troupe::admin

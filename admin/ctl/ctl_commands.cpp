@@ -19,6 +19,7 @@
 #include "admin/ctl/ctl_rules.hpp"
 #include "admin/ctl/ctl_settings.hpp"
 #include "admin/ctl/ctl_status.hpp"
+#include "admin/ctl/ctl_tenants.hpp"
 #include "admin/ctl/ctl_top.hpp"
 #include "admin/ctl/ctl_trace.hpp"
 #include "admin/ctl/ctl_upgrade.hpp"
@@ -462,6 +463,20 @@ constexpr ctl_command commands[] = {
    user_mfa_places, runs<ops::change_user_mfa>, print_user_mfa},
   {"user unlock", "Allow logins again after too many wrong passwords",
    user_unlock_places, runs<ops::unlock_login>, print_unlocked_login},
+  {"tenant create", "Create a tenant", tenant_limit_places,
+   runs<ops::create_tenant>, print_tenant},
+  {"tenant set", "Change the given limits of a tenant", tenant_limit_places,
+   runs<ops::change_tenant>, print_tenant},
+  {"tenant list",
+   "List the tenants with their sessions and limits",
+   {},
+   runs<ops::list_tenants>,
+   print_tenants},
+  {"tenant show", "Show a tenant's limits and its traffic on all nodes",
+   tenant_place, runs<ops::show_tenant>, print_tenant},
+  {"tenant delete",
+   "Delete a tenant with its sessions, messages, users and keys", tenant_place,
+   runs<ops::delete_tenant>, print_deleted_tenant},
   {"backup", "Copy the data of the running broker to a directory",
    directory_place, runs<ops::back_up>, print_backup},
   {"backups start", "Start a backup in storage.backup_dir without waiting",
@@ -490,6 +505,7 @@ constexpr ctl_group groups[] = {
    "List, replay and purge messages that could not be delivered"},
   {"api-key", "Manage the keys of the HTTP API"},
   {"user", "Manage dashboard users, which are not MQTT users"},
+  {"tenant", "Manage tenants, which have their own topics, users and limits"},
   {"backups", "Start, list and delete backups in storage.backup_dir"},
   {"trace", "Record the events of clients, addresses and topics in files"},
 };

@@ -35,6 +35,7 @@ bool takes_away(const operations::client_query& x) {
   names.like_client_id.clear();
   names.user_names.clear();
   names.like_user_name.clear();
+  names.tenant.clear();
   return names.takes_all();
 }
 
@@ -50,6 +51,7 @@ base::result<json::object> away_page(actors::node& of,
     actors::client_info names;
     names.client_id = x.client_id;
     names.user_name = x.user_name;
+    names.tenant = x.tenant;
     if (!which.takes(names))
       return true;
     if (++found > skip && found <= skip + most)
@@ -67,10 +69,11 @@ base::result<json::object> away_page(actors::node& of,
   if (which.takes_all() && most == 0 && skip == 0) {
     found = away;
   } else if (away != 0) {
-    const actors::sessions_query query{
-      after,
-      skip + most + 1,
-      {which.like_client_id, which.like_user_name, which.user_names}};
+    const actors::sessions_query query{after,
+                                       skip + most + 1,
+                                       {which.like_client_id,
+                                        which.like_user_name, which.user_names,
+                                        which.tenant}};
     if (const auto read = ask.for_each_offline(look_at, query); !read)
       return read.error();
   } else if (takes_away(which)) {
@@ -154,6 +157,7 @@ void write_row(const actors::client_info& x, const std::string& node,
   to.put("is_persistent", x.expiry_interval != 0);
   to.put("durable", x.expiry_interval != 0);
   to.put("connected_for", x.connected_for.count());
+  to.put_or_null("namespace", x.tenant);
   to.put_or_null("mountpoint", x.mountpoint);
   to.put("is_superuser", x.superuser);
   to.put("paced", x.paced);
@@ -185,6 +189,7 @@ operations::client_query filter_of(const query_clients& query) {
   filter.like_user_name = query.like_user_name;
   filter.address = query.address;
   filter.listener = query.listener;
+  filter.tenant = query.tenant;
   filter.clean_start = query.clean_start;
   filter.version = query.version;
   if (query.connected_max_s)
@@ -209,6 +214,7 @@ json::object client_row(const actors::offline_session& x) {
       base::wall_ms() - (x.expiry_interval - x.expires_in->count()) * 1'000);
   return {{"clientid", x.client_id},
           {"username", text_or_null(x.user_name)},
+          {"namespace", text_or_null(x.tenant)},
           {"disconnected_at", left_at},
           {"durable", x.expiry_interval != 0},
           {"connected", false},

@@ -37,6 +37,7 @@ struct query_clients {
   bool offline = false;   ///< lists sessions without a connection instead
   std::uint64_t from = 0; ///< `next` of the previous reply, to go on from there
   std::string after{};    ///< with `offline`: the client id to go on behind
+  std::string tenant{};
   operation_result run(const operation_context& context) const;
   /// Passes each row to `take`, and returns the reply without `data`.
   base::result<boost::json::object> stream(actors::node& node,
@@ -46,6 +47,6 @@ BOOST_DESCRIBE_STRUCT(query_clients, (),
                       (client_ids, user_names, like_client_id, like_user_name,
                        address, listener, clean_start, version, connected_max_s,
                        connected_min_s, skip, limit, count, offline, from,
-                       after))
+                       after, tenant))
 
 } // namespace troupe::admin::ops

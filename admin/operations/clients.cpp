@@ -29,12 +29,13 @@ base::error no_such_client(std::string_view id) {
 /// just left another node, that node may still be about to release the session.
 base::result<std::optional<actors::offline_session>>
 find_offline_session(actors::node& node, const std::string& id,
-                     bool with_messages = false) {
+                     const std::string& tenant, bool with_messages = false) {
   constexpr std::chrono::seconds release_timeout{1};
   constexpr std::chrono::milliseconds poll_interval{20};
   auto& shared = node.shared();
   const actors::shard_queries queries{shared,
                                       {actors::freshness::current_or_isolated}};
+  actors::operations ask(node, tenant);
   const auto deadline = std::chrono::steady_clock::now() + release_timeout;
   for (; shared.clustered(); std::this_thread::sleep_for(poll_interval)) {
     auto found = queries.ask(shard::shard_of(id, shared.options.actors.shards),
@@ -43,11 +44,13 @@ find_offline_session(actors::node& node, const std::string& id,
       return found.error();
     if (found->owner.life == shared.options.life)
       break;
+    if (found->offline && !ask.sees(found->offline->tenant))
+      found->offline.reset();
     if (!found->owner || shared.cut_off.load()
         || std::chrono::steady_clock::now() >= deadline)
       return std::move(found->offline);
   }
-  return actors::operations(node).offline(id, with_messages);
+  return ask.offline(id, with_messages);
 }
 
 json::object offline_details(actors::operations& ask,
@@ -69,13 +72,15 @@ find_messages(const operation_context& context,
   constexpr std::size_t offline_max = 1'000;
   const auto which = request.in_flight ? actors::open_messages::in_flight
                                        : actors::open_messages::queued;
-  if (auto found = actors::messages_of(context.node, request.id, which,
-                                       request.position, request.limit))
+  if (auto found =
+        actors::messages_of(context.node, request.id, which, request.position,
+                            request.limit, request.tenant))
     return std::move(*found);
   if (context.connected_only)
     return no_such_session(request.id);
   actors::operations ask(context.node);
-  const auto session = find_offline_session(context.node, request.id, true);
+  const auto session =
+    find_offline_session(context.node, request.id, request.tenant, true);
   if (!session)
     return session.error();
   if (!*session)
@@ -98,8 +103,8 @@ base::error no_such_session(std::string_view id) {
 }
 
 operation_result list_clients::run(const operation_context& context) const {
-  const auto found =
-    actors::operations(context.node).clients({like, user, listener}, limit);
+  const auto found = actors::operations(context.node, tenant)
+                       .clients({like, user, listener}, limit);
   json::array rows;
   rows.reserve(found.rows.size());
   for (const auto& client : found.rows)
@@ -108,15 +113,15 @@ operation_result list_clients::run(const operation_context& context) const {
 }
 
 operation_result show_client::run(const operation_context& context) const {
-  actors::operations ask(context.node);
+  actors::operations ask(context.node, tenant);
   if (const auto client = ask.client(id)) {
     auto row = client_row(*client, context.node.options().name);
-    row["subscriptions"] = subscriptions_of(context.node, id);
+    row["subscriptions"] = subscriptions_of(context.node, id, tenant);
     return json::value(std::move(row));
   }
   if (context.connected_only)
     return no_such_client(id);
-  const auto session = find_offline_session(context.node, id);
+  const auto session = find_offline_session(context.node, id, tenant);
   if (!session)
     return session.error();
   if (!*session)
@@ -170,13 +175,13 @@ operation_result kick_client::run(const operation_context& context) const {
 operation_result
 disconnect_client::run(const operation_context& context) const {
   using outcome = actors::operations::outcome;
-  actors::operations ask(context.node);
+  actors::operations ask(context.node, tenant);
   if (ask.disconnect(id, discard))
     return json::value{
       {"clientid", id}, {"kicked", true}, {"discarded", discard}};
   if (context.connected_only)
     return no_such_client(id);
-  const auto session = find_offline_session(context.node, id);
+  const auto session = find_offline_session(context.node, id, tenant);
   if (!session)
     return session.error();
   if (!*session)

@@ -5,6 +5,8 @@
 
 namespace troupe::admin::ops {
 
+// With a `tenant`, an operation treats all other clients as missing.
+
 /// Lists connected clients in the order of their identifiers.
 struct list_clients {
   static constexpr operation_traits traits{
@@ -13,9 +15,10 @@ struct list_clients {
   std::string user{};
   std::string listener{};
   std::size_t limit = 100;
+  std::string tenant{};
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(list_clients, (), (like, user, listener, limit))
+BOOST_DESCRIBE_STRUCT(list_clients, (), (like, user, listener, limit, tenant))
 
 /// Shows a connected client, or the session of a disconnected one.
 struct show_client {
@@ -23,9 +26,10 @@ struct show_client {
                                            .scope = operation_scope::owner,
                                            .replicated = true};
   std::string id{};
+  std::string tenant{};
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(show_client, (), (id))
+BOOST_DESCRIBE_STRUCT(show_client, (), (id, tenant))
 
 enum class payload_format : std::uint8_t { base64, plain, none };
 
@@ -40,11 +44,12 @@ struct list_client_messages {
   std::size_t limit = 100;
   payload_format format = payload_format::base64;
   std::size_t payload_bytes_max = 1'048'576;
+  std::string tenant{};
   operation_result run(const operation_context& context) const;
 };
 BOOST_DESCRIBE_STRUCT(list_client_messages, (),
                       (id, in_flight, position, limit, format,
-                       payload_bytes_max))
+                       payload_bytes_max, tenant))
 
 /// Disconnects a client and keeps its session.
 struct kick_client {
@@ -64,10 +69,11 @@ struct disconnect_client {
                                            .replicated = true};
   std::string id{};
   bool discard = false; ///< also ends the session, even of an offline client
+  std::string tenant{};
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
-BOOST_DESCRIBE_STRUCT(disconnect_client, (), (id, discard))
+BOOST_DESCRIBE_STRUCT(disconnect_client, (), (id, discard, tenant))
 
 /// The error for a client that has neither a connection nor a session.
 base::error no_such_session(std::string_view id);

@@ -61,6 +61,7 @@ json::object listener_object(const actors::node::known_listener& x) {
                                 ? json::value(*limits.max_qos_allowed)
                                 : json::value(nullptr)},
           {"mountpoint", x.of.mountpoint},
+          {"namespace", x.of.tenant},
           {"enable_authn", x.of.authentication},
           {"enable_authz", x.of.authorization},
           {"proxy_protocol", x.of.proxy_protocol},

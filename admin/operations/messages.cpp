@@ -149,9 +149,12 @@ delete_all_retained::run(const operation_context& context) const {
   using outcome = actors::operations::outcome;
   if (const auto quorum = check_quorum(context.node); !quorum)
     return quorum.error();
+  // `NAME/#` would also match the head office's topic `NAME`.
+  const auto filter = tenant.empty() ? std::string{"#"} : tenant + "/+/#";
   std::atomic<bool> late{false};
   for (bool more = true; more && !late;) {
-    const auto found = actors::operations(context.node).retained("#", at_once);
+    const auto found =
+      actors::operations(context.node).retained(filter, at_once);
     late = found.late;
     more = found.more;
     std::atomic<std::size_t> next{0};

@@ -40,8 +40,10 @@ BOOST_DESCRIBE_STRUCT(delete_retained, (), (topic))
 struct delete_all_retained {
   static constexpr operation_traits traits{.name = "retained delete-all",
                                            .changes = true};
+  std::string tenant{}; ///< if not empty, only the topics below its prefix
   operation_result run(const operation_context& context) const;
 };
+BOOST_DESCRIBE_STRUCT(delete_all_retained, (), (tenant))
 
 /// Publishes a message and waits until it is accepted.
 struct publish_message {

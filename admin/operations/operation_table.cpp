@@ -19,6 +19,7 @@
 #include "admin/operations/replica_placement.hpp"
 #include "admin/operations/rule_status.hpp"
 #include "admin/operations/subscriptions.hpp"
+#include "admin/operations/tenants.hpp"
 #include "admin/operations/traces.hpp"
 #include "admin/operations/upgrade.hpp"
 #include "admin/operations/users.hpp"
@@ -128,6 +129,13 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::delete_user>,
   entry_of<ops::change_user_mfa>,
   entry_of<ops::unlock_login>,
+  entry_of<ops::create_tenant>,
+  entry_of<ops::change_tenant>,
+  entry_of<ops::list_tenants>,
+  entry_of<ops::show_tenant_config>,
+  entry_of<ops::show_tenant>,
+  entry_of<ops::read_tenant_counters>,
+  entry_of<ops::delete_tenant>,
   entry_of<ops::start_trace>,
   entry_of<ops::stop_trace>,
   entry_of<ops::delete_trace>,

@@ -80,10 +80,11 @@ operation_result subscription_result(actors::subscribed what,
 
 } // namespace
 
-json::array subscriptions_of(actors::node& node, const std::string& client_id) {
+json::array subscriptions_of(actors::node& node, const std::string& client_id,
+                             const std::string& tenant) {
   // Without offline sessions no shard is asked, so there is no error.
-  return rows_of(*actors::operations(node).subscriptions(
-    client_id, {}, list_rows_max, whose::live));
+  return rows_of(*actors::operations(node, tenant)
+                    .subscriptions(client_id, {}, list_rows_max, whose::live));
 }
 
 json::array subscriptions_of(const actors::offline_session& session) {
@@ -108,7 +109,7 @@ list_subscriptions::run(const operation_context& context) const {
     return invalid(
       in_quotes(match)
       + " is not a valid topic name: it must not be empty or contain + or #");
-  actors::operations ask(context.node);
+  actors::operations ask(context.node, tenant);
   auto sessions = sessions_for(context);
   if (!client.empty() && ask.client(client)) {
     sessions = whose::live;
@@ -133,7 +134,7 @@ list_subscriptions::run(const operation_context& context) const {
 
 operation_result list_topics::run(const operation_context& context) const {
   const auto found =
-    actors::operations(context.node)
+    actors::operations(context.node, tenant)
       .filters(like, limit, with_offline ? sessions_for(context) : whose::live);
   if (!found)
     return found.error();
@@ -154,7 +155,8 @@ operation_result subscribe_client::run(const operation_context& context) const {
     {.maximum_qos = static_cast<protocol::qos>(qos),
      .no_local = nl == 1,
      .retain_as_published = rap == 1,
-     .handling = static_cast<protocol::retain_handling>(rh)});
+     .handling = static_cast<protocol::retain_handling>(rh)},
+    tenant);
   return subscription_result(done, id, topic,
                              {{"clientid", id},
                               {"topic", topic},
@@ -172,7 +174,7 @@ std::string subscribe_client::log_text() const {
 operation_result
 unsubscribe_client::run(const operation_context& context) const {
   return subscription_result(
-    actors::unsubscribe_for(context.node, id, topic), id, topic,
+    actors::unsubscribe_for(context.node, id, topic, tenant), id, topic,
     {{"clientid", id}, {"topic", topic}, {"ended", true}});
 }
 

@@ -9,6 +9,8 @@ struct offline_session;
 
 namespace troupe::admin::ops {
 
+// With a `tenant`, an operation treats all other clients as missing.
+
 /// An empty filter matches every subscription.
 struct list_subscriptions {
   static constexpr operation_traits traits{.name = "subscriptions",
@@ -19,9 +21,11 @@ struct list_subscriptions {
   std::string topic{}; ///< exactly this topic filter
   std::string match{}; ///< a topic name that the filter matches
   std::size_t limit = 100;
+  std::string tenant{};
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(list_subscriptions, (), (client, topic, match, limit))
+BOOST_DESCRIBE_STRUCT(list_subscriptions, (),
+                      (client, topic, match, limit, tenant))
 
 /// Lists topic filters with their numbers of subscribers.
 struct list_topics {
@@ -32,9 +36,10 @@ struct list_topics {
   /// False spares reading all offline sessions. It is not sent to other nodes,
   /// which leave them out anyway.
   bool with_offline = true;
+  std::string tenant{};
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(list_topics, (), (like, limit))
+BOOST_DESCRIBE_STRUCT(list_topics, (), (like, limit, tenant))
 
 /// Subscribes on behalf of a connected client.
 struct subscribe_client {
@@ -48,10 +53,12 @@ struct subscribe_client {
   unsigned nl = 0;  ///< No Local
   unsigned rap = 0; ///< Retain As Published
   unsigned rh = 0;  ///< Retain Handling
+  std::string tenant{};
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
-BOOST_DESCRIBE_STRUCT(subscribe_client, (), (id, topic, qos, nl, rap, rh))
+BOOST_DESCRIBE_STRUCT(subscribe_client, (),
+                      (id, topic, qos, nl, rap, rh, tenant))
 
 struct unsubscribe_client {
   static constexpr operation_traits traits{.name = "clients unsubscribe",
@@ -60,14 +67,16 @@ struct unsubscribe_client {
                                            .replicated = true};
   std::string id{};
   std::string topic{};
+  std::string tenant{};
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
-BOOST_DESCRIBE_STRUCT(unsubscribe_client, (), (id, topic))
+BOOST_DESCRIBE_STRUCT(unsubscribe_client, (), (id, topic, tenant))
 
 /// The subscriptions of a client that is connected to this node.
 boost::json::array subscriptions_of(actors::node& node,
-                                    const std::string& client_id);
+                                    const std::string& client_id,
+                                    const std::string& tenant);
 boost::json::array subscriptions_of(const actors::offline_session& session);
 
 } // namespace troupe::admin::ops

@@ -45,6 +45,7 @@ std::optional<auth::user> user_in(std::string_view key,
   made.hash = found->hash;
   made.scram = found->scram;
   made.superuser = found->superuser;
+  made.tenant = found->tenant;
   return made;
 }
 
@@ -222,23 +223,47 @@ void shared_access::change_rules(const changed_records& what) {
 // ---- for the API ------------------------------------------------------------
 
 std::optional<auth::user>
-shared_access::find_user(std::string_view name) const {
+shared_access::find_user(std::string_view name, std::uint64_t* revision) const {
   const auto key = key_of(name);
   const auto found = records_.find(key);
+  if (found && revision != nullptr)
+    *revision = found->revision;
   return found ? user_in(key, found->value) : std::nullopt;
 }
 
-shared_access::answer shared_access::put(const auth::user& x, bool is_new) {
+shared_access::answer shared_access::put(const auth::user& x,
+                                         std::uint64_t revision) {
   if (!require_login())
     return {};
-  return records_.put_and_wait(key_of(x.name), x.line(), is_new ? 0 : any);
+  return records_.put_and_wait(key_of(x.name), x.line(), revision);
 }
 
-shared_access::answer shared_access::remove_user(const std::string& name) {
+shared_access::answer shared_access::remove_user(const std::string& name,
+                                                 std::uint64_t revision) {
   // Users that an earlier release stored have no such record yet.
   if (!require_login())
     return {};
-  return records_.put_and_wait(key_of(name), std::nullopt, any);
+  return records_.put_and_wait(key_of(name), std::nullopt, revision);
+}
+
+bool shared_access::remove_users_of(std::string_view tenant) {
+  constexpr std::size_t at_once = 1'000;
+  std::vector<std::pair<std::string, std::uint64_t>> found;
+  for (const auto& [key, x] : records_.all(users_prefix))
+    if (x.value.find(tenant) != std::string::npos)
+      if (const auto user = user_in(key, x.value);
+          user && user->tenant == tenant)
+        found.emplace_back(key, x.revision);
+  for (std::size_t i = 0; i != found.size(); ++i) {
+    const auto& [key, revision] = found[i];
+    // The log keeps the order, so each answer confirms all earlier removals.
+    if ((i + 1) % at_once != 0 && i + 1 != found.size())
+      records_.put(key, std::nullopt, revision, {});
+    else if (records_.put_and_wait(key, std::nullopt, revision).what
+             == actors::record_board::outcome::no_majority)
+      return false;
+  }
+  return true;
 }
 
 bool shared_access::require_login() {

@@ -49,13 +49,18 @@ public:
   // ---- any thread, but no reactor
   // --------------------------------------------
 
-  std::optional<auth::user> find_user(std::string_view name) const;
-  /// @param is_new  it is refused (`other_revision`) if there is one.
-  answer put(const auth::user& x, bool is_new);
+  /// @param revision  receives that of the user's record, unless it is null.
+  std::optional<auth::user> find_user(std::string_view name,
+                                      std::uint64_t* revision = nullptr) const;
+  /// @param revision  as `find_user` gave it, or 0 for a new user. The answer
+  ///                  is `other_revision` if the record has another one.
+  answer put(const auth::user& x, std::uint64_t revision);
   /// In one go; those who are there are replaced.
   answer put(const std::vector<auth::user>& all);
   /// Clients still have to log in after the last user is removed.
-  answer remove_user(const std::string& name);
+  answer remove_user(const std::string& name, std::uint64_t revision);
+  /// @returns false if a majority of the nodes has not confirmed it in time.
+  bool remove_users_of(std::string_view tenant);
   /// Lets clients connect as they did before the first user was created.
   /// Fails with `conflict` while users exist. Takes effect with `apply`.
   base::result<void> stop_requiring_login();

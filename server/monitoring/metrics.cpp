@@ -5,6 +5,7 @@
 #include "server/membership/placement_checks.hpp"
 #include "server/monitoring/backend_monitoring.hpp"
 #include "server/monitoring/rule_metrics.hpp"
+#include "server/monitoring/tenant_metrics.hpp"
 #include "server/upgrade/upgrade_monitoring.hpp"
 
 #include <fmt/format.h>
@@ -507,6 +508,7 @@ observation observe(actors::node& of) {
     x.alarms.push_back(one.name);
   x.draining = of.shared().drain.unready.load();
   x.drain_remaining = of.shared().drain.remaining.load();
+  x.tenants = of.shared().tenants.all_stats();
   observe_upgrade(of.shared(), x);
   return x;
 }
@@ -537,6 +539,7 @@ const std::vector<metric>& all_metrics() {
     add_cluster(all);
     add_rule_metrics(all.rows);
     add_backend_metrics(all.rows);
+    add_tenant_metrics(all.rows);
     add_process(all);
     return std::move(all.rows);
   }();

@@ -42,6 +42,7 @@ struct observation {
   upgrade_stats upgrade{};
   std::shared_ptr<const std::vector<backend_report>>
     backends{}; ///< may be null
+  std::vector<actors::tenant_stats> tenants{};
 };
 
 /// Asks the reactors and the system. Not on a reactor's thread: it waits.

@@ -20,3 +20,4 @@ endif()
 # Rights, logins and the audit log.
 troupe_suites(admin audit_test.cpp rights_test.cpp)
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_audit api_rights api_roles)
+troupe_scripts(admin TIER standard LABELS admin SCRIPTS tenant_routes)

@@ -179,12 +179,12 @@ BOOST_AUTO_TEST_CASE(all_problems_of_a_file_are_told_with_their_lines) {
     "6: there is no hash",
     "7: the user is in line 2 already",
     "8: a % that is not followed by two hexadecimal digits",
-    "9: the only option is `superuser`",
+    "9: the options must be `superuser`",
     "10: SCRAM's iterations must be from 4096",
     "11: a name that is not UTF-8",
     "13: it has a control character",
     "14: the name begins or ends with a space",
-    "15: the only option is `superuser`",
+    "15: the options must be `superuser`",
     "15: the user is in line 2 already",
     "16: a name that is not UTF-8"};
   BOOST_REQUIRE(found.size() == expected.size());

@@ -225,12 +225,13 @@ class Users(InFolder):
             self.assertTrue(self.logs_in("till", "right"))
         self.assertFalse(self.logs_in("till", "wrong"))
 
-    def test_an_empty_namespace_is_accepted_and_another_one_is_not(self) -> None:
+    def test_a_user_keeps_a_valid_namespace(self) -> None:
         said = self.bring("emqx", self.write(
-            "users.csv", "user_id,password,is_superuser,namespace\nann,one,false,\nbob,two,0,t1\n"))
+            "users.csv", "user_id,password,is_superuser,namespace\nann,one,false,\nbob,two,0,t/1\n"
+            "cid,three,0,t1\n"))
         self.assertRegex(said, r"users\.csv:3: .*namespace")
-        self.assertEqual(["ann"], [
-            x.partition(":")[0] for x in (self.made / "users").read_text().splitlines()])
+        lines = [x.split(":") for x in (self.made / "users").read_text().splitlines()]
+        self.assertEqual([("ann", ""), ("cid", "namespace=t1")], [(x[0], x[2]) for x in lines])
 
     def test_lines_may_end_with_a_carriage_return(self) -> None:
         for end in ("\r", "\r\n"):

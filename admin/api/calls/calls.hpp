@@ -36,6 +36,7 @@ std::span<const api_call> rule_calls();
 std::span<const api_call> setting_calls();
 std::span<const api_call> stream_calls();
 std::span<const api_call> subscription_calls();
+std::span<const api_call> tenant_calls();
 std::span<const api_call> trace_calls();
 std::span<const api_call> upgrade_calls();
 

@@ -4,6 +4,8 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/chain_handlers.hpp"
+#include "admin/operations/errors.hpp"
+#include "auth/tenant_name.hpp"
 #include "auth/user_import.hpp"
 #include "server/access/password_hasher.hpp"
 #include "server/broker.hpp"
@@ -33,9 +35,14 @@ constexpr api_field authenticator = text(
 constexpr api_field superuser =
   boolean("is_superuser", "Whether the user bypasses the ACL");
 
+constexpr api_field tenant_field =
+  text("namespace", "The user's tenant; empty text means none. A tenant's "
+                    "key or user can name only its own, which is the default");
+
 constexpr api_field user_fields[] = {
   text("user_id", "The user name").must(),
   superuser,
+  text("namespace", "The user's tenant, if any"),
   text("file", "The password file that defines the user, if any"),
 };
 constexpr api_field new_user_fields[] = {
@@ -44,18 +51,56 @@ constexpr api_field new_user_fields[] = {
     .in(1, static_cast<std::int64_t>(server::shared_access::name_max)),
   text("password", "The password").must().in(1, 65'535),
   superuser,
+  tenant_field,
 };
 constexpr api_field changed_user_fields[] = {
   text("password",
        "The new password; if it is omitted, the password is not changed")
     .in(1, 65'535),
   superuser,
+  tenant_field,
 };
 constexpr api_field new_user = object(new_user_fields);
 constexpr api_field changed_user = object(changed_user_fields);
 
-json::value row_of(const std::string& name, bool is_superuser) {
-  return json::object{{"user_id", name}, {"is_superuser", is_superuser}};
+/// @param user  an `auth::user` or an `auth::user_table::record`.
+template <class User>
+json::value row_of(const std::string& name, const User& user) {
+  json::object row{{"user_id", name}, {"is_superuser", user.superuser}};
+  if (!user.tenant.empty())
+    row["namespace"] = std::string{user.tenant};
+  return row;
+}
+
+bool may_see(const api_request& request, std::string_view tenant) {
+  return request.who.tenant.empty() || request.who.tenant == tenant;
+}
+
+base::result<void> check_tenant(api_server& api, const std::string& tenant) {
+  if (tenant.empty()
+      || api.node().shared().records.find(auth::tenant_record_key(tenant)))
+    return {};
+  return ops::invalid("there is no tenant "
+                      + ops::in_quotes(server::shortened(tenant, 100))
+                      + "; create it first");
+}
+
+/// Applies the body's `namespace`, if there is one.
+base::result<void> set_tenant(api_server& api, const api_request& request,
+                              auth::user& user) {
+  if (request.body.as_object().contains("namespace"))
+    user.tenant = server::text_in(request.body.as_object(), "namespace");
+  if (!may_see(request, user.tenant))
+    return base::error{base::error_kind::forbidden,
+                       "the namespace can only be " + request.who.tenant};
+  return check_tenant(api, user.tenant);
+}
+
+api_result changed_meanwhile(const std::string& name) {
+  return api_result::failure(409, "CONFLICT",
+                             "another request has changed the user "
+                               + server::printable(name)
+                               + " in the meantime; try again");
 }
 
 std::optional<api_result> wrong_place(const api_request& request) {
@@ -72,6 +117,12 @@ api_result no_such_user(const std::string& name) {
                              "there is no user " + server::printable(name));
 }
 
+api_result name_is_taken(const std::string& name) {
+  return api_result::failure(409, "ALREADY_EXISTS",
+                             "there is a user " + server::printable(name)
+                               + " already: change the user with PUT");
+}
+
 struct user_file {
   std::shared_ptr<const auth::user_table> users; ///< null: there is none
   std::string name;
@@ -86,10 +137,20 @@ user_file file_of(api_server& api) {
 
 /// The file is looked at first, and changed by hand alone.
 std::optional<api_result> stands_in_file(api_server& api,
+                                         const api_request& request,
                                          const std::string& name) {
   const auto file = file_of(api);
-  if (!file.users || !file.users->find(name))
+  const auto found = file.users ? file.users->find(name) : std::nullopt;
+  if (!found)
     return std::nullopt;
+  if (!may_see(request, found->tenant))
+    return request.call->method == api_method::post ? name_is_taken(name)
+                                                    : no_such_user(name);
+  if (!request.who.tenant.empty())
+    return api_result::failure(
+      409, "ALREADY_EXISTS",
+      "the user " + server::printable(name)
+        + " is defined in a file, which only the head office can change");
   return api_result::failure(409, "ALREADY_EXISTS",
                              "the user " + server::printable(name)
                                + " is defined in the file "
@@ -127,38 +188,42 @@ api_result list_users(api_server& api, const api_request& request) {
     return std::move(*no);
   const auto& like = request.parameter("like_user_id");
   const auto& wanted = request.parameter("is_superuser");
-  const auto fits = [&](const std::string& name, bool is_superuser) {
-    return name.find(like) != name.npos
-           && (wanted.empty() || (wanted == "true") == is_superuser);
+  using record = auth::user_table::record;
+  const auto fits = [&](const std::string& name, const record& user) {
+    return may_see(request, user.tenant)
+           && (!request.has("ns") || user.tenant == request.parameter("ns"))
+           && name.find(like) != name.npos
+           && (wanted.empty() || (wanted == "true") == user.superuser);
   };
   const auto file = file_of(api);
   const auto from = (request.page() - 1) * request.limit();
   std::size_t count = 0;
   json::array rows;
-  std::vector<std::pair<std::string, bool>> shared; // by name
-  const auto add = [&](const std::string& name, bool is_superuser, bool here) {
-    if (!fits(name, is_superuser))
-      return;
+  std::vector<std::pair<std::string, record>> shared; // by name
+  const auto add = [&](const std::string& name, const record& user, bool here) {
     if (count++ < from || rows.size() == request.limit())
       return;
-    auto row = row_of(name, is_superuser);
-    if (here)
+    auto row = row_of(name, user);
+    if (here && request.who.tenant.empty())
       row.as_object()["file"] = file.name;
     rows.push_back(std::move(row));
   };
   if (file.users)
     file.users->each([&](const std::string& name, const auto& x) {
-      add(name, x.superuser, true);
+      if (fits(name, x))
+        add(name, x, true);
     });
-  if (const auto all = api.on_control(
-        [](server::broker& of) { return of.accounts().shared_users(); }))
+  const auto all = api.on_control(
+    [](server::broker& of) { return of.accounts().shared_users(); });
+  if (all)
     all->each([&](const std::string& name, const auto& x) {
-      if (!file.users || !file.users->find(name))
-        shared.emplace_back(name, x.superuser);
+      if (fits(name, x) && (!file.users || !file.users->find(name)))
+        shared.emplace_back(name, x);
     });
-  std::sort(shared.begin(), shared.end());
-  for (const auto& [name, is_superuser] : shared)
-    add(name, is_superuser, false);
+  std::sort(shared.begin(), shared.end(),
+            [](const auto& a, const auto& b) { return a.first < b.first; });
+  for (const auto& [name, user] : shared)
+    add(name, user, false);
   const bool more = count > from + rows.size();
   return api_page(std::move(rows), request, count, more);
 }
@@ -172,21 +237,29 @@ api_result create_user(api_server& api, const api_request& request) {
   made.superuser = server::text_in(body, "is_superuser") == "true";
   if (const auto wrong = auth::problem_of_name(made.name); !wrong.empty())
     return api_result::failure(400, "BAD_REQUEST", wrong);
-  if (auto no = stands_in_file(api, made.name))
+  made.tenant = request.who.tenant;
+  if (const auto valid = set_tenant(api, request, made); !valid)
+    return to_api(valid.error());
+  // The first user would lock out the anonymous clients of all other tenants.
+  if (!request.who.tenant.empty() && !api.on_control([](server::broker& of) {
+        return of.accounts().of_files().users || of.accounts().shared_users();
+      }))
+    return to_api(ops::conflict(
+      "the first built-in user makes all clients log in, so the head office "
+      "has to create it"));
+  if (auto no = stands_in_file(api, request, made.name))
     return std::move(*no);
   if (const auto wrong = set_password(made, server::text_in(body, "password"));
       !wrong.empty())
     return api_result::failure(400, "BAD_REQUEST", wrong);
   auto& shared =
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
-  const auto said = shared.put(made, true);
+  const auto said = shared.put(made, 0);
   if (said.what == outcome::other_revision)
-    return api_result::failure(409, "ALREADY_EXISTS",
-                               "there is a user " + server::printable(made.name)
-                                 + " already: change the user with PUT");
+    return name_is_taken(made.name);
   if (auto no = not_kept(api, said))
     return std::move(*no);
-  return {201, row_of(made.name, made.superuser)};
+  return {201, row_of(made.name, made)};
 }
 
 api_result show_user(api_server& api, const api_request& request) {
@@ -195,15 +268,19 @@ api_result show_user(api_server& api, const api_request& request) {
   const auto& name = request.parameter("user_id");
   const auto file = file_of(api);
   if (const auto found = file.users ? file.users->find(name) : std::nullopt) {
-    auto row = row_of(name, found->superuser);
-    row.as_object()["file"] = file.name;
+    if (!may_see(request, found->tenant))
+      return no_such_user(name);
+    auto row = row_of(name, *found);
+    if (request.who.tenant.empty())
+      row.as_object()["file"] = file.name;
     return row;
   }
   const auto found =
     api.on_control([](server::broker& of) { return &of.shared_accounts(); })
       ->find_user(name);
-  return found ? api_result{row_of(name, found->superuser)}
-               : no_such_user(name);
+  return found && may_see(request, found->tenant)
+           ? api_result{row_of(name, *found)}
+           : no_such_user(name);
 }
 
 api_result change_user(api_server& api, const api_request& request) {
@@ -211,13 +288,16 @@ api_result change_user(api_server& api, const api_request& request) {
     return std::move(*no);
   const auto& name = request.parameter("user_id");
   const auto& body = request.body.as_object();
-  if (auto no = stands_in_file(api, name))
+  if (auto no = stands_in_file(api, request, name))
     return std::move(*no);
   auto& shared =
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
-  auto found = shared.find_user(name);
-  if (!found)
+  std::uint64_t revision = 0;
+  auto found = shared.find_user(name, &revision);
+  if (!found || !may_see(request, found->tenant))
     return no_such_user(name);
+  if (const auto valid = set_tenant(api, request, *found); !valid)
+    return to_api(valid.error());
   if (body.contains("is_superuser"))
     found->superuser = server::text_in(body, "is_superuser") == "true";
   if (body.contains("password"))
@@ -225,22 +305,30 @@ api_result change_user(api_server& api, const api_request& request) {
           set_password(*found, server::text_in(body, "password"));
         !wrong.empty())
       return api_result::failure(400, "BAD_REQUEST", wrong);
-  if (auto no = not_kept(api, shared.put(*found, false)))
+  const auto said = shared.put(*found, revision);
+  if (said.what == outcome::other_revision)
+    return changed_meanwhile(name);
+  if (auto no = not_kept(api, said))
     return std::move(*no);
-  return row_of(name, found->superuser);
+  return row_of(name, *found);
 }
 
 api_result delete_user(api_server& api, const api_request& request) {
   if (auto no = wrong_place(request))
     return std::move(*no);
   const auto& name = request.parameter("user_id");
-  if (auto no = stands_in_file(api, name))
+  if (auto no = stands_in_file(api, request, name))
     return std::move(*no);
   auto& shared =
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
-  if (!shared.find_user(name))
+  std::uint64_t revision = 0;
+  if (const auto found = shared.find_user(name, &revision);
+      !found || !may_see(request, found->tenant))
     return no_such_user(name);
-  if (auto no = not_kept(api, shared.remove_user(name)))
+  const auto said = shared.remove_user(name, revision);
+  if (said.what == outcome::other_revision && said.revision != 0)
+    return changed_meanwhile(name);
+  if (auto no = not_kept(api, said))
     return std::move(*no);
   return api_result::nothing();
 }
@@ -279,10 +367,18 @@ api_result import_users(api_server& api, const api_request& request) {
     return read;
   };
   auto read = std::async(std::launch::async, work).get();
+  auto& shared =
+    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
   std::vector<auth::user> all;
   for (auto& x : read.users) {
-    if (auto no = stands_in_file(api, x.who.name))
+    if (auto no = stands_in_file(api, request, x.who.name))
       return std::move(*no);
+    if (const auto known = check_tenant(api, x.who.tenant); !known)
+      read.problems.add(x.line, known.error().message);
+    // A replaced user must not move to the head office.
+    if (const auto before = shared.find_user(x.who.name);
+        before && x.who.tenant.empty())
+      x.who.tenant = before->tenant;
     if (x.who.name.size() > server::shared_access::name_max)
       read.problems.add(x.line, "the user name is too long");
     all.push_back(std::move(x.who));
@@ -305,8 +401,6 @@ api_result import_users(api_server& api, const api_request& request) {
           api.node().shared(), base::features::sm3_hashes);
         !enabled)
       return to_api(enabled.error());
-  auto& shared =
-    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
   if (auto no = not_kept(api, shared.put(all)))
     return std::move(*no);
   return api_result::nothing();
@@ -322,6 +416,7 @@ constexpr api_field import_parameters[] = {
 constexpr api_field list_parameters[] = {
   authenticator,
   text("like_user_id", "Only users whose name contains this text"),
+  text("ns", "Only users of this tenant"),
   boolean("is_superuser", "Only superusers, or only other users"),
   page_parameter,
   limit_parameter,
@@ -374,7 +469,8 @@ constexpr api_call calls[] = {
    .access = api_access::read,
    .answer = &list_users,
    .parameters = list_parameters,
-   .outcomes = listed},
+   .outcomes = listed,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/authentication/{id}/users",
    .summary = "Create a user",
@@ -382,7 +478,8 @@ constexpr api_call calls[] = {
    .answer = &create_user,
    .parameters = {&authenticator, 1},
    .outcomes = made,
-   .body = &new_user},
+   .body = &new_user,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/authentication/{id}/import_users",
    .summary = "Import users from a CSV or JSON file",
@@ -397,7 +494,8 @@ constexpr api_call calls[] = {
    .access = api_access::read,
    .answer = &show_user,
    .parameters = one_parameters,
-   .outcomes = shown},
+   .outcomes = shown,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::put,
    .path = "/authentication/{id}/users/{user_id}",
    .summary = "Change the given fields of a user",
@@ -405,14 +503,16 @@ constexpr api_call calls[] = {
    .answer = &change_user,
    .parameters = one_parameters,
    .outcomes = changed,
-   .body = &changed_user},
+   .body = &changed_user,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::del,
    .path = "/authentication/{id}/users/{user_id}",
    .summary = "Delete a user",
    .access = api_access::change,
    .answer = &delete_user,
    .parameters = one_parameters,
-   .outcomes = deleted},
+   .outcomes = deleted,
+   .tenants = api_tenancy::by_owner},
 };
 
 } // namespace accounts_routes

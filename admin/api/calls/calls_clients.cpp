@@ -5,9 +5,11 @@
 #include "admin/api/caller_rate_limit.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/client_cursor.hpp"
+#include "admin/api/tenant_topics.hpp"
 #include "admin/operations/client_pages.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/tenants.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
@@ -35,6 +37,7 @@ constexpr api_field client_parameters[] = {
   text("like_username", "Only clients with this text in their user name"),
   text("ip_address", "Only clients with this IP address"),
   text("listener", "Only clients of this listener, e.g. tcp:default"),
+  text("namespace", "Only clients of this tenant"),
   text("conn_state", "connected lists connected clients, and disconnected "
                      "lists offline sessions")
     .one_of("connected|disconnected|idle"),
@@ -80,6 +83,7 @@ constexpr api_field client_fields[] = {
   integer("expires_in", "Seconds until the offline session expires").or_null(),
   boolean("has_will", "Whether an offline session has a Will"),
   integer("connected_for", "Seconds"),
+  text("namespace", "The client's tenant").or_null(),
   text("mountpoint", "The prefix of the client's topics").or_null(),
   boolean("is_superuser", "Whether the client bypasses the ACL"),
   boolean("paced", "Whether a rate limit is delaying the client"),
@@ -120,6 +124,11 @@ base::result<ops::query_clients> query_of(const api_request& request) {
                            .like_user_name = request.parameter("like_username"),
                            .address = request.parameter("ip_address"),
                            .listener = request.parameter("listener")};
+  query.tenant = request.who.tenant.empty() ? request.parameter("namespace")
+                                            : request.who.tenant;
+  if (request.has("namespace")
+      && request.parameter("namespace") != query.tenant)
+    return ops::no_such_tenant(request.parameter("namespace"));
   if (request.has("clean_start"))
     query.clean_start = request.parameter("clean_start") == "true";
   if (request.has("proto_ver"))
@@ -329,9 +338,11 @@ void list_clients(api_server& api, api_request&& request,
 }
 
 api_result show_client(api_server& api, const api_request& request) {
-  return to_api(
-    api.run(request, ops::show_client{request.parameter("clientid")}),
-    no_client);
+  auto client = api.run(request, ops::show_client{request.parameter("clientid"),
+                                                  request.who.tenant});
+  if (client)
+    unmount_filters(request.who, client->at("subscriptions").as_array());
+  return to_api(std::move(client), no_client);
 }
 
 api_result open_messages(api_server& api, const api_request& request,
@@ -346,8 +357,12 @@ api_result open_messages(api_server& api, const api_request& request,
                 ? ops::payload_format::none
               : format == "plain" ? ops::payload_format::plain
                                   : ops::payload_format::base64,
-    .payload_bytes_max = request.number("max_payload_bytes", 1'048'576)};
-  return to_api(api.run(request, query), no_client);
+    .payload_bytes_max = request.number("max_payload_bytes", 1'048'576),
+    .tenant = request.who.tenant};
+  auto messages = api.run(request, query);
+  if (messages)
+    unmount_topics(request.who, messages->at("data").as_array());
+  return to_api(std::move(messages), no_client);
 }
 api_result queued_messages(api_server& api, const api_request& request) {
   return open_messages(api, request, false);
@@ -358,7 +373,9 @@ api_result sent_messages(api_server& api, const api_request& request) {
 
 operation_result end_client(api_server& api, const api_request& request,
                             const std::string& id) {
-  return api.run(request, ops::disconnect_client{.id = id, .discard = true});
+  return api.run(request, ops::disconnect_client{.id = id,
+                                                 .discard = true,
+                                                 .tenant = request.who.tenant});
 }
 
 api_result kick_client(api_server& api, const api_request& request) {
@@ -451,47 +468,54 @@ constexpr api_call calls[] = {
    .access = api_access::read,
    .answer = &list_clients,
    .parameters = page_parameters,
-   .outcomes = page},
+   .outcomes = page,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::get,
    .path = "/clients_v2",
    .summary = "List clients by cursor",
    .access = api_access::read,
    .answer = &list_clients,
    .parameters = cursor_parameters,
-   .outcomes = by_cursor},
+   .outcomes = by_cursor,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::get,
    .path = "/clients/{clientid}",
    .summary = "Show a client, connected or not",
    .access = api_access::read,
    .answer = &show_client,
-   .outcomes = one},
+   .outcomes = one,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::get,
    .path = "/clients/{clientid}/mqueue_messages",
    .summary = "List messages that wait for a client",
    .access = api_access::read,
    .answer = &queued_messages,
    .parameters = message_parameters,
-   .outcomes = open_of_client},
+   .outcomes = open_of_client,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::get,
    .path = "/clients/{clientid}/inflight_messages",
    .summary = "List messages that a client has not acknowledged",
    .access = api_access::read,
    .answer = &sent_messages,
    .parameters = message_parameters,
-   .outcomes = open_of_client},
+   .outcomes = open_of_client,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::del,
    .path = "/clients/{clientid}",
    .summary = "Disconnect a client and end its session",
    .access = api_access::change,
    .answer = &kick_client,
-   .outcomes = kicked},
+   .outcomes = kicked,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/clients/kickout/bulk",
    .summary = "Disconnect several clients and end their sessions",
    .access = api_access::change,
    .answer = &kick_clients,
    .outcomes = kicked_all,
-   .body = &client_ids},
+   .body = &client_ids,
+   .tenants = api_tenancy::by_owner},
 };
 
 } // namespace clients_routes

@@ -5,6 +5,8 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/setting_changes.hpp"
+#include "admin/api/tenant_topics.hpp"
+#include "auth/tenant_name.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 #include "protocol/topic.hpp"
@@ -69,15 +71,22 @@ json::object row_of(api_server& api, const actors::delayed_message& x) {
           {"from_username", ""}};
 }
 
+/// The delayed messages that the caller may see.
+actors::delayed_messages messages_for(api_server& api,
+                                      const api_request& request) {
+  return actors::delayed_messages{api.node(),
+                                  auth::tenant_prefix(request.who.tenant)};
+}
+
 api_result list_messages(api_server& api, const api_request& request) {
   const auto skip = (request.page() - 1) * request.limit();
-  const auto found =
-    actors::delayed_messages{api.node()}.list(skip, request.limit());
+  const auto found = messages_for(api, request).list(skip, request.limit());
   if (!found)
     return to_api(found.error());
   json::array rows;
   for (const auto& x : found->rows)
     rows.push_back(row_of(api, x));
+  unmount_topics(request.who, rows);
   return api_page(std::move(rows), request, found->total,
                   skip + found->rows.size() < found->total);
 }
@@ -86,7 +95,7 @@ api_result show_message(api_server& api, const api_request& request) {
   const auto id = read_id(request.parameter("msgid"));
   if (!id)
     return malformed_id();
-  const auto found = actors::delayed_messages{api.node()}.find(*id);
+  const auto found = messages_for(api, request).find(*id);
   if (!found)
     return to_api(found.error(), "MESSAGE_ID_NOT_FOUND");
   auto row = row_of(api, *found);
@@ -95,14 +104,16 @@ api_result show_message(api_server& api, const api_request& request) {
     std::string_view{reinterpret_cast<const char*>(payload.data()),
                      payload.size()},
     base::base64::padded);
-  return json::value(std::move(row));
+  json::value message(std::move(row));
+  unmount_topic(request.who, message);
+  return message;
 }
 
 api_result delete_message(api_server& api, const api_request& request) {
   const auto id = read_id(request.parameter("msgid"));
   if (!id)
     return malformed_id();
-  const auto removed = actors::delayed_messages{api.node()}.remove(*id);
+  const auto removed = messages_for(api, request).remove(*id);
   return removed ? api_result::nothing()
                  : to_api(removed.error(), "MESSAGE_ID_NOT_FOUND");
 }
@@ -113,7 +124,8 @@ api_result delete_topic(api_server& api, const api_request& request) {
     return api_result::failure(
       400, "INVALID_TOPIC_NAME",
       "the topic must be a topic name without + and #");
-  const auto removed = actors::delayed_messages{api.node()}.remove_topic(topic);
+  const auto removed =
+    messages_for(api, request).remove_topic(mounted_topic(request.who, topic));
   if (!removed)
     return to_api(removed.error());
   if (*removed == 0)
@@ -198,26 +210,30 @@ constexpr api_call calls[] = {
    .access = api_access::read,
    .answer = &list_messages,
    .parameters = paging,
-   .outcomes = listed},
+   .outcomes = listed,
+   .tenants = api_tenancy::by_topic},
   {.method = api_method::del,
    .path = "/mqtt/delayed/messages/{topic}",
    .summary = "Delete all delayed messages for a topic",
    .access = api_access::change,
    .answer = &delete_topic,
-   .outcomes = topic_deleted},
+   .outcomes = topic_deleted,
+   .tenants = api_tenancy::by_topic},
   {.method = api_method::get,
    .path = "/mqtt/delayed/messages/{node}/{msgid}",
    .summary =
      "Show a delayed message with its payload; the node in the path is ignored",
    .access = api_access::payloads,
    .answer = &show_message,
-   .outcomes = shown},
+   .outcomes = shown,
+   .tenants = api_tenancy::by_topic},
   {.method = api_method::del,
    .path = "/mqtt/delayed/messages/{node}/{msgid}",
    .summary = "Delete a delayed message; the node in the path is ignored",
    .access = api_access::change,
    .answer = &delete_message,
-   .outcomes = deleted},
+   .outcomes = deleted,
+   .tenants = api_tenancy::by_topic},
 };
 
 } // namespace delayed_routes

@@ -29,7 +29,8 @@ constexpr api_call calls[] = {
    .summary = "Get the OpenAPI document that describes all calls",
    .access = api_access::anybody,
    .answer = &document,
-   .outcomes = outcomes},
+   .outcomes = outcomes,
+   .tenants = api_tenancy::no_data},
 };
 
 } // namespace document_routes

@@ -52,13 +52,16 @@ constexpr api_field result_fields[] = {
 };
 
 void publish_one(api_server& api, api_request&& request, const http_reply& to) {
-  api.publisher().publish(request.body, false, to);
+  api.publisher().publish(request.body, false, request.who.tenant, to);
 }
 void publish_many(api_server& api, api_request&& request,
                   const http_reply& to) {
-  api.publisher().publish(request.body, true, to);
+  api.publisher().publish(request.body, true, request.who.tenant, to);
 }
 
+constexpr api_outcome over_rate{
+  429, "The caller's tenant has exceeded its rates, so nothing was published. "
+       "The header Retry-After has the seconds to wait."};
 constexpr api_outcome one[] = {
   {200,
    "The message matched at least one subscription. At QoS 1 and 2 it is as "
@@ -67,6 +70,7 @@ constexpr api_outcome one[] = {
   {202, "The message was accepted and matched no subscription.",
    object(reason_fields)},
   {400, "The message is invalid.", object(reason_fields)},
+  over_rate,
   {503,
    "There is no room for the message, or it is not yet known whether it was "
    "stored.",
@@ -77,6 +81,7 @@ constexpr api_outcome many[] = {
   {202, "Some messages matched no subscription.", object(result_fields).many()},
   {400, "One message is invalid, so none was published.",
    object(reason_fields)},
+  over_rate,
   {503, "Some messages were not stored.", object(result_fields).many()}};
 
 constexpr api_call calls[] = {
@@ -86,14 +91,16 @@ constexpr api_call calls[] = {
    .access = api_access::publish,
    .answer = &publish_one,
    .outcomes = one,
-   .body = &message},
+   .body = &message,
+   .tenants = api_tenancy::by_topic},
   {.method = api_method::post,
    .path = "/publish/bulk",
    .summary = "Publish several messages",
    .access = api_access::publish,
    .answer = &publish_many,
    .outcomes = many,
-   .body = &messages},
+   .body = &messages,
+   .tenants = api_tenancy::by_topic},
 };
 
 } // namespace publish_routes

@@ -2,6 +2,7 @@
 
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/tenant_topics.hpp"
 #include "admin/operations/messages.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -45,14 +46,19 @@ api_result list_messages(api_server& api, const api_request& request) {
   if (request.has("cursor") && request.page() != 1)
     return api_result::failure(
       400, "BAD_REQUEST", "cursor and page exclude each other; leave out page");
+  auto filter = request.parameter("topic");
+  // `NAME/#` would also match the head office's topic `NAME`.
+  if (!request.who.tenant.empty() && (filter.empty() || filter == "#"))
+    filter = "+/#";
   auto found = api.run(
-    request, ops::list_retained{.filter = request.parameter("topic"),
+    request, ops::list_retained{.filter = mounted_topic(request.who, filter),
                                 .limit = request.limit(),
                                 .skip = (request.page() - 1) * request.limit(),
                                 .cursor = request.parameter("cursor")});
   if (!found)
     return to_api(found.error());
   auto& rows = found->at("data").as_array();
+  unmount_topics(request.who, rows);
   for (auto& row : rows)
     complete(row.as_object());
   const auto& meta = found->at("meta").as_object();
@@ -68,20 +74,24 @@ api_result list_messages(api_server& api, const api_request& request) {
 }
 
 api_result show_message(api_server& api, const api_request& request) {
-  auto message =
-    api.run(request, ops::show_retained{request.parameter("topic")});
-  if (message)
+  auto message = api.run(request, ops::show_retained{mounted_topic(
+                                    request.who, request.parameter("topic"))});
+  if (message) {
+    unmount_topic(request.who, *message);
     complete(message->as_object());
+  }
   return to_api(std::move(message));
 }
 
 api_result delete_message(api_server& api, const api_request& request) {
   return no_content(
-    api.run(request, ops::delete_retained{request.parameter("topic")}));
+    api.run(request, ops::delete_retained{mounted_topic(
+                       request.who, request.parameter("topic"))}));
 }
 
 api_result delete_messages(api_server& api, const api_request& request) {
-  return no_content(api.run(request, ops::delete_all_retained{}));
+  return no_content(
+    api.run(request, ops::delete_all_retained{request.who.tenant}));
 }
 
 constexpr api_outcome none_left[] = {
@@ -100,25 +110,29 @@ constexpr api_call calls[] = {
    .access = api_access::read,
    .answer = &list_messages,
    .parameters = parameters,
-   .outcomes = page},
+   .outcomes = page,
+   .tenants = api_tenancy::by_topic},
   {.method = api_method::del,
    .path = "/mqtt/retainer/messages",
    .summary = "Delete all retained messages",
    .access = api_access::change,
    .answer = &delete_messages,
-   .outcomes = none_left},
+   .outcomes = none_left,
+   .tenants = api_tenancy::by_topic},
   {.method = api_method::get,
    .path = "/mqtt/retainer/message/{topic}",
    .summary = "Show the retained message of a topic",
    .access = api_access::payloads,
    .answer = &show_message,
-   .outcomes = one},
+   .outcomes = one,
+   .tenants = api_tenancy::by_topic},
   {.method = api_method::del,
    .path = "/mqtt/retainer/message/{topic}",
    .summary = "Delete the retained message of a topic",
    .access = api_access::change,
    .answer = &delete_message,
-   .outcomes = deleted},
+   .outcomes = deleted,
+   .tenants = api_tenancy::by_topic},
 };
 
 } // namespace retained_routes

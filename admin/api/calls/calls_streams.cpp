@@ -4,6 +4,8 @@
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/message_stream.hpp"
 #include "admin/api/redaction.hpp"
+#include "admin/api/tenant_topics.hpp"
+#include "auth/tenant_name.hpp"
 #include "protocol/topic.hpp"
 #include "server/monitoring/log_followers.hpp"
 
@@ -54,11 +56,12 @@ void follow_log(api_server& api, api_request&& request, const http_reply& to) {
 
 void follow_messages(api_server& api, api_request&& request,
                      const http_reply& to) {
-  const auto& filter = request.parameter("topic");
+  const auto filter = mounted_filter(request.who, request.parameter("topic"));
   if (!protocol::parse_subscription_filter(filter))
     return to(to_http(api_result::failure(400, "BAD_REQUEST",
                                           "topic has to be a topic filter")));
   stream_messages(api.io(), api.door(), filter,
+                  auth::tenant_prefix(request.who.tenant),
                   static_cast<protocol::qos>(request.number("qos", 0)), to);
 }
 
@@ -85,7 +88,8 @@ constexpr api_call calls[] = {
    .access = api_access::payloads,
    .answer = &follow_messages,
    .parameters = message_parameters,
-   .outcomes = messages},
+   .outcomes = messages,
+   .tenants = api_tenancy::by_topic},
 };
 
 } // namespace streams_routes

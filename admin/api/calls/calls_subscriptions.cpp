@@ -2,6 +2,7 @@
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/tenant_topics.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/subscriptions.hpp"
 #include "server/text/json_fields.hpp"
@@ -64,14 +65,17 @@ void complete(json::array& rows) {
 }
 
 api_result list_subscriptions(api_server& api, const api_request& request) {
-  auto all =
-    ask_all(api, request,
-            ops::list_subscriptions{.client = request.parameter("clientid"),
-                                    .topic = request.parameter("topic"),
-                                    .match = request.parameter("match_topic"),
-                                    .limit = list_rows_max});
+  auto all = ask_all(
+    api, request,
+    ops::list_subscriptions{
+      .client = request.parameter("clientid"),
+      .topic = mounted_filter(request.who, request.parameter("topic")),
+      .match = mounted_topic(request.who, request.parameter("match_topic")),
+      .limit = list_rows_max,
+      .tenant = request.who.tenant});
   if (all.failure && all.failure->kind == base::error_kind::not_found)
     all.failure.reset(); // no such client: it has none
+  unmount_filters(request.who, all.rows);
   complete(all.rows);
   const auto drop = [&](auto&& wrong) {
     all.rows.erase(std::remove_if(all.rows.begin(), all.rows.end(),
@@ -94,11 +98,13 @@ api_result list_subscriptions(api_server& api, const api_request& request) {
 }
 
 api_result list_of_client(api_server& api, const api_request& request) {
-  auto said = api.run(request, ops::show_client{request.parameter("clientid")});
+  auto said = api.run(request, ops::show_client{request.parameter("clientid"),
+                                                request.who.tenant});
   if (!said)
     return to_api(said.error(), "CLIENTID_NOT_FOUND");
   auto& client = said->as_object();
   auto rows = std::move(client.at("subscriptions").as_array());
+  unmount_filters(request.who, rows);
   const auto node = server::text_in(client, "node");
   for (auto& row : rows)
     if (!node.empty())
@@ -109,7 +115,12 @@ api_result list_of_client(api_server& api, const api_request& request) {
 
 node_rows all_topics(api_server& api, const api_request& request,
                      const std::string& filter) {
-  auto all = ask_all(api, request, ops::list_topics{filter, list_rows_max});
+  auto all =
+    ask_all(api, request,
+            ops::list_topics{.like = mounted_filter(request.who, filter),
+                             .limit = list_rows_max,
+                             .tenant = request.who.tenant});
+  unmount_filters(request.who, all.rows);
   if (!filter.empty())
     all.rows.erase(
       std::remove_if(all.rows.begin(), all.rows.end(),
@@ -145,30 +156,29 @@ api_result show_topic(api_server& api, const api_request& request) {
 }
 
 ops::subscribe_client subscription_in(const json::object& from,
-                                      const std::string& id) {
+                                      const api_request& request) {
   const auto option = [&](std::string_view name) {
     return static_cast<unsigned>(server::number_in(from, name));
   };
-  return {.id = id,
+  return {.id = request.parameter("clientid"),
           .topic = server::text_in(from, "topic"),
           .qos = option("qos"),
           .nl = option("nl"),
           .rap = option("rap"),
-          .rh = option("rh")};
+          .rh = option("rh"),
+          .tenant = request.who.tenant};
 }
 
 api_result subscribe(api_server& api, const api_request& request) {
   return to_api(
-    api.run(request, subscription_in(request.body.as_object(),
-                                     request.parameter("clientid"))),
+    api.run(request, subscription_in(request.body.as_object(), request)),
     "CLIENTID_NOT_FOUND");
 }
 
 api_result subscribe_all(api_server& api, const api_request& request) {
   json::array rows;
   for (const auto& one : request.body.as_array()) {
-    auto said = api.run(
-      request, subscription_in(one.as_object(), request.parameter("clientid")));
+    auto said = api.run(request, subscription_in(one.as_object(), request));
     if (!said)
       return to_api(said.error(), "CLIENTID_NOT_FOUND");
     rows.push_back(std::move(*said));
@@ -180,7 +190,8 @@ api_result end_subscription(api_server& api, const api_request& request,
                             const json::object& which) {
   return no_content(
     api.run(request, ops::unsubscribe_client{request.parameter("clientid"),
-                                             server::text_in(which, "topic")}),
+                                             server::text_in(which, "topic"),
+                                             request.who.tenant}),
     "CLIENTID_NOT_FOUND");
 }
 
@@ -238,55 +249,63 @@ constexpr api_call calls[] = {
    .summary = "List the subscriptions of a client",
    .access = api_access::read,
    .answer = &list_of_client,
-   .outcomes = of_client},
+   .outcomes = of_client,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/clients/{clientid}/subscribe",
    .summary = "Subscribe on behalf of a connected client",
    .access = api_access::change,
    .answer = &subscribe,
    .outcomes = subscribed,
-   .body = &one_new},
+   .body = &one_new,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/clients/{clientid}/subscribe/bulk",
    .summary = "Subscribe a connected client to several topic filters",
    .access = api_access::change,
    .answer = &subscribe_all,
    .outcomes = all_subscribed,
-   .body = &many_new},
+   .body = &many_new,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/clients/{clientid}/unsubscribe",
    .summary = "End a subscription of a client",
    .access = api_access::change,
    .answer = &unsubscribe,
    .outcomes = ended,
-   .body = &one_old},
+   .body = &one_old,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/clients/{clientid}/unsubscribe/bulk",
    .summary = "End several subscriptions of a client",
    .access = api_access::change,
    .answer = &unsubscribe_all,
    .outcomes = ended,
-   .body = &many_old},
+   .body = &many_old,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::get,
    .path = "/subscriptions",
    .summary = "List subscriptions",
    .access = api_access::read,
    .answer = &list_subscriptions,
    .parameters = subscription_parameters,
-   .outcomes = page},
+   .outcomes = page,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::get,
    .path = "/topics",
    .summary = "List topic filters that have subscribers",
    .access = api_access::read,
    .answer = &list_topics,
    .parameters = topic_parameters,
-   .outcomes = topic_page},
+   .outcomes = topic_page,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::get,
    .path = "/topics/{topic}",
    .summary = "Show a topic filter",
    .access = api_access::read,
    .answer = &show_topic,
-   .outcomes = topic},
+   .outcomes = topic,
+   .tenants = api_tenancy::by_owner},
 };
 
 } // namespace subscriptions_routes

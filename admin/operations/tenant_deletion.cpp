@@ -1,0 +1,154 @@
+// Removes a tenant and everything that belongs to it.
+
+#include "actors/operations/delayed_messages.hpp"
+#include "actors/operations/operations.hpp"
+#include "admin/operations/api_keys.hpp"
+#include "admin/operations/errors.hpp"
+#include "admin/operations/messages.hpp"
+#include "admin/operations/node_services.hpp"
+#include "admin/operations/operation_runner.hpp"
+#include "admin/operations/people.hpp"
+#include "admin/operations/tenants.hpp"
+#include "auth/tenant_name.hpp"
+#include "server/access/tenant_records.hpp"
+#include "server/broker.hpp"
+
+#include <atomic>
+#include <future>
+#include <thread>
+
+namespace troupe::admin::ops {
+
+namespace {
+
+base::result<void> store_record(actors::node& node, const std::string& key,
+                                std::optional<std::string> value) {
+  if (node.shared()
+        .records
+        .put_and_wait(key, std::move(value), shard::put_record_command::any)
+        .what
+      == actors::record_board::outcome::no_majority)
+    return no_majority();
+  return {};
+}
+
+/// Each end is committed on its own, so several threads wait for them.
+void end_sessions(actors::node& node, const std::string& tenant,
+                  const std::vector<std::string>& client_ids) {
+  constexpr std::size_t threads = 16;
+  std::atomic<std::size_t> next{0};
+  const auto work = [&] {
+    actors::operations ask(node, tenant);
+    for (auto i = next++; i < client_ids.size(); i = next++)
+      if (ask.end_session(client_ids[i]) == actors::operations::outcome::late)
+        next = client_ids.size();
+  };
+  std::vector<std::future<void>> workers;
+  workers.reserve(threads);
+  for (std::size_t i = 0; i < std::min(threads, client_ids.size()); ++i)
+    workers.push_back(std::async(std::launch::async, work));
+  for (auto& worker : workers)
+    worker.get();
+}
+
+/// Each node disconnects the tenant's clients by itself. This ends the offline
+/// sessions, including those that a dead node has left.
+base::result<void> remove_sessions(actors::node& node,
+                                   const std::string& tenant) {
+  using clock = std::chrono::steady_clock;
+  constexpr std::chrono::seconds stall_timeout{15};
+  constexpr std::chrono::milliseconds poll_interval{100};
+  constexpr std::size_t batch_max = 100'000;
+  const auto count = [&] {
+    return node.shared().tenants.stats(tenant).sessions;
+  };
+  auto deadline = clock::now() + stall_timeout;
+  for (auto before = count();;) {
+    std::vector<std::string> client_ids;
+    if (auto read = actors::operations(node, tenant)
+                      .for_each_offline([&](actors::offline_session&& session) {
+                        client_ids.push_back(std::move(session.client_id));
+                        return client_ids.size() < batch_max;
+                      });
+        !read)
+      return read;
+    end_sessions(node, tenant, client_ids);
+    const auto left = count();
+    if (left == 0 && client_ids.empty())
+      return {};
+    if (left < std::exchange(before, left))
+      deadline = clock::now() + stall_timeout;
+    if (clock::now() >= deadline || node.shared().no_more_questions.load())
+      return unavailable(std::to_string(left)
+                         + " of its sessions have not ended, perhaps because "
+                           "their node does not answer");
+    std::this_thread::sleep_for(poll_interval);
+  }
+}
+
+/// Removes the API keys and the dashboard users.
+base::result<void> remove_callers(actors::node& node,
+                                  const std::string& tenant) {
+  std::vector<std::string> keys;
+  for (const auto& [key, stored] : node.shared().records.all(api_key_records))
+    if (const auto found = api_key_from(stored.value);
+        found && found->tenant == tenant)
+      keys.push_back(key);
+  for (const auto& [key, stored] : node.shared().records.all(person_records))
+    if (const auto found = person_from(stored.value);
+        found && found->tenant == tenant)
+      keys.push_back(key);
+  for (const auto& key : keys)
+    if (auto removed = store_record(node, key, std::nullopt); !removed)
+      return removed;
+  return {};
+}
+
+base::result<void> remove_belongings(const operation_context& context,
+                                     const std::string& tenant) {
+  auto& node = context.node;
+  // Sessions come first, because their Wills may be retained or delayed.
+  // Delayed messages come next, because they may be retained when they are due.
+  if (auto removed = remove_sessions(node, tenant); !removed)
+    return removed;
+  if (auto removed = actors::delayed_messages{node, auth::tenant_prefix(tenant)}
+                       .remove_all();
+      !removed)
+    return removed;
+  if (const auto removed = delete_all_retained{tenant}.run(context); !removed)
+    return removed.error();
+  auto& runner = *context.services.runner;
+  auto* users = runner.on_control(
+    [](server::broker& broker) { return &broker.shared_accounts(); });
+  if (!users->remove_users_of(tenant))
+    return no_majority();
+  runner.on_control([users](server::broker&) { users->apply(); });
+  return remove_callers(node, tenant);
+}
+
+} // namespace
+
+operation_result delete_tenant::run(const operation_context& context) const {
+  auto& node = context.node;
+  const auto key = auth::tenant_record_key(name);
+  const auto marker = server::tenant_deletion_key(name);
+  if (!node.shared().records.find(key) && !node.shared().records.find(marker))
+    return no_such_tenant(name);
+  // The marker keeps a new tenant of this name from inheriting what is left.
+  auto done = store_record(node, marker, "true");
+  if (done)
+    done = store_record(node, key, std::nullopt);
+  if (done)
+    done = remove_belongings(context, name);
+  if (done)
+    done = store_record(node, marker, std::nullopt);
+  if (!done)
+    return unavailable("the deletion of the tenant " + name
+                       + " is not complete, so delete it again: "
+                       + done.error().message);
+  return boost::json::value{{"namespace", name}, {"deleted", true}};
+}
+
+std::string delete_tenant::log_text() const { return log_word(name); }
+
+} // namespace troupe::admin::ops

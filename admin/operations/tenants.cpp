@@ -1,0 +1,181 @@
+#include "admin/operations/tenants.hpp"
+
+#include "actors/node.hpp"
+#include "actors/operations/cluster_versions.hpp"
+#include "admin/operations/errors.hpp"
+#include "admin/operations/node_services.hpp"
+#include "admin/operations/operation_runner.hpp"
+#include "auth/tenant_name.hpp"
+#include "server/access/tenant_records.hpp"
+#include "server/text/json_fields.hpp"
+
+namespace troupe::admin::ops {
+
+namespace json = boost::json;
+
+namespace {
+
+/// Each shard sends its counts of all tenants to every node when one changes.
+constexpr std::size_t tenants_max = 1'000;
+
+using record_outcome = actors::record_board::outcome;
+
+template <class Request>
+base::result<void> set_limits(server::tenant_config& config,
+                              const Request& request) {
+  config.max_sessions = request.max_sessions.value_or(config.max_sessions);
+  config.messages_rate = request.messages_rate.value_or(config.messages_rate);
+  config.bytes_rate = request.bytes_rate.value_or(config.bytes_rate);
+  if (const auto limits = config.limits(); !limits)
+    return limits.error();
+  return {};
+}
+
+template <class Request>
+std::string limits_for_log(const Request& request) {
+  const auto option = [](const char* flag, const auto& value) {
+    return value ? flag + log_word(*value) : std::string{};
+  };
+  return log_word(request.name)
+         + option(" --max-sessions ", request.max_sessions)
+         + option(" --messages-rate ", request.messages_rate)
+         + option(" --bytes-rate ", request.bytes_rate);
+}
+
+/// An unreadable record counts as one without limits, so it can be repaired.
+server::tenant_config config_in(const actors::record_board::record& stored) {
+  return server::tenant_config::from_record(stored.value)
+    .value_or(server::tenant_config{});
+}
+
+json::value tenant_row(actors::node& node, const std::string& name,
+                       const server::tenant_config& config) {
+  const auto rate = [](const std::string& text) {
+    return text == server::tenant_config::unlimited ? json::value(nullptr)
+                                                    : json::value(text);
+  };
+  json::object row;
+  row["namespace"] = name;
+  row["sessions"] = node.shared().tenants.stats(name).sessions;
+  row["max_sessions"] = nullptr;
+  if (const auto limits = config.limits(); limits && limits->max_sessions)
+    row["max_sessions"] = *limits->max_sessions;
+  row["messages_rate"] = rate(config.messages_rate);
+  row["bytes_rate"] = rate(config.bytes_rate);
+  return row;
+}
+
+} // namespace
+
+base::error no_such_tenant(std::string_view name) {
+  return not_found("there is no tenant "
+                   + in_quotes(server::shortened(name, 100)));
+}
+
+operation_result create_tenant::run(const operation_context& context) const {
+  auto& shared = context.node.shared();
+  if (!auth::is_tenant_name(name))
+    return invalid(in_quotes(server::shortened(name, 100))
+                   + " is not valid: " + std::string{auth::tenant_name_help});
+  server::tenant_config config;
+  if (const auto valid = set_limits(config, *this); !valid)
+    return valid.error();
+  if (const auto usable =
+        actors::require_feature(shared, base::features::tenants);
+      !usable)
+    return usable.error();
+  if (shared.records.find(server::tenant_deletion_key(name)))
+    return conflict("the deletion of the earlier tenant " + name
+                    + " is not complete; delete it again to complete it");
+  if (shared.records.all(auth::tenant_records).size() >= tenants_max)
+    return base::error{base::error_kind::exhausted,
+                       "there are " + std::to_string(tenants_max)
+                         + " tenants, which is the limit; delete one first"};
+  const auto stored = shared.records.put_and_wait(auth::tenant_record_key(name),
+                                                  config.to_record(), 0);
+  if (stored.what == record_outcome::no_majority)
+    return no_majority();
+  if (stored.what == record_outcome::other_revision)
+    return base::error{base::error_kind::exists,
+                       "the tenant " + name + " exists already"};
+  return tenant_row(context.node, name, config);
+}
+
+std::string create_tenant::log_text() const { return limits_for_log(*this); }
+
+operation_result change_tenant::run(const operation_context& context) const {
+  auto& records = context.node.shared().records;
+  const auto key = auth::tenant_record_key(name);
+  for (;;) {
+    const auto before = records.find(key);
+    if (!before)
+      return no_such_tenant(name);
+    auto config = config_in(*before);
+    if (const auto valid = set_limits(config, *this); !valid)
+      return valid.error();
+    const auto stored =
+      records.put_and_wait(key, config.to_record(), before->revision);
+    if (stored.what == record_outcome::no_majority)
+      return no_majority();
+    if (stored.what == record_outcome::done)
+      return tenant_row(context.node, name, config);
+  }
+}
+
+std::string change_tenant::log_text() const { return limits_for_log(*this); }
+
+operation_result list_tenants::run(const operation_context& context) const {
+  json::array rows;
+  for (const auto& [key, stored] :
+       context.node.shared().records.all(auth::tenant_records))
+    rows.push_back(tenant_row(context.node,
+                              key.substr(auth::tenant_records.size()),
+                              config_in(stored)));
+  return json::value(std::move(rows));
+}
+
+operation_result
+show_tenant_config::run(const operation_context& context) const {
+  const auto stored =
+    context.node.shared().records.find(auth::tenant_record_key(name));
+  if (!stored)
+    return no_such_tenant(name);
+  return tenant_row(context.node, name, config_in(*stored));
+}
+
+operation_result show_tenant::run(const operation_context& context) const {
+  auto found = show_tenant_config{name}.run(context);
+  if (!found)
+    return found;
+  auto& row = found->as_object();
+  json::array missing;
+  for (const auto& reply : context.services.runner->gather(
+         read_tenant_counters{name}, context.caller)) {
+    if (!reply.result) {
+      missing.emplace_back(reply.node);
+      continue;
+    }
+    const auto& counters = reply.result->as_object();
+    for (const auto& one : counters) {
+      const std::string key{one.key().data(), one.key().size()};
+      const auto sum =
+        server::number_in(row, key) + server::number_in(counters, key);
+      row[key] = sum;
+    }
+  }
+  if (!missing.empty())
+    row["missing"] = std::move(missing);
+  return found;
+}
+
+operation_result
+read_tenant_counters::run(const operation_context& context) const {
+  const auto stats = context.node.shared().tenants.stats(name);
+  json::object counters;
+  counters["connections"] = stats.connections;
+  for (std::size_t i = 0; i < stats.counters.size(); ++i)
+    counters[actors::tenant_counter_names[i]] = stats.counters[i];
+  return json::value(std::move(counters));
+}
+
+} // namespace troupe::admin::ops

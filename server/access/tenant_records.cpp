@@ -1,0 +1,101 @@
+#include "server/access/tenant_records.hpp"
+
+#include "actors/routing/reactor.hpp"
+#include "auth/tenant_name.hpp"
+#include "config/text.hpp"
+#include "server/text/json_fields.hpp"
+#include "server/text/text.hpp"
+
+#include <boost/json.hpp>
+
+namespace troupe::server {
+
+namespace {
+
+base::error invalid_limit(std::string_view name, std::string_view value,
+                          std::string_view expected) {
+  return {base::error_kind::invalid,
+          std::string{name} + " is \"" + printable(shortened(value, 64))
+            + "\", but it has to be " + std::string{expected}
+            + ", or infinity"};
+}
+
+std::optional<actors::tenant_limits> limits_in(std::string_view record) {
+  const auto stored = tenant_config::from_record(record);
+  if (!stored)
+    return std::nullopt;
+  const auto limits = stored->limits();
+  return limits ? std::optional{*limits} : std::nullopt;
+}
+
+} // namespace
+
+std::string tenant_deletion_key(std::string_view name) {
+  return "tenant-deletion/" + std::string{name};
+}
+
+base::result<actors::tenant_limits> tenant_config::limits() const {
+  constexpr std::int64_t sessions_max = 1'000'000'000;
+  actors::tenant_limits made;
+  if (max_sessions != unlimited) {
+    const auto number = config::read_integer(max_sessions);
+    if (!number || *number < 0 || *number > sessions_max)
+      return invalid_limit("max_sessions", max_sessions,
+                           "a number from 0 to 1000000000");
+    made.max_sessions = static_cast<std::uint64_t>(*number);
+  }
+  if (messages_rate != unlimited) {
+    const auto rate = config::read_rate(messages_rate);
+    if (!rate)
+      return invalid_limit("the message rate", messages_rate,
+                           "a rate such as 1000/s");
+    made.messages = {rate->count, rate->per};
+  }
+  if (bytes_rate != unlimited) {
+    const auto rate = config::read_byte_rate(bytes_rate);
+    if (!rate)
+      return invalid_limit("the byte rate", bytes_rate, "a rate such as 1MB/s");
+    made.bytes = {rate->bytes.count, rate->per};
+  }
+  return made;
+}
+
+std::string tenant_config::to_record() const {
+  return boost::json::serialize(
+    boost::json::object{{"max_sessions", max_sessions},
+                        {"messages_rate", messages_rate},
+                        {"bytes_rate", bytes_rate}});
+}
+
+std::optional<tenant_config>
+tenant_config::from_record(std::string_view record) {
+  boost::system::error_code error;
+  const auto parsed = boost::json::parse(record, error);
+  if (error || !parsed.is_object())
+    return std::nullopt;
+  const auto& fields = parsed.get_object();
+  return tenant_config{text_in(fields, "max_sessions"),
+                       text_in(fields, "messages_rate"),
+                       text_in(fields, "bytes_rate")};
+}
+
+void follow_tenant_records(actors::shared_state& node) {
+  node.records.watch(
+    std::string{auth::tenant_records},
+    [&node](const std::string& key, const actors::record_board::record* now) {
+      const auto name = key.substr(auth::tenant_records.size());
+      const auto limits = now == nullptr ? std::nullopt : limits_in(now->value);
+      if (now != nullptr && !limits)
+        node.log({.level = actors::log_level::error,
+                  .cause = "access",
+                  .text = "the record of the tenant " + printable(name)
+                          + " cannot be read, so its clients are refused"});
+      const bool had_clients = node.tenants.find(name) != nullptr;
+      node.tenants.configure(name, limits, node.reactors.front()->now());
+      if (had_clients)
+        for (const auto& reactor : node.reactors)
+          reactor->post([on = reactor.get()] { on->check_clients(); });
+    });
+}
+
+} // namespace troupe::server
