@@ -1,0 +1,236 @@
+#!/usr/bin/env python3
+"""Every route of the OpenAPI document with a tenant's key and dashboard user.
+
+A closed route must answer 403. Each open route is called on the caller's own objects, and on
+those of another tenant and of the head office, which it must neither show nor change.
+"""
+
+import base64
+import json
+import re
+import unittest
+import urllib.parse
+from typing import Any
+
+from tests.support.api import log_in
+from tests.support.api_access import api_with_key, response_of
+from tests.support.broker import Broker
+from tests.support.client import Client
+from tests.support.tenants import USERS, listeners_of
+from tests.support.waiting import wait_until
+
+#: The caller's tenant is `own`. All names and payloads of the others contain one of these.
+FOREIGN = ("rival", "office")
+OWNERS = ("own", *FOREIGN)
+#: operator_tenants_test.py probes the routes for keys, dashboard users and their logins.
+OPERATOR_ROUTES = re.compile(r"/(api_key|users|logout)(/|$)")
+
+Call = tuple[str, Any]  # the target and the body
+
+
+def quote(text: str) -> str:
+    return urllib.parse.quote(text, safe="")
+
+
+def calls_on(owner: str, delayed_id: str) -> dict[str, Call]:
+    """For each open route that names an object, a call by the tenant `own` on one of `owner`."""
+    client = f"/clients/{owner}-live"
+    # From the caller's point of view, the full name is the only way to another's topic.
+    topic = quote("t" if owner == "own" else f"{owner}/t")
+    extra = {"topic": "extra", "qos": 1}
+    return {
+        "GET /clients/{clientid}": (client, None),
+        "GET /clients/{clientid}/subscriptions": (f"{client}/subscriptions", None),
+        "GET /clients/{clientid}/mqueue_messages": (f"/clients/{owner}-away/mqueue_messages", None),
+        "GET /clients/{clientid}/inflight_messages": (f"{client}/inflight_messages", None),
+        "POST /clients/{clientid}/subscribe": (f"{client}/subscribe", extra),
+        "POST /clients/{clientid}/unsubscribe": (f"{client}/unsubscribe", {"topic": "extra"}),
+        "POST /clients/{clientid}/subscribe/bulk": (f"{client}/subscribe/bulk", [extra]),
+        "POST /clients/{clientid}/unsubscribe/bulk": (f"{client}/unsubscribe/bulk",
+                                                      [{"topic": "t"}]),
+        "GET /topics/{topic}": (f"/topics/{topic}", None),
+        "GET /mqtt/retainer/message/{topic}": (f"/mqtt/retainer/message/{topic}", None),
+        "DELETE /mqtt/retainer/message/{topic}": (f"/mqtt/retainer/message/{topic}", None),
+        "GET /mqtt/delayed/messages/{node}/{msgid}": (f"/mqtt/delayed/messages/n/{delayed_id}",
+                                                      None),
+        "DELETE /mqtt/delayed/messages/{node}/{msgid}": (f"/mqtt/delayed/messages/n/{delayed_id}",
+                                                         None),
+        "DELETE /mqtt/delayed/messages/{topic}": (f"/mqtt/delayed/messages/{topic}", None),
+        "GET /authentication/{id}/users/{user_id}": (f"{USERS}/{owner}-user", None),
+        "PUT /authentication/{id}/users/{user_id}": (f"{USERS}/{owner}-user",
+                                                     {"is_superuser": True}),
+        "DELETE /authentication/{id}/users/{user_id}": (f"{USERS}/{owner}-user", None),
+        "GET /mt/ns/{ns}/config": (f"/mt/ns/{owner}/config", None),
+        "GET /mt/ns/{ns}/client_count": (f"/mt/ns/{owner}/client_count", None),
+        "GET /mt/ns/{ns}/metrics": (f"/mt/ns/{owner}/metrics", None),
+        "DELETE /clients/{clientid}": (f"/clients/{owner}-away", None),
+    }
+
+
+#: For each list: the field that names a row, and all rows that the tenant `own` sees.
+LISTS = {
+    "GET /clients": ("clientid", ["own-away", "own-live"]),
+    "GET /clients_v2": ("clientid", ["own-away", "own-live"]),
+    "GET /subscriptions": ("topic", ["$share/g/work", "t", "t"]),
+    "GET /topics": ("topic", ["$share/g/work", "t"]),
+    "GET /mqtt/retainer/messages": ("topic", ["t"]),
+    "GET /mqtt/delayed/messages": ("topic", ["t", "t"]),
+    "GET /authentication/{id}/users": ("user_id", ["own-user"]),
+}
+#: The routes that `test_other_open_routes_stay_within_the_tenant` calls.
+OTHERS = {"GET /openapi.json", "GET /api_key_scopes", "GET /whoami", "GET /mt/managed_ns_list",
+          "GET /messages/stream", "POST /publish", "POST /publish/bulk",
+          "POST /clients/kickout/bulk", "DELETE /mqtt/retainer/messages",
+          "POST /authentication/{id}/users"}
+
+
+class TenantRoutes(unittest.TestCase):
+    def setUp(self) -> None:
+        self.broker = self.enterContext(Broker(
+            "allow_anonymous=true", "shards.count=4", "http.client_list_rate_limit=10000/s",
+            *listeners_of("own", "rival"), http=True))
+        self.root = self.enterContext(log_in(self.broker))
+        for name in ("own", "rival"):
+            self.root.post(f"/mt/ns/{name}", status=204)
+        self.key = self.enterContext(
+            api_with_key(self.broker, "own-key", "--role", "ns:own::administrator"))
+
+    def create_objects(self) -> None:
+        for owner in OWNERS:
+            is_office = owner == "office"
+            port = self.broker.port_of("tcp:default" if is_office else f"tcp:{owner}")
+            topic = "office/t" if is_office else "t"
+            with Client(port).connect(f"{owner}-away", clean=False, expiry=3_600) as away:
+                away.subscribe(topic, 1)
+            wait_until(lambda: not self.root.get(f"/clients/{owner}-away")["connected"])
+            live = self.enterContext(Client(port)).connect(f"{owner}-live", keep_alive=0)
+            live.subscribe(topic, 1)
+            live.subscribe("$share/g/work")
+            if is_office:  # A filter in the tenant's topics does not make the client the tenant's.
+                live.subscribe("own/office")
+                live.publish_acked("own", b"office", retain=True)
+            live.publish_acked(topic, owner.encode(), retain=True)
+            for _ in range(2):
+                live.publish_acked(f"$delayed/3600/{topic}", owner.encode())
+            self.root.post(USERS, {"user_id": f"{owner}-user", "password": "secret",
+                                   "namespace": "" if is_office else owner}, 201)
+        self.delayed = {x["topic"].removesuffix("/t"): x["msgid"]
+                        for x in self.root.get("/mqtt/delayed/messages")["data"]}
+
+    def foreign_state(self) -> list[str]:
+        """What the head office sees of itself and of the other tenant."""
+        fields = {"/clients": ("clientid", "connected", "inflight_cnt"),
+                  "/subscriptions": ("clientid", "topic"),
+                  "/mqtt/retainer/messages": ("topic", "payload_size"),
+                  "/mqtt/delayed/messages": ("topic", "msgid"),
+                  USERS: ("user_id", "is_superuser", "namespace")}
+        rows = [json.dumps([row.get(x) for x in names]) for path, names in fields.items()
+                for row in self.root.get(path)["data"]]
+        return sorted(x for x in rows if not x.startswith(('["own-', '["own/')))
+
+    def assert_shows_nothing_foreign(self, answer: Any, route: str) -> None:
+        for name in FOREIGN:
+            for form in (name, base64.b64encode(name.encode()).decode()):
+                self.assertNotIn(form, json.dumps(answer), route)
+
+    def test_every_route_is_closed_or_has_a_probe(self) -> None:
+        user = self.enterContext(log_in(self.broker, "own-admin", "ns:own::administrator"))
+        probed = set(calls_on("own", "")) | set(LISTS) | OTHERS
+        closed, opened = 0, set()
+        for template, operations in self.root.get("/openapi.json")["paths"].items():
+            for method, operation in operations.items():
+                route = f"{method.upper()} {template}"
+                if operation["x-access"] == "anybody":
+                    continue
+                if operation["x-tenants"] != "closed":
+                    opened |= set() if OPERATOR_ROUTES.match(template) else {route}
+                    continue
+                closed += 1
+                target = re.sub(r"\{\w+\}", "own", template)
+                for api, status in ((user, 403),
+                                    (self.key, 401 if operation["x-access"] == "people" else 403)):
+                    with response_of(api, method.upper(), target) as response:
+                        self.assertEqual(status, response.status, route)
+        self.assertGreater(closed, 120)
+        self.assertEqual(probed, opened)
+
+    def test_lists_have_only_the_tenants_own_rows(self) -> None:
+        self.create_objects()
+        for route, (field, expected) in LISTS.items():
+            path = USERS if "users" in route else route.removeprefix("GET ")
+            answer = self.key.get(path)
+            self.assertEqual(expected, sorted(x[field] for x in answer["data"]), route)
+            self.assertEqual(len(expected), answer["meta"]["count"], route)
+            self.assert_shows_nothing_foreign(answer, route)
+        for owner in FOREIGN:
+            for query in (f"/clients?clientid={owner}-live&clientid={owner}-away",
+                          f"/clients?like_clientid={owner}", f"/clients_v2?clientid={owner}-away",
+                          f"/subscriptions?clientid={owner}-live",
+                          f"/subscriptions?clientid={owner}-away",
+                          f"/subscriptions?match_topic={owner}/t", f"/topics?topic={owner}/t",
+                          f"/mqtt/retainer/messages?topic={owner}/%23", f"{USERS}?ns={owner}"):
+                self.assertEqual([], self.key.get(query)["data"], query)
+            self.key.get(f"/clients?namespace={owner}", 404)
+        self.assertEqual(1, self.key.get("/clients?conn_state=disconnected")["meta"]["count"])
+        self.assertEqual(1, self.key.get("/subscriptions?topic=$share/g/work")["meta"]["count"])
+
+    def test_objects_of_others_are_missing(self) -> None:
+        self.create_objects()
+        before = self.foreign_state()
+        for owner in FOREIGN:
+            for route, (target, body) in calls_on(owner, self.delayed[owner]).items():
+                status, answer, _ = self.key.ask(route.split()[0], target, body)
+                self.assertEqual(404, status, (route, answer))
+            self.key.get(f"/clients/{owner}-away", 404)
+            self.key.delete(f"/clients/{owner}-live", 404)
+        # The same calls work on the tenant's own objects, so the 404 is no accident.
+        for route, (target, body) in calls_on("own", self.delayed["own"]).items():
+            status, answer, _ = self.key.ask(route.split()[0], target, body)
+            self.assertIn(status, (200, 204), (route, answer))
+            self.assert_shows_nothing_foreign(answer, route)
+            self.assertNotIn('"topic": "own/', json.dumps(answer), route)
+        self.assertEqual(before, self.foreign_state())
+
+    def test_other_open_routes_stay_within_the_tenant(self) -> None:
+        new_user = {"user_id": "own-new", "password": "secret"}
+        self.key.post(USERS, new_user, 409)  # The first user would make all clients log in.
+        self.create_objects()
+        before = self.foreign_state()
+        self.assertEqual(["own"], self.key.get("/mt/managed_ns_list"))
+        self.assertEqual("own", self.key.get("/whoami")["namespace"])
+        for path in ("/openapi.json", "/api_key_scopes"):
+            self.assertEqual(self.root.get(path), self.key.get(path))
+
+        for other in ("rival", ""):
+            self.key.post(USERS, {**new_user, "namespace": other}, 403)
+            self.key.put(f"{USERS}/own-user", {"namespace": other}, 403)
+        self.key.post(USERS, {**new_user, "user_id": "rival-user"}, 409)
+        self.assertEqual("own", self.key.post(USERS, new_user, 201)["namespace"])
+
+        with response_of(self.key, "GET", "/messages/stream?topic=%23") as stream:
+            def next_topic() -> str:
+                while not (line := stream.readline().strip()):
+                    self.assertFalse(stream.isclosed())
+                return str(json.loads(line)["topic"])
+            self.assertEqual("t", next_topic())
+            self.root.ask("POST", "/publish", {"topic": "rival/live", "payload": "", "qos": 1})
+            message = {"topic": "rival/t", "payload": "from own", "qos": 1, "retain": True}
+            self.key.post("/publish", message)
+            self.assertEqual("rival/t", next_topic())
+            self.key.post("/publish/bulk", [{**message, "topic": "office/t"}])
+            self.assertEqual("office/t", next_topic())
+        self.key.ask("POST", "/publish", {**message, "topic": "$delayed/3600/rival/t"})
+        self.key.post("/publish", {**message, "topic": "t" * 65_535}, 400)
+        self.assertEqual(3, self.key.get("/mqtt/retainer/messages")["meta"]["count"])
+        self.assertEqual(3, self.key.get("/mqtt/delayed/messages")["meta"]["count"])
+
+        self.key.delete("/mqtt/retainer/messages")
+        self.assertEqual([], self.key.get("/mqtt/retainer/messages")["data"])
+        self.key.post("/clients/kickout/bulk",
+                      [f"{x}-{state}" for x in OWNERS for state in ("live", "away")], 204)
+        self.assertEqual([], self.key.get("/clients")["data"])
+        self.assertEqual(before, self.foreign_state())
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,320 @@
+#!/usr/bin/env python3
+"""Tenants on a single node: their clients, topics, sessions, limits, deletion and backup."""
+
+import pathlib
+import signal
+import tempfile
+import time
+import unittest
+from typing import Any
+
+from tests.support.api import Api, administrator
+from tests.support.api_access import api_with_key
+from tests.support.broker import Broker, troupe
+from tests.support.client import Client
+from tests.support.packets import CONNACK, PUBACK, Will, connect_packet, publish_packet
+from tests.support.tenants import (IDENTIFIER_NOT_VALID, NOT_AUTHORIZED, QUOTA_EXCEEDED, USERS,
+                                   disconnect_reason, listeners_of, tenant_metric)
+from tests.support.versions import AS_OLD
+from tests.support.waiting import wait_until
+
+DURABLE = {"clean": False, "expiry": 3_600}
+
+
+class TenantCase(unittest.TestCase):
+    def start(self, *settings: str, tenants: str = "ab", **options: Any) -> None:
+        self.broker = self.enterContext(Broker(
+            "allow_anonymous=true", "shards.count=4", *listeners_of("a", "b"), *settings,
+            http=True, **options))
+        for name in tenants:
+            self.broker.ask("tenant", "create", name)
+
+    def api(self) -> Any:
+        api = self.enterContext(Api(self.broker, administrator(self.broker)))
+        wait_until(lambda: api.ask("GET", "/api_key_scopes")[0] == 200)
+        return api
+
+    def client(self, listener: str, client_id: str, **options: Any) -> Any:
+        client = self.enterContext(Client(self.broker.port_of(f"tcp:{listener}")))
+        return client.connect(client_id, **options)
+
+    def wait_for(self, metric: str, tenant: str, value: int) -> None:
+        wait_until(lambda: tenant_metric(self.broker, metric, tenant) == value,
+                   lambda: f"{metric} is {tenant_metric(self.broker, metric, tenant)}")
+
+
+class Management(TenantCase):
+    def test_tenants_are_managed_with_the_routes_of_emqx_and_with_ctl(self) -> None:
+        self.start(tenants="b")
+        api = self.api()
+        api.post("/mt/ns/a", status=204)
+        self.assertEqual("ALREADY_EXISTS", api.post("/mt/ns/a", status=400)["code"])
+        for name in ("%24SYS", "a%2Fb", "a%2B", "%23", "a:b", "-a", "x" * 65):
+            api.post(f"/mt/ns/{name}", status=400)
+        self.assertEqual(["a", "b"], api.get("/mt/managed_ns_list"))
+        self.assertEqual(["b"], api.get("/mt/managed_ns_list?last_ns=a"))
+        self.assertEqual(["a"], api.get("/mt/managed_ns_list?limit=1"))
+
+        rates = {"messages": {"rate": "1000/s"}, "bytes": {"rate": "1MB/s"}}
+        config = {"session": {"max_sessions": 5}, "limiter": {"tenant": rates}}
+        self.assertEqual(config, api.put("/mt/ns/a/config", config))
+        for wrong in ({"session": {"max_sessions": -1}}, {"session": {"max_sessions": "many"}},
+                      {"limiter": {"tenant": {"messages": {"rate": "fast"}}}},
+                      {"limiter": {"tenant": {"packets": {"rate": "1/s"}}}},
+                      {"limiter": {"tenant": 7}}):
+            api.put("/mt/ns/a/config", wrong, 400)
+        self.assertEqual(config, api.get("/mt/ns/a/config"))
+        api.put("/mt/ns/a/config", {"limiter": {"tenant": "disabled"}})
+        self.broker.ask("tenant", "set", "b", "--messages-rate", "5/s")
+        self.assertEqual([("a", 5, None), ("b", None, "5/s")], [
+            (x["namespace"], x["max_sessions"], x["messages_rate"])
+            for x in self.broker.ask("tenant", "list")])
+        self.assertIn("max_sessions: 5\n", self.broker.ctl("tenant", "show", "a").stdout)
+        for path in ("config", "client_count", "metrics"):
+            api.get(f"/mt/ns/c/{path}", 404)
+        api.put("/mt/ns/c/config", config, 404)
+        api.delete("/mt/ns/c", 404)
+
+    def test_tenants_wait_for_their_cluster_version(self) -> None:
+        self.start(AS_OLD, tenants="")
+        self.assertEqual("CONFLICT", self.api().post("/mt/ns/a", status=409)["code"])
+
+    def test_a_listener_needs_a_valid_tenant_name(self) -> None:
+        with tempfile.TemporaryDirectory() as directory:
+            ended = troupe("serve", "--data-dir", directory, "--set",
+                           "listeners.tcp.default.namespace=a/b")
+        self.assertNotEqual(0, ended.returncode)
+        self.assertIn("a tenant's name has", ended.stderr)
+
+    def test_a_deleted_tenant_leaves_nothing_to_a_new_one_of_its_name(self) -> None:
+        self.start()
+        api = self.api()
+        live, keys = {}, {}
+        for name in "ab":
+            api.post(USERS, {"user_id": name, "password": "secret", "namespace": name}, 201)
+            api.post("/users", {"username": name, "password": "long enough",
+                                "role": f"ns:{name}::viewer"})
+            keys[name] = self.enterContext(
+                api_with_key(self.broker, name, "--role", f"ns:{name}::administrator"))
+            with self.client(name, f"{name}-away", **DURABLE) as away:
+                away.subscribe("#", 1)
+            live[name] = self.client(name, f"{name}-live", **DURABLE)
+            live[name].publish_acked("state", b"kept", retain=True)
+            live[name].publish_acked("$delayed/3600/later", b"kept")
+        self.client("default", "office").publish_acked("a", b"the head office's", retain=True)
+
+        api.delete("/mt/ns/a")
+        self.assertEqual(0x98, disconnect_reason(live["a"]))
+        self.client("a", "late", code=NOT_AUTHORIZED)
+        api.post("/mt/ns/a", status=204)
+        wait_until(lambda: keys["a"].ask("GET", "/clients")[0] == 401)
+
+        def column(path: str, key: str) -> list[str]:
+            answer = api.get(path)
+            return sorted(x[key] for x in (answer["data"] if "data" in answer else answer))
+        self.assertEqual(["b-away", "b-live", "office"], column("/clients", "clientid"))
+        self.assertEqual(["a", "b/state"], column("/mqtt/retainer/messages", "topic"))
+        self.assertEqual(["b/later"], column("/mqtt/delayed/messages", "topic"))
+        self.assertEqual(["b"], column(USERS, "user_id"))
+        self.assertEqual(["b", "tests"], [x["name"] for x in self.broker.ask("api-key", "list")])
+        self.assertEqual(["b"], [x["username"] for x in self.broker.ask("user", "list")])
+        self.assertFalse(self.client("a", "a-away", **DURABLE).session_present)
+        live["b"].ping()
+
+    def test_tenants_and_their_counts_survive_a_crash_and_a_restore(self) -> None:
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.start(data_dir=folder / "old")
+        self.broker.ask("tenant", "set", "a", "--max-sessions", "1")
+        self.client("a", "meter", **DURABLE).publish_acked("state", b"kept", retain=True)
+        self.broker.ask("backup", folder / "copy")
+        self.broker.end(signal.SIGKILL)
+        restored = troupe("restore", folder / "copy", "--data-dir", folder / "new")
+        self.assertEqual(0, restored.returncode, restored.stderr)
+        for name in ("old", "new"):
+            self.start(tenants="", data_dir=folder / name)
+            self.client("a", "other", code=QUOTA_EXCEEDED)
+            self.client("b", "meter", code=IDENTIFIER_NOT_VALID, **DURABLE)
+            meter = self.client("a", "meter", **DURABLE)
+            self.assertTrue(meter.session_present)
+            meter.subscribe("state")
+            self.assertEqual([("state", b"kept")], meter.take(1))
+            self.broker.end()
+
+
+class Isolation(TenantCase):
+    def test_the_tenant_comes_from_the_user_or_the_listener(self) -> None:
+        users = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "users"
+        password = users.with_name("password")
+        password.write_text("secret")
+        for name, *options in (("filed", "--namespace", "b"), ("filed", "--replace"),
+                               ("lost", "--namespace", "nowhere")):
+            added = troupe("passwd", "add", users, name, "--password-file", password,
+                           "--algorithm", "bcrypt", "--bcrypt-cost", "4", *options)
+            self.assertEqual(0, added.returncode, added.stderr)
+        self.start(f"auth.users.file={users}", "listeners.tcp.b.enable_authn=true",
+                   *listeners_of("nowhere"))
+        api = self.api()
+        api.post(USERS, {"user_id": "ann", "password": "secret", "namespace": "c"}, 400)
+        api.post(USERS, {"user_id": "ann", "password": "secret", "namespace": "a"}, 201)
+        api.post(USERS.replace("users", "import_users"), b"user_id,password\nann,secret\n", 204)
+
+        ann = self.client("default", "1", user="ann", password="secret")
+        self.client("default", "2", user="filed", password="secret")
+        self.client("b", "3")
+        self.client("default", "4")
+        self.client("a", "5", user="filed")  # This listener does not verify the name.
+        self.assertEqual({"1": "a", "2": "b", "3": "b", "4": None, "5": "a"},
+                         {x["clientid"]: x["namespace"] for x in api.get("/clients")["data"]})
+        self.assertEqual(2, api.get("/clients?namespace=a")["meta"]["count"])
+        self.client("b", "6", user="ann", password="secret", code=NOT_AUTHORIZED)
+        self.client("default", "7", user="lost", password="secret", code=NOT_AUTHORIZED)
+        self.client("nowhere", "8", code=NOT_AUTHORIZED)
+        api.put(f"{USERS}/ann", {"namespace": "b"})
+        self.assertEqual(NOT_AUTHORIZED, disconnect_reason(ann))
+
+    def test_every_kind_of_topic_is_mounted(self) -> None:
+        self.start()
+        office = self.client("default", "office")
+        office.subscribe("#")
+        office.subscribe("$reply/#")
+        readers = {name: self.client(name, f"{name}-reader") for name in "ab"}
+        members = {name: self.client(name, f"{name}-member") for name in "ab"}
+        for name in "ab":
+            for topic_filter in ("#", "$SYS/#", "$reply/#"):
+                readers[name].subscribe(topic_filter)
+            members[name].subscribe("$share/group/work")
+        writer = self.client("a", "writer", will=Will("will", "gone"))
+
+        def check(topic: str, payload: bytes) -> None:
+            self.assertEqual([(f"a/{topic}", payload)], office.take(1))
+            self.assertEqual([(topic, payload)], readers["a"].take(1))
+        for topic, retain in (("b/work", False), ("work", False), ("state", True),
+                              ("$other/x", False)):
+            writer.publish_acked(topic, b"1", retain)
+            check(topic, b"1")
+        self.assertEqual([("work", b"1")], members["a"].take(1))
+        writer.publish_acked("$delayed/1/later", b"2")
+        check("later", b"2")
+        writer.publish_acked("$reply/answer", b"3")  # It reaches only the head office.
+        self.assertEqual([("$reply/answer", b"3")], office.take(1))
+        writer.socket.close()
+        check("will", b"gone")
+
+        # A filter `b/#` matches the first two, which are not below `b/`.
+        for topic in ("b", "b/", "$reply/question", "a/end", "b/end", "b/work"):
+            office.publish_acked(topic, b"4")
+        self.assertEqual([("end", b"4")], readers["a"].take(1))
+        self.assertEqual([("end", b"4"), ("work", b"4")], readers["b"].take(2))
+        self.assertEqual([("work", b"4")], members["b"].take(1))
+        members["b"].publish_acked("$reply/kept", b"5", retain=True)
+        self.assertEqual(["a/state", "b/$reply/kept"],
+                         sorted(x["topic"] for x in self.broker.ask("retained", "list")))
+
+    def test_a_topic_that_is_too_long_with_its_prefix_is_refused(self) -> None:
+        self.start()
+        longest = "t" * 65_535
+        self.client("a", "will", will=Will(longest, ""), code=0x90)
+        client = self.client("a", "writer")
+        client.subscribe(longest, code=0x8F)
+        client.subscribe("#")
+        self.assertEqual(0x90, client.publish_acked(longest, b"1"))
+        client.publish(longest[2:], b"2")
+        self.assertEqual([(longest[2:], b"2")], client.take(1))
+
+    def test_no_session_passes_between_tenants_even_without_the_owner_check(self) -> None:
+        self.start("mqtt.session_owner_check=false", "listeners.tcp.default.mountpoint=a/")
+        for number, (user, options) in enumerate(
+                (user, options) for user in (None, "same") for options in ({}, DURABLE)):
+            owner = self.client("a", f"id-{number}", user=user, **options)
+            for listener in ("b", "default"):
+                for clean in (True, False):
+                    self.client(listener, f"id-{number}", user=user, clean=clean,
+                                code=IDENTIFIER_NOT_VALID)
+            owner.ping()
+            owner.socket.close()
+        self.wait_for("connections", "a", 0)
+        self.client("b", "id-1", code=IDENTIFIER_NOT_VALID)
+        self.assertTrue(self.client("a", "id-1", **DURABLE).session_present)
+        self.client("default", "office")
+        self.client("a", "office", code=IDENTIFIER_NOT_VALID)
+
+
+class Limits(TenantCase):
+    def test_max_sessions_counts_stored_sessions_and_allows_takeovers(self) -> None:
+        self.start()
+        self.client("a", "transient")
+        self.client("a", "will", will="gone")
+        self.client("a", "stored", **DURABLE).socket.close()
+        self.broker.ask("tenant", "set", "a", "--max-sessions", "3")
+        self.wait_for("connections", "a", 2)
+        self.client("a", "new", code=QUOTA_EXCEEDED)
+        self.client("a", "new", code=QUOTA_EXCEEDED, **DURABLE)
+        self.enterContext(Client(self.broker.port_of("tcp:a"), 4)).connect("old", code=3)
+        self.client("b", "new")
+        self.assertEqual(3, tenant_metric(self.broker, "connections_refused", "a"))
+
+        transient = self.client("a", "transient")
+        self.client("a", "will")
+        self.assertTrue(self.client("a", "stored", **DURABLE).session_present)
+        self.assertFalse(self.client("a", "stored").session_present)
+        self.wait_for("sessions", "a", 3)
+        self.assertEqual({"count": 3}, self.api().get("/mt/ns/a/client_count"))
+        transient.socket.close()
+        self.wait_for("sessions", "a", 2)
+        self.client("a", "next")
+
+    def test_simultaneous_logins_do_not_exceed_max_sessions(self) -> None:
+        self.start()
+        self.broker.ask("tenant", "set", "a", "--max-sessions", "5")
+        clients = [self.enterContext(Client(self.broker.port_of("tcp:a"), 4)) for _ in range(60)]
+        for number, client in enumerate(clients):
+            client.send_data(connect_packet(4, f"id-{number}", clean=False))
+        accepted = [x.expect(CONNACK)[1] for x in clients].count(0)
+        self.assertIn(accepted, range(1, 6))
+        self.wait_for("sessions", "a", accepted)
+
+    def test_a_rate_holds_back_only_the_publishers_of_its_tenant(self) -> None:
+        self.start()
+        key = self.enterContext(api_with_key(self.broker, "a", "--role", "ns:a::publisher"))
+        for round_number, (option, rate) in enumerate((("--messages-rate", "1/1h"),
+                                                       ("--bytes-rate", "100B/1h"))):
+            self.broker.ask("tenant", "set", "a", option, rate)
+            reader = self.client("a", "reader")
+            reader.subscribe("t")
+            self.client("a", "first").publish_acked("t", b"1" * 80)
+            limited = tenant_metric(self.broker, "rate_limited", "a") or 0
+            second = self.client("a", "second")  # A new connection gets no new tokens.
+            second.send_data(publish_packet(5, "t", b"2" * 80, 1))
+            self.wait_for("rate_limited", "a", limited + 1)
+            status, _, headers = key.ask("POST", "/publish", {"topic": "t", "payload": "3"})
+            self.assertEqual(429, status)
+            self.assertGreater(int(headers["Retry-After"]), 60)
+
+            self.assertEqual(0x10, self.client("b", "other").publish_acked("t", b"4" * 200))
+            self.assertEqual([("t", b"1" * 80)], reader.take(1))
+            reader.ping()  # Nothing else has come, and the reader does not wait.
+            self.broker.ask("tenant", "set", "a", option, "infinity")
+            second.expect(PUBACK)
+            self.assertEqual([("t", b"2" * 80)], reader.take(1))
+            for metric, each_round in (("messages_received", 2), ("messages_sent", 2),
+                                       ("bytes_received", 160), ("bytes_sent", 160)):
+                self.assertEqual(each_round * (round_number + 1),
+                                 tenant_metric(self.broker, metric, "a"), metric)
+
+    def test_publishers_share_a_rate_and_lose_nothing(self) -> None:
+        self.start()
+        reader = self.client("a", "reader")
+        reader.subscribe("#")
+        writers = [self.client("a", f"writer-{number}") for number in range(3)]
+        began = time.monotonic()
+        self.broker.ask("tenant", "set", "a", "--messages-rate", "10/100ms")
+        for number, writer in enumerate(writers):
+            writer.send_data(b"".join(publish_packet(5, str(number), bytes([i]))
+                                      for i in range(20)))
+        taken = reader.take(60)
+        self.assertGreater(time.monotonic() - began, 0.45)  # A slow machine only takes longer.
+        self.assertEqual([bytes([i]) for i in range(20)], [x for topic, x in taken if topic == "1"])
+
+
+if __name__ == "__main__":
+    unittest.main()
