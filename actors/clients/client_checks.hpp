@@ -23,6 +23,8 @@ public:
   /// From now on, and for whoever is connected.
   void set_access(std::shared_ptr<const access_control> to);
   void set_bans(std::shared_ptr<const auth::ban_list> to);
+  /// Checks the bans and the tenant of each connected client.
+  void check_admission() { begin(false); }
 
 private:
   /// One time past all clients.

@@ -30,6 +30,7 @@ struct client_info {
   std::chrono::seconds connected_for{0};
   std::chrono::milliseconds blocked_for{0}; ///< its socket takes nothing
   std::string mountpoint;
+  std::string tenant; ///< empty: none
   bool superuser = false;
   bool paced = false;              ///< it sent more than it may, and waits
   std::string certificate_name;    ///< of a TLS client

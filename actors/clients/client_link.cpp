@@ -62,6 +62,12 @@ protocol::delivery
 client_link::for_this_client(const protocol::message& message,
                              protocol::delivery how) {
   how.topic_prefix = prefix_of(message.topic());
+  if (account_ && account_->membership) {
+    auto& tenant = account_->membership->tenant();
+    tenant.count(here().index(), tenant_counter::messages_sent);
+    tenant.count(here().index(), tenant_counter::bytes_sent,
+                 message.payload().size());
+  }
   return aliases_ && aliases_->gives()
            ? aliases_->name(message, how, version_, packet_limit_)
            : how;

@@ -46,6 +46,15 @@ public:
     return account_ ? std::string_view{account_->mountpoint}
                     : std::string_view{};
   }
+  /// Empty for a client of the head office.
+  std::string_view tenant_name() const noexcept {
+    return account_ ? std::string_view{account_->tenant} : std::string_view{};
+  }
+  /// A tenant's filter `NAME/#` also matches the topics `NAME` and `NAME/`,
+  /// which are not the tenant's.
+  bool is_outside_tenant(std::string_view topic) const noexcept {
+    return topic.size() <= mount_size_ && !tenant_name().empty();
+  }
   /// Bytes of `topic`'s front that are its mountpoint.
   std::uint16_t prefix_of(std::string_view topic) const noexcept {
     return mount_size_ != 0 && topic.starts_with(mount()) ? mount_size_

@@ -68,6 +68,7 @@ std::optional<client_info> connection::describe() const {
   x.bytes_sent = writer_.bytes_sent();
   x.blocked_for = blocked_for();
   x.mountpoint = mount();
+  x.tenant = tenant_name();
   x.superuser = account().superuser;
   x.paced = paced();
   if (certificate_) {
@@ -325,6 +326,8 @@ void connection::close_socket() {
 
 void connection::leave_reactor() {
   const caf::strong_actor_ptr keep{ctrl()};
+  if (const auto& member = current_account().membership)
+    member->leave();
   here().clients().leave(self_);
   quit();
 }

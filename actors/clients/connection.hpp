@@ -208,6 +208,14 @@ private:
   void give_way();
   void finish_redirect();
   void count_flapping(const std::string& client_id);
+  // connection_tenant.cpp
+  void reserve_tenant_session(shard::claim_command& claim) const;
+  /// Whether the packet is a PUBLISH that has to wait for the tenant's rates.
+  bool waits_for_tenant(const protocol::frame& in);
+  void count_for_tenant(const protocol::publish_packet& in) const;
+  /// Follows a change of the tenant.
+  /// @returns false if the tenant was deleted, and the connection has ended.
+  bool check_tenant();
   // connection_claim.cpp
   /// Whether the packet has to wait for the commit of an early claim.
   bool waits_for_claim(const protocol::frame& in);

@@ -363,7 +363,7 @@ void connection::check_again(bool rules) {
           ban->reason.empty() ? "banned" : "banned: " + ban->reason);
     return;
   }
-  if (!rules)
+  if (!check_tenant() || !rules)
     return;
   const auto& access = here().access();
   if (scope_.options().authentication && account().by

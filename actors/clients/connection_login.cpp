@@ -52,7 +52,8 @@ login_surroundings connection::surroundings() const {
           .disk_faulty = shared.disk_faulty.load(std::memory_order_relaxed),
           .now = here().now(),
           .stored_now = shared.as_stored(here().now()),
-          .wall_ms = shared.options.world.wall_ms()};
+          .wall_ms = shared.options.world.wall_ms(),
+          .tenants = &shared.tenants};
 }
 
 auth::identity connection::identity() const {
@@ -198,6 +199,7 @@ void connection::claim_session(shard::time_point fresh_until) {
   auto command = login_->command(self_);
   command.fresh_until = fresh_until;
   command.any_user = !limits().session_owner_check;
+  reserve_tenant_session(command);
   if (command.will && command.will->message->origin().empty())
     command.will->message = with_origin(here(), *command.will->message, *this);
   if (command.will && scope_.options().authorization
@@ -272,6 +274,9 @@ void connection::begin_session(const shard::claim_granted& grant) {
   const auto& said = over->said();
   account_ = over->take_account();
   mount_size_ = static_cast<std::uint16_t>(account_->mountpoint.size());
+  if (account_->membership) // Only a single node has sessions without a row.
+    account_->membership->connect(grant.epoch != 0
+                                  || here().shared().clustered());
   if (account_->empty())
     account_.reset();
   keep_alive_ = said.keep_alive;
@@ -298,8 +303,10 @@ void connection::begin_session(const shard::claim_granted& grant) {
   setup.version = version_;
   setup.bridge = said.bridge;
   setup.has_will = said.will != nullptr;
-  setup.has_user = limits().session_owner_check
-                   && (account().user_name || !account().mountpoint.empty());
+  setup.has_user =
+    !tenant_name().empty()
+    || (limits().session_owner_check
+        && (account().user_name || !account().mountpoint.empty()));
   auto made =
     spawn_pinned<session>(here().shared().system, here(), std::move(setup));
   here().clients().set_session(self_, made.self, std::move(made.handle));
@@ -404,8 +411,13 @@ void connection::handle(const claim_refused& x) {
   else if (login_ && x.other_user) {
     count(here().numbers().connect_other_user);
     carry_out(login_->not_the_owner());
-  } else if (login_)
+  } else if (login_) {
+    if (const auto& member = login_->account().membership;
+        member && member->found_no_room())
+      member->tenant().count(here().index(),
+                             tenant_counter::connections_refused);
     carry_out(login_->no_room());
+  }
 }
 
 // ---- words to the client ---------------------------------------------------

@@ -37,6 +37,8 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
       break;
     if (claim_ != claim_state::committed && waits_for_claim(*frame.value()))
       break;
+    if (mount_size_ != 0 && waits_for_tenant(*frame.value()))
+      break;
     // The client must not get as new what it published itself before
     // [MQTT-3.3.1-11].
     behind_publications_ = frame.value()->type() == packet_type::subscribe
@@ -175,6 +177,8 @@ bool connection::on_publish(const protocol::frame& in) {
     close(reason_code::not_authorized, "a PUBLISH is not authorized");
     return false;
   }
+  if (mount_size_ != 0)
+    count_for_tenant(packet);
   if (scope_.options().messages_rate.count != 0)
     charge(1, 0);
   if (auto* looked_at = here().watched())

@@ -105,6 +105,8 @@ bool connection::waits_for_feeds(const protocol::frame& in) {
       if (!parsed)
         return;
       const auto filter = session_->mounted(parsed.value().filter, room);
+      if (filter.size() > mounted_topic_max) // The session refuses it.
+        return;
       const bool adds =
         adds_routes
         && parsed.value().what != protocol::subscription_filter::kind::shared;

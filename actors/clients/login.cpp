@@ -3,6 +3,7 @@
 #include "actors/clients/end_reasons.hpp"
 #include "actors/clients/fresh_claims.hpp"
 #include "auth/placeholders.hpp"
+#include "auth/tenant_name.hpp"
 #include "protocol/topic.hpp"
 
 #include <algorithm>
@@ -269,12 +270,42 @@ login::step login::verified(const auth::chain_answer& answer,
 
 // ---- what it may have ------------------------------------------------------
 
+login::objection login::join_tenant(const login_surroundings& at) {
+  const auto denied = [](std::string cause) {
+    constexpr auto why = reason_code::not_authorized;
+    return refusal{why, std::move(cause), std::string{told_of(why, {})}};
+  };
+  const auto& of_listener = at.listener.options().tenant;
+  auto& name = account_->tenant;
+  if (name.empty())
+    name = of_listener;
+  if (name.empty())
+    return std::nullopt;
+  if (!auth::is_tenant_name(name))
+    return denied("the client's tenant is not valid: "
+                  + std::string{auth::tenant_name_help});
+  if (!of_listener.empty() && name != of_listener)
+    return denied("the client belongs to the tenant " + name
+                  + ", but the listener is for the tenant " + of_listener);
+  auto found = at.tenants == nullptr ? nullptr : at.tenants->find(name);
+  if (!found)
+    return denied("the client's tenant " + name
+                  + " does not exist; see troupe ctl tenant create");
+  account_->membership = std::make_unique<tenant_member>(std::move(found));
+  return std::nullopt;
+}
+
 login::objection login::mount(const login_surroundings& at) {
-  const auto& pattern = at.listener.options().mountpoint;
+  // This is how a configuration of EMQX mounts a tenant.
+  constexpr std::string_view tenant_level = "${client_attrs.tns}/";
+  std::string_view pattern = at.listener.options().mountpoint;
+  account_->mountpoint = auth::tenant_prefix(account_->tenant);
+  if (account_->membership && pattern.starts_with(tenant_level))
+    pattern.remove_prefix(tenant_level.size());
   if (pattern.empty())
     return std::nullopt;
   auto made = auth::filled(pattern, identity(at));
-  if (!made)
+  if (!made || account_->mountpoint.size() + made->size() >= mounted_topic_max)
     return no(reason_code::client_identifier_not_valid,
               pattern.find(auth::client_attributes::placeholder_prefix)
                   == std::string::npos
@@ -282,13 +313,15 @@ login::objection login::mount(const login_surroundings& at) {
                   "listener's mountpoint"
                 : "a name or attribute of the client is missing, or cannot be "
                   "used in the listener's mountpoint");
-  account_->mountpoint = std::move(*made);
+  account_->mountpoint += *made;
   return std::nullopt;
 }
 
 login::step login::admit(const login_surroundings& at) {
   // By now its name may be another: that of SCRAM, or of a certificate.
   if (auto found = banned(at))
+    return std::move(*found);
+  if (auto found = join_tenant(at))
     return std::move(*found);
   if (auto found = mount(at))
     return std::move(*found);
@@ -326,6 +359,9 @@ login::step login::will_decided(bool allowed, const login_surroundings& at) {
     const auto [delay, behind] = split_will(message->topic());
     const auto topic =
       std::string{delay} + account_->mountpoint + std::string{behind};
+    if (topic.size() > mounted_topic_max)
+      return no(reason_code::topic_name_invalid,
+                "the Will Topic has more than 65535 bytes with the mountpoint");
     auto made = message->parts();
     made.topic = topic;
     message = protocol::message::make(made);
@@ -348,7 +384,7 @@ shard::claim_command login::command(shard::client_ref who) const {
     made.user = nobody;
   else
     made.user = std::make_shared<const shard::session_user>(
-      shard::session_user{name, account_->mountpoint});
+      shard::session_user{name, account_->mountpoint, account_->tenant});
   return made;
 }
 
@@ -390,7 +426,10 @@ login::refusal login::no_room() {
   return no(said_.version == protocol_version::mqtt_5_0
               ? reason_code::quota_exceeded
               : reason_code::server_unavailable,
-            "the disk is full: no new durable session can be created");
+            account_->membership && account_->membership->found_no_room()
+              ? "the tenant " + account_->tenant
+                  + " has reached its max_sessions"
+              : "the disk is full: no new durable session can be created");
 }
 
 // ---- time ------------------------------------------------------------------

@@ -5,6 +5,7 @@
 #include "actors/clients/auth_exchange.hpp"
 #include "actors/clients/listener_options.hpp"
 #include "actors/observation/overload_rules.hpp"
+#include "actors/tenants/tenant_table.hpp"
 #include "shard/command.hpp"
 
 #include <chrono>
@@ -21,11 +22,15 @@ struct claim_granted;
 
 namespace troupe::actors {
 
+/// The bytes that a topic or filter may have together with its mountpoint.
+inline constexpr std::size_t mounted_topic_max = 0xFFFF;
+
 /// As whom a client is connected.
 struct client_account {
   std::optional<std::string> user_name;
   std::string mountpoint; ///< in front of all its topics; empty: nothing
   std::string tenant;     ///< empty: none
+  std::unique_ptr<tenant_member> membership; ///< null: no tenant
   bool superuser = false;
   std::uint64_t version = 0; ///< of the account, as `auth::account`
   std::shared_ptr<const auth::authenticator> by; ///< null: nobody knew it
@@ -66,6 +71,7 @@ struct login_surroundings {
   std::chrono::steady_clock::time_point now;
   std::chrono::steady_clock::time_point stored_now; ///< as it is stored
   std::int64_t wall_ms;
+  const tenant_table* tenants = nullptr; ///< null: there are none
 };
 
 /// The rules of a login as a plain state machine: it is told what came, and
@@ -124,7 +130,7 @@ public:
   static refusal authorization_failed(auth::decision failure);
   /// A later CONNECT with the same Client Identifier claimed the session.
   refusal superseded();
-  /// The shard has no room for another durable session.
+  /// The tenant or the disk has no room for another session.
   refusal no_room();
   /// The session of the Client Identifier belongs to another user.
   refusal not_the_owner();
@@ -232,6 +238,7 @@ private:
   /// Takes over what an authenticator or a method says about the client.
   objection take_account_of(const auth::account& who,
                             const login_surroundings& at);
+  objection join_tenant(const login_surroundings& at);
   objection mount(const login_surroundings& at);
   step claim_session(const login_surroundings& at);
   static refusal drained(const login_surroundings& at,

@@ -29,6 +29,11 @@ public:
     go_on_at_ = std::max(messages_.ready_at(1, now), bytes_.ready_at(1, now));
     return begin(cause::rate);
   }
+  /// The rate of the client's tenant allows the next packet only then.
+  void wait_until(time_point until) noexcept {
+    go_on_at_ = until;
+    begin(cause::rate);
+  }
   /// Too much waits in the node. @returns as `charge`.
   bool slow_down(time_point until) noexcept {
     go_on_at_ = std::max(go_on_at_, until);

@@ -64,7 +64,8 @@ session::deliver(const message_ptr& message, message_ptr* last,
     && !reads_retained_ && !behind_notes() && rules_.queued() == 0
     && !here().watchful() && connection_->writable() && !message->has_expiry()
     && connection_->packet_limit() == protocol::no_packet_limit
-    && !is_local(*message, options);
+    && !is_local(*message, options)
+    && !connection_->is_outside_tenant(message->topic());
   if (!direct) [[unlikely]] {
     deliver_with_state(message, last, position, options, identifier, group,
                        more_identifiers);
@@ -222,6 +223,12 @@ bool session::expired_or_too_large(const outbound& x) {
   if (x.message->expired(here().now())) {
     count(here().numbers().drop_expired); // [MQTT-3.3.2-5]
     note_drop(x.message, drop_reason::expired, x.position);
+    done_for_group(x);
+    return true;
+  }
+  if (connection_->is_outside_tenant(x.message->topic())) {
+    count_drop(here().numbers(), drop_reason::not_allowed);
+    note_drop(x.message, drop_reason::not_allowed, x.position);
     done_for_group(x);
     return true;
   }

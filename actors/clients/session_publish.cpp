@@ -45,7 +45,10 @@ bool is_failure(reason_code x) noexcept {
 
 std::string_view session::mounted(std::string_view topic,
                                   std::string& room) const {
-  if (connection_->mount().empty() || topic.starts_with(reply_topics))
+  // A tenant must not read the answers that devices of others send.
+  if (connection_->mount().empty()
+      || (topic.starts_with(reply_topics)
+          && connection_->tenant_name().empty()))
     return topic;
   return room.assign(connection_->mount()).append(topic);
 }
@@ -60,6 +63,14 @@ reason_code session::on_publish(const protocol::publish_packet& in,
     {limits.max_qos_allowed, limits.retain_available, limits.delayed_enable,
      limits.max_topic_levels, client_id_},
     allowed);
+  if (answer.what == way::direct
+      && connection_->mount().size() + answer.topic.size()
+           > mounted_topic_max) {
+    // Before MQTT 5, a refusal would be acknowledged like a success.
+    answer.what =
+      version_ == protocol_version::mqtt_5_0 ? way::refuse : way::close;
+    answer.reason = reason_code::topic_name_invalid;
+  }
   if (answer.what == way::close)
     return answer.reason;
   count(numbers.messages_received);
@@ -76,7 +87,10 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   }
 
   std::string room;
-  const auto topic = mounted(answer.topic, room);
+  // An answer to an HTTP request leaves the tenant, unless it is to be kept.
+  const bool is_answer = answer.topic.starts_with(reply_topics) && !in.retain
+                         && answer.delay_seconds == 0;
+  const auto topic = is_answer ? answer.topic : mounted(answer.topic, room);
   protocol::message_options made;
   made.topic = topic;
   made.payload = in.payload;

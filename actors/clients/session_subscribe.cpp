@@ -130,6 +130,8 @@ reason_code session::subscribe_one(const protocol::subscription_request& in,
     return reason_code::topic_filter_invalid;
   std::string room;
   what.filter = mounted(what.filter, room);
+  if (what.filter.size() > mounted_topic_max)
+    return reason_code::topic_filter_invalid;
   if (durable_ && here().shared().disk_full.load(std::memory_order_relaxed))
     return reason_code::quota_exceeded;
   if (limits.max_subscriptions != 0

@@ -65,6 +65,8 @@ public:
   void add(const session& its, std::string_view filter) {
     std::string room;
     filter_ = its.mounted(filter, room);
+    if (filter_.size() > mounted_topic_max) // The session refuses it.
+      return;
     on_ = &its.here();
     on_->add_route(filter_);
     const auto done = std::make_shared<std::promise<void>>();

@@ -12,12 +12,16 @@ void tenant_state::configure(const std::optional<tenant_limits>& limits,
   if (!limits)
     return;
   max_sessions_ = limits->max_sessions;
+  const bool rates_change =
+    messages_.rate() != limits->messages || bytes_.rate() != limits->bytes;
   // A new rate begins with a full bucket, without the debt of the old one.
   if (messages_.rate() != limits->messages)
     messages_ = {limits->messages, now};
   if (bytes_.rate() != limits->bytes)
     bytes_ = {limits->bytes, now};
   has_rates_ = limits->messages.limits() || limits->bytes.limits();
+  if (rates_change)
+    ++rates_revision_;
 }
 
 tenant_state::time_point tenant_state::charge(std::uint64_t messages,
@@ -89,6 +93,15 @@ void tenant_member::connect(bool is_stored) {
   counts_session_ = !is_stored;
   if (counts_session_)
     ++of.sessions_;
+}
+
+tenant_state::time_point
+tenant_member::publish_due(std::size_t bytes, tenant_state::time_point now) {
+  if (!publish_due_ || waits_for_old_rate()) {
+    rates_revision_ = tenant_->rates_revision_.load();
+    publish_due_ = tenant_->charge(1, bytes, now);
+  }
+  return *publish_due_;
 }
 
 void tenant_member::leave() {

@@ -86,6 +86,7 @@ private:
   const std::string name_;
   std::atomic<bool> is_active_{false};
   std::atomic<bool> has_rates_{false};
+  std::atomic<std::uint32_t> rates_revision_{0};
   mutable std::mutex mutex_; ///< guards all members below
   std::optional<std::uint64_t> max_sessions_;
   base::token_bucket messages_{{}, {}};
@@ -117,11 +118,19 @@ public:
   /// Gives back all that this client counts for.
   void leave();
 
-  /// The tokens for the client's next PUBLISH packet have been taken.
-  bool has_paid = false;
+  /// When the client's next PUBLISH packet may be handled. Until `published`,
+  /// it takes the packet's tokens only once, unless the rates have changed.
+  tenant_state::time_point publish_due(std::size_t bytes,
+                                       tenant_state::time_point now);
+  void published() noexcept { publish_due_.reset(); }
+  bool waits_for_old_rate() const noexcept {
+    return publish_due_ && rates_revision_ != tenant_->rates_revision_.load();
+  }
 
 private:
   std::shared_ptr<tenant_state> tenant_;
+  std::optional<tenant_state::time_point> publish_due_;
+  std::uint32_t rates_revision_ = 0; ///< of `publish_due_`
   room room_ = room::unlimited;
   bool is_connected_ = false;
   bool counts_session_ = false;

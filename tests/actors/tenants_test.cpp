@@ -2,6 +2,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+BOOST_AUTO_TEST_SUITE(tenants_test)
+
 namespace {
 
 using namespace std::chrono_literals;
@@ -58,3 +60,5 @@ BOOST_AUTO_TEST_CASE(the_publishers_of_a_tenant_wait_one_behind_the_other) {
   BOOST_TEST((state.charge_if_ready(1, 1, later) == later + 2'001ms));
   BOOST_TEST((state.charge(1, 1, later) == later + 2'001ms));
 }
+
+BOOST_AUTO_TEST_SUITE_END()
