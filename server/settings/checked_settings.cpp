@@ -24,6 +24,11 @@ check_settings(const config::settings& settings, const std::string& file,
           [&] { checked.listeners = listeners_of(settings, listeners); });
   attempt(problems, [&] { checked.https = https_context_of(settings, https); });
   attempt(problems, [&] { checked.keys = encryption_keys_of(settings); });
+  if (is_key_file_public(settings))
+    checked.accounts.warnings.push_back({settings.storage.encryption_key_file,
+                                         "storage.encryption_key_file",
+                                         "every user of this machine may read "
+                                         "the key file: run chmod o-r on it"});
   attempt(problems, [&] { membership::check(settings); });
   for (const auto& proxy : settings.http.trusted_proxies.texts)
     if (const auto parsed = auth::network::parse(proxy);

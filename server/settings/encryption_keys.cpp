@@ -42,4 +42,12 @@ encryption_keys_of(const config::settings& settings) {
   return std::make_shared<const storage::key_ring>(std::move(*keys));
 }
 
+bool is_key_file_public(const config::settings& settings) {
+  using std::filesystem::perms;
+  std::error_code error;
+  const auto status =
+    std::filesystem::status(settings.storage.encryption_key_file, error);
+  return !error && (status.permissions() & perms::others_read) != perms::none;
+}
+
 } // namespace troupe::server

@@ -14,4 +14,7 @@ namespace troupe::server {
 std::shared_ptr<const storage::key_ring>
 encryption_keys_of(const config::settings& settings);
 
+/// Whether a key file is set, and every user of the machine may read it.
+bool is_key_file_public(const config::settings& settings);
+
 } // namespace troupe::server

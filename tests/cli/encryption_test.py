@@ -138,6 +138,13 @@ class SingleNodeTest(EncryptionCase):
                             code=EXIT_CONFIGURATION, says="is in the data directory")
         self.assert_serves_payload(self.start(self.key_setting))
 
+    def test_a_key_file_that_every_user_may_read_gets_a_warning(self) -> None:
+        self.create_key(self.keys)
+        check = ("config", "check", "-d", self.data, "--set", self.key_setting)
+        self.assertNotIn("chmod", self.run_troupe(*check))
+        self.keys.chmod(0o644)
+        self.run_troupe(*check, says="chmod o-r")
+
     def test_create_key_refuses_an_unknown_cipher_and_another_kind_of_file(self) -> None:
         self.run_troupe("encryption", "create-key", self.keys, "--cipher", "des",
                         code=EXIT_USAGE, says="sm4-ctr")
