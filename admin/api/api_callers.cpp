@@ -53,6 +53,8 @@ bool is_local_program(const http_request& request) {
 }
 
 api_result refusal_of(const base::error& error) {
+  if (error.kind == base::error_kind::not_found)
+    return api_result::failure(404, "NOT_FOUND", error.message);
   return error.kind == base::error_kind::forbidden
            ? api_result::failure(403, "UNAUTHORIZED_ROLE", error.message)
            : api_result::failure(400, "BAD_REQUEST", error.message);

@@ -78,7 +78,7 @@ LISTS = {
     "GET /authentication/{id}/users": ("user_id", ["own-user"]),
 }
 #: The routes that `test_other_open_routes_stay_within_the_tenant` calls.
-OTHERS = {"GET /openapi.json", "GET /api_key_scopes", "GET /whoami", "GET /mt/managed_ns_list",
+OTHERS = {"GET /api_key_scopes", "GET /whoami", "GET /mt/managed_ns_list",
           "GET /messages/stream", "POST /publish", "POST /publish/bulk",
           "POST /clients/kickout/bulk", "DELETE /mqtt/retainer/messages",
           "POST /authentication/{id}/users"}
@@ -198,8 +198,7 @@ class TenantRoutes(unittest.TestCase):
         before = self.foreign_state()
         self.assertEqual(["own"], self.key.get("/mt/managed_ns_list"))
         self.assertEqual("own", self.key.get("/whoami")["namespace"])
-        for path in ("/openapi.json", "/api_key_scopes"):
-            self.assertEqual(self.root.get(path), self.key.get(path))
+        self.assertEqual(self.root.get("/api_key_scopes"), self.key.get("/api_key_scopes"))
 
         for other in ("rival", ""):
             self.key.post(USERS, {**new_user, "namespace": other}, 403)

@@ -29,8 +29,7 @@ constexpr api_call calls[] = {
    .summary = "Get the OpenAPI document that describes all calls",
    .access = api_access::anybody,
    .answer = &document,
-   .outcomes = outcomes,
-   .tenants = api_tenancy::no_data},
+   .outcomes = outcomes},
 };
 
 } // namespace document_routes
