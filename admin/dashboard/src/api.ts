@@ -1,9 +1,11 @@
 // Calls of the HTTP API, relative to where this page was loaded from.
 
-import { end, session } from "./session";
+import { begin, end, session } from "./session";
 
 export class CallError extends Error {
-  constructor(readonly status: number, readonly code: string, message: string) {
+  /** @param details  all fields of the server's answer */
+  constructor(readonly status: number, readonly code: string, message: string,
+    readonly details: Record<string, unknown> = {}) {
     super(message);
   }
 }
@@ -51,10 +53,11 @@ async function send(method: string, to: string, body?: unknown, signal?: AbortSi
   });
   if (response.ok) return response;
   const text = await response.text();
-  let code = "", message = text.slice(0, 500);
+  let code = "", message = text.slice(0, 500), details = {};
   try {
     const error = JSON.parse(text) as { code?: string; message?: unknown };
     code = error.code ?? "";
+    details = error;
     message = typeof error.message === "string" ? error.message : JSON.stringify(error.message ?? error);
   } catch {
     // An intermediary answers in its own words.
@@ -62,7 +65,9 @@ async function send(method: string, to: string, body?: unknown, signal?: AbortSi
   // What was good is so no longer, or something is needed. Some calls are for people
   // only, and a key stays good.
   if (response.status === 401 && code !== "API_KEY_NOT_ALLOW" && proof === session.get()?.proof) end();
-  throw new CallError(response.status, code, message || `HTTP ${response.status}`);
+  const who = session.get();
+  if (code === "PASSWORD_EXPIRED" && who && who.proof === proof) begin({ ...who, passwordExpired: true });
+  throw new CallError(response.status, code, message || `HTTP ${response.status}`, details);
 }
 
 /** @param proof  another one than that of the session.

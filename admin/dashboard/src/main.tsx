@@ -7,6 +7,7 @@ import { call, CallError } from "./api";
 import { lazy } from "./parts/Lazy";
 import { listOf, Shell } from "./parts/Shell";
 import { Empty } from "./parts/Notice";
+import { ExpiredPassword } from "./parts/OwnPassword";
 import { AccessRules } from "./pages/AccessRules";
 import { Alarms } from "./pages/Alarms";
 import { Audit } from "./pages/Audit";
@@ -14,7 +15,6 @@ import { Bans } from "./pages/Bans";
 import { ClientPage } from "./pages/Client";
 import { Clients } from "./pages/Clients";
 import { Groups } from "./pages/Groups";
-import { Keys } from "./pages/Keys";
 import { Listeners } from "./pages/Listeners";
 import { Log } from "./pages/Log";
 import { Login } from "./pages/Login";
@@ -25,11 +25,12 @@ import { Topics } from "./pages/Topics";
 import { Troubles } from "./pages/Troubles";
 import { Users } from "./pages/Users";
 import { route } from "./route";
-import { begin, end, session } from "./session";
+import { begin, end, mayOpen, pageAt, session } from "./session";
 import { apply, language, loadTexts } from "./settings";
 import { t, type TextKey } from "./texts";
 
 const dataPages = () => import("./data/pages");
+const tenantPages = () => import("./pages/Tenants");
 const clusterPages = () => import("./cluster/pages");
 
 const pages: Record<string, [() => JSX.Element | null, TextKey]> = {
@@ -54,7 +55,9 @@ const pages: Record<string, [() => JSX.Element | null, TextKey]> = {
   users: [Users, "users.title"],
   rules: [AccessRules, "rules.title"],
   bans: [Bans, "bans.title"],
-  keys: [Keys, "keys.title"],
+  keys: [lazy(() => import("./pages/Keys"), "Keys"), "keys.title"],
+  tenants: [lazy(tenantPages, "Tenants"), "tenants.title"],
+  tenant: [lazy(tenantPages, "OwnTenant"), "overview.title"],
   nodes: [lazy(clusterPages, "ClusterPage"), "nodes.title"],
   node: [lazy(clusterPages, "NodePage"), "node.name"],
   listeners: [Listeners, "listeners.title"],
@@ -62,15 +65,16 @@ const pages: Record<string, [() => JSX.Element | null, TextKey]> = {
 };
 
 function Page() {
-  const { page, subject } = route.use();
-  const [Shown, title] = pages[page] ?? [undefined, "error.no_page" as const];
+  const { page: asked, subject } = route.use();
+  const page = pageAt(asked);
+  const [Shown, title] = (mayOpen(page) ? pages[page] : undefined) ?? [undefined, "error.no_page" as const];
   const name = subject || t(title);
   useEffect(() => {
     document.title = `${name} – Troupe`;
   }, [name]);
   return (
     <Shell>
-      {!listOf[page] && <h1>{t(title)}</h1>}
+      {(!Shown || !listOf[page]) && <h1>{t(title)}</h1>}
       {Shown ? <Shown key={`${page}/${subject}`} /> : <Empty>{t("error.no_page_help")}</Empty>}
     </Shell>
   );
@@ -80,7 +84,8 @@ function Page() {
 async function look(): Promise<void> {
   try {
     await call("GET", "nodes");
-    begin({ proof: "", name: "", role: "viewer" });
+    // Another tab may have logged in meanwhile.
+    if (!session.get()) begin({ proof: "", name: "", role: "viewer" });
   } catch (error) {
     // 401 has ended the session already; whatever else is wrong, each page says it.
     if (!(error instanceof CallError && error.status === 401)) end();
@@ -92,7 +97,9 @@ function App() {
   const who = session.use();
   // The frame that the document came with stays until the server has answered.
   if (who === undefined) return <header><span class="brand">Troupe</span></header>;
-  return who === null ? <Login /> : <Page />;
+  if (who === null) return <Login />;
+  // Another tab may log in as another user, for whom nothing of this page is meant.
+  return who.passwordExpired ? <ExpiredPassword /> : <Page key={who.proof} />;
 }
 
 apply();

@@ -1,5 +1,5 @@
-// Who is logged in. What proves it lives as long as this tab and goes out as a header
-// only, so an address that somebody copies is worth nothing without it.
+// Who is logged in. The token is shared by the tabs of this browser and goes out as a
+// header only, so an address that somebody copies is worth nothing without it.
 
 import { store } from "./store";
 
@@ -8,16 +8,26 @@ export interface Session {
    * machine read. */
   proof: string;
   name: string;
+  /** Without the prefix that names a tenant. */
   role: string;
+  /** The tenant to which the role is limited. */
+  tenant?: string;
   /** Whether the server shows message payloads to this session. */
   payloads?: boolean;
+  /** Whether the user has a password here, and not in a directory. */
+  local?: boolean;
+  /** In milliseconds since 1970. */
+  passwordExpiresAt?: number;
+  /** The server allows nothing but changing the password. */
+  passwordExpired?: boolean;
 }
 
-const place = "troupe.session";
+// A proxy may serve several brokers below one origin, and none may get another's token.
+const place = `troupe.session${new URL(".", location.href).pathname}`;
 
 function stored(): Session | undefined {
   try {
-    const read = JSON.parse(sessionStorage.getItem(place) ?? "null") as Session | null;
+    const read = JSON.parse(localStorage.getItem(place) ?? "null") as Session | null;
     return read && typeof read.proof === "string" ? read : undefined;
   } catch {
     return undefined;
@@ -27,10 +37,21 @@ function stored(): Session | undefined {
 /** undefined: not known yet whether one has to log in; null: one has to. */
 export const session = store<Session | null | undefined>(stored());
 
+/** Whether a dashboard user is logged in, and not an API key. */
+export function isUser(): boolean {
+  return session.get()?.proof.startsWith("Bearer ") === true;
+}
+
+// Another tab has logged in or out. A tab that uses an API key keeps it.
+addEventListener("storage", (event) => {
+  if ((event.key === place || event.key === null) && (isUser() || !session.get()?.proof))
+    session.set(stored() ?? null);
+});
+
 export function begin(next: Session): void {
   try {
     // A token ends by itself; the secret of a key does not, and is never stored.
-    if (next.proof.startsWith("Bearer ")) sessionStorage.setItem(place, JSON.stringify(next));
+    if (next.proof.startsWith("Bearer ")) localStorage.setItem(place, JSON.stringify(next));
   } catch {
     // It holds until the page is loaded again.
   }
@@ -39,11 +60,22 @@ export function begin(next: Session): void {
 
 export function end(): void {
   try {
-    sessionStorage.removeItem(place);
+    if (stored()?.proof === session.get()?.proof) localStorage.removeItem(place);
   } catch {
     // Nothing was stored then.
   }
   session.set(null);
+}
+
+/** Splits a role such as `ns:north::viewer`. */
+export function splitRole(text: string): Pick<Session, "role" | "tenant"> {
+  const parts = /^ns:(.+)::(\w+)$/.exec(text);
+  return { role: parts?.[2] ?? text, tenant: parts?.[1] };
+}
+
+/** Undefined for the head office. */
+export function ownTenant(): string | undefined {
+  return session.get()?.tenant;
 }
 
 /** Whether the person may change anything. The server decides; this only hides
@@ -54,4 +86,18 @@ export function mayChange(): boolean {
 
 export function seesPayloads(): boolean {
   return mayChange() || session.get()?.payloads === true;
+}
+
+/** A tenant has only the pages whose routes filter by tenant. */
+export function mayOpen(page: string): boolean {
+  if (!ownTenant()) return page !== "tenant";
+  if (session.get()?.role === "publisher") return page === "tool";
+  if (page === "keys") return mayChange() && isUser();
+  if (page === "tool") return seesPayloads();
+  return ["tenant", "clients", "client", "topics", "retained", "users"].includes(page);
+}
+
+/** The page that an address names. A tenant begins at another page than the head office. */
+export function pageAt(page: string): string {
+  return page === "" && ownTenant() ? (mayOpen("tenant") ? "tenant" : "tool") : page;
 }

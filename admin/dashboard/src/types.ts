@@ -18,6 +18,7 @@ export interface Trouble {
 }
 
 export interface Client {
+  namespace?: string | null;
   clientid: string;
   username?: string | null;
   connected: boolean;
@@ -158,6 +159,7 @@ export interface Ban {
 }
 
 export interface Change {
+  detail?: string;
   id: string;
   kind: string;
   /** How many equal events within a minute this entry stands for. */
@@ -188,6 +190,8 @@ export interface Key {
 
 export interface Person {
   username: string;
+  backend?: "local" | "ldap";
+  mfa?: "none" | "pending" | "totp";
   role?: string;
   scopes?: string[];
   description?: string;

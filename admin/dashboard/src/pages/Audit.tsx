@@ -26,7 +26,7 @@ function Values({ of }: { of: Change }) {
   const said = (value: unknown) => (typeof value === "string" ? value : JSON.stringify(value, null, 1));
   const some = [["audit.before", of.before], ["audit.after", of.after]] as const;
   const there = some.filter(([, value]) => value !== undefined && value !== null);
-  if (there.length === 0) return <code>{readable(of.path)}</code>;
+  if (there.length === 0) return <><code>{readable(of.path)}</code> {of.detail}</>;
   return (
     <details>
       <summary><code>{readable(of.path)}</code></summary>

@@ -7,7 +7,7 @@ import { Facts, Table } from "../parts/Table";
 import { banFields, banOf } from "./Bans";
 import { Trace } from "./Trace";
 import { payloadText } from "../payload";
-import { seesPayloads } from "../session";
+import { ownTenant, seesPayloads } from "../session";
 import { go, link, refine, route } from "../route";
 import { bytes, clock, duration, moment, t, type TextKey } from "../texts";
 import type { Ban, Client, OpenMessage, Subscription } from "../types";
@@ -25,6 +25,7 @@ function Session({ of: x }: { of: Client }) {
   return (
     <Facts of={[
       ["client.user", x.username],
+      ["tenant.name", x.namespace],
       ["client.address", x.ip_address && `${x.ip_address}${x.port ? `:${x.port}` : ""}`],
       ["client.node", x.node],
       ["client.listener", x.listener],
@@ -110,11 +111,11 @@ const tabs: [tab: string, title: TextKey, at: string][] = [
 export function ClientPage() {
   const { subject: id, query } = route.use();
   const { value, error, again } = useAnswer<Client>(path`clients/${id}`, 5_000);
-  const bans = useAnswer<Page<Ban>>(withQuery("banned", { clientid: id }), 5_000);
+  const bans = useAnswer<Page<Ban>>(ownTenant() ? undefined : withQuery("banned", { clientid: id }), 5_000);
   const gone = error instanceof CallError && error.code === "CLIENTID_NOT_FOUND";
   const x = gone ? undefined : value;
   const at = gone ? "gone" : x?.connected === false ? "away" : "connected";
-  const shown = tabs.filter(([, , there]) => there.includes(at));
+  const shown = tabs.filter(([name, , there]) => there.includes(at) && !(name === "trace" && ownTenant()));
   const tab = shown.some(([name]) => name === query.tab) ? query.tab : shown[0]?.[0];
   const changed = () => {
     again();

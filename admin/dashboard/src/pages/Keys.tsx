@@ -2,14 +2,27 @@
 
 import { useState } from "preact/hooks";
 import { call, path } from "../api";
-import { Act, type Field } from "../parts/Dialog";
+import { Act, type Entered, type Field } from "../parts/Dialog";
 import { List } from "../parts/List";
-import { say, State } from "../parts/Notice";
+import { Badge, say, State } from "../parts/Notice";
+import { useTenantField } from "../parts/tenantField";
+import { ownTenant, splitRole } from "../session";
 import { clock, known, moment, t } from "../texts";
 import type { Key, Person } from "../types";
 
 const roles = (...all: string[]): Field => ({ name: "role", label: "key.role", options: all
   .map((role): [string, string] => [role, known(`role.${role}`) ?? role]) });
+
+/** The role that a form names, limited to the chosen tenant or to the user's own. */
+function roleIn({ role, namespace }: Entered): string {
+  const tenant = ownTenant() ?? namespace;
+  return tenant ? `ns:${tenant}::${role}` : `${role}`;
+}
+
+function roleText(text = ""): string {
+  const { role, tenant } = splitRole(text);
+  return `${known(`role.${role}`) ?? role}${tenant ? ` (${tenant})` : ""}`;
+}
 
 const payloadsField: Field = { name: "payloads", label: "key.payloads", kind: "check" };
 
@@ -35,7 +48,7 @@ function Made({ of, close }: { of: Key; close: () => void }) {
   );
 }
 
-function Programs() {
+function Programs({ tenantField }: { tenantField: Field[] }) {
   const [turn, next] = useState(0);
   const [made, tell] = useState<Key>();
   const again = () => next((x) => x + 1);
@@ -44,21 +57,22 @@ function Programs() {
       {made && <Made of={made} close={() => tell(undefined)} />}
       <List<Key> id={(x) => x.name} of="api_key" label="keys.title" none="keys.none" whole turn={turn}
         actions={<Act label="key.add" done={again} fields={[
-          { name: "name", label: "key.name" }, roles("viewer", "publisher", "consumer", "administrator"),
+          { name: "name", label: "key.name" },
+          roles("viewer", "publisher", ...(ownTenant() ? [] : ["consumer"]), "administrator"), ...tenantField,
           { name: "days", label: "key.days", kind: "number", optional: true, help: "key.days_help" },
           { name: "scopes", label: "key.scopes", optional: true, help: "key.scopes_help", placeholder: "publish, monitoring" },
           payloadsField,
           { name: "topics", label: "key.topics", kind: "area", optional: true, help: "key.bound_help", placeholder: "branch/17/#" },
-          { name: "groups", label: "key.groups", kind: "area", optional: true, help: "key.bound_help" },
+          ...(ownTenant() ? [] : [{ name: "groups", label: "key.groups", kind: "area", optional: true, help: "key.bound_help" } as const]),
           { name: "desc", label: "key.description", optional: true },
-        ]} act={async ({ name, role, days, scopes, payloads, topics, groups, desc }) => tell(await call<Key>("POST", "api_key", {
-          name, role, desc, enable: true, scopes: scopesOf(`${scopes}`, payloads === true && role === "viewer"),
+        ]} act={async ({ name, role = "", namespace = "", days, scopes, payloads, topics, groups = "", desc }) => tell(await call<Key>("POST", "api_key", {
+          name, role: roleIn({ role, namespace }), desc, enable: true, scopes: scopesOf(`${scopes}`, payloads === true && role === "viewer"),
           topics: linesOf(`${topics}`), groups: linesOf(`${groups}`),
           expired_at: days ? new Date(Date.now() + Number(days) * 86_400_000).toISOString() : "infinity",
         }))} />}
         columns={[
           { title: "key.name", kind: "wide", cell: (x) => <span class="name">{x.name}</span> },
-          { title: "key.role", cell: (x) => known(`role.${x.role}`) ?? x.role ?? "" },
+          { title: "key.role", cell: (x) => roleText(x.role) },
           { title: "key.scopes", minor: true, cell: (x) => x.scopes?.join(", ") ?? t("filter.all") },
           { title: "key.bound", minor: true, cell: (x) => <code>{[...x.topics ?? [], ...x.groups ?? []].join(", ")}</code> },
           { title: "key.state", cell: (x) => (x.expired ? <State of="expired" tone="bad" />
@@ -81,27 +95,37 @@ function Programs() {
   );
 }
 
-function People() {
+function People({ tenantField }: { tenantField: Field[] }) {
   const [turn, next] = useState(0);
   const again = () => next((x) => x + 1);
   return (
     <List<Person> id={(x) => x.username} of="users" label="people.title" none="people.none" whole turn={turn}
       actions={<Act label="people.add" done={again} fields={[
         { name: "username", label: "login.name" },
-        { name: "password", label: "login.password", kind: "password" }, roles("viewer", "administrator"), payloadsField,
+        { name: "password", label: "login.password", kind: "password" },
+        roles("viewer", "administrator", ...(ownTenant() || tenantField.length > 0 ? ["publisher"] : [])), ...tenantField, payloadsField,
         { name: "description", label: "key.description", optional: true },
-      ]} act={({ payloads, ...user }) => call("POST", "users", { ...user, scopes: payloads && user.role === "viewer" ? ["payloads"] : [] })} />}
+      ]} act={({ payloads, role = "", namespace = "", ...user }) => call("POST", "users", {
+        ...user, role: roleIn({ role, namespace }), scopes: payloads && role === "viewer" ? ["payloads"] : [],
+      })} />}
       columns={[
         { title: "login.name", kind: "wide", cell: (x) => <span class="name">{x.username}</span> },
-        { title: "key.role", cell: (x) => known(`role.${x.role}`) ?? x.role ?? "" },
+        { title: "key.role", cell: (x) => roleText(x.role) },
+        { title: "mfa.title", cell: (x) => (x.mfa === "totp" ? <State of="enabled" tone="good" />
+          : x.mfa === "pending" && <Badge tone="warn">{t("mfa.pending")}</Badge>) },
         { title: "key.scopes", minor: true, cell: (x) => x.scopes?.join(", ") ?? "" },
         { title: "key.description", minor: true, cell: (x) => x.description ?? "" },
         { title: "", kind: "act", cell: (x) => (
           <>
-            <Act label="user.password" quiet title={t("user.password_for", { name: x.username })} text={t("people.password_help")}
+            {x.backend !== "ldap" && <Act label="user.password" quiet title={t("user.password_for", { name: x.username })} text={t("people.password_help")}
               fields={[{ name: "password", label: "user.password_new", kind: "password" }]}
               act={(entered) => call("PUT", path`users/${x.username}`, entered)}
-              done={() => say(t("user.changed", { name: x.username }))} />
+              done={() => say(t("user.changed", { name: x.username }))} />}
+            {x.mfa !== "pending" && <Act label={x.mfa === "totp" ? "mfa.reset" : "mfa.require"} quiet
+              text={t("mfa.reset_help", { name: x.username })} done={again}
+              act={() => call("POST", path`users/${x.username}/mfa`, { mechanism: "totp" })} />}
+            {x.mfa !== "none" && <Act label="mfa.disable" quiet text={t("mfa.disable_help", { name: x.username })}
+              act={() => call("DELETE", path`users/${x.username}/mfa`)} done={again} />}
             <Act label="people.unlock" quiet title={t("people.unlock_ask", { name: x.username })}
               act={() => call("POST", path`users/${x.username}/unlock`)} />
             <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.username })}
@@ -113,12 +137,13 @@ function People() {
 }
 
 export function Keys() {
+  const tenantField = useTenantField();
   return (
     <>
       <h2>{t("keys.programs")}</h2>
-      <Programs />
+      <Programs tenantField={tenantField} />
       <h2>{t("people.title")}</h2>
-      <People />
+      <People tenantField={tenantField} />
     </>
   );
 }

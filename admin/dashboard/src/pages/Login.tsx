@@ -1,38 +1,93 @@
 import { useState } from "preact/hooks";
 import { call, CallError } from "../api";
 import { choose, language } from "../settings";
-import { begin, type Session } from "../session";
+import { begin, splitRole, type Session } from "../session";
 import { t } from "../texts";
-import { Failure } from "../parts/Notice";
+import { useAnswer } from "../useAnswer";
+import { FieldInput } from "../parts/Dialog";
+import { Failure, Said } from "../parts/Notice";
 
-type Rights = Pick<Session, "role" | "payloads">;
+interface Credentials {
+  username: string;
+  password: string;
+  backend: string;
+}
+
+interface Rights {
+  role: string;
+  payloads?: boolean;
+}
+
+interface Token extends Rights {
+  token: string;
+  username: string;
+  password_expire_in_seconds?: number;
+}
+
+/** What a user who has yet to enrol adds to an authenticator app. */
+interface Enrolment {
+  secret: string;
+  uri: string;
+}
 
 /** A person has a name and a password, a key of the API an identifier and a secret. */
-async function logIn(name: string, password: string): Promise<Session> {
+async function logIn({ username, password, backend }: Credentials, code?: string): Promise<Session> {
+  const local = backend !== "ldap";
   try {
-    const answer = await call<Rights & { token: string }>("POST", "login", { username: name, password });
-    return { proof: `Bearer ${answer.token}`, name, role: answer.role, payloads: answer.payloads };
+    const answer = await call<Token>("POST", local ? "login" : "sso/login/ldap", { username, password, mfa_token: code });
+    const seconds = answer.password_expire_in_seconds;
+    return {
+      proof: `Bearer ${answer.token}`, name: answer.username ?? username, ...splitRole(answer.role), payloads: answer.payloads, local,
+      ...(seconds === undefined ? {} : { passwordExpiresAt: Date.now() + seconds * 1000, passwordExpired: seconds <= 0 }),
+    };
   } catch (problem) {
     if (!(problem instanceof CallError) || problem.code !== "API_KEY_NOT_ALLOW") throw problem;
-    const raw = new TextEncoder().encode(`${name}:${password}`);
+    const raw = new TextEncoder().encode(`${username}:${password}`);
     const proof = `Basic ${btoa(String.fromCharCode(...raw))}`;
     const { role, payloads } = await call<Rights>("GET", "whoami", undefined, undefined, proof);
-    return { proof, name, role, payloads };
+    return { proof, name: username, ...splitRole(role), payloads };
   }
 }
+
+/** The server's messages are in English, so the usual refusals have texts of their own. */
+function translated(problem: Error): Error {
+  if (!(problem instanceof CallError)) return problem;
+  if (problem.code === "BAD_MFA_TOKEN") return new Error(t("login.wrong_code"));
+  if (language.get() === "en") return new Error(problem.message);
+  const text = ({ 401: "login.wrong", 403: "login.no_role", 429: "login.locked", 503: "login.unavailable" } as const)[problem.status as 401];
+  return text ? new Error(`${t(text)} (${problem.message})`) : problem;
+}
+
+const focus = (field: HTMLInputElement | null) => field?.focus();
 
 export function Login() {
   const [error, fail] = useState<Error>();
   const [busy, work] = useState(false);
+  // Set once the server has accepted the password and asks for a code.
+  const [accepted, accept] = useState<Credentials>();
+  const [enrolment, enrol] = useState<Enrolment>();
+  const hasDirectory = useAnswer<string[]>("sso/running").value?.includes("ldap");
+  const restart = () => {
+    accept(undefined);
+    fail(undefined);
+  };
   const submit = async (event: Event) => {
     event.preventDefault();
     const data = new FormData(event.currentTarget as HTMLFormElement);
+    const entered = (name: string) => `${data.get(name) ?? ""}`;
+    const credentials = accepted ?? { username: entered("username"), password: entered("password"), backend: entered("backend") };
     work(true);
     fail(undefined);
     try {
-      begin(await logIn(`${data.get("username")}`, `${data.get("password")}`));
+      begin(await logIn(credentials, accepted && entered("code").replaceAll(" ", "")));
     } catch (problem) {
-      fail(problem as Error);
+      const details = problem instanceof CallError ? problem.details : {};
+      if (details.error === "missing_mfa_token") {
+        enrol(details.secret ? { secret: `${details.secret}`, uri: `${details.uri}` } : undefined);
+        accept(credentials);
+      } else {
+        fail(translated(problem as Error));
+      }
       work(false);
     }
   };
@@ -40,23 +95,43 @@ export function Login() {
     <main class="login">
       <form onSubmit={submit}>
         <h1>Troupe</h1>
-        <label class="field">
-          <span>{t("login.name")}</span>
-          <input name="username" required autocomplete="username" autocapitalize="none" spellcheck={false}
-            ref={(it) => it?.focus()} />
-        </label>
-        <label class="field">
-          <span>{t("login.password")}</span>
-          <input name="password" type="password" required autocomplete="current-password" />
-        </label>
+        {accepted ? (
+          <div key="code">
+            {enrolment && (
+              <>
+                <p>{t("login.enrol")}</p>
+                <p><code class="secret">{enrolment.secret}</code></p>
+              </>
+            )}
+            <label class="field">
+              <span>{t("login.code")}</span>
+              <input name="code" required inputMode="numeric" autocomplete="one-time-code" pattern=" *[0-9]{3} ?[0-9]{3} *" ref={focus} />
+            </label>
+          </div>
+        ) : (
+          <div key="password">
+            <label class="field">
+              <span>{t("login.name")}</span>
+              <input name="username" required autocomplete="username" autocapitalize="none" spellcheck={false} ref={focus} />
+            </label>
+            <label class="field">
+              <span>{t("login.password")}</span>
+              <input name="password" type="password" required autocomplete="current-password" />
+            </label>
+            {hasDirectory && <FieldInput field={{ name: "backend", label: "login.backend", options: [
+              ["ldap", t("login.backend_ldap")], ["local", t("login.backend_local")]] }} />}
+          </div>
+        )}
         {error && <Failure error={error} />}
         <button type="submit" class="main" disabled={busy}>{t("login.act")}</button>
-        <p class="help">{t("login.help")}</p>
+        <p class="help">{t(accepted ? "login.code_help" : "login.help")}</p>
+        {accepted && <button type="button" class="quiet" onClick={restart}>{t("act.cancel")}</button>}
         <button type="button" class="quiet" lang={language.get() === "zh" ? "en" : "zh-CN"}
           onClick={() => choose({ language: language.get() === "zh" ? "en" : "zh" })}>
           {language.get() === "zh" ? "English" : "中文"}
         </button>
       </form>
+      <Said />
     </main>
   );
 }

@@ -98,5 +98,5 @@ function Subscribe() {
 
 export function Tool() {
   const publisher = mayChange() || session.get()?.role === "publisher";
-  return <div class="halves">{publisher && <Publish />}{seesPayloads() ? <Subscribe /> : <Empty>{t("error.payloads")}</Empty>}</div>;
+  return <div class="halves">{publisher && <Publish />}{seesPayloads() ? <Subscribe /> : !publisher && <Empty>{t("error.payloads")}</Empty>}</div>;
 }

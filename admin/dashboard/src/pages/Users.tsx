@@ -5,12 +5,14 @@ import { call, path } from "../api";
 import { Act } from "../parts/Dialog";
 import { List } from "../parts/List";
 import { Badge, say } from "../parts/Notice";
+import { useTenantField } from "../parts/tenantField";
 import { link } from "../route";
 import { t } from "../texts";
 
 interface User {
   user_id: string;
   is_superuser?: boolean;
+  namespace?: string | null;
   /** Where it stands, and is changed, if not here. */
   file?: string;
 }
@@ -20,6 +22,7 @@ const users = "authentication/password_based%3Abuilt_in_database/users";
 export function Users() {
   const [turn, next] = useState(0);
   const again = () => next((x) => x + 1);
+  const tenantField = useTenantField();
   return (
     <>
       <p class="lead">{t("users.lead")}</p>
@@ -29,9 +32,11 @@ export function Users() {
           { name: "user_id", label: "user.name" },
           { name: "password", label: "login.password", kind: "password" },
           { name: "is_superuser", label: "user.superuser", kind: "check", help: "user.superuser_help" },
-        ]} act={(entered) => call("POST", users, entered)} />}
+          ...tenantField,
+        ]} act={({ namespace, ...user }) => call("POST", users, { ...user, namespace: namespace || undefined })} />}
         columns={[
           { title: "user.name", kind: "wide", cell: (x) => <a class="name" href={link("clients", "", { like_username: x.user_id })}>{x.user_id}</a> },
+          tenantField.length > 0 && { title: "tenant.name", cell: (x) => x.namespace ?? "" },
           { title: "user.place", minor: true, cell: (x) => (x.file ? <code>{x.file}</code> : t("user.here")) },
           { title: "user.superuser", cell: (x) => (x.is_superuser ? <Badge tone="warn">{t("yes")}</Badge> : "") },
           { title: "", kind: "act", cell: (x) => !x.file && (

@@ -2,19 +2,19 @@
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
-import { call } from "../api";
 import { go, link, route } from "../route";
-import { end, session } from "../session";
+import { end, mayOpen, ownTenant, pageAt, session } from "../session";
 import { choose, language, theme, type Theme } from "../settings";
-import { short, t, type TextKey } from "../texts";
+import { clock, short, t, type TextKey } from "../texts";
 import type { Alarm, Current } from "../types";
 import { useAnswer } from "../useAnswer";
-import { Said } from "./Notice";
+import { Badge, Said } from "./Notice";
+import { logOut, OwnPassword } from "./OwnPassword";
 
 /** Pages by group, each with the key that follows `g`. */
 const menu: [TextKey, [page: string, title: TextKey, key: string][]][] = [
   ["menu.now", [
-    ["", "troubles.title", "h"], ["overview", "overview.title", "o"],
+    ["", "troubles.title", "h"], ["overview", "overview.title", "o"], ["tenant", "overview.title", "o"],
     ["alarms", "alarms.title", "a"], ["log", "log.title", "l"]]],
   ["menu.traffic", [
     ["clients", "clients.title", "c"], ["topics", "topics.title", "t"],
@@ -27,11 +27,17 @@ const menu: [TextKey, [page: string, title: TextKey, key: string][]][] = [
   ["menu.access", [
     ["authentication", "authenticators.title", "v"], ["authorization", "acl_sources.title", "w"],
     ["users", "users.title", "u"], ["rules", "rules.title", "s"],
-    ["bans", "bans.title", "b"], ["keys", "keys.title", "k"]]],
+    ["bans", "bans.title", "b"], ["keys", "keys.title", "k"], ["tenants", "tenants.title", "m"]]],
   ["menu.system", [
     ["nodes", "nodes.title", "n"], ["listeners", "listeners.title", "i"],
     ["audit", "audit.title", "d"]]],
 ];
+
+/** The part of the menu that works for the session. */
+function ownMenu(): typeof menu {
+  return menu.map(([group, pages]): typeof menu[number] => [group, pages.filter(([page]) => mayOpen(page))])
+    .filter(([, pages]) => pages.length > 0);
+}
 
 /** Pages about one thing, which write their own heading, and the list that each belongs to. */
 export const listOf: Record<string, string> = { client: "clients", "data-rule": "data-rules", node: "nodes" };
@@ -74,16 +80,10 @@ function Find() {
   );
 }
 
-function Person() {
+function Person({ changePassword }: { changePassword: () => void }) {
   const who = session.use();
   const language_ = language.use();
   const theme_ = theme.use();
-  const leave = async () => {
-    // The session ends here in any case; the server is told so that it ends there, too.
-    if (who?.proof.startsWith("Bearer "))
-      await call("POST", "logout", { username: who.name }).catch(() => undefined);
-    end();
-  };
   return (
     <div class="person">
       <button type="button" lang={language_ === "zh" ? "en" : "zh-CN"}
@@ -96,8 +96,9 @@ function Person() {
         <option value="light">{t("theme.light")}</option>
         <option value="dark">{t("theme.dark")}</option>
       </select>
+      {who?.local && <button type="button" onClick={changePassword}>{t("password.title")}</button>}
       {who?.proof
-        ? <button type="button" onClick={leave} title={who.name}>{t("login.leave")}</button>
+        ? <button type="button" onClick={logOut} title={who.name}>{t("login.leave")}</button>
         : <button type="button" onClick={end}>{t("login.act")}</button>}
     </div>
   );
@@ -115,7 +116,7 @@ function useKeys(help: () => void) {
     const press = (event: KeyboardEvent) => {
       if (typing(event.target) || event.ctrlKey || event.metaKey || event.altKey) return;
       if (before === "g") {
-        const found = menu.flatMap(([, pages]) => pages).find(([, , key]) => key === event.key);
+        const found = ownMenu().flatMap(([, pages]) => pages).find(([, , key]) => key === event.key);
         if (found) go(link(found[0]));
         before = "";
         return;
@@ -139,7 +140,7 @@ function Keys({ close }: { close: () => void }) {
       <h2>{t("keys_help.title")}</h2>
       <dl class="facts">
         <div><dt><kbd>/</kbd></dt><dd>{t("keys_help.search")}</dd></div>
-        {menu.flatMap(([, pages]) => pages).map(([, title, key]) => (
+        {ownMenu().flatMap(([, pages]) => pages).map(([, title, key]) => (
           <div><dt><kbd>g</kbd> <kbd>{key}</kbd></dt><dd>{t(title)}</dd></div>
         ))}
       </dl>
@@ -152,9 +153,12 @@ export function Shell({ children }: { children: ComponentChildren }) {
   const { page } = route.use();
   const [open, show] = useState(false);
   const [help, ask] = useState(false);
+  const [changing, change] = useState(false);
   useKeys(() => ask(true));
   useEffect(() => show(false), [page]);
-  const here = listOf[page] ?? page;
+  const here = listOf[page] ?? pageAt(page);
+  const tenant = ownTenant();
+  const expiry = session.get()?.passwordExpiresAt ?? Infinity;
   return (
     <>
       <a class="skip" href="#main" onClick={(event) => {
@@ -165,11 +169,11 @@ export function Shell({ children }: { children: ComponentChildren }) {
         <button type="button" class="menu" aria-expanded={open} aria-controls="menu" aria-label={t("menu.label")}
           onClick={() => show(!open)}>☰</button>
         <a class="brand" href={link("")}>Troupe</a>
-        <Figures />
-        <Find />
+        {tenant ? <Badge tone="calm">{tenant}</Badge> : <Figures />}
+        {mayOpen("clients") && <Find />}
       </header>
       <nav id="menu" class={open ? "open" : ""} aria-label={t("menu.label")}>
-        {menu.map(([group, pages]) => (
+        {ownMenu().map(([group, pages]) => (
           <section>
             <h2>{t(group)}</h2>
             {pages.map(([to, title]) => (
@@ -178,13 +182,15 @@ export function Shell({ children }: { children: ComponentChildren }) {
             ))}
           </section>
         ))}
-        <Person />
+        <Person changePassword={() => change(true)} />
       </nav>
       <main id="main" tabIndex={-1}>
         {session.get()?.proof === "" && <p class="notice">{t("login.reading")}</p>}
+        {expiry < Date.now() + 7 * 86_400_000 && <p class="notice">{t("password.expires", { at: clock(expiry, false) })}</p>}
         {children}
       </main>
       <Said />
+      {changing && <OwnPassword close={() => change(false)} />}
       {help && <Keys close={() => ask(false)} />}
     </>
   );

@@ -1,0 +1,14 @@
+// The field of a form in which the head office chooses a tenant.
+
+import { mayChange, ownTenant } from "../session";
+import { t } from "../texts";
+import { useAnswer } from "../useAnswer";
+import type { Field } from "./Dialog";
+
+/** @returns no field for a tenant's user, or while there are no tenants. */
+export function useTenantField(): Field[] {
+  const { value: names = [] } = useAnswer<string[]>(mayChange() && !ownTenant() ? "mt/managed_ns_list" : undefined);
+  if (names.length === 0) return [];
+  return [{ name: "namespace", label: "tenant.name", optional: true,
+    options: [["", t("tenant.head_office")], ...names.map((name): [string, string] => [name, name])] }];
+}
