@@ -47,7 +47,8 @@ struct person {
   std::string tenant{}; ///< to which the role is limited; empty: none
 
   bool sees_payloads() const noexcept {
-    return has_payloads_scope || role == api_role::administrator;
+    return role == api_role::administrator
+           || (role == api_role::viewer && has_payloads_scope);
   }
 };
 

@@ -20,4 +20,8 @@ endif()
 # Rights, logins and the audit log.
 troupe_suites(admin audit_test.cpp rights_test.cpp)
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_audit api_rights api_roles)
+troupe_scripts(admin TIER standard LABELS admin SCRIPTS operator_logins operator_tenants)
+if(TROUPE_LDAP)
+  troupe_scripts(admin TIER standard LABELS admin SCRIPTS operator_ldap)
+endif()
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS tenant_routes)

@@ -36,7 +36,7 @@ class People(unittest.TestCase):
                                     "password": "long enough",
                                     "description": "looks"})
         self.assertEqual({"username": "eve", "role": "viewer",
-                          "description": "looks"}, made)
+                          "description": "looks", "backend": "local", "mfa": "none"}, made)
         root.post("/users", {"username": "eve", "password": "x" * 9}, 400)
         root.post("/users", {"username": "bob", "password": "short"}, 400)
         token = self.api().post("/login", {"username": "eve",

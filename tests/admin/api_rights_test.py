@@ -74,8 +74,8 @@ class Viewers(RightsCase):
         self.root.put("/users/eve", {"scopes": ["system"]}, 400)
         self.assertEqual(["payloads"],
                          self.root.put("/users/eve", {"scopes": ["payloads"]})["scopes"])
-        self.assertEqual({"kind": "user", "name": "eve", "role": "viewer", "payloads": True},
-                         user.get("/whoami"))
+        self.assertEqual({"kind": "user", "name": "eve", "role": "viewer", "namespace": None,
+                          "payloads": True}, user.get("/whoami"))
         with response_of(user, "GET", "/messages/stream?topic=kept") as stream:
             self.assertEqual("kept", json.loads(stream.readline())["topic"])
             self.root.put("/users/eve", {"scopes": []})

@@ -34,7 +34,7 @@ ALLOWED = {
                            "people"},
 }
 #: The only routes besides GET that need no right to change, publish or consume.
-SESSION_ROUTES = {"/login", "/logout"}
+SESSION_ROUTES = {"/login", "/sso/login/ldap", "/logout"}
 
 
 class Request(NamedTuple):

@@ -1,6 +1,9 @@
-// Scopes and bindings of API keys, and the masking of SQL.
+// Roles, scopes and bindings, the logins of users, and the masking of SQL.
 #include "admin/api/api_rights.hpp"
 #include "admin/api/redaction.hpp"
+#include "admin/operations/login_directory.hpp"
+#include "admin/operations/login_policy.hpp"
+#include "admin/operations/totp.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -75,6 +78,56 @@ BOOST_AUTO_TEST_CASE(sql_keeps_its_topics_and_loses_its_other_literals) {
        "'******'");
   BOOST_TEST(mask_sql_literals("SELECT payload.from 'a', 'b' FROM t")
              == "SELECT payload.from '******', '******' FROM t");
+}
+
+BOOST_AUTO_TEST_CASE(a_key_file_names_a_tenants_role_before_scopes_and_topics) {
+  std::vector<std::string> problems;
+  const auto keys = read_key_file(
+    "k:s:ns:north::publisher:publish:topics=a::b/#", "keys", problems);
+  BOOST_TEST_REQUIRE(keys.size() == 1U);
+  const auto stored = api_key_from(to_record(keys[0])).value();
+  BOOST_TEST(role_text(stored.role, stored.tenant) == "ns:north::publisher");
+  BOOST_TEST(print_scopes(stored.scopes) == "publish");
+  BOOST_TEST(stored.bindings.topics.at(0) == "a::b/#");
+}
+
+BOOST_AUTO_TEST_CASE(totp_gives_the_codes_of_rfc_6238) {
+  constexpr std::string_view secret = "12345678901234567890";
+  BOOST_TEST(totp::code_at(secret, 59 / 30) == "287082");
+  BOOST_TEST(totp::code_at(secret, 1'234'567'890 / 30) == "005924");
+  BOOST_TEST(totp::code_at(secret, 20'000'000'000 / 30) == "353130");
+  BOOST_TEST(totp::to_base32("foobar") == "MZXW6YTBOI");
+}
+
+BOOST_AUTO_TEST_CASE(totp_accepts_neighbouring_steps_that_are_not_used_up) {
+  const auto accepts = [](std::int64_t step, std::int64_t used_step) {
+    return totp::verify("secret", totp::code_at("secret", step),
+                        100 * totp::step_ms, used_step)
+           == step;
+  };
+  for (std::int64_t step = 97; step <= 103; ++step) {
+    BOOST_TEST(accepts(step, 0) == (step >= 99 && step <= 101), step);
+    BOOST_TEST(accepts(step, 100) == (step == 101), step);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_group_matches_in_any_case_and_with_any_optional_spaces) {
+  const auto roles =
+    group_roles::parse({R"(administrator=CN=Ops\, Night , DC=x)"});
+  BOOST_TEST_REQUIRE(static_cast<bool>(roles));
+  BOOST_TEST(roles->role_of({R"(cn=ops\, night,dc=x)"}).has_value());
+  for (const auto* other :
+       {R"(cn=ops\,night,dc=x)", R"(cn=ops\, night,dc=x,dc=y)", "*"})
+    BOOST_TEST(!roles->role_of({other}).has_value(), other);
+}
+
+BOOST_AUTO_TEST_CASE(a_user_of_an_earlier_release_has_no_expiry_and_no_totp) {
+  const auto user =
+    person_from(R"({"username":"u","hash":"h","role":"viewer","version":"1"})")
+      .value();
+  const login_policy policy{.password_lifetime = std::chrono::hours{1}};
+  BOOST_TEST(!policy.password_expires_in(user, 10'000'000'000).has_value());
+  BOOST_TEST(policy.accepts_token_of(user));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

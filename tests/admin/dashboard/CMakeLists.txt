@@ -30,3 +30,7 @@ endif()
 also_with_long_cases(admin_dashboard_data admin_dashboard_served)
 # It measures the time to the first paint.
 set_tests_properties(admin_dashboard_served_long PROPERTIES RUN_SERIAL TRUE)
+
+troupe_scripts(admin_dashboard TIER long LABELS dashboard TIMEOUT 600
+  ENVIRONMENT TROUPE_DASHBOARD_FOLDER=${CMAKE_BINARY_DIR}/dashboard SCRIPTS logins)
+set_tests_properties(admin_dashboard_logins PROPERTIES SKIP_RETURN_CODE 77)

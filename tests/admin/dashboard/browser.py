@@ -22,7 +22,7 @@ Message = dict[str, Any]
 
 
 class Browser:
-    """Chromium with one tab, and what that tab complained about."""
+    """Chromium with a current tab, and what its tabs complained about."""
 
     def __init__(self, width: int = 1280, height: int = 800) -> None:
         self._profile = tempfile.TemporaryDirectory(
@@ -51,7 +51,7 @@ class Browser:
         os.close(from_browser)
         self._numbers = itertools.count(1)
         self._rest = b""
-        self._tab = ""
+        self.tab = ""
         self._loaded = False
         #: Errors and warnings of the console, uncaught exceptions, violations of
         #: the content security policy, files that could not be loaded.
@@ -61,11 +61,23 @@ class Browser:
         self._addresses: dict[str, str] = {}
         tabs = self.send("Target.getTargets")["targetInfos"]
         page = next(x["targetId"] for x in tabs if x["type"] == "page")
-        self._tab = self.send("Target.attachToTarget", targetId=page,
-                              flatten=True)["sessionId"]
+        self._attach(page)
+        self.resize(width, height)
+
+    def _attach(self, target: str) -> None:
+        self.tab = self.send("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
         for part in ("Page", "Runtime", "Log", "Network"):
             self.send(f"{part}.enable")
-        self.resize(width, height)
+
+    def new_tab(self) -> str:
+        """Opens an empty tab, to which further commands go. @returns its name for `use_tab`"""
+        self.tab = ""
+        self._attach(self.send("Target.createTarget", url="about:blank")["targetId"])
+        return self.tab
+
+    def use_tab(self, tab: str) -> None:
+        self.tab = tab
+        self.send("Page.bringToFront")
 
     def resize(self, width: int, height: int, phone: bool = False) -> None:
         self.send("Emulation.setDeviceMetricsOverride", width=width,
@@ -81,8 +93,8 @@ class Browser:
         number = next(self._numbers)
         message: Message = {"id": number, "method": method,
                             "params": parameters}
-        if self._tab:
-            message["sessionId"] = self._tab
+        if self.tab:
+            message["sessionId"] = self.tab
         os.write(self._out, json.dumps(message).encode() + b"\0")
         until = time.monotonic() + PATIENCE
         while True:

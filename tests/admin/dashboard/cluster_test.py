@@ -248,7 +248,7 @@ class HealthyCluster(ClusterPages):
         self.api.post("/cluster/c/drain", {}, 200)
         self.addCleanup(self.api.delete, "/cluster/c/drain", 200)
         self.addCleanup(self.log_in)
-        self.browser.run("sessionStorage.clear()")
+        self.browser.run("delete localStorage['troupe.session/']")
         self.log_in(*key.split(":"))
         for page in ("nodes", "node/c"):
             self.see(page, "nodes.title", self.texts["drain.of"].format(node="c"))

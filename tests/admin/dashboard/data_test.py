@@ -150,9 +150,9 @@ class InEnglish(DataPages):
 
     def test_a_viewer_reads_a_rule(self) -> None:
         said = self.broker.ctl("user", "create", "eye", "--role", "viewer").stdout.strip()
-        self.browser.run("sessionStorage.clear()")
+        self.browser.run("delete localStorage['troupe.session/']")
         self.addCleanup(self.log_in)
-        self.addCleanup(self.browser.run, "sessionStorage.clear()")
+        self.addCleanup(self.browser.run, "delete localStorage['troupe.session/']")
         self.log_in("eye", said.split(": ")[1])
         self.see("data-rule/to-branch", "data_rules.title", "$dead/mqtt:branch")
         self.assertFalse(self.browser.run("!!" + self.element("main button, textarea:read-write")))

@@ -51,6 +51,7 @@ PAGES = [
     ("rules?of=all", "rules.title", "$SYS/#"),
     ("bans", "bans.title", "till-0666"),
     ("keys", "keys.title", "ann"),
+    ("tenants", "tenants.title", ""),
     ("nodes", "nodes.title", "troupe"),
     ("node/troupe", "nodes.title", " GB"),
     ("listeners", "listeners.title", "tcp:default"),
@@ -144,18 +145,18 @@ class LookingFor(Pages):
         self.assertIn('"\'=cmd(""x"")"', self.browser.run("window.saved.text()"))
 
     def test_a_wrong_password_is_told(self) -> None:
-        self.browser.run("sessionStorage.clear()")
+        self.browser.run("delete localStorage['troupe.session/']")
         self.log_in(password="wrong")
         self.assertIn("password", self.browser.run(
             "document.querySelector('[role=alert]').innerText"))
         self.log_in()
 
     def test_a_key_logs_in_and_its_secret_is_not_stored(self) -> None:
-        self.browser.run("sessionStorage.clear()")
+        self.browser.run("delete localStorage['troupe.session/']")
         made = self.broker.ctl("api-key", "create", "board", "--role", "viewer").stdout.strip()
         self.log_in(*made.split(":"))
         self.see("clients", "clients.title", "till-0001")
-        self.assertEqual(0, self.browser.run("sessionStorage.length"))
+        self.assertIsNone(self.browser.run("localStorage['troupe.session/']"))
         self.assertNotIn(made.split(":")[1], self.browser.run("JSON.stringify(localStorage)"))
         self.log_in()
 
@@ -163,7 +164,7 @@ class LookingFor(Pages):
         self.see("client/till-0001", "clients.title", "127.0.0.1:")
         link = self.browser.run("location.href")
         # What another person has who gets the link.
-        self.browser.run("sessionStorage.clear()")
+        self.browser.run("delete localStorage['troupe.session/']")
         self.browser.open("about:blank")
         self.browser.open(link)
         self.browser.wait_for("!!document.querySelector('input[name=password]')")
@@ -172,7 +173,7 @@ class LookingFor(Pages):
 
     def test_a_session_that_has_ended_asks_to_log_in(self) -> None:
         self.browser.run("fetch('api/v5/logout', {method: 'POST', body: '{}', headers: {"
-                         "Authorization: JSON.parse(sessionStorage['troupe.session']).proof}})")
+                         "Authorization: JSON.parse(localStorage['troupe.session/']).proof}})")
         self.go("clients")
         self.browser.wait_for("!!document.querySelector('input[name=password]')")
         self.log_in()
