@@ -503,6 +503,7 @@ constexpr ctl_group groups[] = {
    "Inspect the rules, actions, sources and connectors of the rule engine"},
   {"dead-letters",
    "List, replay and purge messages that could not be delivered"},
+  {"backends", "Inspect authentication and authorization back ends"},
   {"api-key", "Manage the keys of the HTTP API"},
   {"user", "Manage dashboard users, which are not MQTT users"},
   {"tenant", "Manage tenants, which have their own topics, users and limits"},

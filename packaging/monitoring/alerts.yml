@@ -28,7 +28,7 @@ groups:
 
       - alert: TroupeAlarm
         # What has an alert of its own below is left out.
-        expr: troupe_alarm_active{name!~"disk_low|disk_full|overload|certificate:.*|shard_without_leader|node_missing:.*|node_disk_.*|sink_stalled:.*|rule_stopped:.*|dead_letters.*"} == 1
+        expr: troupe_alarm_active{name!~"disk_low|disk_full|overload|certificate:.*|shard_without_leader|node_missing:.*|node_disk_.*|sink_stalled:.*|rule_stopped:.*|dead_letters.*|backend_failing:.*"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -74,6 +74,23 @@ groups:
           summary: "{{ $labels.instance }} refuses {{ $value | humanize }} logins a second"
           description: Someone is guessing passwords, or devices have outdated ones.
           runbook: "journalctl -u troupe | grep connect.refused names them; docs/operating/troubleshooting.md#my-client-cannot-connect"
+
+      - alert: TroupeBackendFails
+        expr: troupe_backend_up == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: the {{ $labels.kind }} back end {{ $labels.id }} fails"
+          description: Clients that depend on it cannot log in, and connected ones lose their access within ten minutes.
+          runbook: "troupe ctl backends list shows the reason; docs/operating/backends.md#managing-back-ends"
+
+      - alert: TroupeBackendQueueFull
+        expr: increase(troupe_backend_queue_full[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: too many clients wait for the back end {{ $labels.id }}"
+          description: The back end answers more slowly than clients arrive, so some are refused.
+          runbook: "Check the back end, then raise its pool_size; docs/operating/backends.md#managing-back-ends"
 
       - alert: TroupeFilesRunOut
         expr: process_open_fds{job="troupe"} / process_max_fds{job="troupe"} > 0.9

@@ -25,3 +25,7 @@ if(TROUPE_LDAP)
   troupe_scripts(admin TIER standard LABELS admin SCRIPTS operator_ldap)
 endif()
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS tenant_routes)
+
+if(TROUPE_CURL)
+  troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_backends)
+endif()

@@ -167,6 +167,8 @@ class PromtoolTest(unittest.TestCase):
             "TroupeAlarm": (f'troupe_alarm_active{{{node},name="memory"}}',
                             "1x30"),
             "TroupeDeadLetters": (f'troupe_dead_letters{{{node},queue="http:a"}}', "7x30"),
+            "TroupeBackendFails": (
+                f'troupe_backend_up{{{node},kind="authentication",id="jwt"}}', "0x30"),
             "TroupeSourceDown": (f'troupe_source_status{{{node},id="mqtt:a"}}', "0x30"),
             "TroupeActionStalled": (
                 f'troupe_alarm_active{{{node},name="sink_stalled:http:a"}}', "1x30"),

@@ -1,0 +1,74 @@
+#!/usr/bin/env python3
+"""Authenticators and ACL sources, as an operator manages them on the dashboard."""
+
+from __future__ import annotations
+
+import json
+
+from scripts.free_ports import free_port
+from tests.admin.dashboard.data_pages import FRONT, DataPages
+from tests.admin.dashboard.pages import main
+from tests.support.access_service import ACCEPTED, TOKEN, AccessService, login_code
+from tests.support.api import Api, administrator
+from tests.support.broker import Broker
+from tests.support.waiting import eventually
+
+HTTP = "password_based:http"
+
+
+class Backends(DataPages):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.broker = cls.enterClassContext(Broker(http=True))
+        cls.api = cls.enterClassContext(Api(cls.broker, administrator(cls.broker)))
+        cls.open_dashboard(cls.broker)
+
+    def create(self, type_id: str, definition: dict[str, object]) -> None:
+        self.click("backend.add")
+        self.choose(f"{FRONT} select", type_id)
+        self.enter({"url": f"http://127.0.0.1:{free_port()}/",
+                    **{x: json.dumps(definition[x]) for x in ("headers", "body")}})
+        self.click("act.test", f"{FRONT} button")
+        self.browser.wait_for(f"!!{self.element(FRONT + ' [role=alert]')}")
+        self.enter({"url": definition["url"]})
+        self.probe_and_save()
+        self.read("main table", str(definition["url"]))
+
+    def test_an_authenticator_is_created_edited_moved_disabled_and_deleted(self) -> None:
+        service = self.enterContext(AccessService())
+        self.see("authentication", "authenticators.title", "built_in_database")
+        self.create(HTTP, service.authenticator())
+        self.click("act.edit", row=HTTP)
+        self.enter({"pool_size": 3})
+        self.assertNotIn(TOKEN, self.browser.run("document.body.innerHTML"))
+        self.probe_and_save()
+        self.assertEqual(3, self.api.get(f"/authentication/{HTTP}")["pool_size"])
+        self.assertEqual(ACCEPTED, login_code(self.broker.port, "ann", "from the service"))
+        self.counted("success", 1)
+        self.do("backend.up", HTTP)
+        self.assertEqual(HTTP, self.api.get("/authentication")[0]["id"])
+        self.read("tbody tr:first-child", HTTP)
+        self.do("act.disable", HTTP)
+        self.read("main table", self.texts["backend.disabled"])
+        self.do("act.delete", HTTP)
+        self.gone(HTTP)
+
+    def test_a_source_and_no_match_are_set_in_chinese(self) -> None:
+        service = self.enterContext(AccessService())
+        self.language = "zh"
+        self.setUp()
+        self.see("authorization", "acl_sources.title", self.texts["backend.no_match_allows"])
+        self.create("http", service.source())
+        self.read("main", self.texts["backend.no_match_denies"])
+        self.click("backend.no_match")
+        self.choose(f"{FRONT} select", "allow")
+        self.click("backend.no_match", "dialog button")
+        eventually(lambda: self.api.get("/authorization/settings")["no_match"] == "allow")
+        self.done()
+        self.click("backend.clear_cache")
+        self.read(".said", self.texts["backend.cache_cleared"])
+        self.do("act.delete", "/acl")
+
+
+if __name__ == "__main__":
+    main()

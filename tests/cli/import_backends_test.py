@@ -1,0 +1,127 @@
+#!/usr/bin/env python3
+"""`troupe import emqx` with authenticators and ACL sources on other servers."""
+
+import contextlib
+import hashlib
+import json
+import pathlib
+import tempfile
+import unittest
+
+from tests.cli.import_case import InFolder, Probe
+from tests.support.access_service import TOKEN, AccessService
+from tests.support.targets.postgres import Postgres
+from tests.support.targets.target import PASSWORD
+
+JWT = "{mechanism = jwt, algorithm = hmac-based, secret = 123456, use_jwks = false}"
+MONGODB = "{mechanism = password_based, backend = mongodb, password = hunter2}"
+DATABASE = "{mechanism = password_based, backend = built_in_database}"
+# As the dashboard of EMQX 5 writes it, with its tuning fields.
+CLUSTER_HOCON = """
+authentication = [
+  {
+    backend = postgresql
+    database = plant
+    disable_prepared_statements = false
+    enable = true
+    mechanism = password_based
+    password = PASSWORD
+    password_hash_algorithm {name = sha256, salt_position = suffix}
+    pool_size = 2
+    query = "SELECT password_hash, salt FROM mqtt_user where username = ${username} LIMIT 1"
+    server = "SERVER"
+    ssl {ciphers = [], depth = 10, enable = false, hibernate_after = 5s, log_level = notice
+         reuse_sessions = true, secure_renegotiate = true, verify = verify_peer
+         versions = [tlsv1.3, tlsv1.2]}
+    username = plain
+  }
+]
+authorization {
+  cache {enable = true, excludes = [], max_size = 64, ttl = 2m}
+  deny_action = ignore
+  no_match = deny
+  sources = [
+    {
+      body {topic = "${topic}", username = "${username}"}
+      connect_timeout = 15s
+      enable = true
+      enable_pipelining = 100
+      headers {authorization = "TOKEN", content-type = "application/json"}
+      method = post
+      pool_size = 8
+      request_timeout = 30s
+      ssl {enable = false}
+      type = http
+      url = "URL/acl"
+    }
+    {type = file, rules = \"""{allow, all, all, ["ann/secret", "site/${client_attrs.site}"]}.\"""}
+  ]
+}
+mqtt.client_attrs_init = [{expression = "nth(1, tokens(clientid, '.'))", set_as_attr = site}]
+"""
+
+
+class EmqxBackends(InFolder):
+    def bring_text(self, text: str, *files: pathlib.Path) -> str:
+        return self.bring("emqx", self.write("cluster.hocon", text), *files, more=("--replace",))
+
+    def chain(self) -> list[str]:
+        return [x.get("backend", "jwt") for x in self.settings().get("authentication", [])]
+
+    def test_a_postgresql_login_and_an_http_acl_serve_the_old_users(self) -> None:
+        cleanup = self.enterContext(contextlib.ExitStack())
+        folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="troupe-test-"))
+        database = Postgres(pathlib.Path(folder), cleanup)
+        database.start()
+        digest = hashlib.sha256(b"old passwordpepper").hexdigest()
+        database.sql("CREATE TABLE mqtt_user (username TEXT, password_hash TEXT, salt TEXT);"
+                     f"INSERT INTO mqtt_user VALUES ('ann', '{digest}', 'pepper')")
+        service = self.enterContext(AccessService())
+        service.denied_topics.add("ann/secret")
+        said = self.bring_text(
+            CLUSTER_HOCON.replace("PASSWORD", json.dumps(PASSWORD)).replace("TOKEN", TOKEN)
+            .replace("SERVER", f"127.0.0.1:{database.port}").replace("URL", service.url))
+        self.assertNotIn("left out", said)
+        self.assertEqual({"cache_ttl": "2m"}, self.settings()["auth"]["cache"])
+        self.assertEqual(64, self.settings()["auth"]["acl"]["cache_entries"])
+        with self.serving() as broker:
+            for user, password in (("ann", "wrong"), ("eve", "old password"), (None, None)):
+                with Probe(broker.port) as client:
+                    self.assertFalse(client.logs_in("c", user, password))
+            with Probe(broker.port) as client:
+                self.assertTrue(client.logs_in("north.7", "ann", "old password"))
+                topics = ("ann/a", "ann/secret", "site/north", "site/south", "other")
+                self.assertEqual(["ann/a", "site/north"],
+                                 [x for x in topics if client.may_publish(x)])
+
+    def test_the_chain_ends_before_an_unsupported_authenticator(self) -> None:
+        users = self.write("users.json", '[{"user_id": "a", "password": "b"}]')
+        said = self.bring_text(f"authentication = [{JWT}, {MONGODB}, {DATABASE}]", users)
+        self.assertRegex(said, "password_based:mongodb is left out.*not supported")
+        self.assertNotIn("hunter2", said)
+        self.assertEqual(["jwt"], self.chain())
+        self.assertNotIn("users", self.settings()["auth"])
+        self.bring_text(f"authentication = [{JWT}, {DATABASE}]", users)
+        self.assertEqual(["jwt", "built_in_database"], self.chain())
+        self.assertEqual("123456", self.settings()["authentication"][0]["secret"])
+
+    def test_listeners_close_if_their_first_authenticator_is_left_out(self) -> None:
+        for text, opened in (
+                (f"authentication = [{MONGODB}, {JWT}]", set()),
+                (f'authentication = [{JWT[:-1]}, precondition = "false"}}]', set()),
+                (f"authentication = [{JWT}]\nlisteners.ws.default.authentication = [{DATABASE}]",
+                 {"tcp:default"}),
+                ("mqtt.client_attrs_init = [{expression = username, set_as_attr = tns}]", set())):
+            with self.subTest(text):
+                self.bring_text(text)
+                self.assertEqual(opened, set(self.open_listeners()))
+
+    def test_no_source_is_kept_after_an_unsupported_one(self) -> None:
+        self.bring_text("authorization { no_match = allow, sources = [{type = mongodb}, "
+                        '{type = http, url = "http://127.0.0.1:9/"}] }')
+        self.assertNotIn("authorization", self.settings())
+        self.assertEqual({"no_match": "deny"}, self.rules())
+
+
+if __name__ == "__main__":
+    unittest.main()
