@@ -22,7 +22,8 @@ class Directory(unittest.TestCase):
         cls.directory = cls.enterClassContext(staff_directory())
 
     def setUp(self) -> None:
-        self.broker = self.enterContext(ConfiguredBroker(ldap_section(self.directory.port), http=True))
+        section = ldap_section(self.directory.port)
+        self.broker = self.enterContext(ConfiguredBroker(section, http=True))
         self.root = self.enterContext(log_in(self.broker))
 
     def login(self, name: str, status: int = 200, **how: Any) -> Any:

@@ -125,7 +125,7 @@ class Logins(LoginPages):
         login(self.broker, "eve")
 
     def test_the_form_offers_the_directory_and_local_users(self) -> None:
-        if "ldap" not in troupe("--version").stdout.lower():
+        if "ldap" not in troupe("--version").stdout.partition("switched off")[0]:
             self.skipTest("this build has no LDAP")
         directory = self.enterContext(staff_directory())
         self.addCleanup(self.broker.reload, "")
