@@ -132,6 +132,7 @@ class Placed(Fleet):
                                  "enable": False}, 201)
         api.post("/sources", {**named, "connector": "in", "parameters": {"topic": "far/#"}}, 201)
         api.post("/trace", {"name": "t", "type": "clientid", "clientid": "publisher"})
+        api.post("/mt/ns/branch", status=204)
         self.assertEqual(0, self.publisher.publish_acked("up/bad", b"bad"))
         eventually(lambda: api.get("/dead_letters")["data"])
 
@@ -184,7 +185,7 @@ class Placed(Fleet):
     def walk_routes(self, node: Node, api: Api) -> None:
         delayed = api.get("/mqtt/delayed/messages")["data"][0]
         values = {"clientid": DEVICES[0], "node": self.edge.name, "msgid": delayed["msgid"],
-                  "queue": ACTION, "section": "mqtt", "type": "built_in_database"}
+                  "queue": ACTION, "section": "mqtt", "type": "built_in_database", "ns": "branch"}
         by_root = {"actions": ACTION, "bridges": ACTION, "connectors": ACTION, "rules": "r",
                    "sources": "mqtt:in", "listeners": "tcp:default", "api_key": "tests",
                    "trace": "t", "topics": "replies", "mqtt": f"state%2F{DEVICES[0]}"}
