@@ -50,10 +50,11 @@ boost::json::value rule_field(std::string_view column, std::string_view text) {
 reply reply_of(password_match match) {
   if (match == password_match::right)
     return {.what = decision::allow, .cause = "password"};
+  if (match == password_match::wrong)
+    return {.what = decision::deny, .cause = "wrong password"};
   return {.what = decision::deny,
-          .cause = match == password_match::wrong
-                     ? "wrong password"
-                     : "the stored password is missing or has another format"};
+          .cause = "the stored password is missing or has another format",
+          .wrong_password = false};
 }
 
 reply login_reply(const net::drivers::row_set& found, const hash_scheme& scheme,

@@ -148,7 +148,9 @@ public:
   reply judge(const net::drivers::ldap_entry& entry, const query& question,
               const bind_as_entry& bind) const {
     if (ldap_flag(entry, "isEnabled") == "false")
-      return {.what = decision::deny, .cause = "the entry is disabled"};
+      return {.what = decision::deny,
+              .cause = "the entry is disabled",
+              .wrong_password = false};
     auto match = password_match::unreadable;
     if (binds_)
       match = bind(question.values.at(3)) ? password_match::right

@@ -80,8 +80,8 @@ class Tests(suite.Suite):
         users = {new_name(): value for value in stored + unusable}
         self.directory.add("".join(entry(name, userPassword=users[name]) for name in users))
         for name, value in users.items():
-            self.assertEqual(value in stored, self.log_in(name) == ACCEPTED, value)
-            self.assertIn(self.log_in(name, "wrong"), (BAD_PASSWORD, NOT_AUTHORIZED), value)
+            self.assertEqual((ACCEPTED, BAD_PASSWORD) if value in stored else (NOT_AUTHORIZED,) * 2,
+                             (self.log_in(name), self.log_in(name, "wrong")), value)
 
     def test_a_bind_verifies_the_password_and_is_never_made_with_an_empty_one(self) -> None:
         names = [new_name() for _ in range(3)]
@@ -99,7 +99,7 @@ class Tests(suite.Suite):
         self.directory.add(entry(name, userPassword=hashed("SHA", "sha1"), isEnabled="FALSE"))
         for method in ({"type": "hash"}, BIND):
             self.use(self.authenticator(method=method))
-            self.assertIn(self.log_in(name), (BAD_PASSWORD, NOT_AUTHORIZED))
+            self.assertEqual(NOT_AUTHORIZED, self.log_in(name))
 
     def test_values_in_a_filter_stay_text(self) -> None:
         self.use(self.authenticator(**BY_FILTER))

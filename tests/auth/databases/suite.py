@@ -326,13 +326,15 @@ class HashSuite(Suite):
                 self.assertEqual(BAD_PASSWORD, self.log_in(name, SECRET.lower()))
 
     def test_a_user_without_a_usable_hash_is_denied(self) -> None:
-        users = {new_name(): {"salt": "salt"}, new_name(): {"password_hash": ""},
-                 new_name(): {"password_hash": hashlib.sha256(b"").hexdigest()[:32]}}
+        users = {new_name(): {"salt": "salt"}, new_name(): {"password_hash": ""}}
         self.store(users)
-        for algorithm in ("sha256", "plain", "bcrypt"):
+        for algorithm in ("plain", "bcrypt", "sha256"):
             self.use(self.authenticator(password_hash_algorithm={"name": algorithm}))
             for name in users:
-                self.assertIn(self.log_in(name, ""), (BAD_PASSWORD, NOT_AUTHORIZED))
+                self.assertEqual(NOT_AUTHORIZED, self.log_in(name, ""))
+        cut = new_name()
+        self.store({cut: {"password_hash": hashlib.sha256(SECRET.encode()).hexdigest()[:32]}})
+        self.assertEqual(NOT_AUTHORIZED, self.log_in(cut))
 
     def test_pbkdf2_needs_its_parameters(self) -> None:
         self.assert_refused_setting("password_hash_algorithm",
