@@ -7,3 +7,4 @@ troupe_suites(auth acl_chain_test.cpp acl_file_test.cpp acl_random_test.cpp acl_
 if(NOT TROUPE_WITHOUT_CAF)
   add_subdirectory(databases)
 endif()
+add_subdirectory(backends)
