@@ -22,7 +22,7 @@ void add_backend_metrics(std::vector<metric>& to) {
                            static_cast<double>(value_of(backend))});
                   }});
   };
-  const auto stat = [](auto member) {
+  const auto read_stat = [](auto member) {
     return
       [member](const backend_report& backend) { return backend.stats.*member; };
   };
@@ -34,29 +34,29 @@ void add_backend_metrics(std::vector<metric>& to) {
         return backend.status_name() == "connected" && !backend.is_failing();
       });
   add("allowed", counter, "Logins or requests that the back end allowed",
-      stat(&link_stats::allowed));
+      read_stat(&link_stats::allowed));
   add("denied", counter, "Logins or requests that the back end denied",
-      stat(&link_stats::denied));
+      read_stat(&link_stats::denied));
   add("ignored", counter,
       "Logins or requests that the back end passed on to the next link",
-      stat(&link_stats::ignored));
+      read_stat(&link_stats::ignored));
   add("failed", counter, "Logins or requests that got no valid answer",
-      stat(&link_stats::failed));
+      read_stat(&link_stats::failed));
   add("queue_full", counter,
       "Logins or requests that failed because the queue was full",
-      stat(&link_stats::queue_full));
+      read_stat(&link_stats::queue_full));
   add("cache_hits", counter, "Answers from the cache",
-      stat(&link_stats::cache_hits));
+      read_stat(&link_stats::cache_hits));
   add("stale_hits", counter,
       "Expired answers that connected clients went on using",
-      stat(&link_stats::stale_hits));
+      read_stat(&link_stats::stale_hits));
   add("requests", counter, "Requests that were sent to the back end",
-      stat(&link_stats::requests));
+      read_stat(&link_stats::requests));
   add("request_errors", counter, "Requests to the back end that failed",
-      stat(&link_stats::request_errors));
+      read_stat(&link_stats::request_errors));
   add("queued", gauge, "Requests that wait for a connection to the back end",
-      stat(&link_stats::queued));
-  add("cached", gauge, "Answers in the cache", stat(&link_stats::cached));
+      read_stat(&link_stats::queued));
+  add("cached", gauge, "Answers in the cache", read_stat(&link_stats::cached));
 }
 
 void update_backend_alarms(actors::alarm_board& alarms,
