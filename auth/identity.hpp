@@ -23,6 +23,15 @@ struct identity {
   std::string_view listener;           ///< `ssl:default`
   const certificate* tls = nullptr;    ///< null: no certificate
   const client_attributes* attributes = nullptr; ///< null: none
+
+  /// The user name for logs, traces and events. A client may send its JWT as
+  /// the user name, and that is a secret.
+  std::string_view shown_user_name() const noexcept {
+    const auto name = user_name.value_or(std::string_view{});
+    const bool is_token =
+      name.starts_with("eyJ") && name.find('.') != name.rfind('.');
+    return is_token ? "******" : name;
+  }
 };
 
 /// The same, to be kept.

@@ -143,6 +143,22 @@ struct codec<text_list> {
 };
 
 template <>
+struct codec<table_list> {
+  static std::string type() { return "list of tables"; }
+  static constexpr std::string_view example = R"([{ key = "text" }])";
+  static std::optional<table_list> read(const raw& value) {
+    if (const auto* const given = std::get_if<table_list>(&value))
+      return *given;
+    if (const auto* const texts = std::get_if<text_list>(&value);
+        texts != nullptr && texts->texts.empty())
+      return table_list{};
+    const auto* const text = std::get_if<untyped>(&value);
+    return text ? read_table_list(text->text) : std::nullopt;
+  }
+  static std::string toml(const table_list& value) { return print(value); }
+};
+
+template <>
 struct codec<address> {
   static std::string type() { return "address"; }
   static constexpr std::string_view example = R"("127.0.0.1:1883")";

@@ -120,6 +120,10 @@ inline const auto fields<mqtt> = field_list{
         "so that other users are refused with its client identifier. Set this "
         "to false if the user names of devices change: another user then takes "
         "the session over, or starts a new one behind another mountpoint."},
+  field{&mqtt::client_attrs_init, "client_attrs_init", reload::hot,
+        "Client attributes that are computed before the login. Each entry has "
+        "an expression, such as nth(1, tokens(clientid, '.')), and the "
+        "attribute's name as set_as_attr. Applies to new connections."},
   field{&mqtt::message_expiry_interval,
         "message_expiry_interval",
         {1s, 4'294'967'295s},

@@ -26,7 +26,7 @@ struct unusable {
 struct empty_section {};
 
 using raw = std::variant<bool, std::int64_t, double, std::string, text_list,
-                         untyped, unusable, empty_section>;
+                         table_list, untyped, unusable, empty_section>;
 
 /// One assignment in one of the sources.
 struct entry {

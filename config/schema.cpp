@@ -68,6 +68,7 @@ std::string to_string(const raw& value) {
     std::string operator()(double d) { return print(d); }
     std::string operator()(const std::string& s) { return quoted(s); }
     std::string operator()(const text_list&) { return "an array"; }
+    std::string operator()(const table_list&) { return "an array"; }
     std::string operator()(const untyped& u) { return quoted(u.text); }
     std::string operator()(const unusable& u) { return std::string{u.what}; }
     std::string operator()(empty_section) { return "a section"; }

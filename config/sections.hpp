@@ -107,6 +107,7 @@ struct mqtt {
   milliseconds session_expiry_interval = 2h;
   std::optional<milliseconds> max_session_expiry_interval;
   bool session_owner_check = true;
+  table_list client_attrs_init;
   std::optional<milliseconds> message_expiry_interval;
   std::uint8_t max_qos_allowed = 2;
   bool upgrade_qos = false;

@@ -207,6 +207,20 @@ text_list read_text_list(std::string_view text) {
   }
 }
 
+std::string print(const table_list& value) {
+  std::string text = "[";
+  for (const auto& table : value.tables) {
+    text += text.size() == 1 ? "{" : ", {";
+    const char* separator = " ";
+    for (const auto& entry : table) {
+      text += separator + quoted(entry.first) + " = " + quoted(entry.second);
+      separator = ", ";
+    }
+    text += " }";
+  }
+  return text + "]";
+}
+
 std::string print(const text_list& value) {
   std::string text = "[";
   for (const auto& one : value.texts)

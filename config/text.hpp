@@ -27,6 +27,9 @@ std::string print(byte_rate value);
 /// left out.
 text_list read_text_list(std::string_view text);
 std::string print(const text_list& value);
+/// Reads the TOML notation that `print` writes.
+std::optional<table_list> read_table_list(std::string_view text);
+std::string print(const table_list& value);
 
 /// `127.0.0.1:1883`, `[::1]:1883`, `[fe80::1%eth0]:1883`, `:1883` or `1883`;
 /// hosts are numeric.

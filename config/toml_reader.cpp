@@ -13,6 +13,24 @@ struct placed {
   toml::source_position at;
 };
 
+/// @returns nothing unless all items are tables with only strings in them.
+std::optional<table_list> to_tables(const toml::array& array) {
+  table_list list;
+  for (const auto& item : array) {
+    const auto* const table = item.as_table();
+    if (table == nullptr)
+      return std::nullopt;
+    auto& texts = list.tables.emplace_back();
+    for (auto&& [key, node] : *table) {
+      const auto* const text = node.as_string();
+      if (text == nullptr)
+        return std::nullopt;
+      texts.emplace(key.str(), text->get());
+    }
+  }
+  return list;
+}
+
 raw to_raw(const toml::node& node) {
   switch (node.type()) {
   case toml::node_type::boolean:
@@ -28,6 +46,8 @@ raw to_raw(const toml::node& node) {
     for (const auto& one : *node.as_array())
       if (const auto* const text = one.as_string())
         texts.texts.push_back(text->get());
+      else if (auto tables = to_tables(*node.as_array()))
+        return std::move(*tables);
       else
         return unusable{"an array"};
     return texts;
@@ -59,6 +79,15 @@ void flatten(const toml::table& table, std::vector<std::string>& path,
 }
 
 } // namespace
+
+std::optional<table_list> read_table_list(std::string_view text) {
+  const auto read = base::parse_toml("list = " + std::string{text}, "");
+  const auto* const table = std::get_if<toml::table>(&read);
+  const auto* const array = table != nullptr && table->size() == 1
+                              ? table->get_as<toml::array>("list")
+                              : nullptr;
+  return array != nullptr ? to_tables(*array) : std::nullopt;
+}
 
 std::vector<entry> read_toml(std::string_view text, const std::string& name,
                              std::vector<problem>& problems) {

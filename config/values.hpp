@@ -5,6 +5,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -54,6 +55,14 @@ struct text_list {
   std::vector<std::string> texts;
 
   friend bool operator==(const text_list&, const text_list&) = default;
+};
+
+/// Tables of texts in an order, written `[{ a = "x" }, { a = "y" }]`.
+using text_table = std::map<std::string, std::string>;
+struct table_list {
+  std::vector<text_table> tables;
+
+  friend bool operator==(const table_list&, const table_list&) = default;
 };
 
 /// Where a listener listens, written `127.0.0.1:1883`, `[::1]:1883`, `:1883`.

@@ -18,6 +18,7 @@ enum class part : std::uint8_t {
   facts,
   serial,
   clock_lead,
+  attributes,
 };
 
 void put(std::string& to, part what, std::string_view text) {
@@ -90,6 +91,7 @@ std::string encode_origin(const origin& x) {
   put_number(made, part::serial, x.serial);
   put_number(made, part::clock_lead,
              static_cast<std::uint64_t>(x.clock_lead_ms));
+  put_known(part::attributes, x.attributes);
   return made;
 }
 
@@ -125,6 +127,9 @@ origin decode_origin(std::string_view bytes) noexcept {
       break;
     case part::facts:
       made.facts = *text;
+      break;
+    case part::attributes:
+      made.attributes = *text;
       break;
     case part::serial:
       made.serial = number_of(*text);

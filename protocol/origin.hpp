@@ -26,6 +26,22 @@ struct origin {
   // Of a copy that is stored for one rule, under a topic of that rule:
   std::string_view subject{}; ///< the true topic, or the name of the event
   std::string_view facts{};   ///< further columns, an object of JSON
+  /// The publisher's attributes: each name and each value ends with U+0000.
+  std::string_view attributes{};
+
+  /// Calls `f(name, value)` for each of `attributes`.
+  template <class F>
+  void for_each_attribute(F&& f) const {
+    for (auto rest = attributes;;) {
+      const auto name_end = rest.find('\0');
+      const auto value_end = rest.find('\0', name_end + 1);
+      if (value_end == std::string_view::npos)
+        return;
+      f(rest.substr(0, name_end),
+        rest.substr(name_end + 1, value_end - name_end - 1));
+      rest.remove_prefix(value_end + 1);
+    }
+  }
 
   /// `peer` without its port.
   std::string_view address() const noexcept;

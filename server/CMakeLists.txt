@@ -22,7 +22,7 @@ troupe_batch(troupe_server access/backend_file.cpp access/backend_set.cpp
 troupe_batch(troupe_server access/tenant_records.cpp monitoring/disk_alarms.cpp
   monitoring/tenant_metrics.cpp process/space_wait.cpp)
 troupe_batch(troupe_server membership/drain_policy.cpp membership/drain_progress.cpp)
-troupe_batch(troupe_server membership/placement_checks.cpp)
+troupe_batch(troupe_server access/attribute_initializer.cpp membership/placement_checks.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp

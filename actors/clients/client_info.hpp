@@ -1,6 +1,7 @@
 #pragma once
 // What operators are told about connected clients.
 
+#include "auth/client_attributes.hpp"
 #include "protocol/control_packet.hpp"
 
 #include <chrono>
@@ -37,6 +38,10 @@ struct client_info {
   std::string certificate_subject; ///< likewise
   std::string tls_version;         ///< empty: no TLS
   std::string tls_cipher;
+  auth::client_attributes attributes;
+  std::string authenticator; ///< that accepted the client; empty: none did
+  std::string accepted_because;
+  std::int64_t login_expires_at_ms = 0; ///< since 1970; 0: never
 };
 
 /// A subscription of a connected client.

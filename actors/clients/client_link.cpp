@@ -169,7 +169,7 @@ trace_mask client_link::traces_of_this() const {
 
 trace_event client_link::with_names(trace_event line) const {
   const auto who = identity();
-  line.text("client", who.client_id).some("user", who.user_name.value_or(""));
+  line.text("client", who.client_id).some("user", who.shown_user_name());
   return line;
 }
 

@@ -70,6 +70,14 @@ std::optional<client_info> connection::describe() const {
   x.mountpoint = mount();
   x.tenant = tenant_name();
   x.superuser = account().superuser;
+  x.attributes = account().attributes;
+  if (account().by)
+    x.authenticator = account().by->name();
+  x.accepted_because =
+    account().by || account().exchange ? account().accepted_because
+    : scope_.options().authentication  ? "anonymous"
+                                      : "the listener has enable_authn = false";
+  x.login_expires_at_ms = account().expires_at_ms;
   x.paced = paced();
   if (certificate_) {
     x.certificate_name = certificate_->common_name;

@@ -197,9 +197,9 @@ private:
   void send_auth(protocol::reason_code reason, std::string_view method,
                  protocol::bytes_view data);
   void refuse(protocol::reason_code why, std::string_view cause,
-              std::string_view told);
+              std::string_view told, std::string_view authenticator = {});
   /// Ends who is no client yet, and says why in the log.
-  void turn_away(std::string_view cause);
+  void turn_away(std::string_view cause, std::string_view authenticator = {});
   /// A client that is connected proves again who it is.
   bool on_auth(const protocol::frame& in);
   void log_lock(auth::locked whom, const auth::identity& who) const;
@@ -319,7 +319,8 @@ private:
   void log(log_level level, std::string_view cause, std::string_view text,
            std::string_view topic = {}) const;
   void log(const auth::identity& who, log_level level, std::string_view cause,
-           std::string_view text, std::string_view topic = {}) const;
+           std::string_view text, std::string_view topic = {},
+           std::string_view authenticator = {}) const;
 
   int fd_; ///< -1: closed, but a claim may still be under way
   bool reading_paused_ = false;

@@ -19,15 +19,17 @@ void connection::log(log_level level, std::string_view cause,
 
 void connection::log(const auth::identity& who, log_level level,
                      std::string_view cause, std::string_view text,
-                     std::string_view topic) const {
+                     std::string_view topic,
+                     std::string_view authenticator) const {
   here().log({.level = level,
               .cause = cause,
               .text = text,
               .client = who.client_id,
               .peer = peer(),
-              .user = who.user_name.value_or(std::string_view{}),
+              .user = who.shown_user_name(),
               .listener = who.listener,
-              .topic = topic});
+              .topic = topic,
+              .authenticator = authenticator});
 }
 
 // ---- doing things ----------------------------------------------------------

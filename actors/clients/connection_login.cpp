@@ -95,7 +95,7 @@ bool connection::carry_out(const login::refusal& x) {
     log_lock(*x.locked, identity());
   else if (x.reason == reason_code::bad_user_name_or_password)
     shared_refusals{here().shared()}.failed(identity());
-  refuse(x.reason, x.cause, x.told);
+  refuse(x.reason, x.cause, x.told, x.link);
   return false;
 }
 
@@ -436,7 +436,7 @@ void connection::send_auth(reason_code reason, std::string_view method,
 }
 
 void connection::refuse(reason_code why, std::string_view cause,
-                        std::string_view told) {
+                        std::string_view told, std::string_view authenticator) {
   auto& numbers = here().numbers();
   if (here().tracing())
     trace_refused(why, cause);
@@ -464,11 +464,12 @@ void connection::refuse(reason_code why, std::string_view cause,
   }
   if (login_ && here().rules_want(rule_event::client_connack))
     report_connack(here(), *this, *login_, why);
-  turn_away(cause);
+  turn_away(cause, authenticator);
 }
 
-void connection::turn_away(std::string_view cause) {
-  log(log_level::info, "connect.refused", cause);
+void connection::turn_away(std::string_view cause,
+                           std::string_view authenticator) {
+  log(identity(), log_level::info, "connect.refused", cause, {}, authenticator);
   end(false, false, {cause});
 }
 

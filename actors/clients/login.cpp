@@ -179,7 +179,8 @@ login::step login::go_on(auth_exchange::answer&& answer,
     account_->user_name = std::move(answer.who.user_name);
   if (answer.what == outcome::failure)
     return refusal{answer.reason, std::string{answer.cause},
-                   std::string{answer.told}, answer.locked};
+                   std::string{answer.told}, answer.locked,
+                   std::string{method_}};
   final_data_ = std::move(answer.data);
   if (auto found = take_account_of(answer.who, at))
     return std::move(*found);

@@ -43,6 +43,8 @@ struct log_line {
   std::string_view listener = {}; ///< `tcp:default`, may be empty
   std::string_view topic = {};    ///< name or filter, may be empty
   bool always = false;            ///< whatever rate limit and level are
+  /// The link that refused a login, for the client's page; may be empty.
+  std::string_view authenticator = {};
 };
 using log_sink = std::function<void(const log_line&)>;
 

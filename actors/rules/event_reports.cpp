@@ -52,7 +52,12 @@ json::object of_client(const client_link& who) {
                     {"peerhost", who.remote().address()},
                     {"peername", who.remote().to_string()}};
   if (known.user_name)
-    made["username"] = *known.user_name;
+    made["username"] = known.shown_user_name();
+  if (known.attributes != nullptr && !known.attributes->empty()) {
+    auto& attributes = made["client_attrs"].emplace_object();
+    for (const auto& entry : known.attributes->entries())
+      attributes[entry.first] = entry.second;
+  }
   return made;
 }
 
@@ -137,6 +142,12 @@ void report_dropped(reactor& on, const protocol::message& what,
     facts["peername"] = from.peer;
     facts["peerhost"] = from.address();
   }
+  json::object attributes;
+  from.for_each_attribute([&](std::string_view name, std::string_view value) {
+    attributes[name] = value;
+  });
+  if (!attributes.empty())
+    facts["client_attrs"] = std::move(attributes);
   add_message(on, what, facts);
   report(on, rule_event::message_dropped, facts, &what);
 }

@@ -23,6 +23,18 @@ std::string_view text_of(const net::endpoint& peer) {
   return text;
 }
 
+/// As `origin::attributes`. Valid until the next call on this thread.
+std::string_view text_of(const auth::client_attributes& attributes) {
+  thread_local std::string text;
+  text.clear();
+  for (const auto& entry : attributes.entries())
+    text.append(entry.first)
+      .append(1, '\0')
+      .append(entry.second)
+      .append(1, '\0');
+  return text;
+}
+
 std::uint64_t next_serial() {
   thread_local std::uint64_t last = [] {
     std::random_device from;
@@ -37,6 +49,8 @@ protocol::origin of_client(reactor& on, const client_link& who) {
   made.client_id = known.client_id;
   made.user_name = known.user_name;
   made.peer = text_of(who.remote());
+  if (known.attributes != nullptr && !known.attributes->empty())
+    made.attributes = text_of(*known.attributes);
   return made;
 }
 

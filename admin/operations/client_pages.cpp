@@ -160,6 +160,15 @@ void write_row(const actors::client_info& x, const std::string& node,
   to.put_or_null("namespace", x.tenant);
   to.put_or_null("mountpoint", x.mountpoint);
   to.put("is_superuser", x.superuser);
+  json::object attributes;
+  for (const auto& entry : x.attributes.entries())
+    attributes[entry.first] = entry.second;
+  to.put("client_attrs", attributes);
+  to.put_or_null("authenticator", x.authenticator);
+  to.put("authentication_reason", x.accepted_because);
+  to.put_or_null("auth_expire_at", x.login_expires_at_ms != 0
+                                     ? base::print_time(x.login_expires_at_ms)
+                                     : std::string{});
   to.put("paced", x.paced);
   to.put_or_null("cert_common_name", x.certificate_name);
   to.put_or_null("cert_subject", x.certificate_subject);

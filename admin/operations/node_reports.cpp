@@ -5,12 +5,15 @@
 #include "actors/operations/operations.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
+#include "base/time_text.hpp"
 #include "base/version.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/monitoring/metrics.hpp"
+#include "server/monitoring/refused_logins.hpp"
 #include "server/settings/shared_settings.hpp"
 #include "server/text/json_fields.hpp"
+#include "server/text/text.hpp"
 #include "shard/sink_names.hpp"
 
 #include <algorithm>
@@ -129,6 +132,30 @@ operation_result node_status::run(const control_context& context) const {
                      {"messages_queued", now.node.queued},
                      {"memory_resident", now.process.resident_bytes},
                      {"cpu_seconds", now.process.cpu_seconds}};
+}
+
+operation_result list_refusals::run(const control_context& context) const {
+  const auto now = std::chrono::steady_clock::now();
+  const auto wanted = server::shortened(id, server::refused_logins::text_max);
+  const auto or_null = [](const std::string& text) {
+    return text.empty() ? json::value(nullptr) : json::value(text);
+  };
+  json::array rows;
+  for (const auto& refusal : context.broker.log().refusals().latest(now)) {
+    if (refusal.client_id != wanted)
+      continue;
+    const auto age =
+      std::chrono::duration_cast<std::chrono::milliseconds>(now - refusal.at);
+    rows.push_back(json::object{
+      {"node", context.node.options().name},
+      {"refused_at", base::print_time(base::wall_ms() - age.count())},
+      {"username", or_null(refusal.user_name)},
+      {"peername", refusal.peer},
+      {"authenticator", or_null(refusal.authenticator)},
+      {"reason", refusal.why},
+      {"count", refusal.times}});
+  }
+  return json::value(std::move(rows));
 }
 
 operation_result list_metrics::run(const control_context& context) const {

@@ -39,6 +39,15 @@ struct node_report {
 };
 BOOST_DESCRIBE_STRUCT(node_report, (), (kind, latest))
 
+/// Returns the node's latest refusal of a Client Identifier, if it has one.
+struct list_refusals {
+  static constexpr operation_traits traits{.name = "clients refusals",
+                                           .scope = operation_scope::rows};
+  std::string id{};
+  operation_result run(const control_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(list_refusals, (), (id))
+
 struct list_alarms {
   static constexpr operation_traits traits{.name = "alarms",
                                            .scope = operation_scope::rows};

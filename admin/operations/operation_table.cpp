@@ -90,6 +90,7 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::node_status>,
   entry_of<ops::list_metrics>,
   entry_of<ops::node_report>,
+  entry_of<ops::list_refusals>,
   entry_of<ops::list_alarms>,
   entry_of<ops::clear_alarm_history>,
   entry_of<ops::end_alarm>,

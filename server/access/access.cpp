@@ -158,6 +158,11 @@ access::prepared access::read(const config::settings& from) {
       problems += (problems.empty() ? "" : "\n") + std::string{e.what()};
     }
   };
+  if (auto initializer =
+        make_attribute_initializer(from.mqtt.client_attrs_init))
+    made.initial_attributes = std::move(*initializer);
+  else
+    problems = initializer.error().message;
   if (!from.auth_users.file.empty())
     try_to([&] { made.users = users_of(from.auth_users.file); });
   if (!from.auth_acl.file.empty())
@@ -249,6 +254,7 @@ std::shared_ptr<const actors::access_control> access::make() {
   const auto& from = files_.settings;
   auto made = std::make_shared<actors::access_control>();
   made->allow_anonymous = from.root_keys.allow_anonymous;
+  made->initial_attributes = files_.initial_attributes;
   made->authentication_timeout = from.auth.timeout;
   pool_->set_wait_max(from.auth.timeout);
   asks_everybody_ = asks_everybody(files_);

@@ -5,6 +5,7 @@
 #include "actors/clients/admission.hpp"
 #include "config/load.hpp"
 #include "config/sections.hpp"
+#include "server/access/attribute_initializer.hpp"
 #include "server/access/backend_set.hpp"
 
 #include <memory>
@@ -41,6 +42,7 @@ public:
   struct prepared {
     std::shared_ptr<const auth::user_table> users; ///< null: no file
     std::shared_ptr<const auth::acl> rules;        ///< likewise
+    attribute_initializer initial_attributes;
     config::settings settings;
     std::vector<config::problem> warnings;
     per_chain<chain_links> chains{}; ///< from `backends_of_file`

@@ -97,9 +97,10 @@ const refused_logins& log_writer::refusals() const { return state_->refusals; }
 void log_writer::write(const actors::log_line& line) {
   if (line.cause == "connect.refused")
     state_->refusals.add(
-      {shortened(line.client, longest_field),
-       shortened(line.user, longest_field), std::string{line.peer},
-       shortened(line.text, longest_field), std::chrono::steady_clock::now()});
+      {shortened(line.client, refused_logins::text_max),
+       shortened(line.user, refused_logins::text_max), std::string{line.peer},
+       shortened(line.text, refused_logins::text_max),
+       std::chrono::steady_clock::now(), 1, std::string{line.authenticator}});
   const auto level = level_of(line.level);
   auto& out = line.always ? *state_->audit : *state_->out;
   if (!out.should_log(level))

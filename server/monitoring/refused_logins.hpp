@@ -18,6 +18,7 @@ class refused_logins {
 public:
   using time_point = std::chrono::steady_clock::time_point;
   static constexpr std::size_t clients_max = 200;
+  static constexpr std::size_t text_max = 256; ///< Longer texts are shortened.
   static constexpr std::chrono::minutes remembered{10};
 
   /// The last refusal of a Client Identifier.
@@ -28,6 +29,7 @@ public:
     std::string why;
     time_point at;
     std::uint64_t times = 1;
+    std::string authenticator{}; ///< empty: no authenticator refused it
   };
 
   void add(refusal x);

@@ -3,6 +3,7 @@
 #include "config/nearest.hpp"
 #include "config/rules.hpp"
 #include "config/schema.hpp"
+#include "config/text.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
@@ -55,6 +56,33 @@ bool has_section(const config::settings& of, const std::string& section) {
   return found;
 }
 
+config::raw tables_to_raw(const json::array& items) {
+  config::table_list list;
+  for (const auto& item : items) {
+    if (!item.is_object())
+      return config::unusable{"an array"};
+    auto& table = list.tables.emplace_back();
+    for (const auto& member : item.get_object()) {
+      if (!member.value().is_string())
+        return config::unusable{"an array"};
+      table.emplace(std::string{member.key()},
+                    std::string{member.value().get_string()});
+    }
+  }
+  return list;
+}
+
+json::value tables_to_json(const config::table_list& list) {
+  json::array items;
+  for (const auto& table : list.tables) {
+    json::object item;
+    for (const auto& member : table)
+      item[member.first] = member.second;
+    items.push_back(std::move(item));
+  }
+  return json::value(std::move(items));
+}
+
 config::raw to_raw(const json::value& x) {
   if (x.is_bool())
     return x.get_bool();
@@ -70,7 +98,7 @@ config::raw to_raw(const json::value& x) {
   config::text_list list;
   for (const auto& one : x.get_array()) {
     if (!one.is_string())
-      return config::unusable{"an array"};
+      return tables_to_raw(x.get_array());
     list.texts.emplace_back(one.get_string());
   }
   return list;
@@ -107,8 +135,11 @@ void assign(config::settings& to, const std::string& section,
 json::value shown_value(const config::setting& declared,
                         const config::settings& of,
                         const std::string& instance) {
-  // TOML and JSON write these values alike.
+  // TOML and JSON write all values alike, except for tables.
   const auto text = declared.toml(of, instance);
+  if (text.starts_with("[{"))
+    return tables_to_json(
+      config::read_table_list(text).value_or(config::table_list{}));
   return declared.secret && text != declared.initial ? json::value("******")
                                                      : json::parse(text);
 }

@@ -1,5 +1,6 @@
 // Authenticators and authorizers that do not answer at once, or never.
 
+#include "auth/acl.hpp"
 #include "tests/actors/manual_node.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -62,10 +63,13 @@ public:
 
 /// A node of one reactor with a slow authorizer, and what it asked.
 struct asking_node {
-  explicit asking_node(std::size_t cache_entries = 32)
+  explicit asking_node(std::size_t cache_entries = 32,
+                       bool detects_flapping = false)
     : node([&] {
         auto options = options_with(1);
         options.access = rules(cache_entries, 1);
+        options.admission.flapping.enable = detects_flapping;
+        options.admission.flapping.max_count = 2;
         return options;
       }()) {}
 
@@ -83,7 +87,7 @@ struct asking_node {
   }
 
   /// The oldest question; on a thread of its own, as a database would.
-  void answer(auth::decision what) {
+  void answer(const auth::authorization_answer& what) {
     BOOST_REQUIRE(!authorizer->open.empty());
     const auto then = std::move(authorizer->open.front().then);
     authorizer->open.pop_front();
@@ -102,6 +106,28 @@ struct asking_node {
     answer_all(auth::decision::allow);
     BOOST_REQUIRE(made.subacks.size() == 1U);
     return made;
+  }
+
+  /// Sends a CONNECT that resumes the session of `reader`.
+  client& resume(std::uint32_t expiry = 3'600) {
+    auto& made = node.attach(0);
+    made.connect({.id = "reader", .clean_start = false, .expiry = expiry});
+    node.settle();
+    return made;
+  }
+  /// Leaves an offline session that is subscribed to `a/#` and has one message.
+  void leave_session_with_message() {
+    auto& first = node.connect(0, {.id = "reader", .expiry = 3'600});
+    first.subscribe("a/#");
+    node.run_until_idle();
+    answer(auth::decision::allow);
+    node.settle();
+    first.drop();
+    node.settle();
+    node.connect(0, {.id = "writer"}).publish("a/1", "stored");
+    node.run_until_idle();
+    answer(auth::decision::allow);
+    node.settle();
   }
 
   std::shared_ptr<slow_authorizer> authorizer =
@@ -223,35 +249,183 @@ BOOST_AUTO_TEST_CASE(a_subscription_of_many_filters_needs_an_answer_for_each) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(who_is_never_answered_is_denied_after_a_while) {
+BOOST_AUTO_TEST_CASE(a_timeout_ends_the_connection_without_an_acknowledgement) {
   asking_node x;
   auto& reader = x.reader("#");
   auto& writer = x.node.connect(0, {.id = "writer"});
-  const auto first = writer.publish("a", "1");
+  writer.publish("a", "1");
   writer.ping();
   x.node.run_until_idle();
   x.node.advance(4s);
-  BOOST_TEST(writer.pings == 0U);
+  BOOST_TEST(!writer.closed);
   x.node.advance(2s);
-  BOOST_TEST((writer.answers.at(first) == reason_code::not_authorized));
-  BOOST_TEST(writer.pings == 1U);
-  BOOST_TEST(reader.got.empty());
-  // Too late: it changes nothing for what was denied, and holds from now on.
+  BOOST_TEST(writer.closed);
+  BOOST_TEST(writer.answers.empty());
+  BOOST_TEST(writer.pings == 0U);
   x.answer(auth::decision::allow);
   BOOST_TEST(reader.got.empty());
-  writer.publish("a", "2");
-  x.node.run_until_idle();
-  BOOST_TEST(reader.payloads() == texts{"2"}, each);
+  BOOST_TEST(x.node["authorization.error"] == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_question_that_is_dropped_is_a_no) {
+BOOST_AUTO_TEST_CASE(a_failure_acknowledges_neither_publish_nor_subscribe) {
+  using protocol::protocol_version;
+  for (const auto version :
+       {protocol_version::mqtt_3_1_1, protocol_version::mqtt_5_0})
+    for (const auto failure : {auth::decision::failure, auth::decision::busy}) {
+      asking_node x;
+      auto& writer = x.node.connect(0, {.id = "writer", .version = version});
+      auto& reader = x.node.connect(0, {.id = "reader", .version = version});
+      writer.publish("a", "1");
+      reader.subscribe("a");
+      x.node.run_until_idle();
+      x.answer_all(failure);
+      BOOST_TEST((writer.closed && reader.closed));
+      BOOST_TEST((writer.answers.empty() && reader.subacks.empty()));
+      if (version == protocol_version::mqtt_5_0)
+        BOOST_TEST((writer.disconnected
+                    == (failure == auth::decision::busy
+                          ? reason_code::server_busy
+                          : reason_code::unspecified_error)));
+      BOOST_TEST(x.node["authorization.error"] == 2U);
+      BOOST_TEST(x.node["authorization.deny.publish"] == 0U);
+    }
+}
+
+BOOST_AUTO_TEST_CASE(a_dropped_question_is_a_failure) {
   asking_node x;
   auto& writer = x.node.connect(0, {.id = "writer"});
-  const auto first = writer.publish("a", "1");
+  writer.publish("a", "1");
   x.node.run_until_idle();
   x.authorizer->open.clear();
   x.node.run_until_idle();
-  BOOST_TEST((writer.answers.at(first) == reason_code::not_authorized));
+  BOOST_TEST(writer.closed);
+  BOOST_TEST(writer.answers.empty());
+}
+
+BOOST_AUTO_TEST_CASE(failures_do_not_count_as_flapping) {
+  for (const bool fails : {false, true}) {
+    asking_node x{32, true};
+    for (int i = 0; i < 2; ++i) {
+      auto& writer = x.node.connect(0, {.id = "writer"});
+      writer.publish("a", "1");
+      x.node.run_until_idle();
+      x.answer(fails ? auth::decision::failure : auth::decision::allow);
+      writer.drop();
+      x.node.settle();
+    }
+    BOOST_TEST(x.node["client.flapping"] == (fails ? 0U : 1U));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(an_answer_is_reused_only_while_it_is_valid) {
+  asking_node x;
+  auto& writer = x.node.connect(0, {.id = "writer"});
+  const auto publish = [&] {
+    writer.publish("a", "x");
+    x.node.run_until_idle();
+  };
+  publish();
+  x.answer({auth::decision::allow, 2s});
+  x.node.advance(1s);
+  publish();
+  BOOST_TEST(x.authorizer->asked == 1);
+  x.node.advance(2s);
+  publish();
+  BOOST_TEST(x.authorizer->asked == 2);
+}
+
+BOOST_AUTO_TEST_CASE(a_failure_refuses_a_returning_session_and_keeps_it) {
+  // The CONNECT with a Session Expiry Interval of 0 must not end it either.
+  for (const std::uint32_t expiry : {3'600U, 0U})
+    for (const bool times_out : {false, true}) {
+      asking_node x;
+      x.leave_session_with_message();
+      auto& refused = x.resume(expiry);
+      BOOST_TEST(refused.connacks == 0U);
+      if (times_out)
+        x.node.advance(6s);
+      x.answer(auth::decision::failure);
+      x.node.settle();
+      BOOST_TEST(refused.connacks == 1U);
+      BOOST_TEST((refused.connack_reason == reason_code::server_unavailable));
+      BOOST_TEST(refused.got.empty());
+      auto& again = x.resume();
+      x.answer(auth::decision::allow);
+      x.node.settle();
+      BOOST_TEST(again.session_present);
+      BOOST_TEST(again.payloads() == texts{"stored"}, each);
+    }
+}
+
+BOOST_AUTO_TEST_CASE(a_session_that_is_being_checked_can_be_taken_over) {
+  asking_node x;
+  x.leave_session_with_message();
+  auto& first = x.resume();
+  auto& second = x.resume();
+  BOOST_TEST((first.connack_reason == reason_code::server_busy));
+  x.answer_all(auth::decision::allow);
+  x.node.settle();
+  BOOST_TEST(second.payloads() == texts{"stored"}, each);
+}
+
+BOOST_AUTO_TEST_CASE(a_denied_subscription_delivers_no_stored_message) {
+  asking_node x;
+  x.leave_session_with_message();
+  auto& reader = x.resume();
+  x.answer(auth::decision::deny);
+  x.node.settle();
+  BOOST_TEST((reader.disconnected == reason_code::not_authorized));
+  BOOST_TEST(reader.got.empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_message_without_a_subscription_waits_for_its_answer) {
+  for (const std::size_t entries : {0U, 32U}) {
+    asking_node x(entries);
+    auto& first = x.node.connect(0, {.id = "reader", .expiry = 3'600});
+    first.acks = false;
+    first.subscribe("a/#");
+    x.node.run_until_idle();
+    x.answer(auth::decision::allow);
+    x.node.settle();
+    x.node.connect(0, {.id = "writer"}).publish("a/1", "in flight");
+    x.node.run_until_idle();
+    x.answer(auth::decision::allow);
+    x.node.settle();
+    first.unsubscribe("a/#");
+    x.node.settle();
+    first.drop();
+    x.node.settle();
+    auto& second = x.resume();
+    BOOST_TEST(second.got.empty());
+    x.answer(auth::decision::failure);
+    x.node.settle();
+    BOOST_TEST((second.closed && second.got.empty()));
+    auto& third = x.resume();
+    x.answer(auth::decision::allow);
+    x.node.settle();
+    BOOST_TEST(third.payloads() == texts{"in flight"}, each);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_failed_recheck_keeps_the_subscription_and_is_repeated) {
+  asking_node x;
+  auto& reader = x.reader("a");
+  x.node.set_access(x.rules(32, 2));
+  x.answer(auth::decision::failure);
+  BOOST_TEST(!reader.closed);
+  BOOST_TEST(x.node.subscriptions() == 1);
+  x.node.advance(11s);
+  x.answer(auth::decision::deny);
+  BOOST_TEST((reader.disconnected == reason_code::not_authorized));
+}
+
+BOOST_AUTO_TEST_CASE(a_failure_about_the_will_refuses_the_login) {
+  asking_node x;
+  auto& one = x.node.attach(0);
+  one.connect({.id = "one", .will_topic = "w"});
+  x.node.run_until_idle();
+  x.answer(auth::decision::failure);
+  BOOST_TEST((one.connack_reason == reason_code::server_unavailable));
 }
 
 BOOST_AUTO_TEST_CASE(new_rules_that_answer_late_take_subscriptions_away) {
@@ -393,6 +567,7 @@ struct logging_in {
             made->authenticators);
         made->authentication_timeout = 5s;
         options.access = made;
+        options.world.wall_ms = [this] { return wall_ms; };
         return options;
       }()) {}
 
@@ -414,12 +589,48 @@ struct logging_in {
     node.run_until_idle();
   }
 
+  client& log_in(const connect_shape& shape,
+                 const auth::authentication_answer& said) {
+    auto& made = node.attach(0);
+    made.connect(shape);
+    node.run_until_idle();
+    BOOST_REQUIRE(authenticator->open.size() == 1U);
+    authenticator->open.front().then(said);
+    authenticator->open.clear();
+    node.settle();
+    return made;
+  }
+  /// @returns whether the PUBACK reports no error.
+  bool may_publish(client& who, const std::string& topic) {
+    const auto packet = who.publish(topic, "x");
+    node.settle();
+    return who.answers.at(packet) != reason_code::not_authorized;
+  }
+  void pass(std::chrono::milliseconds time) {
+    wall_ms += time.count();
+    node.advance(time);
+  }
+
+  std::int64_t wall_ms = 1'800'000'000'000;
   std::shared_ptr<slow_authenticator> authenticator =
     std::make_shared<slow_authenticator>();
   manual_node node;
 };
 
 using outcome = auth::authentication_answer::outcome;
+
+/// Accepts a client, with an ACL that allows only `own/#`.
+auth::authentication_answer with_own_topics(std::int64_t expires_at_ms = 0) {
+  auth::acl_rule rule;
+  rule.allow = true;
+  rule.topics.push_back(
+    std::get<auth::rule_filter>(auth::rule_filter::parse("own/#", false)));
+  auth::account who;
+  who.login_acl = std::make_shared<const auth::acl>(
+    std::vector<auth::acl_rule>{rule}, auth::decision::ignore);
+  who.expires_at_ms = expires_at_ms;
+  return auth::authentication_answer::allowed(std::move(who));
+}
 
 } // namespace
 
@@ -448,7 +659,7 @@ BOOST_AUTO_TEST_CASE(who_is_not_recognised_in_time_is_refused) {
   auto& silent = x.come("silent");
   x.authenticator->open.clear(); // drops the question
   x.node.run_until_idle();
-  BOOST_TEST((silent.connack_reason == reason_code::not_authorized));
+  BOOST_TEST((silent.connack_reason == reason_code::server_unavailable));
 }
 
 BOOST_AUTO_TEST_CASE(rules_that_change_during_the_login_hold_for_who_comes) {
@@ -462,6 +673,64 @@ BOOST_AUTO_TEST_CASE(rules_that_change_during_the_login_hold_for_who_comes) {
   BOOST_REQUIRE(one.disconnected.has_value());
   BOOST_TEST((*one.disconnected == reason_code::not_authorized));
   BOOST_TEST(x.node["client.ended.account"] == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(a_failed_login_is_not_a_wrong_password) {
+  using answer = auth::authentication_answer;
+  logging_in x;
+  for (int i = 0; i < 3; ++i) {
+    BOOST_TEST((x.log_in({.id = "one"}, answer::failed()).connack_reason
+                == reason_code::server_unavailable));
+    BOOST_TEST((x.log_in({.id = "one"}, answer::busy()).connack_reason
+                == reason_code::server_busy));
+  }
+  BOOST_TEST(x.node["authentication.error"] == 6U);
+  BOOST_TEST(x.node["authentication.failure"] == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(the_acl_of_a_login_holds_without_any_other_acl) {
+  logging_in x;
+  auto& limited = x.log_in({.id = "limited"}, with_own_topics());
+  BOOST_TEST(x.may_publish(limited, "own/a"));
+  BOOST_TEST(!x.may_publish(limited, "other"));
+  auto& plain =
+    x.log_in({.id = "plain"}, auth::authentication_answer::allowed({}));
+  BOOST_TEST(x.may_publish(plain, "other"));
+  BOOST_TEST((x.log_in({.id = "will", .will_topic = "other"}, with_own_topics())
+                .connack_reason
+              == reason_code::not_authorized));
+}
+
+BOOST_AUTO_TEST_CASE(an_expired_login_is_disconnected_and_its_will_published) {
+  logging_in x;
+  auto& reader = x.log_in({.id = "reader"}, with_own_topics());
+  x.node.subscribe(reader, "own/will");
+  auto& one = x.log_in({.id = "one", .will_topic = "own/will"},
+                       with_own_topics(x.wall_ms + 90'000));
+  x.pass(59s);
+  BOOST_TEST(!one.closed);
+  x.pass(5s);
+  BOOST_TEST(!one.closed);
+  x.pass(27s);
+  x.node.settle();
+  BOOST_TEST((one.disconnected == reason_code::not_authorized));
+  BOOST_TEST(reader.payloads() == texts{"gone"}, each);
+  BOOST_TEST(x.node["client.ended.expired"] == 1U);
+  BOOST_TEST(
+    (x.log_in({.id = "late"}, with_own_topics(x.wall_ms)).connack_reason
+     == reason_code::not_authorized));
+}
+
+BOOST_AUTO_TEST_CASE(
+  a_client_that_stays_after_its_expiry_is_denied_everything) {
+  logging_in x;
+  auto said = with_own_topics(x.wall_ms + 5'000);
+  said.who.disconnect_after_expire = false;
+  auto& one = x.log_in({.id = "one"}, said);
+  BOOST_TEST(x.may_publish(one, "own/a"));
+  x.pass(6s);
+  BOOST_TEST(!x.may_publish(one, "own/a"));
+  BOOST_TEST(!one.closed);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

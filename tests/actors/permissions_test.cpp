@@ -56,14 +56,14 @@ BOOST_AUTO_TEST_CASE(an_answer_of_older_rules_is_asked_for_again) {
   BOOST_TEST(!x.decided_late(a).has_value());
 }
 
-BOOST_AUTO_TEST_CASE(a_question_that_nobody_answers_is_a_no) {
+BOOST_AUTO_TEST_CASE(a_question_that_nobody_answers_is_a_failure) {
   permissions x{cached};
   x.begin_packet();
   x.hold(a, start);
   x.end_packet();
   BOOST_TEST(x.give_up() == "a");
   BOOST_TEST(x.begin_packet());
-  BOOST_TEST((x.decided_late(a) == decision::deny));
+  BOOST_TEST((x.decided_late(a) == decision::failure));
   BOOST_TEST(!x.cached(a, rules, start).has_value()); // only for this packet
 }
 

@@ -26,6 +26,7 @@ public:
 
   std::string_view name() const noexcept override { return "scripted"; }
   bool answers_at_once() const noexcept override { return at_once_; }
+  bool ignores_errors() const noexcept override { return ignores; }
   auth::authorization_answer authorize(const auth::identity& who,
                                        const auth::request& what,
                                        const answered& then) override {
@@ -37,11 +38,14 @@ public:
     kept = then;
     if (calls_inside)
       then(*calls_inside);
-    return says_;
+    return {says_, valid_for, all_rules};
   }
 
   int asked = 0;
   bool throws = false;
+  bool ignores = false;
+  auth::validity valid_for = auth::until_acl_changes;
+  std::shared_ptr<const auth::acl> all_rules;
   std::optional<decision> calls_inside;
   std::string client_id;
   std::string topic;
@@ -181,6 +185,62 @@ BOOST_AUTO_TEST_CASE(a_dropped_question_and_a_late_later_are_failures) {
   undecided->kept(decision::later);
   BOOST_REQUIRE(late.told.size() == 1U);
   BOOST_TEST(to_text(late.told[0].what) == "failure");
+}
+
+BOOST_AUTO_TEST_CASE(after_an_ignored_failure_only_an_allow_counts) {
+  for (const auto next : {decision::allow, decision::deny, decision::ignore})
+    for (const bool ignores : {false, true}) {
+      const auto broken = link(decision::failure);
+      broken->ignores = ignores;
+      asked_chain asked{{broken, link(next)}, decision::allow};
+      const bool allowed = ignores && next == decision::allow;
+      BOOST_TEST(to_text(asked.returned.what)
+                 == (allowed ? "allow" : "failure"));
+      BOOST_TEST((asked.returned.valid_for <= std::chrono::seconds{1}));
+    }
+}
+
+BOOST_AUTO_TEST_CASE(the_acl_of_a_login_precedes_the_links) {
+  const std::string rule = "[[rule]]\npermission = \"deny\"\ntopics = \"a\"\n";
+  const auth::acl list{rules(rule).rules(), decision::ignore};
+  const auth::acl closed{rules(rule).rules(), decision::deny};
+  const auto who = client("c");
+  const auto ask = [&](const auth::acl& login, decision source,
+                       std::string_view topic) {
+    const authorization_chain chain{{link(source, true)}, {decision::allow}};
+    return to_text(chain
+                     .authorize(who.view(),
+                                auth::client_rights{.login_acl = &login},
+                                publish(topic), {})
+                     .what);
+  };
+  BOOST_TEST(ask(list, decision::allow, "a") == "deny");
+  BOOST_TEST(ask(list, decision::allow, "b") == "allow");
+  BOOST_TEST(ask(list, decision::ignore, "b") == "deny");
+  BOOST_TEST(ask(closed, decision::allow, "b") == "deny");
+}
+
+BOOST_AUTO_TEST_CASE(kept_rules_decide_other_topics_until_they_expire) {
+  const auto source = link(decision::allow);
+  source->valid_for = std::chrono::seconds{10};
+  source->all_rules = std::make_shared<const auth::acl>(
+    rules("[[rule]]\npermission = \"allow\"\ntopics = \"a/#\"\n"));
+  const authorization_chain chain{{source}, {}};
+  const auto who = client("c");
+  auth::kept_acls kept;
+  auth::client_rights rights{.kept = &kept};
+  const auto ask = [&](std::string_view topic) {
+    return to_text(
+      chain.authorize(who.view(), rights, publish(topic), [](const auto&) {})
+        .what);
+  };
+  BOOST_TEST(ask("a/1") == "allow");
+  BOOST_TEST(ask("a/2") == "allow");
+  BOOST_TEST(ask("b") == "deny");
+  BOOST_TEST(source->asked == 1);
+  rights.now += std::chrono::seconds{10};
+  BOOST_TEST(ask("a/2") == "allow");
+  BOOST_TEST(source->asked == 2);
 }
 
 BOOST_AUTO_TEST_CASE(replaced_rules_count_from_the_next_request_on) {

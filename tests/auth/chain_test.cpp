@@ -28,7 +28,9 @@ public:
   std::optional<std::uint64_t> version_of(std::string_view) const override {
     return 0;
   }
+  bool ignores_errors() const noexcept override { return ignores; }
   int asked = 0;
+  bool ignores = false;
 
 private:
   act act_;
@@ -153,6 +155,20 @@ BOOST_AUTO_TEST_CASE(who_is_anonymous_is_allowed_only_where_that_is_said) {
       BOOST_TEST(ask({}, allowed, who)->last.allowed() == allowed);
   }
   BOOST_TEST(ask({}, true)->last.said.who.user_name == "alice");
+}
+
+BOOST_AUTO_TEST_CASE(an_ignored_failure_never_leads_to_anonymous_access) {
+  const auto broken = says(outcome::failure);
+  BOOST_TEST(!ask({broken, says(outcome::allow)})->last.allowed());
+  broken->ignores = true;
+  BOOST_TEST(ask({broken, says(outcome::allow)})->last.allowed());
+  BOOST_TEST(
+    (ask({broken, says(outcome::deny)})->last.said.what == outcome::deny));
+  for (const auto& who : {client({}, {}), client("alice", "x")}) {
+    const auto seen = ask({broken, says(outcome::ignore)}, true, who);
+    BOOST_TEST((seen->last.said.what == outcome::failure));
+    BOOST_TEST(seen->last.link == "scripted");
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

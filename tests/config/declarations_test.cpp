@@ -73,6 +73,7 @@ std::string other_value(const setting& s) {
                                                       "\"dn\"",
                                                       "\"disconnect\"",
                                                       "\"dropped\"",
+                                                      "[{ a = \"b\" }]",
                                                       "6"};
   for (const auto& candidate : candidates) {
     const auto result =

@@ -11,7 +11,7 @@ troupe_test_program(upgrade TIER quick LABELS server DEPENDS troupe::server)
 troupe_suites(upgrade upgrade_policy_test.cpp verification_report_test.cpp)
 
 troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_news
-  dials disk_full faults files limits listeners log long_work overload process proxy
+  client_attributes dials disk_full faults files limits listeners log long_work overload process proxy
   service session_owner taken_addresses takeover tls trace websocket
   wildcard_filters)
 # `./dev sm` runs the tests with this label in the build against OpenSSL 4.

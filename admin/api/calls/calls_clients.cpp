@@ -86,6 +86,10 @@ constexpr api_field client_fields[] = {
   text("namespace", "The client's tenant").or_null(),
   text("mountpoint", "The prefix of the client's topics").or_null(),
   boolean("is_superuser", "Whether the client bypasses the ACL"),
+  map("client_attrs", "The client's attributes"),
+  text("authenticator", "The authenticator that accepted the client").or_null(),
+  text("authentication_reason", "Why the client was accepted"),
+  text("auth_expire_at", "When the client's token or login expires").or_null(),
   boolean("paced", "Whether a rate limit is delaying the client"),
   text("cert_common_name", "The common name of the client's certificate")
     .or_null(),

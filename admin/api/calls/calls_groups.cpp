@@ -48,6 +48,16 @@ constexpr api_field trouble_fields[] = {
     .many()
     .must(),
 };
+constexpr api_field refusal_fields[] = {
+  text("node", "The node that refused the client").must(),
+  text("refused_at", "When the client was refused last").must(),
+  text("username", "User name").or_null(),
+  text("peername", "The client's address and port").must(),
+  text("authenticator", "The authenticator that denied the client or failed")
+    .or_null(),
+  text("reason", "Why the client was refused").must(),
+  integer("count", "The number of recent refusals on this node").must(),
+};
 constexpr api_field group_parameters[] = {page_parameter, limit_parameter};
 constexpr api_field trouble_parameters[] = {limit_parameter};
 
@@ -151,6 +161,26 @@ api_result list_troubles(api_server& api, const api_request& request) {
   return json::value(std::move(made));
 }
 
+api_result list_client_refusals(api_server& api, const api_request& request) {
+  auto all =
+    ask_all(api, request, ops::list_refusals{request.parameter("clientid")});
+  if (all.failure)
+    return to_api(*all.failure);
+  json::object made;
+  made["data"] = std::move(all.rows);
+  if (!all.missing.empty())
+    made["missing"] = std::move(all.missing);
+  return json::value(std::move(made));
+}
+
+constexpr api_field refusal_list[] = {
+  object("data", "Each node's latest refusal within ten minutes",
+         refusal_fields)
+    .many()
+    .must(),
+  any("missing", "Nodes that did not answer")};
+constexpr api_outcome refusals[] = {
+  {200, "The refusals", object(refusal_list)}};
 constexpr api_field trouble_list[] = {
   object("data", "Sorted by severity, the worst first", trouble_fields)
     .many()
@@ -176,6 +206,12 @@ constexpr api_call calls[] = {
    .answer = &list_troubles,
    .parameters = trouble_parameters,
    .outcomes = troubles},
+  {.method = api_method::get,
+   .path = "/clients/{clientid}/refusals",
+   .summary = "Show why a client's recent logins were refused",
+   .access = api_access::read,
+   .answer = &list_client_refusals,
+   .outcomes = refusals},
 };
 
 } // namespace groups_routes

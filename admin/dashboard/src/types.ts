@@ -17,6 +17,15 @@ export interface Trouble {
   reasons: Reason[];
 }
 
+export interface Refusal {
+  node: string;
+  refused_at: string;
+  username?: string | null;
+  peername: string;
+  authenticator?: string | null;
+  reason: string;
+}
+
 export interface Client {
   namespace?: string | null;
   clientid: string;
@@ -35,6 +44,10 @@ export interface Client {
   created_at?: string;
   disconnected_at?: string;
   mountpoint?: string | null;
+  client_attrs?: Record<string, string>;
+  authenticator?: string | null;
+  authentication_reason?: string;
+  auth_expire_at?: string | null;
   subscriptions_cnt?: number;
   inflight_cnt?: number;
   mqueue_len?: number;

@@ -108,7 +108,13 @@ value message_columns::of_message(std::string_view name,
     return if_known(from_.node);
   if (name == "metadata")
     return make_map(memory, {{"rule_id", value::text(rule_)}});
-  return name == "client_attrs" ? value::map({}) : value{};
+  if (name != "client_attrs")
+    return {};
+  sql::map_builder attributes{memory};
+  from_.for_each_attribute([&](std::string_view key, std::string_view text) {
+    attributes.put(key, value::text(text));
+  });
+  return attributes.finish();
 }
 
 } // namespace troupe::rules::sinks

@@ -10,7 +10,7 @@ import { payloadText } from "../payload";
 import { ownTenant, seesPayloads } from "../session";
 import { go, link, refine, route } from "../route";
 import { bytes, clock, duration, moment, t, type TextKey } from "../texts";
-import type { Ban, Client, OpenMessage, Subscription } from "../types";
+import type { Ban, Client, OpenMessage, Refusal, Subscription } from "../types";
 import { useAnswer } from "../useAnswer";
 
 const at = (value?: string) => {
@@ -26,6 +26,9 @@ function Session({ of: x }: { of: Client }) {
     <Facts of={[
       ["client.user", x.username],
       ["tenant.name", x.namespace],
+      ["client.accepted_by", x.authenticator ? `${x.authenticator} (${x.authentication_reason})` : x.authentication_reason],
+      ["client.login_expires", at(x.auth_expire_at ?? undefined)],
+      ["client.attributes", Object.entries(x.client_attrs ?? {}).map((pair) => pair.join(" = ")).join(", ") || undefined],
       ["client.address", x.ip_address && `${x.ip_address}${x.port ? `:${x.port}` : ""}`],
       ["client.node", x.node],
       ["client.listener", x.listener],
@@ -103,6 +106,21 @@ function Banned({ of: x, done }: { of: Ban; done: () => void }) {
   );
 }
 
+/** Why the client's recent logins were refused. */
+function Refusals({ id }: { id: string }) {
+  const { value } = useAnswer<{ data: Refusal[] }>(path`clients/${id}/refusals`, 5_000);
+  return (
+    <>
+      {value?.data.map((x) => (
+        <p class="notice" role="status" key={x.node}>
+          {t("client.refused", { at: at(x.refused_at) ?? "", by: x.authenticator ?? x.node, why: x.reason })}
+          {" "}({[x.username, x.peername].filter(Boolean).join(" · ")})
+        </p>
+      ))}
+    </>
+  );
+}
+
 /** Of clients that are connected, away and not known. */
 const tabs: [tab: string, title: TextKey, at: string][] = [
   ["", "client.subscriptions", "connected away"], ["queue", "client.queued", "connected away"],
@@ -142,6 +160,7 @@ export function ClientPage() {
         </span>
       </div>
       {bans.value?.data.map((ban) => <Banned of={ban} done={changed} />)}
+      {!ownTenant() && <Refusals id={id} />}
       {gone && <Empty>{t("client.gone")}</Empty>}
       {error && !gone && <Failure error={error} again={again} />}
       {x && <Session of={x} />}
