@@ -230,6 +230,9 @@ login_result login_attempt::begin_enrolment(const person& user) const {
 /// the nodes that get the same code accepts it.
 login_result login_attempt::use_code(const person& user,
                                      std::string_view code) const {
+  // Parallel attempts may have used up the guesses during the password's check.
+  if (auto locked = find_lock())
+    return std::move(*locked);
   bool is_wrong = false;
   auto stored = change_checked_user(
     node_, user, [&](person& current) -> base::result<void> {

@@ -268,6 +268,8 @@ api_result change_password(api_server& api, const api_request& request) {
                                       "the old password is wrong"));
   const auto stored = ops::change_user(
     api.node(), name, caller.tenant, [&](person& user) -> base::result<void> {
+      if (user.version != std::get<person>(checked).version)
+        return ops::conflict("the user was changed meanwhile; try again");
       if (policy.password_lifetime.count() > 0 && next_password == old_password)
         return ops::invalid("the new password has to differ from the old one");
       if (auto wrong = set_password(user, next_password); !wrong.empty())
