@@ -95,7 +95,7 @@ class Logins(unittest.TestCase):
     def test_the_broker_starts_without_its_service_and_finds_it_later(self) -> None:
         with Service(by_password, listen=False) as service, ConfiguredBroker(
                 authenticator(service, on_error="ignore"),
-                "listeners.tcp.default.allow_anonymous=true", http=True) as broker, \
+                "allow_anonymous=true", http=True) as broker, \
                 Api(broker, administrator(broker)) as api:
             self.assertEqual(UNAVAILABLE, login(broker.port, "ann", "right"))
             self.assertEqual(UNAVAILABLE, login(broker.port, None, None))
