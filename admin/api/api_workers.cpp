@@ -26,9 +26,10 @@ worker_pool& api_workers::pool_for(const api_call& route) {
     return directory_logins_;
   const bool is_public = route.access == api_access::anybody;
   if (route.method != api_method::get)
-    return route.path.ends_with("_probe") ? probes_
-           : is_public                    ? logins_
-                                          : changes_;
+    return route.path.ends_with("_probe") || route.path.ends_with("/test")
+             ? probes_
+           : is_public ? logins_
+                       : changes_;
   const bool names_object = route.path.find('{') != std::string_view::npos;
   return is_public || (names_object && !route.path.ends_with("/download"))
            ? lookups_

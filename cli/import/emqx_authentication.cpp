@@ -47,8 +47,7 @@ std::string obstacle_of(const hocon_value& first, const hocon_value* database) {
   if (authenticator_id(first) != built_in)
     return "the authenticator " + authenticator_id(first)
            + " is not carried over; fix the cause in its own note, or give the "
-             "clients "
-             "passwords (troupe passwd) or certificates";
+             "clients passwords (troupe passwd) or certificates";
   if (!has_user_names(first))
     return "its users are identified by client ID, and this broker identifies "
            "them by user name";

@@ -86,11 +86,10 @@ void import_emqx_attributes(import_draft& into, const import_files& from,
   carried.what = hocon_value::kind::list;
   for (const auto* entry : enabled_entries(&list))
     if (text_or(entry->find("set_as_attr"), "") == auth::tenant_attribute)
-      into.close_all(
-        place_of(*entry),
-        "client_attrs_init cannot set tns, because a client must not choose "
-        "its tenant; "
-        "return tns from a back end, or set the namespace of a listener");
+      into.close_all(place_of(*entry),
+                     "client_attrs_init cannot set tns, because a client must "
+                     "not choose its tenant; return tns from a back end, or "
+                     "set the namespace of a listener");
     else
       carried.items.push_back(*entry);
   if (!carried.items.empty())

@@ -25,7 +25,8 @@ bool has_masked_secret(const json::object& definition) {
   return json::serialize(definition).find("******") != std::string::npos;
 }
 
-/// The servers that receive the secrets of a definition.
+/// The servers that receive the secrets of a definition, and how they are
+/// verified.
 std::string recipients_of(const json::object& definition) {
   auto recipients = text_in(definition, "server");
   for (const auto* key : {"url", "endpoint"}) {
@@ -33,6 +34,16 @@ std::string recipients_of(const json::object& definition) {
     const auto scheme_end = url.find("://");
     const auto host = scheme_end == url.npos ? 0 : scheme_end + 3;
     recipients += ' ' + url.substr(0, url.find_first_of("/?", host));
+  }
+  // The stored definition has its defaults, and the given one may lack them.
+  if (const auto* tls = definition.if_contains("ssl");
+      tls != nullptr && tls->is_object()) {
+    const auto& options = tls->get_object();
+    if (text_in(options, "enable") == "true")
+      recipients += " tls";
+    if (text_in(options, "verify") == "verify_none")
+      recipients += " unverified";
+    recipients += text_in(options, "cacertfile");
   }
   return recipients;
 }
@@ -98,9 +109,10 @@ base::result<chain_link> chain_editor::prepare(json::object given) const {
     given = auth::backends::with_secrets_of(kind_, std::move(given),
                                             before->definition);
   if (has_masked_secret(given))
-    return base::error{error_kind::invalid,
-                       "replace each ****** with its value; stored secrets are "
-                       "kept only while the address stays the same"};
+    return base::error{
+      error_kind::invalid,
+      "replace each ****** with its value; stored secrets are "
+      "kept only while the address and the TLS settings stay the same"};
   auto definition = auth::backends::validate(kind_, given);
   if (!definition)
     return definition.error();

@@ -107,6 +107,7 @@ class OverTheApi(WithService):
         self.api.put(HTTP, {**shown, "pool_size": 2}, 204)
         self.assertEqual(ACCEPTED, self.log_in())
         self.api.post("/authentication/test", shown, 204)
+        self.api.put(HTTP, {**shown, "ssl": {"verify": "verify_none"}}, 400)
         other = self.enterContext(AccessService())
         moved = {**shown, "url": other.url + "/login"}
         self.assertIn("address", self.api.put(HTTP, moved, 400)["message"])

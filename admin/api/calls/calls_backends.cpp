@@ -62,10 +62,10 @@ api_result reset_cache_of_client(api_server& api, const api_request& request) {
                 : to_api(client.error(), "CLIENTID_NOT_FOUND");
 }
 
-constexpr api_field definition =
-  any("", "The settings in docs/operating/backends.md. Secrets are shown as "
-          "******, and "
-          "sending that value keeps a secret unless the address changes");
+constexpr api_field definition = any(
+  "",
+  "The settings in docs/operating/backends.md. Secrets are shown as ******, "
+  "and sending that value keeps a secret unless the address changes");
 constexpr std::string_view position_help = "front, rear, before:ID or after:ID";
 constexpr api_field position_parameters[] = {text("position", position_help)};
 constexpr api_field move_fields[] = {text("position", position_help).must()};
