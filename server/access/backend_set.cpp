@@ -65,7 +65,8 @@ void backend_set::follow(chain_kind kind, chain_links links,
     if (is_built_in(kind, link.id)
         || !auth::backends::is_enabled(link.definition))
       continue;
-    auto fingerprint = fingerprint_of(link);
+    auto fingerprint =
+      fingerprint_of(link) + std::to_string(options.queue_timeout.count());
     const auto before = running_[kind].find(link.id);
     if (before != running_[kind].end()
         && before->second.fingerprint == fingerprint)

@@ -72,7 +72,7 @@ void update_backend_alarms(actors::alarm_board& alarms,
     failing.insert(name);
     alarms.raise(name,
                  "the " + kind + " back end " + backend.id
-                   + " fails, so clients that depend on it are refused: "
+                   + " has failed its last request: "
                    + printable(backend.status.error),
                  {{"kind", kind}, {"id", backend.id}}, wall_ms);
   }
