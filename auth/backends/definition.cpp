@@ -121,6 +121,24 @@ void refuse_masks(const json::object& settings, const std::string& prefix) {
   }
 }
 
+bool is_only_placeholder(std::string_view text) {
+  return text.starts_with("${") && text.find('}') == text.size() - 1;
+}
+
+/// A header or URL parameter such as `${password}` has no secret to mask.
+void show_placeholders(json::object& shown, const json::object& definition) {
+  for (const auto& [name, value] : drivers::map_of(definition, "headers"))
+    if (is_only_placeholder(value))
+      shown["headers"].as_object()[name] = value;
+  const auto url = drivers::text_of(definition, "url");
+  const auto credentials = drivers::credentials_in(url);
+  if (!credentials.empty()
+      && std::all_of(credentials.begin(), credentials.end(), [](const auto& x) {
+           return is_only_placeholder(x.second);
+         }))
+    shown["url"] = url;
+}
+
 /// Masks the constants in an HTTP body that are named like credentials.
 void hide_in_body(json::value& body, bool is_credential) {
   if (body.is_object()) {
@@ -130,10 +148,8 @@ void hide_in_body(json::value& body, bool is_credential) {
   } else if (body.is_array()) {
     for (auto& item : body.get_array())
       hide_in_body(item, is_credential);
-  } else if (is_credential) {
-    const auto text = as_plain_text(body);
-    if (!text.starts_with("${") || text.find('}') != text.size() - 1)
-      body = drivers::hidden;
+  } else if (is_credential && !is_only_placeholder(as_plain_text(body))) {
+    body = drivers::hidden;
   }
 }
 
@@ -205,7 +221,9 @@ json::object without_secrets(purpose used_for, json::object definition) {
     shown["enable"] = is_enabled(definition);
     return shown;
   }
+  const auto given = definition;
   drivers::hide_secrets(definition, known->settings);
+  show_placeholders(definition, given);
   if (auto* body = definition.if_contains("body"))
     hide_in_body(*body, false);
   return definition;

@@ -138,12 +138,13 @@ BOOST_AUTO_TEST_CASE(secrets_are_masked_and_come_back_on_an_update) {
   const auto source = backends::purpose::authorization;
   const auto given = object_of(R"({"type":"http",
     "url":"http://127.0.0.1/acl?token=hush1&user=${username}",
-    "headers":{"Authorization":"Bearer hush2"},
+    "headers":{"Authorization":"Bearer hush2","x-key":"${listener}"},
     "body":{"password":"${clientid}","app":{"keys":["hush3"]}}})");
   const auto shown = backends::without_secrets(source, given);
   const auto text = boost::json::serialize(shown);
   BOOST_TEST(text.find("hush") == std::string::npos);
   BOOST_TEST(text.find("${clientid}") != std::string::npos);
+  BOOST_TEST(text.find("${listener}") != std::string::npos);
   BOOST_CHECK(backends::with_secrets_of(source, shown, given) == given);
   BOOST_CHECK(backends::without_secrets(for_logins, jwt_with("{}")).at("secret")
               == "******");
