@@ -82,10 +82,16 @@ reply read_http_answer(const drivers::http_response& response, purpose used_for,
     return {decision::allow, "the service allowed the client"};
   if (status / 100 == 4 && status != 408 && status != 429)
     return {decision::ignore, "the service answered with a 4xx status"};
-  if (status != 200)
-    throw drivers::rejected(
+  if (status != 200) {
+    const auto reason =
       "the service answered with HTTP status " + std::to_string(status)
-      + (status / 100 == 3 ? ", and redirects are not followed" : ""));
+      + (status / 100 == 3 ? ", and redirects are not followed" : "");
+    // An overloaded service must not be asked again for each connected client.
+    const bool is_outage =
+      status == 408 || status == 429 || (status >= 502 && status <= 504);
+    throw is_outage ? drivers::misconfigured(reason)
+                    : drivers::rejected(reason);
+  }
 
   const auto fields = answer_fields(response);
   const auto* given = member_of(fields, "result");

@@ -9,7 +9,7 @@
 namespace troupe::auth::backends {
 
 /// @param now_ms  milliseconds since 1970, for `expire_at`.
-/// @throws net::drivers::failure  `rejected` if the answer is a failure. The
+/// @throws net::drivers::failure  the answer is a failure. The
 ///         reason has nothing of the body, which may repeat a password.
 reply read_http_answer(const net::drivers::http_response& response,
                        purpose used_for, std::int64_t now_ms);

@@ -52,7 +52,9 @@ void set_attribute(account& who, std::string_view name,
                    std::string_view value) {
   if (name == tenant_attribute)
     who.tenant = value;
-  who.attributes.set(name, value);
+  // The empty value replaces one that the client has chosen for itself.
+  if (!who.attributes.set(name, value))
+    who.attributes.set(name, "");
 }
 
 std::string_view read_login_fields(const json::object& fields,

@@ -25,7 +25,7 @@ const boost::json::value* member_of(const boost::json::object& fields,
 /// also as text.
 bool means_true(const boost::json::value& given);
 
-/// Sets a client attribute, unless its name or value is invalid. `tns` also
+/// Sets a client attribute, to empty text if the value is invalid. `tns` also
 /// sets the tenant, even then, so that the client cannot end up without one.
 void set_attribute(account& who, std::string_view name, std::string_view value);
 

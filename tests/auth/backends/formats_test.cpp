@@ -213,6 +213,9 @@ BOOST_AUTO_TEST_CASE(an_allowed_login_brings_its_account) {
   BOOST_TEST(who.tenant == "north");
   BOOST_TEST(who.attributes.value_of("floor") == "3");
   BOOST_CHECK(who.login_acl != nullptr);
+  auto changed = who;
+  backends::set_attribute(changed, "floor", "\xff");
+  BOOST_TEST(changed.attributes.value_of("floor").empty());
   for (const auto* field :
        {R"("expire_at":1800000000)", R"("expire_at":1800000060000)",
         R"("expire_at":"1800000060")", R"("expire_at":1800000060.5)",
