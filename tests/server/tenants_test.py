@@ -92,8 +92,7 @@ class Management(TenantCase):
         live, keys = {}, {}
         for name in "ab":
             api.post(USERS, {"user_id": name, "password": "secret", "namespace": name}, 201)
-            api.post("/users", {"username": name, "password": "long enough",
-                                "role": f"ns:{name}::viewer"})
+            self.broker.ask("user", "create", name, "--role", f"ns:{name}::viewer")
             keys[name] = self.enterContext(
                 api_with_key(self.broker, name, "--role", f"ns:{name}::administrator"))
             with self.client(name, f"{name}-away", **DURABLE) as away:
