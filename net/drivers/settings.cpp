@@ -179,6 +179,11 @@ std::string secret_of(const json::object& in, std::string_view name) {
     throw bad_setting{std::string{name} + ": cannot read " + cited(path) + ": "
                       + failed.code().message()};
   }
+  // An administrator of the API must not send the node's keys to a server.
+  for (const auto* cipher : {"aes-256-ctr", "sm4-ctr"})
+    if (secret.find(cipher) != std::string::npos)
+      throw bad_setting{std::string{name} + ": " + cited(path)
+                        + " has encryption keys: name a file with the secret"};
   secret.erase(secret.find_last_not_of("\r\n") + 1);
   return secret;
 }

@@ -145,6 +145,15 @@ class SingleNodeTest(EncryptionCase):
         self.keys.chmod(0o644)
         self.run_troupe(*check, says="chmod o-r")
 
+    def test_a_connector_cannot_take_the_key_file_for_its_password(self) -> None:
+        self.create_key(self.keys)
+        broker = self.start(self.key_setting)
+        with Api(broker, administrator(broker)) as api:
+            answer = api.post("/connectors", {
+                "type": "mqtt", "name": "own", "username": "bridge",
+                "server": f"127.0.0.1:{broker.port}", "password": f"file://{self.keys}"}, 400)
+        self.assertIn("has encryption keys", answer["message"])
+
     def test_create_key_refuses_an_unknown_cipher_and_another_kind_of_file(self) -> None:
         self.run_troupe("encryption", "create-key", self.keys, "--cipher", "des",
                         code=EXIT_USAGE, says="sm4-ctr")
