@@ -204,6 +204,10 @@ class TenantRoutes(unittest.TestCase):
             self.key.post(USERS, {**new_user, "namespace": other}, 403)
             self.key.put(f"{USERS}/own-user", {"namespace": other}, 403)
         self.key.post(USERS, {**new_user, "user_id": "rival-user"}, 409)
+        self.root.post("/authentication", {"mechanism": "jwt", "algorithm": "hmac-based",
+                                           "secret": "a secret that is long enough for HS256"})
+        self.key.post(USERS, new_user, 409)  # It could hide a user of that back end.
+        self.root.put("/authentication/jwt/position/front", status=204)
         self.assertEqual("own", self.key.post(USERS, new_user, 201)["namespace"])
 
         with response_of(self.key, "GET", "/messages/stream?topic=%23") as stream:

@@ -228,6 +228,29 @@ api_result list_users(api_server& api, const api_request& request) {
   return api_page(std::move(rows), request, count, more);
 }
 
+/// A user that a tenant creates must not lock out the clients of others.
+base::result<void> check_new_user_of_tenant(server::broker& broker) {
+  constexpr auto chain = server::chain_kind::authentication;
+  const auto& accounts = broker.accounts();
+  bool is_behind_users = false;
+  bool has_backend = false;
+  for (const auto& link : accounts.backends().links(chain)) {
+    is_behind_users = is_behind_users || link.id == server::built_in_users_id;
+    if (accounts.backends().find(chain, link.id) == nullptr)
+      continue;
+    if (is_behind_users)
+      return ops::conflict(
+        "a built-in user could hide a back end's user of the same name, so the "
+        "head office has to move the built-in database behind all back ends "
+        "first");
+    has_backend = true;
+  }
+  if (!has_backend && !accounts.of_files().users && !accounts.shared_users())
+    return ops::conflict("the first built-in user makes all clients log in, so "
+                         "the head office has to create it");
+  return {};
+}
+
 api_result create_user(api_server& api, const api_request& request) {
   if (auto no = wrong_place(request))
     return std::move(*no);
@@ -240,13 +263,10 @@ api_result create_user(api_server& api, const api_request& request) {
   made.tenant = request.who.tenant;
   if (const auto valid = set_tenant(api, request, made); !valid)
     return to_api(valid.error());
-  // The first user would lock out the anonymous clients of all other tenants.
-  if (!request.who.tenant.empty() && !api.on_control([](server::broker& of) {
-        return of.accounts().of_files().users || of.accounts().shared_users();
-      }))
-    return to_api(ops::conflict(
-      "the first built-in user makes all clients log in, so the head office "
-      "has to create it"));
+  if (!request.who.tenant.empty())
+    if (const auto harmless = api.on_control(&check_new_user_of_tenant);
+        !harmless)
+      return to_api(harmless.error());
   if (auto no = stands_in_file(api, request, made.name))
     return std::move(*no);
   if (const auto wrong = set_password(made, server::text_in(body, "password"));
