@@ -6,6 +6,7 @@ import { t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { FieldInput } from "../parts/Dialog";
 import { Failure, Said } from "../parts/Notice";
+import { QrCode } from "../parts/QrCode";
 
 interface Credentials {
   username: string;
@@ -100,6 +101,7 @@ export function Login() {
             {enrolment && (
               <>
                 <p>{t("login.enrol")}</p>
+                <QrCode text={enrolment.uri} label={t("login.qr")} />
                 <p><code class="secret">{enrolment.secret}</code></p>
               </>
             )}
