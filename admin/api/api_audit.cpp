@@ -75,7 +75,11 @@ api_result run_audited(api_server& api, const api_router& router,
     {"before", before ? without_secrets(*before) : json::value(nullptr)},
     {"after", made_by(request, result)},
     {"status", result.status}};
-  api.audit().add(std::move(change));
+  const bool is_tenant = !request.who.tenant.empty();
+  if (is_tenant)
+    change["namespace"] = request.who.tenant;
+  api.audit().add(std::move(change),
+                  is_tenant ? audit_kind::tenant_change : audit_kind::change);
   api.audit().await_replication();
   return result;
 }

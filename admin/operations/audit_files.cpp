@@ -33,9 +33,8 @@ base::result<void> audit_files::append(audit_kind kind,
   is_torn = true;
   if (!std::filesystem::exists(file)) {
     base::replace_file(file, lines);
-  } else if (std::filesystem::file_size(file) > (kind == audit_kind::change
-                                                   ? change_file_max
-                                                   : event_file_max)) {
+  } else if (std::filesystem::file_size(file)
+             > (records_changes(kind) ? change_file_max : event_file_max)) {
     std::filesystem::rename(file, file.string() + ".1");
     base::replace_file(file, lines);
   } else {

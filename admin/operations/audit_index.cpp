@@ -93,7 +93,7 @@ bool audit_index::contains(const audit_entry& entry) const {
 std::vector<std::string> audit_index::insert(audit_entry entry) {
   if (contains(entry))
     return {};
-  const bool is_change = entry.kind == audit_kind::change;
+  const bool is_change = records_changes(entry.kind);
   auto& part = partitions_[static_cast<std::size_t>(entry.kind)];
   part.bytes += entry.line.size();
   auto id = entry.id;

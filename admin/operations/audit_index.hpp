@@ -15,16 +15,23 @@
 namespace troupe::admin {
 
 enum class audit_kind : std::uint8_t {
-  change,       ///< by an administrator, over the API or with `troupe ctl`
-  login,        ///< also a logout, and a viewer's change of their password
-  login_failed, ///< a wrong password, or a login that is locked
-  unauthorized, ///< a request that was refused before its caller was known
-  forbidden,    ///< a known caller lacks a right
-  consume,      ///< messages were fetched, acknowledged or read
+  change,        ///< by an administrator, over the API or with `troupe ctl`
+  login,         ///< also a logout, and a viewer's change of their password
+  login_failed,  ///< a wrong password, or a login that is locked
+  unauthorized,  ///< a request that was refused before its caller was known
+  forbidden,     ///< a known caller lacks a right
+  consume,       ///< messages were fetched, acknowledged or read
+  tenant_change, ///< by a tenant's administrator
 };
 /// In the order of `audit_kind`.
-inline constexpr std::array<std::string_view, 6> audit_kind_names{
-  "change", "login", "login_failed", "unauthorized", "forbidden", "consume"};
+inline constexpr std::array<std::string_view, 7> audit_kind_names{
+  "change",    "login",   "login_failed", "unauthorized",
+  "forbidden", "consume", "tenant_change"};
+
+/// Whether entries of the kind are never merged, and have the larger limits.
+constexpr bool records_changes(audit_kind kind) noexcept {
+  return kind == audit_kind::change || kind == audit_kind::tenant_change;
+}
 
 std::string_view to_string(audit_kind kind) noexcept;
 std::optional<audit_kind> audit_kind_from(std::string_view name) noexcept;
@@ -74,7 +81,8 @@ struct audit_page {
 };
 
 /// Each kind has limits of its own, so entries that anybody can cause never
-/// displace changes or logins. Not thread-safe.
+/// displace changes or logins, and tenants never displace the changes of the
+/// head office. Not thread-safe.
 class audit_index {
 public:
   static constexpr std::size_t changes_max = 10'000;

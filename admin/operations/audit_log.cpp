@@ -133,15 +133,15 @@ void audit_log::load_file(audit_kind kind) {
 
 // ---- new entries -----------------------------------------------------------
 
-void audit_log::add(json::object&& change) {
+void audit_log::add(json::object&& change, audit_kind kind) {
   std::unique_lock lock(mutex_);
-  const auto line = create(audit_kind::change, std::move(change));
+  const auto line = create(kind, std::move(change));
   lock.unlock();
   inbox_->wake();
   const auto written = std::make_shared<std::promise<void>>();
   const auto finished = written->get_future();
-  const auto append = [this, line, written] {
-    write(audit_kind::change, line);
+  const auto append = [this, kind, line, written] {
+    write(kind, line);
     written->set_value();
   };
   if (inbox_->change_writer.submit(append))
@@ -189,7 +189,7 @@ std::string audit_log::create(audit_kind kind, json::object&& fields) {
   fields["id"] = id;
   fields["kind"] = to_string(kind);
   fields["node"] = node_;
-  if (kind == audit_kind::change)
+  if (records_changes(kind))
     last_change_id_ = std::move(id);
   const auto line = json::serialize(fields);
   if (auto entry = audit_entry::parse(line, node_))

@@ -45,7 +45,7 @@ public:
 
   /// Records a change, and waits up to two seconds for this node's disk.
   /// @param change  has at, who, from, method, path, before, after and status
-  void add(boost::json::object&& change);
+  void add(boost::json::object&& change, audit_kind kind = audit_kind::change);
   /// Waits until the changes added so far are on a quorum of disks, or for one
   /// second, since a node without a majority must still answer.
   void await_replication();

@@ -40,6 +40,16 @@ BOOST_AUTO_TEST_CASE(refusals_displace_only_older_refusals) {
   BOOST_TEST(last.lines == std::vector<std::string>{"1000000"});
 }
 
+BOOST_AUTO_TEST_CASE(tenants_do_not_displace_the_changes_of_the_head_office) {
+  audit_index index;
+  index.insert(numbered(audit_kind::change, 0));
+  for (std::size_t i = 1; i <= audit_index::changes_max + 1; ++i)
+    index.insert(numbered(audit_kind::tenant_change, i));
+  const auto last = index.find({}, audit_index::changes_max - 1, 10);
+  const std::vector<std::string> oldest{"1000002", "1000000"};
+  BOOST_TEST(last.lines == oldest);
+}
+
 BOOST_AUTO_TEST_CASE(large_changes_are_limited_by_their_bytes) {
   audit_index index;
   for (std::size_t i = 0; i != 10; ++i)

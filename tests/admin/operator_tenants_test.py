@@ -63,6 +63,17 @@ class TenantAdministrator(unittest.TestCase):
         for name in ("head", "south"):
             login(self.broker, name)
 
+    def test_changes_are_audited_apart_from_those_of_the_head_office(self) -> None:
+        changes = self.root.get("/audit?kind=change")["data"]
+        self.nina.post("/api_key", {"name": "own"})
+        self.assertEqual(changes, self.root.get("/audit?kind=change")["data"])
+        entry, = self.root.get("/audit?kind=tenant_change")["data"]
+        self.assertEqual(("user nina", "north", "/api_key", "******"),
+                         (entry["who"], entry["namespace"], entry["path"],
+                          entry["after"]["api_secret"]))
+        self.assertIn(entry["id"], (self.broker.data_dir / "audit-tenant_change.jsonl").read_text())
+        self.assertNotIn(entry["id"], (self.broker.data_dir / "audit.jsonl").read_text())
+
     def test_each_role_of_a_tenant_logs_in_and_out(self) -> None:
         for role in ("administrator", "viewer", "publisher"):
             text = f"ns:north::{role}"

@@ -15,7 +15,7 @@ namespace {
 namespace audit_routes {
 
 constexpr std::string_view kinds =
-  "change|login|login_failed|unauthorized|forbidden|consume";
+  "change|login|login_failed|unauthorized|forbidden|consume|tenant_change";
 
 constexpr api_field entry_fields[] = {
   text("id", "Identifies the entry in the cluster").must(),
@@ -23,6 +23,7 @@ constexpr api_field entry_fields[] = {
   text("at", "The time of the request").must(),
   text("who", "The API key, the dashboard user, or the user of the machine")
     .must(),
+  text("namespace", "The caller's tenant, with the kind tenant_change"),
   text("from", "The client's address").must(),
   text("method", "The HTTP method, or ctl").must(),
   text("path", "The path of the request, or the command").must(),

@@ -7,7 +7,8 @@ import type { Change } from "../types";
 
 const filters: Filter[] = [
   { name: "kind", label: "audit.kind", options: [
-    ["change", "audit.change"], ["login", "audit.login"], ["login_failed", "audit.login_failed"],
+    ["change", "audit.change"], ["tenant_change", "audit.tenant_change"],
+    ["login", "audit.login"], ["login_failed", "audit.login_failed"],
     ["unauthorized", "audit.unauthorized"], ["forbidden", "audit.forbidden"], ["consume", "audit.consume"]] },
   { name: "who", label: "audit.who" },
   { name: "path", label: "audit.where" },
