@@ -15,7 +15,8 @@ inline constexpr auto sql_backend_settings = net::drivers::joined(
      "", true},
   }),
   database_timeouts, net::drivers::tls_settings,
-  net::drivers::ignored("disable_prepared_statements", "application_name"));
+  net::drivers::ignored("disable_prepared_statements", "prepare_statement",
+                        "application_name"));
 
 /// @tparam Session  a connection: `Session{server, limit}`, `prepare(sql,
 /// limit)`,

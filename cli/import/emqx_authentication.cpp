@@ -122,8 +122,10 @@ void carry_users(import_draft& into, const import_files& from,
       if (auto file = from.find(path->text, *path->file))
         exports.push_back(std::move(*file));
     if (exports.empty())
-      into.leave_out(at, "nobody can log in yet: export the users of the "
-                         "built-in database, and add that file to the command");
+      into.leave_out(
+        at, std::string{into.backends() == 0 ? "nobody" : "no built-in user"}
+              + " can log in yet: export the users of the "
+                "built-in database, and add that file to the command");
   }
   for (const auto& file : exports)
     into.add_users(file.text, file.name, options);
@@ -194,6 +196,8 @@ void import_emqx_authentication(import_draft& into, const import_files& from,
   if (carried.has_backend) {
     for (const auto& table : carried.tables)
       into.add_backend(table);
+    for (const auto* authenticator : carried.links)
+      note_tls_verification(into, *authenticator);
     if (has_users && database == nullptr)
       into.add_backend(built_in_table);
   }

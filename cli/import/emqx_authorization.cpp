@@ -87,6 +87,7 @@ private:
       return into_.deny_the_rest(
         at, title + " cannot be carried over: " + table.error().message);
     into_.add_backend(*table);
+    note_tls_verification(into_, source);
     backend_follows_file_ = has_file_;
   }
 

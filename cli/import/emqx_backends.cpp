@@ -5,7 +5,101 @@
 #include "cli/import/emqx_values.hpp"
 #include "server/access/backend_file.hpp"
 
+#include <boost/algorithm/string/replace.hpp>
+
+#include <algorithm>
+
 namespace troupe::cli {
+
+namespace {
+
+hocon_value unquoted_text(const hocon_value& beside, std::string text) {
+  hocon_value value;
+  value.text = std::move(text);
+  value.file = beside.file;
+  value.line = beside.line;
+  return value;
+}
+
+void erase_member(hocon_value& object, std::string_view key) {
+  std::erase_if(object.members,
+                [key](const auto& member) { return member.key == key; });
+}
+
+/// For an HTTP service, EMQX lets the scheme of the URL decide.
+bool connects_with_tls(const hocon_value& entry) {
+  for (const auto* key : {"url", "endpoint"})
+    if (const auto* url = entry.find(key))
+      return !url->text.starts_with("http://");
+  const auto* enable = entry.find("ssl", "enable");
+  return enable != nullptr && !is_off(enable);
+}
+
+/// EMQX writes an empty list or map as "", and keeps unused TLS settings.
+void erase_unused_settings(hocon_value& entry) {
+  erase_member(entry, "id");
+  erase_member(entry, "precondition");
+  for (const auto* key : {"body", "headers", "verify_claims"})
+    if (const auto* value = entry.find(key);
+        value != nullptr && value->text.empty() && !is_in_use(value))
+      erase_member(entry, key);
+  if (const auto* tls = entry.find("ssl");
+      tls != nullptr && tls->what == hocon_value::kind::object
+      && !connects_with_tls(entry))
+    erase_member(entry, "ssl");
+  for (auto& member : entry.members)
+    if (member.key == "ssl"
+        && text_or(member.value.find("password"), "").empty())
+      erase_member(member.value, "password");
+}
+
+/// Early releases of EMQX 5 have these LDAP settings outside of `method`.
+void move_ldap_method(hocon_value& entry) {
+  auto method = unquoted_text(entry, {});
+  method.what = hocon_value::kind::object;
+  for (const auto* key : {"password_attribute", "is_superuser_attribute"})
+    if (const auto* value = entry.find(key)) {
+      method.merge(key, *value);
+      erase_member(entry, key);
+    }
+  entry.merge("method", std::move(method));
+}
+
+/// An ACL source has no password, so EMQX sends the placeholder as text.
+void escape_password_placeholder(hocon_value& value) {
+  boost::algorithm::replace_all(value.text, "${password}", "${$}{password}");
+  for (auto& member : value.members)
+    escape_password_placeholder(member.value);
+}
+
+/// Rewrites what EMQX accepts and this broker refuses, with the same meaning.
+void adapt_backend(server::chain_kind kind, hocon_value& entry) {
+  constexpr int pool_size_max = 256;
+  erase_unused_settings(entry);
+  const bool is_source = kind == server::chain_kind::authorization;
+  const auto type = text_or(entry.find(is_source ? "type" : "backend"), "");
+  if (type == "mysql" && entry.find("username") == nullptr)
+    entry.merge("username", unquoted_text(entry, "root"));
+  if (!is_source && type == "ldap" && entry.find("method") == nullptr)
+    move_ldap_method(entry);
+  if (is_source && type == "http")
+    escape_password_placeholder(entry);
+  if (const auto size =
+        config::read_integer(text_or(entry.find("pool_size"), ""));
+      size && *size > pool_size_max)
+    entry.merge("pool_size",
+                unquoted_text(entry, std::to_string(pool_size_max)));
+}
+
+} // namespace
+
+void note_tls_verification(import_draft& into, const hocon_value& entry) {
+  if (connects_with_tls(entry) && entry.find("ssl", "verify") == nullptr)
+    into.leave_out(place_of(entry),
+                   "this broker verifies the back end's certificate, which "
+                   "EMQX does not by default: set ssl.cacertfile if a private "
+                   "CA has signed it");
+}
 
 base::result<std::string> backend_table(server::chain_kind kind,
                                         const import_files& from,
@@ -17,9 +111,7 @@ base::result<std::string> backend_table(server::chain_kind kind,
   if (has_precondition(entry))
     return base::error{base::error_kind::invalid,
                        "a precondition is not supported"};
-  std::erase_if(entry.members, [](const hocon_member& member) {
-    return member.key == "precondition" || member.key == "id";
-  });
+  adapt_backend(kind, entry);
   std::string reason;
   for (const bool quotes_numbers : {false, true}) {
     auto table =

@@ -14,6 +14,9 @@ base::result<std::string> backend_table(server::chain_kind kind,
                                         const import_files& from,
                                         hocon_value entry);
 
+/// Reports a back end that relies on EMQX's default of `verify_none`.
+void note_tls_verification(import_draft& into, const hocon_value& entry);
+
 /// Call it after the back ends have been added.
 void import_emqx_caches(import_draft& into, const hocon_value& conf);
 

@@ -59,6 +59,38 @@ authorization {
 }
 mqtt.client_attrs_init = [{expression = "nth(1, tokens(clientid, '.'))", set_as_attr = site}]
 """
+# Forms that the schemas of EMQX 5 accept, and that its releases have written.
+USUAL_FORMS = """
+authentication = [
+  {mechanism = jwt, algorithm = "hmac-based", secret = s, secret_base64_encoded = false
+   use_jwks = false, from = password, acl_claim_name = acl, verify_claims = ""
+   disconnect_after_expire = true, precondition = ""}
+  {mechanism = password_based, backend = mysql, server = "127.0.0.1:3306", database = mqtt
+   password = 123456, auto_reconnect = true, query_timeout = 5s, pool_size = 512
+   password_hash_algorithm {name = bcrypt, salt_rounds = 10}
+   query = "SELECT password_hash FROM mqtt_user WHERE username = ${username} LIMIT 1"}
+  {mechanism = password_based, backend = redis, redis_type = single, server = "127.0.0.1:6379"
+   database = 0, password = "", cmd = "HMGET mqtt_user:${username} password_hash salt"
+   password_hash_algorithm {name = pbkdf2, mac_fun = sha256, iterations = 4096}
+   ssl {enable = true, password = "", ciphers = "", server_name_indication = disable}}
+  {mechanism = password_based, backend = ldap, server = "127.0.0.1:389", username = "cn=root"
+   password = p, base_dn = "uid=${username},dc=example", request_timeout = 10s
+   password_attribute = secret, is_superuser_attribute = isSuperuser}
+  {mechanism = password_based, backend = http, method = get, url = "http://127.0.0.1/login"
+   body {user = "${username}"}, max_inactive = 10s, max_retries = 5, retry_interval = 1s
+   headers {accept = "application/json", "cache-control" = "no-cache", connection = "keep-alive"
+            "keep-alive" = "timeout=30, max=1000"}
+   ssl {enable = true, cacertfile = "${EMQX_ETC_DIR}/certs/cacert.pem"}}
+]
+authorization.sources = [
+  {type = postgresql, server = "127.0.0.1", database = mqtt, username = u, prepare_statement {}
+   query = "SELECT action, permission, topic FROM mqtt_acl where username = ${username}"}
+  {type = http, method = post, url = "https://127.0.0.1/acl", headers = ""
+   body {password = "${password}", access = "${access}"}
+   ssl {enable = true, verify = verify_none, middlebox_comp_mode = true, partial_chain = true}}
+  {type = redis, redis_type = single, server = "127.0.0.1", cmd = "HGETALL acl:${username}"}
+]
+"""
 
 
 class EmqxBackends(InFolder):
@@ -93,6 +125,20 @@ class EmqxBackends(InFolder):
                 topics = ("ann/a", "ann/secret", "site/north", "site/south", "other")
                 self.assertEqual(["ann/a", "site/north"],
                                  [x for x in topics if client.may_publish(x)])
+
+    def test_the_usual_forms_of_emqx_5_are_accepted(self) -> None:
+        said = self.bring_text(USUAL_FORMS)
+        self.assertNotRegex(said, "left out|carried over|enable = false")
+        self.assertEqual(1, said.count("verifies the back end's certificate"), said)
+        settings = self.settings()
+        _, mysql, _, ldap, http = settings["authentication"]
+        self.assertEqual(("root", "123456"), (mysql["username"], mysql["password"]))
+        self.assertEqual({"password_attribute": "secret", "is_superuser_attribute": "isSuperuser"},
+                         ldap["method"])
+        self.assertNotIn("ssl", http)
+        sources = settings["authorization"]["sources"]
+        self.assertEqual(["postgresql", "http", "redis"], [x["type"] for x in sources])
+        self.assertEqual("${$}{password}", sources[1]["body"]["password"])
 
     def test_the_chain_ends_before_an_unsupported_authenticator(self) -> None:
         users = self.write("users.json", '[{"user_id": "a", "password": "b"}]')
