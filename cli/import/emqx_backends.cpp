@@ -3,6 +3,7 @@
 #include "auth/tenant_name.hpp"
 #include "cli/import/emqx_table_writer.hpp"
 #include "cli/import/emqx_values.hpp"
+#include "server/access/attribute_initializer.hpp"
 #include "server/access/backend_file.hpp"
 
 #include <boost/algorithm/string/replace.hpp>
@@ -89,6 +90,19 @@ void adapt_backend(server::chain_kind kind, hocon_value& entry) {
       size && *size > pool_size_max)
     entry.merge("pool_size",
                 unquoted_text(entry, std::to_string(pool_size_max)));
+}
+
+/// Why the broker would refuse an entry of `client_attrs_init`; empty if not.
+std::string attribute_problem(const hocon_value& entry) {
+  config::table_list list;
+  auto& table = list.tables.emplace_back();
+  for (const auto& member : entry.members)
+    table[member.key] = member.value.text;
+  const auto compiled = server::make_attribute_initializer(list);
+  if (compiled)
+    return {};
+  const auto& message = compiled.error().message;
+  return message.substr(message.find(": ") + 2); // without the entry's number
 }
 
 } // namespace
@@ -182,12 +196,16 @@ void import_emqx_attributes(import_draft& into, const import_files& from,
                      "client_attrs_init cannot set tns, because a client must "
                      "not choose its tenant; return tns from a back end, or "
                      "set the namespace of a listener");
+    else if (const auto problem = attribute_problem(*entry); !problem.empty())
+      into.close_all(place_of(*entry),
+                     "ACL rules may depend on this entry of client_attrs_init, "
+                     "which cannot be carried over: "
+                       + problem);
     else
       carried.items.push_back(*entry);
   if (!carried.items.empty())
     into.set("mqtt.client_attrs_init",
-             table_writer{from, true}.inline_value(carried), place_of(list),
-             if_refused::omit);
+             table_writer{from, true}.inline_value(carried), place_of(list));
 }
 
 } // namespace troupe::cli

@@ -137,6 +137,9 @@ void import_commands::tell(const import_draft& made) const {
               count_of(made.users(), "user").c_str(),
               count_of(made.rules(), "ACL rule").c_str(),
               count_of(made.definitions(), "rule engine definition").c_str());
+  if (made.backends() != 0)
+    std::printf("Authenticators and ACL sources in troupe.toml: %zu.\n",
+                made.backends());
   if (made.closed_listeners() != 0)
     std::printf("The import closed %s. Read the notes above before you set "
                 "enable = true.\n",

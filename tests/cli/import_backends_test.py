@@ -114,6 +114,7 @@ class EmqxBackends(InFolder):
             CLUSTER_HOCON.replace("PASSWORD", json.dumps(PASSWORD)).replace("TOKEN", TOKEN)
             .replace("SERVER", f"127.0.0.1:{database.port}").replace("URL", service.url))
         self.assertNotIn("left out", said)
+        self.assertIn("ACL sources in troupe.toml: 3.", said)
         self.assertEqual({"cache_ttl": "2m"}, self.settings()["auth"]["cache"])
         self.assertEqual(64, self.settings()["auth"]["acl"]["cache_entries"])
         with self.serving() as broker:
@@ -157,10 +158,13 @@ class EmqxBackends(InFolder):
                 (f'authentication = [{JWT[:-1]}, precondition = "false"}}]', set()),
                 (f"authentication = [{JWT}]\nlisteners.ws.default.authentication = [{DATABASE}]",
                  {"tcp:default"}),
-                ("mqtt.client_attrs_init = [{expression = username, set_as_attr = tns}]", set())):
+                ("mqtt.client_attrs_init = [{expression = username, set_as_attr = tns}]", set()),
+                ('mqtt.client_attrs_init = [{expression = "no_such(cn)", set_as_attr = a}]',
+                 set())):
             with self.subTest(text):
                 self.bring_text(text)
                 self.assertEqual(opened, set(self.open_listeners()))
+                self.settings()
 
     def test_no_source_is_kept_after_an_unsupported_one(self) -> None:
         self.bring_text("authorization { no_match = allow, sources = [{type = mongodb}, "
