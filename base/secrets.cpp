@@ -33,24 +33,34 @@ int bits_of(char c, base64 form) noexcept {
   return c == '/' ? 63 : -1;
 }
 
+/// With the result of a function such as `EVP_sha256`, OpenSSL looks the
+/// algorithm up for each digest, which takes longer than hashing a short text.
+template <const EVP_MD* (*Algorithm)()>
+const EVP_MD* fetched_digest() {
+  // It is never freed, because threads may use it until the process ends.
+  static const EVP_MD* const fetched =
+    EVP_MD_fetch(nullptr, EVP_MD_get0_name(Algorithm()), nullptr);
+  return fetched != nullptr ? fetched : Algorithm();
+}
+
 const EVP_MD* openssl_digest(hmac_hash with) {
   switch (with) {
   case hmac_hash::sha256:
-    return EVP_sha256();
+    return fetched_digest<EVP_sha256>();
   case hmac_hash::sm3:
-    return EVP_sm3();
+    return fetched_digest<EVP_sm3>();
   case hmac_hash::md5:
-    return EVP_md5();
+    return fetched_digest<EVP_md5>();
   case hmac_hash::sha1:
-    return EVP_sha1();
+    return fetched_digest<EVP_sha1>();
   case hmac_hash::sha224:
-    return EVP_sha224();
+    return fetched_digest<EVP_sha224>();
   case hmac_hash::sha384:
-    return EVP_sha384();
+    return fetched_digest<EVP_sha384>();
   case hmac_hash::sha512:
     break;
   }
-  return EVP_sha512();
+  return fetched_digest<EVP_sha512>();
 }
 
 } // namespace
@@ -77,7 +87,10 @@ void wipe(std::string& secret) noexcept {
 
 digest sha256(std::string_view text) {
   digest made{};
-  SHA256(raw(text), text.size(), made.data());
+  if (EVP_Digest(text.data(), text.size(), made.data(), nullptr,
+                 openssl_digest(hmac_hash::sha256), nullptr)
+      != 1)
+    throw std::runtime_error("OpenSSL has no SHA-256");
   return made;
 }
 
