@@ -83,7 +83,9 @@ public:
       literal("{");
       for (const auto& member : value.get_object()) {
         literal(std::exchange(separator, ","));
-        literal("\"" + as_json_content(member.key()) + "\":");
+        literal("\"");
+        append(member.key(), as_json_content);
+        literal("\":");
         append_json(member.value());
       }
       literal("}");
@@ -112,7 +114,8 @@ public:
           "body: a form or a query cannot have a list or an object in "
           + drivers::cited(member.key())};
       literal(std::exchange(separator, "&"));
-      literal(as_url_value(member.key()) + "=");
+      append(member.key(), as_url_value);
+      literal("=");
       if (!member.value().is_null())
         append(as_plain_text(member.value()), as_url_value);
     }

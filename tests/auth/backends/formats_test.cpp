@@ -170,6 +170,10 @@ BOOST_AUTO_TEST_CASE(values_stay_text_in_urls_json_and_forms) {
     "headers":{"Content-Type":"application/x-www-form-urlencoded"}})",
                       name)[2]
              == "u=" + encoded);
+  const auto* as_key = R"({"body":{"${username}":"${password}"}})";
+  BOOST_TEST(rendered("http://h", as_key, name)[0] == "/?" + encoded + "=pw");
+  const auto* in_json = R"({"method":"post","body":{"${username}":1}})";
+  BOOST_TEST(object_of(rendered("http://h", in_json, name)[2]).contains(name));
 }
 
 BOOST_AUTO_TEST_CASE(values_that_would_change_a_request_are_not_sent) {
