@@ -46,8 +46,11 @@ struct reply {
 class backend_connection {
 public:
   virtual ~backend_connection() = default;
-  /// The health check and the connection test.
+  /// The periodic health check.
   virtual void check(const std::stop_token& stop) = 0;
+  /// The connection test, and the health check after a failed request. It may
+  /// cost the back end as much as a request does.
+  virtual void probe(const std::stop_token& stop) { check(stop); }
   virtual reply ask(const query& request, const std::stop_token& stop) = 0;
 };
 

@@ -249,7 +249,7 @@ base::result<void> test_connection(purpose used_for,
   const auto& target = *parsed->target;
   const auto secrets = target.secrets();
   const auto tried =
-    drivers::attempt([&] { target.connect(stop)->check(stop); }, secrets);
+    drivers::attempt([&] { target.connect(stop)->probe(stop); }, secrets);
   if (tried.what != drivers::outcome::kind::done)
     return base::error{base::error_kind::unavailable, tried.reason};
   return {};

@@ -60,8 +60,16 @@ public:
   /// Only connects, because a request would look like a login to the service.
   void check(const std::stop_token& stop) override {
     const auto& options = service_.options;
-    const drivers::stream probe{
+    const drivers::stream opened{
       options.base.server, options.tls, {options.connect_timeout, stop}};
+  }
+
+  /// Sends the request of a client without a name, so that no password is
+  /// repeated. An overloaded or hanging service still accepts connections.
+  void probe(const std::stop_token& stop) override {
+    const identity nobody{};
+    const request example{action::publish, "troupe/health"};
+    ask({service_.requests.render({nobody, {}, &example})}, stop);
   }
 
   reply ask(const query& rendered, const std::stop_token& stop) override {

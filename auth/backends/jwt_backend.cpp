@@ -299,6 +299,7 @@ link_parts jwt_parts(std::shared_ptr<link_common> common,
     auto single = options;
     single.size = 1;
     single.check_interval = jwt->refresh_interval;
+    single.failure_hold = {}; // The check does all that a request does.
     fetcher = worker_pool::start(threads, jwt->jwks, single);
     parts.pools.push_back(fetcher);
   }

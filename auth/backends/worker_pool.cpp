@@ -64,7 +64,8 @@ worker_pool::worker_pool(std::shared_ptr<const backend> target,
     options_{chosen},
     secrets_{target_->secrets()},
     hash_{"SHA256", base::random_bytes(32)},
-    queue_{chosen.link, chosen.queue_max} {}
+    queue_{chosen.link, chosen.queue_max},
+    health_{chosen.failure_hold} {}
 
 query_key worker_pool::key_of(const query& asked) const {
   // With the lengths, no two queries give the same text.
@@ -123,7 +124,7 @@ link_status worker_pool::status() const {
   const std::lock_guard lock{mutex_};
   if (!closed_.empty())
     return {link_status::state::disconnected, closed_};
-  return status_;
+  return health_.status();
 }
 
 void worker_pool::add_to(link_stats& stats) const {
@@ -210,8 +211,9 @@ void worker_pool::work(const std::stop_token& stop) {
     if (!closed_.empty())
       return;
     if (std::exchange(check_due_, false)) {
+      const bool after_failure = health_.has_failed_request();
       lock.unlock();
-      check(connection, stop);
+      check(connection, after_failure, stop);
       continue;
     }
     const auto job = queue_.take_job();
@@ -221,13 +223,22 @@ void worker_pool::work(const std::stop_token& stop) {
   }
 }
 
-void worker_pool::check(connection_ptr& connection,
+void worker_pool::check(connection_ptr& connection, bool after_failure,
                         const std::stop_token& stop) {
   const auto tried = with_connection(
-    connection, [&](backend_connection& open) { open.check(stop); }, {}, stop);
+    connection,
+    [&](backend_connection& open) {
+      if (after_failure)
+        open.probe(stop);
+      else
+        open.check(stop);
+    },
+    {}, stop);
   const std::lock_guard lock{mutex_};
   next_check_ = clock::now() + options_.check_interval;
-  record(tried);
+  health_.check_ended(tried, clock::now());
+  if (is_outage(tried))
+    check_soon();
 }
 
 void worker_pool::send(const request_queue::job& job,
@@ -249,12 +260,13 @@ void worker_pool::send(const request_queue::job& job,
     sends_password ? password : std::string{}, stop);
 
   std::unique_lock lock{mutex_};
-  record(tried);
+  health_.request_ended(tried, clock::now());
+  if (is_outage(tried))
+    check_soon();
   request_errors_ += answer ? 0 : 1;
   const auto due =
     answer ? queue_.succeed(job.key, answer, lifetime_of(*answer), clock::now())
-           : queue_.fail(job.key, tried.reason,
-                         tried.what != attempt_kind::rejected);
+           : queue_.fail(job.key, tried.reason, is_outage(tried));
   lock.unlock();
   deliver(due);
 }
@@ -284,13 +296,8 @@ drivers::outcome worker_pool::with_connection(
   }
 }
 
-void worker_pool::record(const drivers::outcome& tried) {
-  const bool connected =
-    tried.what == attempt_kind::done || tried.what == attempt_kind::rejected;
-  status_ = {connected ? link_status::state::connected
-                       : link_status::state::disconnected,
-             tried.reason};
-  if (!connected && next_check_ != clock::time_point::max())
+void worker_pool::check_soon() {
+  if (next_check_ != clock::time_point::max())
     next_check_ = std::min(next_check_, clock::now() + reconnect_interval);
 }
 

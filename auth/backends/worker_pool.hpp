@@ -2,6 +2,7 @@
 // The threads and connections of one back end.
 
 #include "auth/backends/keyed_hash.hpp"
+#include "auth/backends/link_health.hpp"
 #include "auth/backends/request_queue.hpp"
 #include "auth/backends/thread_group.hpp"
 #include "net/drivers/failure.hpp"
@@ -23,6 +24,8 @@ public:
     std::size_t queue_max = 1;
     /// The time between health checks while the back end is connected.
     std::chrono::milliseconds check_interval{15'000};
+    /// See `link_health`. It is longer than the clients' usual retry intervals.
+    std::chrono::milliseconds failure_hold{300'000};
   };
 
   /// The pool runs until it is retired or `threads` is stopped.
@@ -55,15 +58,16 @@ private:
   void keep_deadlines(const std::stop_token& stop);
   void close(const std::string& reason);
   void work(const std::stop_token& stop);
-  void check(connection_ptr& connection, const std::stop_token& stop);
+  void check(connection_ptr& connection, bool after_failure,
+             const std::stop_token& stop);
   void send(const request_queue::job& job, connection_ptr& connection,
             const std::stop_token& stop);
   net::drivers::outcome with_connection(connection_ptr& connection,
                                         const connection_use& use,
                                         const std::string& password,
                                         const std::stop_token& stop) const;
-  /// Updates the status. The caller holds the lock.
-  void record(const net::drivers::outcome& tried);
+  /// Brings the next health check forward. The caller holds the lock.
+  void check_soon();
 
   const std::shared_ptr<const backend> target_;
   const options options_;
@@ -76,7 +80,7 @@ private:
   std::condition_variable has_work_;
   std::condition_variable has_deadline_;
   request_queue queue_;
-  link_status status_;
+  link_health health_;
   clock::time_point next_check_{}; ///< the maximum while a check is under way
   bool check_due_ = false;
   std::optional<clock::time_point> retired_at_;

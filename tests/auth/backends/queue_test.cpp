@@ -1,5 +1,6 @@
 // The cache, the queue and the workers of a back end.
 
+#include "auth/backends/jwt_key_set.hpp"
 #include "auth/backends/request_queue.hpp"
 #include "auth/backends/worker_pool.hpp"
 
@@ -240,6 +241,48 @@ BOOST_AUTO_TEST_CASE(a_reset_also_forgets_the_answers_on_their_way) {
   BOOST_TEST(q.answer_next("b") == "b ");
   BOOST_TEST(q.ask(1, true) == "later");
   BOOST_TEST(q.ask(2, true) == "later");
+}
+
+BOOST_AUTO_TEST_CASE(a_passing_check_does_not_hide_failing_requests) {
+  using kind = net::drivers::outcome::kind;
+  const backends::link_health::clock::time_point start{1h};
+  for (const auto failure : {kind::unavailable, kind::rejected}) {
+    backends::link_health health{5min};
+    health.request_ended({failure, "bad"}, start);
+    health.check_ended({}, start + 2s);
+    health.check_ended({}, start + 5min - 1s);
+    BOOST_TEST(health.status().error == "bad");
+    health.check_ended({}, start + 5min);
+    BOOST_TEST(health.status().error.empty());
+    health.request_ended({failure, "bad"}, start + 6min);
+    health.request_ended({}, start + 6min);
+    BOOST_TEST(health.status().error.empty());
+    BOOST_TEST(!health.has_failed_request());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_check_that_saw_an_outage_also_sees_its_end) {
+  using kind = net::drivers::outcome::kind;
+  using state = backends::link_status::state;
+  const backends::link_health::clock::time_point start{1h};
+  backends::link_health health{5min};
+  BOOST_CHECK(health.status().now == state::connecting);
+  health.check_ended({kind::unavailable, "down"}, start);
+  health.request_ended({kind::unavailable, "down"}, start + 1s);
+  BOOST_CHECK(health.status().now == state::disconnected);
+  health.check_ended({}, start + 2s);
+  BOOST_CHECK(health.status().now == state::connected);
+  BOOST_TEST(health.status().error.empty());
+}
+
+BOOST_AUTO_TEST_CASE(fetched_keys_are_not_used_after_their_expiry) {
+  const backends::jwt_key_store::clock::time_point start{1h};
+  backends::jwt_key_store store;
+  BOOST_CHECK(store.current(start) == nullptr);
+  store.replace(*backends::jwt_key_set::from_jwks(R"({"keys":[]})"),
+                start + 15min);
+  BOOST_CHECK(store.current(start + 15min - 1s) != nullptr);
+  BOOST_CHECK(store.current(start + 15min) == nullptr);
 }
 
 BOOST_FIXTURE_TEST_CASE(the_cache_key_covers_each_value_and_the_password,
