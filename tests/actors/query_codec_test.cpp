@@ -20,7 +20,7 @@ feed_request request_with_queries() {
   const std::vector<shard_query> queries{
     status_query{},
     session_query{"atm", true},
-    sessions_query{"after", 7, {"id", "user", {"ann", ""}}},
+    sessions_query{"after", 7, {"id", "user", {"ann", ""}, "north"}},
     users_query{{"a", "b"}},
     delayed_query{{11, 12}, 13, true, "t"},
     groups_query{{"g", "f/#"}, 14},
@@ -45,6 +45,7 @@ offline_session sample_session() {
   session.kept_messages.push_back(
     {feed_message("kept"), troupe::protocol::qos::exactly_once, 7});
   session.has_will = true;
+  session.tenant = "north";
   return session;
 }
 
@@ -64,7 +65,10 @@ feed_frame frame_with_answers() {
     frame.items.emplace_back(read_answer{
       1, subscription_committed{}, std::make_shared<shard_answer>(answer)});
   frame.items.emplace_back(std::make_shared<const shard_totals>(
-    shard_totals{{18, 19, 20, 21}, {22, 23}, true}));
+    shard_totals{{18, 19, 20, 21},
+                 {22, 23},
+                 true,
+                 {{"north", 24}, {"south", 5'000'000'000}}}));
   return frame;
 }
 
@@ -111,7 +115,8 @@ BOOST_AUTO_TEST_CASE(every_kind_of_query_survives_the_wire) {
   BOOST_TEST((sessions.after == "after" && sessions.limit == 7
               && sessions.filter.like_client_id == "id"
               && sessions.filter.like_user_name == "user"
-              && sessions.filter.user_names.size() == 2));
+              && sessions.filter.user_names.size() == 2
+              && sessions.filter.tenant == "north"));
   BOOST_TEST(query_at<users_query>(got, 3).client_ids.at(1) == "b");
   const auto& delayed = query_at<delayed_query>(got, 4);
   BOOST_TEST((delayed.first.due_ms == 11 && delayed.first.number == 12
@@ -138,6 +143,7 @@ BOOST_AUTO_TEST_CASE(every_kind_of_answer_survives_the_wire) {
               && rows[0].cursors.at(0).sequence == 5
               && rows[0].subscriptions.at(0).identifier == 3
               && rows[0].kept_messages.at(0).packet_identifier == 7));
+  BOOST_TEST((rows[0].tenant == "north" && rows[1].tenant.empty()));
   BOOST_TEST(answer_at<session_users>(got, 3).names.at(0) == "ann");
   const auto& delayed = answer_at<delayed_page>(got, 4);
   BOOST_TEST((delayed.rows.at(0).message->topic() == "later"
@@ -153,6 +159,20 @@ BOOST_AUTO_TEST_CASE(every_kind_of_answer_survives_the_wire) {
   BOOST_TEST(answer_at<query_failure>(got, 7).message == "the disk is gone");
   BOOST_TEST((*std::get<shard_totals_ptr>(got.items.back())
               == *std::get<shard_totals_ptr>(sent.items.back())));
+}
+
+BOOST_AUTO_TEST_CASE(the_session_counts_of_tenants_survive_the_wire) {
+  for (const std::uint64_t tenants : {0U, 1U, 1'000U}) {
+    shard_totals sent;
+    for (std::uint64_t i = 0; i < tenants; ++i)
+      sent.tenant_sessions[std::string(60, 't') + std::to_string(i)] =
+        (i << 32U) + 1;
+    feed_frame frame{.life = asker};
+    frame.items.emplace_back(std::make_shared<const shard_totals>(sent));
+    const auto bytes = encode_feed_frame(frame, feed_times);
+    const auto got = decode_feed_frame(feed_bytes(bytes), feed_times);
+    BOOST_TEST((*std::get<shard_totals_ptr>(got.items.at(0)) == sent));
+  }
 }
 
 BOOST_AUTO_TEST_CASE(changed_bytes_are_refused_or_read) {
