@@ -7,6 +7,7 @@
 #include "admin/operations/errors.hpp"
 #include "auth/tenant_name.hpp"
 #include "auth/user_import.hpp"
+#include "server/access/chain_plan.hpp"
 #include "server/access/password_hasher.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
@@ -228,15 +229,23 @@ api_result list_users(api_server& api, const api_request& request) {
   return api_page(std::move(rows), request, count, more);
 }
 
-/// A user that a tenant creates must not lock out the clients of others.
+/// A user that a tenant creates must not lock out or capture the clients of
+/// others.
 base::result<void> check_new_user_of_tenant(server::broker& broker) {
   constexpr auto chain = server::chain_kind::authentication;
   const auto& accounts = broker.accounts();
+  if (const auto& certificates = broker.settings().auth_certificate;
+      certificates.enable && !certificates.user_must_exist)
+    return ops::conflict(
+      "a built-in user would move the certificate of the same name into this "
+      "tenant, so the head office has to set "
+      "auth.certificate.user_must_exist first");
   bool is_behind_users = false;
   bool has_backend = false;
   for (const auto& link : accounts.backends().links(chain)) {
     is_behind_users = is_behind_users || link.id == server::built_in_users_id;
-    if (accounts.backends().find(chain, link.id) == nullptr)
+    // A disabled back end counts, because it can be enabled again.
+    if (server::is_built_in(chain, link.id))
       continue;
     if (is_behind_users)
       return ops::conflict(
