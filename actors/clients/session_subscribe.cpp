@@ -3,6 +3,7 @@
 #include "actors/clients/client_link.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
+#include "actors/tenants/group_names.hpp"
 #include "shard/rules.hpp"
 
 #include <algorithm>
@@ -35,6 +36,27 @@ shard::share_choice choice_of(share_strategy x) noexcept {
   }
   return shard::share_choice::turn;
 }
+
+/// Owns the texts of a subscription that `mount` has changed.
+class subscription_mount {
+public:
+  /// Adds the client's mountpoint to the filter, and its tenant to the group.
+  /// @returns false if either becomes too long to be stored.
+  bool mount(subscription_filter& what, const session& its,
+             std::string_view tenant) {
+    what.filter = its.mounted(what.filter, filter_);
+    if (!tenant.empty() && !what.share_name.empty()) {
+      share_name_ = tenant_group_prefix(tenant).append(what.share_name);
+      what.share_name = share_name_;
+    }
+    return what.filter.size() <= mounted_topic_max
+           && what.share_name.size() <= mounted_topic_max;
+  }
+
+private:
+  std::string filter_;
+  std::string share_name_;
+};
 
 } // namespace
 
@@ -128,9 +150,8 @@ reason_code session::subscribe_one(const protocol::subscription_request& in,
   const bool exclusive = what.what == subscription_filter::kind::exclusive;
   if (exclusive && !limits.exclusive_subscription)
     return reason_code::topic_filter_invalid;
-  std::string room;
-  what.filter = mounted(what.filter, room);
-  if (what.filter.size() > mounted_topic_max)
+  subscription_mount room;
+  if (!room.mount(what, *this, connection_->tenant_name()))
     return reason_code::topic_filter_invalid;
   if (durable_ && here().shared().disk_full.load(std::memory_order_relaxed))
     return reason_code::quota_exceeded;
@@ -201,9 +222,9 @@ qos session::granted_for(std::string_view text) {
   const auto parsed = protocol::parse_subscription_filter(text);
   if (!parsed)
     return qos::at_most_once;
-  std::string room;
+  subscription_mount room;
   auto what = parsed.value();
-  what.filter = mounted(what.filter, room);
+  room.mount(what, *this, connection_->tenant_name());
   return subscriptions_.granted_qos(here(), what);
 }
 
@@ -359,8 +380,9 @@ reason_code session::on_unsubscribe(const protocol::unsubscribe_packet& in) {
   // An earlier UNSUBSCRIBE may have removed the filter only in memory so far.
   const auto await_commit = [&](std::string_view text) {
     auto what = protocol::parse_subscription_filter(text).value();
-    std::string room;
-    what.filter = mounted(what.filter, room);
+    subscription_mount room;
+    if (!room.mount(what, *this, connection_->tenant_name()))
+      return; // No such subscription can have existed.
     if (what.what == subscription_filter::kind::shared
         || subscriptions_.find(here(), what.filter) == nullptr)
       keep_subscription(
@@ -392,8 +414,8 @@ reason_code session::unsubscribe_one(std::string_view text,
   if (!parsed)
     return parsed.error();
   auto what = parsed.value();
-  std::string room;
-  what.filter = mounted(what.filter, room);
+  subscription_mount room;
+  room.mount(what, *this, connection_->tenant_name());
   count(here().numbers().client_unsubscribe);
   return remove(what, request);
 }

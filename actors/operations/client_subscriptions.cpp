@@ -4,6 +4,7 @@
 #include "actors/clients/session.hpp"
 #include "actors/node.hpp"
 #include "actors/operations/one_client.hpp"
+#include "actors/tenants/group_names.hpp"
 #include "protocol/byte_buffer.hpp"
 #include "protocol/topic.hpp"
 
@@ -30,22 +31,22 @@ subscribed if_free(node& of, const std::string& client_id,
 }
 
 /// @param as_sent  a filter as the client sends it, without its mountpoint.
-bool has(const session& its, const std::string& as_sent) {
+bool has(const connection& at, const session& its, const std::string& as_sent) {
   const auto parsed = protocol::parse_subscription_filter(as_sent);
   if (!parsed)
     return false;
-  const auto plain = parsed.value().filter;
+  using kind = protocol::subscription_filter::kind;
+  const auto& what = parsed.value();
   std::string room;
-  const auto filter = as_sent.substr(0, as_sent.size() - plain.size())
-                      + std::string{its.mounted(plain, room)};
+  const auto filter = its.mounted(what.filter, room);
+  std::string share_name;
+  if (what.what == kind::shared)
+    share_name = tenant_group_prefix(at.tenant_name()).append(what.share_name);
+  else if (what.what == kind::exclusive)
+    share_name = "$exclusive";
   const auto all = its.describe_subscriptions();
   return std::any_of(all.begin(), all.end(), [&](const subscription_info& x) {
-    if (x.share_name.empty())
-      return x.filter == filter;
-    return (x.share_name.starts_with('$') ? x.share_name
-                                          : "$share/" + x.share_name)
-             + '/' + x.filter
-           == filter;
+    return x.share_name == share_name && x.filter == filter;
   });
 }
 
@@ -132,15 +133,15 @@ subscribed subscribe_for(node& of, const std::string& client_id,
       at.close_after_failure(failure == protocol::reason_code::server_busy);
       return subscribed::busy;
     }
-    return has(its, filter) ? subscribed::done : subscribed::refused;
+    return has(at, its, filter) ? subscribed::done : subscribed::refused;
   });
 }
 
 subscribed unsubscribe_for(node& of, const std::string& client_id,
                            const std::string& filter,
                            const std::string& tenant) {
-  return if_free(of, client_id, tenant, [&](connection&, session& its) {
-    if (!has(its, filter))
+  return if_free(of, client_id, tenant, [&](connection& at, session& its) {
+    if (!has(at, its, filter))
       return subscribed::no_subscription;
     protocol::byte_buffer bytes;
     bytes.append_u16(static_cast<std::uint16_t>(filter.size()));

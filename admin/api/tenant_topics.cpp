@@ -1,5 +1,6 @@
 #include "admin/api/tenant_topics.hpp"
 
+#include "actors/tenants/group_names.hpp"
 #include "auth/tenant_name.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
@@ -10,23 +11,42 @@ namespace troupe::admin {
 
 namespace {
 
-/// The length of `$share/NAME/`, `$queue/` or `$exclusive/`; otherwise 0.
-std::size_t start_of_filter(std::string_view text) {
-  const auto parsed = protocol::parse_subscription_filter(text);
-  return parsed ? text.size() - parsed.value().filter.size() : 0;
+/// Removes a prefix that more text follows. @returns false if there is none.
+bool strip_tenant_part(std::string_view& text, std::string_view prefix) {
+  if (text.size() <= prefix.size() || !text.starts_with(prefix))
+    return false;
+  text.remove_prefix(prefix.size());
+  return true;
+}
+
+/// A subscription as a client writes it.
+std::string subscription_text(const protocol::subscription_filter& parts) {
+  using kind = protocol::subscription_filter::kind;
+  std::string text;
+  if (parts.what == kind::exclusive)
+    text = "$exclusive/";
+  else if (parts.share_name == "$queue")
+    text = "$queue/";
+  else if (parts.what == kind::shared)
+    text = "$share/" + std::string{parts.share_name} + '/';
+  return text.append(parts.filter);
 }
 
 bool remove_tenant_prefix(const api_caller& caller, boost::json::value& row,
                           bool is_filter) {
   if (caller.tenant.empty())
     return true;
-  auto topic = server::text_in(row.as_object(), "topic");
-  const auto prefix = auth::tenant_prefix(caller.tenant);
-  const auto start = is_filter ? start_of_filter(topic) : 0;
-  if (topic.size() <= start + prefix.size()
-      || topic.compare(start, prefix.size(), prefix) != 0)
+  const auto topic = server::text_in(row.as_object(), "topic");
+  protocol::subscription_filter parts{.share_name = {}, .filter = topic};
+  if (is_filter)
+    if (const auto parsed = protocol::parse_subscription_filter(topic))
+      parts = parsed.value();
+  if (!strip_tenant_part(parts.filter, auth::tenant_prefix(caller.tenant))
+      || (!parts.share_name.empty()
+          && !strip_tenant_part(parts.share_name,
+                                actors::tenant_group_prefix(caller.tenant))))
     return false;
-  row.as_object()["topic"] = topic.erase(start, prefix.size());
+  row.as_object()["topic"] = subscription_text(parts);
   return true;
 }
 
@@ -49,9 +69,17 @@ std::string mounted_topic(const api_caller& caller, std::string_view topic) {
 }
 
 std::string mounted_filter(const api_caller& caller, std::string_view filter) {
-  const auto start = start_of_filter(filter);
-  return std::string{filter.substr(0, start)}
-         + mounted_topic(caller, filter.substr(start));
+  const auto parsed = protocol::parse_subscription_filter(filter);
+  if (caller.tenant.empty() || !parsed)
+    return mounted_topic(caller, filter);
+  auto parts = parsed.value();
+  const auto group =
+    actors::tenant_group_prefix(caller.tenant).append(parts.share_name);
+  const auto mounted = mounted_topic(caller, parts.filter);
+  if (!parts.share_name.empty())
+    parts.share_name = group;
+  parts.filter = mounted;
+  return subscription_text(parts);
 }
 
 bool unmount_topic(const api_caller& caller, boost::json::value& row) {
