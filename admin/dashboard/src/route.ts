@@ -4,6 +4,8 @@
 import { store } from "./store";
 
 export interface Route {
+  /** The text that was parsed. */
+  hash: string;
   page: string;
   /** What the page is about, such as a client identifier; may be empty. */
   subject: string;
@@ -22,6 +24,7 @@ export function parse(hash: string): Route {
   const [path = "", query = ""] = hash.replace(/^#?\/?/, "").split("?", 2);
   const slash = path.indexOf("/");
   return {
+    hash,
     page: slash < 0 ? path : path.slice(0, slash),
     subject: slash < 0 ? "" : decode(path.slice(slash + 1)),
     query: Object.fromEntries(new URLSearchParams(query)),

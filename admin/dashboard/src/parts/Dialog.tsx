@@ -106,8 +106,10 @@ export function Dialog({ title, danger, wide, button, fields = [], children, act
       work(false);
     }
   };
+  // The event of a removed dialog comes late, and must not close one that was opened since.
+  const closed = (event: Event) => (event.currentTarget as HTMLElement).isConnected && close();
   return (
-    <dialog ref={dialog} class={wide ? "wide" : ""} onClose={close} aria-labelledby={titleId}>
+    <dialog ref={dialog} class={wide ? "wide" : ""} onClose={closed} aria-labelledby={titleId}>
       <form onSubmit={submit}>
         <h2 id={titleId}>{title}</h2>
         {children}

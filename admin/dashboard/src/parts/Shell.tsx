@@ -150,7 +150,7 @@ function Keys({ close }: { close: () => void }) {
 }
 
 export function Shell({ children }: { children: ComponentChildren }) {
-  const { page } = route.use();
+  const { page, hash } = route.use();
   const [open, show] = useState(false);
   const [help, ask] = useState(false);
   const [changing, change] = useState(false);
@@ -184,7 +184,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
         ))}
         <Person changePassword={() => change(true)} />
       </nav>
-      <main id="main" tabIndex={-1}>
+      <main id="main" tabIndex={-1} data-route={hash}>
         {session.get()?.proof === "" && <p class="notice">{t("login.reading")}</p>}
         {expiry < Date.now() + 7 * 86_400_000 && <p class="notice">{t("password.expires", { at: clock(expiry, false) })}</p>}
         {children}
