@@ -7,6 +7,7 @@
 #include "actors/clients/shared_refusals.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
+#include "auth/lockout_name.hpp"
 
 #include <algorithm>
 #include <array>
@@ -28,10 +29,34 @@ constexpr std::string_view locked_elsewhere =
 
 /// Whether other nodes of the cluster refuse the client.
 bool is_locked_elsewhere(reactor& on, const auth::identity& who) {
-  const bool locked = shared_refusals{on.shared()}.refuse(who);
+  const bool locked = shared_refusals{on.shared()}.refuse(
+    auth::lockout_identity{who, on.access().authenticators}.view());
   if (locked)
     count(on.numbers().connect_locked);
   return locked;
+}
+
+/// Only a back end's answer shows which account a name belongs to. If that
+/// account is locked, the client does not learn whether its password was right.
+auth::chain_answer unless_account_is_locked(reactor& on,
+                                            const auth::credentials& asked,
+                                            auth::chain_answer answer) {
+  if (!asked.password || !auth::is_password_backend(answer.link)
+      || answer.said.what == auth::authentication_answer::outcome::failure)
+    return answer;
+  auto who = asked.who.view();
+  if (!answer.said.who.user_name.empty())
+    who.user_name = answer.said.who.user_name;
+  const auth::lockout_identity counted{who, on.access().authenticators,
+                                       answer.link};
+  if (!on.shared().admission.refused_for(counted.view(), on.now())
+      && !shared_refusals{on.shared()}.refuse(counted.view()))
+    return answer;
+  count(on.numbers().connect_locked);
+  answer.said = auth::authentication_answer::denied(locked_elsewhere);
+  answer.said.reason = reason_code::banned;
+  answer.by = nullptr;
+  return answer;
 }
 
 } // namespace
@@ -91,10 +116,14 @@ bool connection::carry_out(login::step&& next) {
 }
 
 bool connection::carry_out(const login::refusal& x) {
-  if (x.locked)
+  const auth::lockout_identity counted{identity(),
+                                       here().access().authenticators, x.link};
+  if (x.locked) {
+    shared_refusals{here().shared()}.share(*x.locked, counted.view());
     log_lock(*x.locked, identity());
-  else if (x.reason == reason_code::bad_user_name_or_password)
-    shared_refusals{here().shared()}.failed(identity());
+  } else if (x.reason == reason_code::bad_user_name_or_password) {
+    shared_refusals{here().shared()}.failed(counted.view());
+  }
   refuse(x.reason, x.cause, x.told, x.link);
   return false;
 }
@@ -129,7 +158,8 @@ bool connection::carry_out(const login::inquiry& x) {
   auto shared = std::make_shared<exchange>();
   here().access().authentication->authenticate(
     x.who, x.allow_anonymous,
-    [shared, on = &here(), self = self_](auth::chain_answer answer) {
+    [shared, asked = x.who, on = &here(),
+     self = self_](auth::chain_answer answer) {
       {
         const std::lock_guard lock(shared->mutex);
         if (!shared->waits) {
@@ -137,9 +167,9 @@ bool connection::carry_out(const login::inquiry& x) {
           return;
         }
       }
-      on->post([on, self, answer = std::move(answer)] {
+      on->post([on, self, asked, answer = std::move(answer)] {
         if (auto* to = on->clients().connection_of(self))
-          to->verified(answer);
+          to->verified(unless_account_is_locked(*on, *asked, answer));
       });
     });
   {
@@ -149,7 +179,9 @@ bool connection::carry_out(const login::inquiry& x) {
       return true;
     }
   }
-  return carry_out(login_->verified(*shared->early, surroundings()));
+  return carry_out(login_->verified(
+    unless_account_is_locked(here(), *x.who, std::move(*shared->early)),
+    surroundings()));
 }
 
 void connection::verified(const auth::chain_answer& answer) {
@@ -474,7 +506,6 @@ void connection::turn_away(std::string_view cause,
 }
 
 void connection::log_lock(auth::locked whom, const auth::identity& who) const {
-  shared_refusals{here().shared()}.share(whom, who);
   log(who, log_level::warning, "login.locked",
       whom == auth::locked::user
         ? "too many wrong passwords: this user is temporarily refused at this "
@@ -512,6 +543,7 @@ bool connection::on_auth(const protocol::frame& in) {
     auto who = identity();
     if (!answer.who.user_name.empty())
       who.user_name = answer.who.user_name;
+    shared_refusals{here().shared()}.share(*answer.locked, who);
     log_lock(*answer.locked, who);
   }
   log(log_level::info, "reauthentication.refused", answer.cause);

@@ -2,6 +2,7 @@
 
 #include "actors/clients/end_reasons.hpp"
 #include "actors/clients/fresh_claims.hpp"
+#include "auth/lockout_name.hpp"
 #include "auth/placeholders.hpp"
 #include "auth/tenant_name.hpp"
 #include "protocol/topic.hpp"
@@ -34,6 +35,10 @@ std::string_view told_of(reason_code why, std::string_view cause) {
   default:
     return cause;
   }
+}
+
+bool is_user_name(std::string_view text) {
+  return text.size() <= 0xFFFF && protocol::is_valid_utf8(text);
 }
 
 /// `$delayed/{seconds}/`, which may be missing, and the topic behind it.
@@ -141,7 +146,10 @@ login::objection login::locked_out(const protocol::connect_packet& in,
   // Without a password a client can guess nothing.
   const bool guesses = at.listener.options().authentication
                        && (in.password || in.authentication_method);
-  if (!guesses || !at.admission.refused_for(identity(at), at.now))
+  if (!guesses)
+    return std::nullopt;
+  const auth::lockout_identity counted{identity(at), at.access.authenticators};
+  if (!at.admission.refused_for(counted.view(), at.now))
     return std::nullopt;
   count(at.numbers.connect_locked);
   return no(reason_code::banned, "too many wrong passwords: try again later");
@@ -205,7 +213,9 @@ login::step login::ask_authenticators(const protocol::connect_packet& in,
     what->password.emplace(reinterpret_cast<const char*>(in.password->data()),
                            in.password->size());
     if (!at.access.authenticators.empty())
-      what->known_as = at.admission.standing_of(identity(at), at.now);
+      what->known_as = at.admission.standing_of(
+        auth::lockout_identity{identity(at), at.access.authenticators}.view(),
+        at.now);
   }
   state_ = verifying{at.now};
   return inquiry{std::move(what), takes_anonymous(at.access, at.listener)};
@@ -219,7 +229,7 @@ login::objection login::take_account_of(const auth::account& who,
   };
   if (who.expires_at_ms != 0 && who.expires_at_ms <= at.wall_ms)
     return denied("the login has expired");
-  if (who.user_name.size() > 0xFFFF || !protocol::is_valid_utf8(who.user_name))
+  if (!is_user_name(who.user_name))
     return denied("the account's name is not a valid User Name");
   if (!account_->attributes.merge(who.attributes))
     return denied("the client has too many attributes");
@@ -237,6 +247,10 @@ login::objection login::take_account_of(const auth::account& who,
 login::step login::verified(const auth::chain_answer& answer,
                             const login_surroundings& at) {
   const auto& said = answer.said;
+  const auto counted = [&] {
+    return auth::lockout_identity{identity(at), at.access.authenticators,
+                                  answer.link};
+  };
   if (!answer.allowed()) {
     const bool failed =
       said.what == auth::authentication_answer::outcome::failure;
@@ -249,8 +263,12 @@ login::step login::verified(const auth::chain_answer& answer,
       wrong.cause += " (" + answer.link + ')';
     if (!said.detail.empty())
       wrong.cause += ": " + said.detail;
-    if (said.reason == reason_code::bad_user_name_or_password)
-      wrong.locked = at.admission.failed(identity(at), at.now);
+    if (said.reason == reason_code::bad_user_name_or_password) {
+      // The failure counts for the account, however the client spelled it.
+      if (!said.who.user_name.empty() && is_user_name(said.who.user_name))
+        account_->user_name = said.who.user_name;
+      wrong.locked = at.admission.failed(counted().view(), at.now);
+    }
     return wrong;
   }
   if (auto found = take_account_of(said.who, at)) {
@@ -259,7 +277,7 @@ login::step login::verified(const auth::chain_answer& answer,
     return std::move(*found);
   }
   if (answer.by)
-    at.admission.succeeded(identity(at), at.now);
+    at.admission.succeeded(counted().view(), at.now);
   else
     count(at.numbers.authentication_anonymous);
   count(at.numbers.authentication_success);

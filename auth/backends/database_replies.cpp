@@ -28,8 +28,6 @@ void read_account(const net::drivers::row_set& found, account& who) {
       set_attribute(who, found.columns[i].substr(prefix.size()), *field);
   if (const auto* tenant = first_row_field(found, tenant_attribute))
     set_attribute(who, tenant_attribute, *tenant);
-  if (const auto* name = first_row_field(found, "username"))
-    who.user_name = *name;
   if (const auto* flag = first_row_field(found, "is_superuser"))
     who.superuser = means_true(boost::json::value(std::string_view{*flag}));
 }
@@ -69,6 +67,9 @@ reply login_reply(const net::drivers::row_set& found, const hash_scheme& scheme,
   const auto* salt = first_row_field(found, "salt");
   auto made = reply_of(
     scheme.compare(password, *stored, salt != nullptr ? *salt : std::string{}));
+  // A wrong password counts towards the lockout of this name, too.
+  if (const auto* name = first_row_field(found, "username"))
+    made.who.user_name = *name;
   if (made.what == decision::allow)
     read_account(found, made.who);
   return made;

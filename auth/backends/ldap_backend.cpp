@@ -160,13 +160,14 @@ public:
         match =
           std::min(match, compare_ldap_password(question.password, stored));
     auto made = reply_of(match);
+    // A wrong password counts towards the lockout of this name, too.
+    made.who.user_name =
+      spelling_of(question.values.at(2), entry, lookup.name_attributes());
     if (match != password_match::right)
       return made;
     const auto superuser = ldap_flag(entry, superuser_attribute_);
     made.who.superuser =
       means_true(boost::json::value(std::string_view{superuser}));
-    made.who.user_name =
-      spelling_of(question.values.at(2), entry, lookup.name_attributes());
     if (const auto tenants = entry.values(tenant_attribute); !tenants.empty())
       set_attribute(made.who, tenant_attribute, tenants.front());
     return made;

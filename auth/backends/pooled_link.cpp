@@ -146,9 +146,11 @@ authentication_answer login_answer_of(const query_result& result) {
       answer.who, answer.cause == reply{}.cause ? "password" : answer.cause);
   if (answer.what == decision::ignore)
     return authentication_answer::ignored(answer.cause);
-  return answer.wrong_password
-           ? authentication_answer::wrong_password(answer.cause)
-           : authentication_answer::denied(answer.cause);
+  auto denial = answer.wrong_password
+                  ? authentication_answer::wrong_password(answer.cause)
+                  : authentication_answer::denied(answer.cause);
+  denial.who.user_name = answer.who.user_name; // for the lockout
+  return denial;
 }
 
 link_parts pooled_parts(purpose used_for, std::shared_ptr<link_common> common,

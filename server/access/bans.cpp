@@ -2,6 +2,7 @@
 
 #include "auth/address.hpp"
 #include "auth/ban_file.hpp"
+#include "auth/lockout_name.hpp"
 #include "base/text_file.hpp"
 #include "base/wall_time.hpp"
 #include "base/whole_file.hpp"
@@ -84,11 +85,16 @@ void bans::remove(const auth::ban& like) {
 
 bool bans::unlock(const std::optional<net::endpoint>& address,
                   std::optional<std::string_view> user_name) {
-  const bool here =
-    table_->unlock(address, user_name, std::chrono::steady_clock::now());
-  const bool there =
-    shared_ && address && shared_->unlock(auth::host_of(*address), user_name);
-  return here || there;
+  const auto lift = [&](std::optional<std::string_view> name) {
+    const bool here =
+      table_->unlock(address, name, std::chrono::steady_clock::now());
+    const bool there =
+      shared_ && address && shared_->unlock(auth::host_of(*address), name);
+    return here || there;
+  };
+  const bool of_backend =
+    user_name && lift(auth::backend_lockout_name(*user_name));
+  return lift(user_name) || of_backend;
 }
 
 void bans::changed() {

@@ -1,0 +1,56 @@
+#include "auth/lockout_name.hpp"
+
+#include <algorithm>
+
+namespace troupe::auth {
+
+namespace {
+
+/// Whether only a back end can know a password for `user_name`.
+bool is_left_to_backend(std::string_view user_name,
+                        const authentication_chain::list& links) {
+  const auto is_backend = [](const auto& link) {
+    return is_password_backend(link->name());
+  };
+  const auto has_built_in_user = [user_name](const auto& link) {
+    return link->name() == "file" && link->version_of(user_name).has_value();
+  };
+  return std::any_of(links.begin(), links.end(), is_backend)
+         && std::none_of(links.begin(), links.end(), has_built_in_user);
+}
+
+} // namespace
+
+bool is_password_backend(std::string_view link) noexcept {
+  return link.starts_with("password_based:");
+}
+
+std::string backend_lockout_name(std::string_view user_name) {
+  while (user_name.starts_with(' '))
+    user_name.remove_prefix(1);
+  while (user_name.ends_with(' '))
+    user_name.remove_suffix(1);
+  std::string name(1, '\0'); // No User Name contains U+0000 [MQTT-1.5.4-2].
+  for (const char c : user_name)
+    name += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return name;
+}
+
+lockout_identity::lockout_identity(const identity& who,
+                                   const authentication_chain::list& links,
+                                   std::string_view decided_by)
+  : who_(who) {
+  const auto name = who.user_name.value_or(std::string_view{});
+  if (!name.empty()
+      && (is_password_backend(decided_by) || is_left_to_backend(name, links)))
+    backend_name_ = backend_lockout_name(name);
+}
+
+identity lockout_identity::view() const noexcept {
+  auto who = who_;
+  if (backend_name_)
+    who.user_name = *backend_name_;
+  return who;
+}
+
+} // namespace troupe::auth
