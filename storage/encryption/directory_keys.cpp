@@ -43,6 +43,8 @@ void add_data_files(const std::filesystem::path& directory,
       header.resize(std::fread(header.data(), 1, header.size(), file.get()));
     if (!file || std::ferror(file.get()) != 0)
       fail_to_read(entry.path(), {errno, std::generic_category()});
+    if (has_encryption_mark(header) && header.size() < file_header_size)
+      continue; // It ends inside its header, so it is empty.
     files.push_back({entry.path(), bytes, has_encryption_mark(header),
                      key_id_in(header).value_or("")});
   }

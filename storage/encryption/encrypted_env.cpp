@@ -249,7 +249,8 @@ public:
     return status;
   }
 
-  /// RocksDB reopens files only to sync them and to free preallocated space.
+  /// RocksDB 7.8 reopens a file only to sync it (ingestion) or to truncate it
+  /// (recovery and slow deletion), and never appends to it.
   IOStatus ReopenWritableFile(const std::string& name,
                               const FileOptions& options,
                               std::unique_ptr<rocksdb::FSWritableFile>* result,
