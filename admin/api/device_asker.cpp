@@ -196,7 +196,7 @@ void device_asker::publish(const waiting_ptr& x) {
                      "no client has subscribed to the topic of the question");
     end(asked, std::move(said));
   };
-  publisher_.publish(message, false, http_reply{x});
+  publisher_.publish(message, false, {}, http_reply{x});
   publisher_.flush();
 }
 
