@@ -1,6 +1,8 @@
 #include "admin/api/setting_changes.hpp"
 
+#include "actors/operations/cluster_versions.hpp"
 #include "admin/api/all_nodes.hpp"
+#include "admin/api/api_errors.hpp"
 #include "admin/operations/node_reports.hpp"
 #include "server/broker.hpp"
 #include "server/settings/shared_settings.hpp"
@@ -21,9 +23,28 @@ namespace {
 using namespace std::chrono_literals;
 using refusal = std::optional<api_result>;
 
+/// A node that does not know a stored setting applies none of the changes, and
+/// stops the listeners that they touch.
+refusal check_cluster_version(const actors::shared_state& shared,
+                              const server::changed_settings& all) {
+  static constexpr std::pair<std::string_view, base::feature> newer_settings[] =
+    {{"namespace", base::features::tenants},
+     {"ssl_options.national", {"storing ssl_options.national", 7}}};
+  for (const auto& section : all.sections())
+    for (const auto& setting : newer_settings)
+      if (section.value().at("values").as_object().contains(setting.first))
+        if (const auto enabled =
+              actors::require_feature(shared, setting.second);
+            !enabled)
+          return to_api(enabled.error());
+  return std::nullopt;
+}
+
 refusal try_here(server::broker& of, const settings_edit& edit,
                  server::changed_settings& all) {
   if (auto no = edit(of, all))
+    return no;
+  if (auto no = check_cluster_version(of.node().shared(), all))
     return no;
   if (all.to_record().size() > shard::shared_records::value_max)
     return api_result::failure(
