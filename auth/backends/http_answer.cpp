@@ -49,9 +49,9 @@ json::object answer_fields(const drivers::http_response& response) {
   if (type.starts_with("application/x-www-form-urlencoded"))
     return form_fields(response.body);
   if (!type.empty() && !type.starts_with("application/json"))
-    throw drivers::rejected("the Content-Type of the answer is "
-                            + drivers::cited(type)
-                            + ", and must be that of JSON or a form");
+    throw drivers::rejected(
+      "the Content-Type of the answer must be application/json or "
+      "application/x-www-form-urlencoded");
   json::error_code error;
   auto parsed = json::parse(response.body, error);
   if (error || !parsed.is_object())
