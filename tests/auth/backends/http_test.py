@@ -2,29 +2,40 @@
 """The HTTP authenticator and ACL source, with a service that works, fails or hangs."""
 
 import json
+import pathlib
+import ssl
+import tempfile
 import time
 import unittest
 import urllib.parse
 from typing import Any
 
-from tests.auth.backends.service import (Request, Service, begin_login, code_of, login, response,
-                                         table)
+from tests.auth.backends.service import (Request, Service, begin_login, code_of, login,
+                                         operators_view, response, start_trace, table)
+from tests.support import authority
 from tests.support.api import Api, administrator
 from tests.support.broker import ConfiguredBroker
-from tests.support.client import Client
+from tests.support.client import Client, TlsClient
+from tests.support.packets import DISCONNECT
+from tests.support.tiers import long_tier
 from tests.support.waiting import wait_until
 
 BAD_LOGIN, NOT_AUTHORIZED, UNAVAILABLE, BUSY = 0x86, 0x87, 0x88, 0x89
 STATUS = "/authentication/password_based:http/status"
 ALLOW = response(200, {"result": "allow"})
 DENY = response(200, {"result": "deny"})
+ALARM = "backend_failing:authentication:password_based:http"
+FORM = "application/x-www-form-urlencoded"
+
+
+def definition(service: Service, **more: Any) -> dict[str, Any]:
+    return {"mechanism": "password_based", "backend": "http", "url": service.url + "/login",
+            "body": {"user": "${username}", "password": "${password}"},
+            "request_timeout": "10m", **more}
 
 
 def authenticator(service: Service, **more: Any) -> str:
-    return table("authentication", **{
-        "mechanism": "password_based", "backend": "http", "url": service.url + "/login",
-        "body": {"user": "${username}", "password": "${password}"},
-        "request_timeout": "10m", **more})
+    return table("authentication", **definition(service, **more))
 
 
 def source(service: Service, **more: Any) -> str:
@@ -134,6 +145,176 @@ class Logins(unittest.TestCase):
             self.assertLess(client.publish_acked("north/a"), 0x80)
             self.assertEqual(NOT_AUTHORIZED, client.publish_acked("south/a"))
 
+    def test_user_names_with_syntax_stay_text_in_every_part_of_a_request(self) -> None:
+        names = ["' OR '1'='1", '","password":"right', "a&password=right", "+/#*%_", "%0d%0a%2e",
+                 "*)(uid=*", "../x?y=1#z", "//other.invalid/", "@other.invalid", "${password}",
+                 "back\\", "温度"]
+
+        def values_in(request: Request) -> list[object]:
+            address = urllib.parse.urlsplit(request.target)
+            empty, first, name = address.path.split("/")
+            body = (dict(urllib.parse.parse_qsl(request.body.decode()))
+                    if request.headers["content-type"] == FORM else json.loads(request.body))
+            return [empty + first, urllib.parse.unquote(name), body,
+                    urllib.parse.parse_qsl(address.query),
+                    request.headers["x-user"].encode("latin-1").decode()]
+
+        with Service(lambda _: response(204)) as service, ConfiguredBroker("") as broker:
+            for content_type in ("application/json", FORM):
+                broker.reload(authenticator(
+                    service, url=service.url + "/users/${username}?name=${username}",
+                    headers={"content-type": content_type, "x-user": "${username}"}))
+                sent = [name for name in names if not name.startswith("../")]
+                service.requests.clear()
+                for name in (*names, "..", "ann "):
+                    self.assertEqual(0 if name in sent else BAD_LOGIN,
+                                     login(broker.port, name, "pin"), name)
+                self.assertEqual(
+                    [["users", name, {"user": name, "password": "pin"}, [("name", name)], name]
+                     for name in sent], [values_in(request) for request in service.requests])
+
+    def test_no_password_is_shown_even_if_the_service_repeats_it(self) -> None:
+        def repeat(request: Request) -> bytes:
+            text = request.target + request.headers["authorization"]
+            return {"/ann": response(204), "/body": response(200, text.encode()),
+                    "/status": response(500, text.encode()), "/line": text.encode() + b"\r\n\r\n",
+                    "/result": response(200, {"result": text}),
+                    "/type": response(200, b"", text)}.get(request.target.split("?")[0], DENY)
+
+        with Service(repeat) as service, \
+                ConfiguredBroker("", "log.level=debug", http=True) as broker, \
+                Api(broker, administrator(broker)) as api:
+            api.post("/authentication", definition(
+                service, method="get", url=service.url + "/${username}?token=hush-url",
+                headers={"authorization": "Bearer Hush-Header"}))
+            start_trace(api, "atm")
+            self.assertEqual(BAD_LOGIN, login(broker.port, "eve", "Hush pin", "atm"))
+            for name in ("body", "status", "line", "result", "type"):
+                self.assertEqual(UNAVAILABLE, login(broker.port, name, "Hush pin", "atm"), name)
+                self.assertNotIn("hush", json.dumps(api.get(STATUS)).lower())
+            with Client(broker.port).connect("atm", user="ann", password="Hush pin"):
+                shown = operators_view(broker, api, "atm", "password_based:http")
+            self.assertIn("HTTP status 500", shown)
+            self.assertNotIn("hush", shown.lower())
+
+    @long_tier
+    def test_at_expire_at_a_client_is_disconnected_unless_the_back_end_keeps_it(self) -> None:
+        def answer(_: Request) -> bytes:
+            return response(200, {"result": "allow", "expire_at": int(time.time()) + 4})
+        with Service(answer) as service, ConfiguredBroker(
+                authenticator(service, disconnect_after_expire=False)) as broker, \
+                Client(broker.port).connect("stays", user="ann", password="x") as stays:
+            broker.reload(authenticator(service))
+            with Client(broker.port).connect("goes", user="bob", password="x") as goes:
+                self.assertEqual(NOT_AUTHORIZED, goes.expect(DISCONNECT)[0])
+            self.assertLess(stays.publish_acked("a"), 0x80)
+
+
+class Health(unittest.TestCase):
+    def start(self, answer: Any, **settings: Any) -> None:
+        self.service = self.enterContext(Service(answer))
+        self.broker = self.enterContext(
+            ConfiguredBroker(authenticator(self.service, **settings), http=True))
+        self.api = self.enterContext(Api(self.broker, administrator(self.broker)))
+
+    def has_alarm(self) -> bool:
+        return ALARM in [x["name"] for x in self.api.get("/alarms?activated=true")["data"]]
+
+    def expect_outage(self, health_checks: int) -> None:
+        """Fails a login, and watches status and alarm until the service has got the checks."""
+        self.assertEqual(UNAVAILABLE, login(self.broker.port, "ann", "right"))
+        wait_until(self.has_alarm, interval=0.1)
+
+        def is_checked() -> bool:
+            done = len(self.service.requests) > health_checks
+            self.assertEqual("disconnected", self.api.get(STATUS)["status"])
+            self.assertTrue(self.has_alarm())
+            return done
+        wait_until(is_checked, interval=0.1)
+        for request in self.service.requests[1:]:
+            self.assertEqual({"user": "", "password": ""}, json.loads(request.body))
+
+    def expect_recovery(self) -> None:
+        wait_until(lambda: not self.has_alarm(), interval=0.1)
+        self.assertEqual("connected", self.api.get(STATUS)["status"])
+
+    def test_an_overloaded_service_is_disconnected_until_it_answers_again(self) -> None:
+        self.start(lambda _: response(503))
+        self.expect_outage(health_checks=1)
+        self.service.answer = lambda _: DENY if len(self.service.requests) > 2 else response(503)
+        self.expect_recovery()
+
+    @long_tier
+    def test_a_hanging_service_is_disconnected_until_it_answers_again(self) -> None:
+        self.start(by_password, request_timeout="1s")
+        self.service.hang()
+        self.expect_outage(health_checks=2)
+        self.service.release()
+        self.expect_recovery()
+
+    @long_tier
+    def test_a_service_that_only_passes_the_health_check_stays_disconnected(self) -> None:
+        self.start(lambda request: response(503 if json.loads(request.body)["user"] else 400))
+        self.expect_outage(health_checks=2)
+        self.service.answer = by_password
+        self.assertEqual(0, login(self.broker.port, "ann", "right"))
+        self.expect_recovery()
+
+    def test_the_connection_test_needs_a_readable_answer(self) -> None:
+        self.start(by_password)
+        test = "/authentication/test"
+        self.api.post(test, definition(self.service), 204)
+        self.service.answer = lambda _: response(503)
+        self.assertIn("503", self.api.post(test, definition(self.service), 400)["message"])
+
+
+class Tls(unittest.TestCase):
+    def setUp(self) -> None:
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.certs = authority.make(folder / "own", "--client", "atm-1")
+        self.other = authority.make(folder / "other")
+        self.identity = (str(self.certs / "atm-1.pem"), str(self.certs / "atm-1.key"))
+
+    def test_https_verifies_the_service_and_shows_a_client_certificate(self) -> None:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(self.certs / "server.pem", self.certs / "server.key")
+        context.load_verify_locations(self.certs / "ca.pem")
+        context.verify_mode = ssl.CERT_REQUIRED
+        trust = {"cacertfile": str(self.certs / "ca.pem")}
+        shown = dict(zip(("certfile", "keyfile"), self.identity))
+        foreign = {**shown, "cacertfile": str(self.other / "ca.pem")}
+        with Service(by_password, tls=context) as service, ConfiguredBroker("") as broker:
+            for settings, code in (
+                    (shown, UNAVAILABLE), (foreign, UNAVAILABLE), (trust, UNAVAILABLE),
+                    ({**trust, **shown, "server_name_indication": "other.invalid"}, UNAVAILABLE),
+                    ({**trust, **shown}, 0), ({**foreign, "verify": "verify_none"}, 0)):
+                broker.reload(authenticator(service, ssl=settings))
+                self.assertEqual(code, login(broker.port, "ann", "right"), settings)
+                self.assertEqual(code == 0, bool(service.requests), settings)
+
+    def test_requests_have_the_certificate_and_port_of_the_client(self) -> None:
+        body = {name: "${%s}" % name
+                for name in ("cert_pem", "cert_subject", "cert_common_name", "peerport")}
+        options = {"certfile": self.certs / "server.pem", "keyfile": self.certs / "server.key",
+                   "cacertfile": self.certs / "ca.pem", "verify": "verify_peer"}
+        pem = pathlib.Path(self.identity[0]).read_text()
+        encoded = "".join(pem.split("-----")[2].split())
+        with Service(lambda _: ALLOW) as service, ConfiguredBroker(
+                authenticator(service, body=body) + source(service, body=body),
+                "listeners.ssl.default.bind=127.0.0.1:0",
+                *(f"listeners.ssl.default.ssl_options.{k}={v}" for k, v in options.items())
+        ) as broker:
+            with TlsClient(broker.port_of("ssl:default"), self.certs / "ca.pem",
+                           self.identity).connect("atm", user="ann", password="x") as client:
+                client.subscribe("a")
+            self.assertEqual(0, login(broker.port, "ann", "x"))
+            at_login, at_subscribe, plain = (json.loads(x.body) for x in service.requests)
+            self.assertEqual(at_login, at_subscribe)
+            self.assertIn("CN=atm-1", at_login["cert_subject"])
+            self.assertEqual((encoded, "atm-1", client.name.split(":")[1]), tuple(
+                at_login[name] for name in ("cert_pem", "cert_common_name", "peerport")))
+            self.assertEqual(("", ""), (plain["cert_pem"], plain["cert_subject"]))
+
 
 def by_topic(request: Request) -> bytes:
     topic = json.loads(request.body)["topic"]
@@ -182,6 +363,30 @@ class Acl(unittest.TestCase):
             self.assertLess(client.publish_acked("open/a"), 0x80)
             service.answer = lambda _: DENY
             wait_until(lambda: client.publish_acked("open/a") == NOT_AUTHORIZED, patience=30)
+
+
+class UnusableDefinitions(unittest.TestCase):
+    def test_links_whose_files_are_missing_stay_in_their_chains_and_fail(self) -> None:
+        with tempfile.TemporaryDirectory() as folder, Service(lambda _: ALLOW) as service:
+            certs = authority.make(pathlib.Path(folder) / "certs")
+            data_dir, ca = pathlib.Path(folder) / "data", certs / "ca.pem"
+            with ConfiguredBroker("", data_dir=data_dir, http=True) as broker, \
+                    Api(broker, key := administrator(broker)) as api:
+                https = {"url": service.url.replace("http", "https"),
+                         "ssl": {"cacertfile": str(ca)}}
+                api.post("/authentication", definition(service, **https))
+                api.post("/authorization/sources", {"type": "http", **https}, 204)
+            ca.unlink()
+            with ConfiguredBroker("", "allow_anonymous=true", "authorization.no_match=allow",
+                                  data_dir=data_dir, http=True) as broker, Api(broker, key) as api:
+                self.assertEqual(UNAVAILABLE, login(broker.port, "ann", "right"))
+                self.assertEqual(UNAVAILABLE, login(broker.port, None, None))
+                status = api.get(STATUS)
+                self.assertEqual("disconnected", status["status"])
+                self.assertIn("ca.pem", status["status_reason"])
+                api.put("/authentication/password_based:http", definition(service), 204)
+                with Client(broker.port).connect("atm", user="ann", password="right") as client:
+                    self.assertIsNone(client.publish_acked("a"))
 
 
 if __name__ == "__main__":

@@ -12,7 +12,9 @@ import time
 import unittest
 from typing import Any
 
-from tests.auth.backends.service import Service, begin_login, code_of, login, response, table
+from tests.auth.backends.service import (Service, begin_login, code_of, login, operators_view,
+                                         response, start_trace, table)
+from tests.support.api import Api, administrator
 from tests.support.broker import ConfiguredBroker
 from tests.support.client import Client
 from tests.support.packets import DISCONNECT
@@ -123,6 +125,68 @@ class Secrets(unittest.TestCase):
             self.assertEqual(0, broker.end())
             for secret in (token, expired):
                 self.assertNotIn(secret.split(".")[2], shown + broker.log())
+
+    def test_on_missing_jwt_decides_whether_the_next_link_is_asked(self) -> None:
+        with Service(lambda _: response(204)) as service, ConfiguredBroker("") as broker:
+            http = table("authentication", mechanism="password_based", backend="http",
+                         url=service.url)
+            for choice, code in (("ignore", 0), ("deny", BAD_LOGIN)):
+                broker.reload(with_secret(on_missing_jwt=choice) + http)
+                for password in (None, "a password"):
+                    self.assertEqual(code, login(broker.port, "ann", password), choice)
+                self.assertEqual(0, login(broker.port, "ann", jwt.encode({}, "another issuer")))
+                self.assertEqual(NOT_AUTHORIZED,
+                                 login(broker.port, "ann", jwt.encode({"exp": 1}, SECRET)))
+
+    def test_huge_and_deep_claims_are_refused(self) -> None:
+        deep = b'{"acl":' + b"[" * 10_000 + b"]" * 10_000 + b"}"
+        with ConfiguredBroker(with_secret(), *NO_LOCKOUTS) as broker:
+            tokens = [
+                (BAD_LOGIN, jwt.encode({"x": "x" * 48_000}, SECRET)),
+                (BAD_LOGIN, jwt.encode({}, SECRET, headers={"kid": "k" * 5_000})),
+                (BAD_LOGIN, jwt.encode({}, SECRET, headers={"x": "x" * 20_000})),
+                (NOT_AUTHORIZED, jwt.PyJWS().encode(deep, SECRET)),
+                (NOT_AUTHORIZED, jwt.PyJWS().encode(b'{"nbf":1e999999999}', SECRET)),
+                (NOT_AUTHORIZED, jwt.encode({"acl": {"pub": ["a/" * 10_000]}}, SECRET))]
+            began = time.monotonic()
+            for number, (code, token) in enumerate(tokens * 10):
+                self.assertEqual(code, login(broker.port, "ann", token), number)
+            check_time_limit(began, 10)
+            self.assertEqual(0, login(broker.port, "ann", jwt.encode({"x": "x" * 20_000}, SECRET)))
+
+    def test_no_token_or_secret_is_shown_to_operators(self) -> None:
+        tokens = [jwt.encode({"exp": 1}, SECRET), jwt.encode({}, "another issuer"),
+                  jwt.encode({"sub": "ann"}, SECRET)]
+        for field in ("password", "username"):
+            with ConfiguredBroker("", "log.level=debug", http=True) as broker, \
+                    Api(broker, administrator(broker)) as api:
+                api.post("/authentication", {"mechanism": "jwt", "algorithm": "hmac-based",
+                                             "secret": SECRET, "from": field})
+                start_trace(api, "atm")
+                expired, foreign, (user, password) = (
+                    (token, None) if field == "username" else ("ann", token) for token in tokens)
+                self.assertEqual(NOT_AUTHORIZED, login(broker.port, *expired, "atm"))
+                self.assertEqual(BAD_LOGIN, login(broker.port, *foreign, "atm"))
+                with Client(broker.port).connect("atm", user=user, password=password):
+                    shown = operators_view(broker, api, "atm", "jwt")
+                self.assertIn("the token has expired", shown)
+                for secret in (SECRET, *(token.split(".")[2] for token in tokens)):
+                    self.assertNotIn(secret, shown, field)
+
+    @long_tier
+    def test_a_client_that_stays_after_exp_loses_only_an_acl_of_its_token(self) -> None:
+        with ConfiguredBroker(with_secret(disconnect_after_expire=False)) as broker:
+            expiry = {"exp": time.time() + 4}
+            with_acl = jwt.encode({**expiry, "acl": {"all": ["a"]}}, SECRET)
+            with Client(broker.port).connect("atm", user="a", password=with_acl) as atm, \
+                    Client(broker.port).connect(
+                        "free", user="b", password=jwt.encode(expiry, SECRET)) as free:
+                atm.subscribe("a")
+                wait_until(lambda: atm.publish_acked("a") == NOT_AUTHORIZED, interval=0.1)
+                self.assertGreaterEqual(time.time(), expiry["exp"] - 0.01)
+                atm.subscribe("a", code=NOT_AUTHORIZED)
+                self.assertEqual(0, free.publish_acked("a", b"later"))
+                self.assertEqual(b"later", atm.take(1)[0][1])
 
     @long_tier
     def test_at_exp_the_client_is_disconnected_and_its_will_is_published(self) -> None:

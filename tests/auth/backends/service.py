@@ -1,15 +1,20 @@
 """A web service that a test scripts, and clients that log in through it."""
 
+import contextlib
 import http.server
 import json
 import socket
+import ssl
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+from tests.support.api import Api
+from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.packets import CONNACK, connect_packet
+from tests.support.waiting import wait_until
 
 
 @dataclass
@@ -31,7 +36,8 @@ class Service:
 
     Until `listen` is called, its port is reserved and refuses connections."""
 
-    def __init__(self, answer: Callable[[Request], bytes], listen: bool = True) -> None:
+    def __init__(self, answer: Callable[[Request], bytes], listen: bool = True,
+                 tls: ssl.SSLContext | None = None) -> None:
         self.answer = answer
         self.requests: list[Request] = []
         self.released = threading.Event()
@@ -40,23 +46,27 @@ class Service:
         service = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
+            def handle(self) -> None:
+                with contextlib.suppress(OSError):  # The broker has given up, or TLS has failed.
+                    super().handle()
+
             def do_GET(self) -> None:
                 body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 headers = {name.lower(): value for name, value in self.headers.items()}
                 request = Request(self.command, self.path, headers, body)
                 service.requests.append(request)
                 service.released.wait()
-                try:
-                    self.wfile.write(service.answer(request))
-                except OSError:
-                    pass  # The broker has given up.
+                self.wfile.write(service.answer(request))
 
             do_POST = do_GET
 
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler, False)
         self.server.request_queue_size = socket.SOMAXCONN
         self.server.server_bind()
-        self.url = f"http://127.0.0.1:{self.server.server_port}"
+        if tls:
+            self.server.socket = tls.wrap_socket(self.server.socket, server_side=True,
+                                                 do_handshake_on_connect=False)
+        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server.server_port}"
         if listen:
             self.listen()
 
@@ -93,6 +103,19 @@ def toml_value(value: Any) -> str:
 def table(name: str, **settings: Any) -> str:
     """One element of an array of tables in the configuration file."""
     return f"[[{name}]]\n" + "".join(f"{key} = {toml_value(x)}\n" for key, x in settings.items())
+
+
+def start_trace(api: Api, client_id: str) -> None:
+    api.post("/trace", {"name": "login", "type": "clientid", "clientid": client_id})
+
+
+def operators_view(broker: Broker, api: Api, client_id: str, backend_id: str) -> str:
+    """All that operators can read about a connected client that is traced, and its back end."""
+    trace = "/trace/login/log?bytes=1000000"
+    wait_until(lambda: "authenticated" in api.get(trace)["items"], interval=0.1)
+    paths = (trace, "/clients", f"/clients/{client_id}/refusals", "/authentication", "/alarms",
+             f"/authentication/{backend_id}/status", "/audit")
+    return json.dumps([api.get(x) for x in paths]) + broker.get("/metrics") + broker.log()
 
 
 def begin_login(port: int, user: str | None, password: str | None, client_id: str = "",
