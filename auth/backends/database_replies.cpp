@@ -45,6 +45,12 @@ boost::json::value rule_field(std::string_view column, std::string_view text) {
 
 } // namespace
 
+bool has_password_placeholder(const boost::json::object& checked,
+                              std::string_view name) {
+  return net::drivers::text_of(checked, name).find("${password}")
+         != std::string::npos;
+}
+
 reply reply_of(password_match match) {
   if (match == password_match::right)
     return {.what = decision::allow, .cause = "password"};

@@ -28,6 +28,10 @@ struct timeouts {
   std::chrono::milliseconds request;
 };
 
+/// Whether the template in the setting `name` has the client's password.
+bool has_password_placeholder(const boost::json::object& checked,
+                              std::string_view name);
+
 /// An allowed login for `right`, and otherwise a denial with its cause.
 reply reply_of(password_match match);
 

@@ -1,7 +1,7 @@
 #include "auth/backends/ldap_lookup.hpp"
 
-#include "net/drivers/failure.hpp"
 #include "net/drivers/ldap_text.hpp"
+#include "net/drivers/server_error.hpp"
 
 namespace troupe::auth::backends {
 namespace {
@@ -35,7 +35,9 @@ ldap_lookup::ldap_lookup(const boost::json::object& checked,
   : server_{net::drivers::ldap_options_of(checked)},
     timeouts_{checked},
     base_dn_{net::drivers::text_of(checked, "base_dn"), scope, "base_dn"},
-    filter_{net::drivers::text_of(checked, "filter"), scope, "filter"} {
+    filter_{net::drivers::text_of(checked, "filter"), scope, "filter"},
+    sends_password_{has_password_placeholder(checked, "base_dn")
+                    || has_password_placeholder(checked, "filter")} {
   if (!net::drivers::is_ldap_dn(example_of(base_dn_)))
     throw net::drivers::bad_setting{
       "base_dn: must be a distinguished name, such as "
@@ -72,8 +74,10 @@ ldap_lookup::find(net::drivers::ldap_client& client,
                   const std::vector<std::string>& values,
                   const std::vector<std::string>& attributes,
                   const std::stop_token& stop) const {
-  auto entries = client.search({values.at(0), values.at(1), attributes, 2},
-                               request_limit(stop));
+  auto entries = net::drivers::without_echo(sends_password_, [&] {
+    return client.search({values.at(0), values.at(1), attributes, 2},
+                         request_limit(stop));
+  });
   if (entries.size() > 1)
     throw net::drivers::rejected(
       "the search finds more than one entry; narrow base_dn or filter");

@@ -61,6 +61,7 @@ private:
   timeouts timeouts_;
   request_template base_dn_;
   request_template filter_;
+  bool sends_password_;
   std::vector<std::string> name_attributes_;
 };
 

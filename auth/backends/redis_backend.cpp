@@ -2,6 +2,7 @@
 #include "auth/backends/database_replies.hpp"
 #include "net/drivers/error_codes.hpp"
 #include "net/drivers/redis_client.hpp"
+#include "net/drivers/server_error.hpp"
 
 #include <boost/json/parse.hpp>
 
@@ -91,6 +92,17 @@ std::vector<std::string> checked_command(std::string_view command,
     "the reply of Redis does not fit the command");
 }
 
+void throw_if_redis_error(const redisReply& answer) {
+  const auto error = net::drivers::error_of(answer);
+  if (!error)
+    return;
+  const auto code = error->substr(0, error->find(' '));
+  throw net::drivers::server_error{
+    code == "WRONGTYPE" ? net::drivers::outcome::kind::rejected
+                        : net::drivers::kind_of_redis_error(*error),
+    *error, "Redis error " + code};
+}
+
 std::optional<std::string> redis_text(const redisReply* item) {
   if (item->type == REDIS_REPLY_NIL)
     return std::nullopt;
@@ -138,7 +150,8 @@ public:
       key_{words_[1],
            used_for == purpose::authentication ? template_scope::login
                                                : template_scope::client,
-           "cmd"} {
+           "cmd"},
+      sends_password_{has_password_placeholder(checked, "cmd")} {
     if (used_for == purpose::authentication)
       scheme_.emplace(checked);
   }
@@ -179,12 +192,8 @@ private:
       words[1] = question.values.at(0);
       client_.add(words);
       const auto answer = client_.next_reply({owner_.timeouts_.request, stop});
-      if (const auto error = net::drivers::error_of(*answer))
-        throw net::drivers::failure{
-          error->starts_with("WRONGTYPE")
-            ? net::drivers::outcome::kind::rejected
-            : net::drivers::kind_of_redis_error(*error),
-          *error};
+      net::drivers::without_echo(owner_.sends_password_,
+                                 [&] { throw_if_redis_error(*answer); });
       return owner_.scheme_
                ? owner_.judge_login(answer.get(), question.password)
                : read_rules(answer.get());
@@ -227,6 +236,7 @@ private:
   timeouts timeouts_;
   std::vector<std::string> words_;
   request_template key_;
+  bool sends_password_;
   std::optional<hash_scheme> scheme_; ///< of an authenticator
 };
 

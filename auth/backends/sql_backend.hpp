@@ -3,6 +3,7 @@
 
 #include "auth/backends/database_replies.hpp"
 #include "auth/backends/sql_query.hpp"
+#include "net/drivers/server_error.hpp"
 
 namespace troupe::auth::backends {
 
@@ -18,9 +19,9 @@ inline constexpr auto sql_backend_settings = net::drivers::joined(
   net::drivers::ignored("disable_prepared_statements", "prepare_statement",
                         "application_name"));
 
-/// @tparam Session  a connection: `Session{server, limit}`, `prepare(sql,
-/// limit)`,
-///                  `select(sql, values, limit)` and the constant `dialect`.
+/// @tparam Session  a connection. It has the constant `dialect`, and the calls
+///   `Session{server, limit}`, `prepare(sql, limit)` and
+///   `select(sql, values, limit)`.
 template <class Session>
 class sql_backend final : public backend {
 public:
@@ -29,7 +30,8 @@ public:
       timeouts_{checked},
       query_{net::drivers::text_of(checked, "query"), Session::dialect,
              used_for == purpose::authentication ? template_scope::login
-                                                 : template_scope::client} {
+                                                 : template_scope::client},
+      sends_password_{has_password_placeholder(checked, "query")} {
     if (used_for == purpose::authentication)
       scheme_.emplace(checked);
   }
@@ -66,8 +68,11 @@ private:
     }
 
     reply ask(const query& question, const std::stop_token& stop) override {
-      const auto found = session_.select(owner_.query_.text(), question.values,
-                                         {owner_.timeouts_.request, stop});
+      const net::drivers::patience limit{owner_.timeouts_.request, stop};
+      const auto found =
+        net::drivers::without_echo(owner_.sends_password_, [&] {
+          return session_.select(owner_.query_.text(), question.values, limit);
+        });
       return owner_.scheme_
                ? login_reply(found, *owner_.scheme_, question.password)
                : acl_reply(rules_in(found));
@@ -81,6 +86,7 @@ private:
   net::drivers::sql_server_options server_;
   timeouts timeouts_;
   sql_query query_;
+  bool sends_password_;
   std::optional<hash_scheme> scheme_; ///< of an authenticator
 };
 

@@ -1,6 +1,6 @@
 #include "net/drivers/ldap_client.hpp"
 
-#include "net/drivers/failure.hpp"
+#include "net/drivers/server_error.hpp"
 #include "net/drivers/stream.hpp"
 
 #include <cerrno>
@@ -9,13 +9,14 @@
 namespace troupe::net::drivers {
 namespace {
 
-constexpr ber_len_t ldap_message_max = 4 << 20;
+constexpr std::size_t ldap_message_max = 4 << 20;
 /// The library wants an address, to which it must never connect by itself.
 constexpr auto unreachable_url = "ldap://unused.invalid";
 
 using ldap_message = std::unique_ptr<LDAPMessage, int (*)(LDAPMessage*)>;
 
-/// The library's first call sets up its global state, and is not thread-safe.
+/// The library's first call sets up its global state. It looks up the machine's
+/// own name, so no reactor may make it.
 void start_ldap_library() {
   [[maybe_unused]] static const int started = [] {
     int version = 0;
@@ -28,19 +29,62 @@ struct ldap_verdict {
   std::string diagnostic{};
 
   [[noreturn]] void fail(const std::string& operation) const {
-    const auto reason = operation + ": " + ldap_err2string(code)
-                        + (diagnostic.empty() ? "" : " (" + diagnostic + ")");
+    const auto summary = operation + ": " + ldap_err2string(code);
+    throw server_error{
+      failure_kind(),
+      summary + (diagnostic.empty() ? "" : " (" + diagnostic + ")"), summary};
+  }
+
+  outcome::kind failure_kind() const {
     if (code == LDAP_FILTER_ERROR) // an empty value can cause it
-      throw rejected(reason);
+      return outcome::kind::rejected;
     for (const int lasting :
          {LDAP_INVALID_CREDENTIALS, LDAP_INAPPROPRIATE_AUTH,
           LDAP_INSUFFICIENT_ACCESS, LDAP_STRONG_AUTH_REQUIRED,
           LDAP_CONFIDENTIALITY_REQUIRED, LDAP_INVALID_DN_SYNTAX, LDAP_REFERRAL})
       if (code == lasting)
-        throw misconfigured(reason);
-    throw unavailable(reason);
+        return outcome::kind::misconfigured;
+    return outcome::kind::unavailable;
   }
 };
+
+[[noreturn]] void fail_to_read() {
+  throw unavailable("the server's answer is not LDAP, or is larger than 4 MiB");
+}
+
+/// Reads one whole message. RFC 4511, 5.1 allows only definite lengths.
+std::string read_ldap_message(stream& from, const patience& limit) {
+  std::string bytes;
+  const auto read_more = [&](std::size_t count) {
+    auto at = bytes.size();
+    bytes.resize(at + count);
+    while (at < bytes.size())
+      at += from.read(std::span{bytes}.subspan(at), limit);
+  };
+  read_more(2);
+  std::size_t size = static_cast<unsigned char>(bytes[1]);
+  if (static_cast<unsigned char>(bytes[0]) != LDAP_TAG_MESSAGE || size > 0x84)
+    fail_to_read();
+  if (size >= 0x80) { // The low bits count the bytes of the length.
+    read_more(std::exchange(size, 0) - 0x80);
+    for (const char digit : std::string_view{bytes}.substr(2))
+      size = size << 8 | static_cast<unsigned char>(digit);
+  }
+  if (size > ldap_message_max)
+    fail_to_read();
+  read_more(size);
+  return bytes;
+}
+
+int ldap_message_id(std::string& bytes) {
+  berval whole{bytes.size(), bytes.data()};
+  const std::unique_ptr<BerElement, void (*)(BerElement*)> parser{
+    ber_init(&whole), [](BerElement* element) { ber_free(element, 1); }};
+  ber_int_t id = 0;
+  if (!parser || ber_scanf(parser.get(), "{i", &id) == LBER_ERROR)
+    fail_to_read();
+  return id;
+}
 
 } // namespace
 
@@ -52,7 +96,6 @@ public:
     static Sockbuf_IO callbacks{set_up, nullptr, control, read, write, nullptr};
     const int version = LDAP_VERSION3;
     const int never = LDAP_DEREF_NEVER;
-    ber_len_t size_max = ldap_message_max;
     LDAP* made = nullptr;
     Sockbuf* buffer = nullptr;
     if (ldap_init_fd(stream_.descriptor(), LDAP_PROTO_EXT, unreachable_url,
@@ -64,8 +107,6 @@ public:
         || ber_sockbuf_add_io(buffer, &callbacks, LBER_SBIOD_LEVEL_PROVIDER,
                               this)
              != 0
-        || ber_sockbuf_ctrl(buffer, LBER_SB_OPT_SET_MAX_INCOMING, &size_max)
-             != 1
         || ldap_set_option(made, LDAP_OPT_PROTOCOL_VERSION, &version)
              != LDAP_OPT_SUCCESS
         || ldap_set_option(made, LDAP_OPT_DEREF, &never) != LDAP_OPT_SUCCESS
@@ -137,29 +178,25 @@ private:
     return option == LBER_SB_OPT_DATA_READY ? 1 : 0;
   }
 
+  /// Gives the library the message that was received, and then an end of file.
   static ber_slen_t read(Sockbuf_IO_Desc* layer, void* into, ber_len_t size) {
-    auto& self = *static_cast<session*>(layer->sbiod_pvt);
-    return self.guarded([&] {
-      return self.stream_.read({static_cast<char*>(into), size}, self.limit_);
-    });
+    auto& received = static_cast<session*>(layer->sbiod_pvt)->received_;
+    const auto count = received.copy(static_cast<char*>(into), size);
+    received.erase(0, count);
+    return static_cast<ber_slen_t>(count);
   }
 
+  /// No exception may unwind through the library.
   static ber_slen_t write(Sockbuf_IO_Desc* layer, void* bytes, ber_len_t size) {
     auto& self = *static_cast<session*>(layer->sbiod_pvt);
-    return self.guarded([&] {
-      self.stream_.write({static_cast<const char*>(bytes), size}, self.limit_);
-      return size;
-    });
-  }
-
-  /// Keeps an exception from unwinding through the library.
-  template <class Transfer>
-  ber_slen_t guarded(Transfer transfer) noexcept {
     try {
-      if (!stream_failure_)
-        return static_cast<ber_slen_t>(transfer());
+      if (!self.write_failure_) {
+        self.stream_.write({static_cast<const char*>(bytes), size},
+                           self.limit_);
+        return static_cast<ber_slen_t>(size);
+      }
     } catch (...) {
-      stream_failure_ = std::current_exception();
+      self.write_failure_ = std::current_exception();
     }
     errno = ECONNRESET;
     return -1;
@@ -173,31 +210,25 @@ private:
     limit_ = limit;
   }
 
-  [[noreturn]] void fail_to_read() const {
-    if (stream_failure_)
-      std::rethrow_exception(stream_failure_);
-    throw unavailable(
-      "the server's answer is not LDAP, or is larger than 4 MiB");
-  }
-
   void demand_sent(int code) const {
-    if (stream_failure_)
-      std::rethrow_exception(stream_failure_);
+    if (write_failure_)
+      std::rethrow_exception(write_failure_);
     if (code != LDAP_SUCCESS)
       ldap_verdict{code}.fail("LDAP request");
   }
 
   ldap_message next_message(int id) {
-    // The callbacks do the waiting, and fail at the deadline. This timeout only
-    // ends a call in which the library does not read.
-    const auto left = std::chrono::ceil<std::chrono::seconds>(
-      limit_.deadline - std::chrono::steady_clock::now());
-    timeval timeout{.tv_sec = std::max<time_t>(0, left.count()) + 1,
-                    .tv_usec = 0};
-    LDAPMessage* received = nullptr;
+    received_ = read_ldap_message(stream_, limit_);
+    // The library gets only answers, because a malformed notification (which
+    // has the id 0) makes it abort the process.
+    if (ldap_message_id(received_) != id)
+      throw unavailable("the server sent a message that answers no request, "
+                        "such as a notice of disconnection");
+    timeval no_wait{};
+    LDAPMessage* parsed = nullptr;
     const int type =
-      ldap_result(link_.get(), id, LDAP_MSG_ONE, &timeout, &received);
-    ldap_message message{received, ldap_msgfree};
+      ldap_result(link_.get(), id, LDAP_MSG_ONE, &no_wait, &parsed);
+    ldap_message message{parsed, ldap_msgfree};
     if (type <= 0 || !message)
       fail_to_read();
     return message;
@@ -247,7 +278,8 @@ private:
 
   stream stream_;
   patience limit_{std::chrono::milliseconds{0}, {}};
-  std::exception_ptr stream_failure_;
+  std::string received_; ///< the bytes that the library has not read yet
+  std::exception_ptr write_failure_;
   bool unfinished_ = false; ///< a request has no final answer
   // The last member, because closing it writes to the stream.
   std::unique_ptr<LDAP, void (*)(LDAP*)> link_{

@@ -2,7 +2,7 @@
 
 #include "base/text_file.hpp"
 #include "net/drivers/error_codes.hpp"
-#include "net/drivers/failure.hpp"
+#include "net/drivers/server_error.hpp"
 
 #include <charconv>
 #include <errmsg.h>
@@ -51,13 +51,14 @@ private:
 [[noreturn]] void fail(unsigned number, const char* sqlstate,
                        const std::string& message, const patience& limit) {
   limit.demand();
-  const auto reason = "error " + std::to_string(number) + ": " + message;
+  const auto summary = "error " + std::to_string(number);
+  const auto reason = summary + ": " + message;
   // The number is also that of an encrypted connection that breaks.
   if (number == CR_SSL_CONNECTION_ERROR
       && (message.find("certificate") != std::string::npos
           || message.find("not support") != std::string::npos))
     throw misconfigured(reason);
-  throw failure{kind_of_mysql_error(number, sqlstate), reason};
+  throw server_error{kind_of_mysql_error(number, sqlstate), reason, summary};
 }
 
 [[noreturn]] void fail(MYSQL* link, const patience& limit) {

@@ -1,7 +1,7 @@
 #include "net/drivers/pgsql_client.hpp"
 
 #include "net/drivers/error_codes.hpp"
-#include "net/drivers/failure.hpp"
+#include "net/drivers/server_error.hpp"
 #include "net/tls_library.hpp"
 
 #include <boost/json/serialize.hpp>
@@ -80,9 +80,11 @@ void throw_if_error(const pgsql_result& result) {
     const auto* text = PQresultErrorField(result.get(), name);
     return text != nullptr ? text : "";
   };
-  throw failure{kind_of_pgsql_error(field(PG_DIAG_SQLSTATE),
-                                    field(PG_DIAG_SOURCE_FUNCTION)),
-                first_line(PQresultErrorMessage(result.get()))};
+  const std::string sqlstate = field(PG_DIAG_SQLSTATE);
+  throw server_error{
+    kind_of_pgsql_error(sqlstate, field(PG_DIAG_SOURCE_FUNCTION)),
+    first_line(PQresultErrorMessage(result.get())),
+    sqlstate.empty() ? "the query failed" : "SQLSTATE " + sqlstate};
 }
 
 /// `{a,"b c"}` as `["a","b c"]`.
@@ -320,9 +322,13 @@ pgsql_result pgsql_client::next_result(const patience& limit) {
 }
 
 void pgsql_client::demand(bool success) const {
-  if (!success)
-    throw unavailable("the connection has ended: "
-                      + first_line(PQerrorMessage(link_.get())));
+  if (success)
+    return;
+  // The message begins with any error that the server sent before the end.
+  const std::string summary = "the connection has ended";
+  throw server_error{outcome::kind::unavailable,
+                     summary + ": " + first_line(PQerrorMessage(link_.get())),
+                     summary};
 }
 
 } // namespace troupe::net::drivers

@@ -24,16 +24,22 @@ redis_client::redis_client(const redis_options& options, const patience& limit)
     reader_{redisReaderCreate(), redisReaderFree} {
   if (!reader_)
     throw std::bad_alloc{};
-  const auto call = [&](const command& words) {
+  const auto log_in = [&](const command& words) {
     add(words);
-    next_success(limit);
+    const auto reply = next_reply(limit);
+    // A server without the command repeats the beginning of its arguments.
+    if (const auto error = error_of(*reply))
+      throw failure{kind_of_redis_error(*error),
+                    error->substr(0, error->find(", with args"))};
   };
   if (!options.username.empty())
-    call({"AUTH", options.username, options.password});
+    log_in({"AUTH", options.username, options.password});
   else if (!options.password.empty())
-    call({"AUTH", options.password});
-  if (options.database != 0)
-    call({"SELECT", std::to_string(options.database)});
+    log_in({"AUTH", options.password});
+  if (options.database != 0) {
+    add({"SELECT", std::to_string(options.database)});
+    next_success(limit);
+  }
 }
 
 void redis_client::add(const command& words) {

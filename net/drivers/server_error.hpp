@@ -1,0 +1,35 @@
+#pragma once
+// Failures that quote a server, and how to keep a secret out of them.
+
+#include "net/drivers/failure.hpp"
+
+namespace troupe::net::drivers {
+
+/// A failure whose reason has the server's own words.
+struct server_error : failure {
+  server_error(outcome::kind of, const std::string& reason,
+               std::string without_quote)
+    : failure{of, reason},
+      summary{std::move(without_quote)} {}
+
+  std::string summary; ///< such as the error's code, without the server's words
+};
+
+/// Returns `request()`. If the request has a password, its failure does not
+/// quote the server. Masking would not be enough, because servers repeat a
+/// value in parts, escaped or in hexadecimal.
+template <class Request>
+auto without_echo(bool has_password, const Request& request) {
+  try {
+    return request();
+  } catch (const server_error& failed) {
+    if (!has_password)
+      throw;
+    throw failure{failed.kind,
+                  failed.summary
+                    + " (the server's message is left out, because it could "
+                      "repeat a password)"};
+  }
+}
+
+} // namespace troupe::net::drivers
