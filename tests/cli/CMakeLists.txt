@@ -6,6 +6,6 @@ troupe_scripts(cli TIER standard LABELS cli SCRIPTS data description import
 troupe_scripts(cli TIER standard LABELS cli SCRIPTS encryption)
 also_with_long_cases(cli_encryption)
 set_property(TEST cli_encryption APPEND PROPERTY LABELS sm)
-if(TROUPE_POSTGRESQL AND TROUPE_CURL)
+if(TROUPE_CURL AND TROUPE_LDAP AND TROUPE_MYSQL AND TROUPE_POSTGRESQL AND TROUPE_REDIS)
   troupe_scripts(cli TIER standard LABELS cli SCRIPTS import_backends)
 endif()
