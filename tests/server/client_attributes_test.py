@@ -2,11 +2,13 @@
 """Client attributes, and the API's report on why a client was accepted or refused."""
 
 import json
+import signal
 import unittest
 
 from tests.server.access_case import Access
 from tests.support.api import Api, administrator
-from tests.support.broker import troupe
+from tests.support.broker import Broker, troupe
+from tests.support.packets import Will
 from tests.support.waiting import wait_until
 
 NOT_AUTHORIZED, BAD_LOGIN, BAD_IDENTIFIER = 0x87, 0x86, 0x85
@@ -23,6 +25,14 @@ ALLOW_ALL = 'no_match = "allow"\n'
 class Case(Access):
     def api(self):
         return self.enterContext(Api(self.broker, administrator(self.broker)))
+
+    def crash(self, configuration=None):
+        self.broker.end(signal.SIGKILL)
+        file = self.broker.directory / "troupe.toml"
+        file.write_text(configuration or self.text)
+        self.broker = Broker(directory=self.broker.directory, http=True,
+                             words=("--config", str(file)))
+        self.addCleanup(self.broker.close)
 
 
 class Attributes(Case):
@@ -86,6 +96,38 @@ class Attributes(Case):
         attributes = {"branch": "bj", "desk": "bj-alice"}
         self.assertEqual({"client.connected": attributes, "message.publish": attributes},
                          {x["event"]: x["client_attrs"] for x in outputs})
+
+    def test_stored_messages_keep_their_attributes_after_a_crash(self):
+        self.rules.write_text(ALLOW_ALL)
+        self.start(INIT)
+        self.client("reader", clean=False, expiry=3600).subscribe("out", 1)
+        self.api().post("/rules", {
+            "id": "r", "sql": 'SELECT topic, client_attrs FROM "stored/+"',
+            "actions": [{"function": "republish",
+                         "args": {"topic": "out", "qos": 1, "payload": ""}}]}, 201)
+        atm = self.client("atm.bj", will=Will("stored/will", "", qos=1), expiry=3600)
+        self.assertLess(atm.publish_acked("$delayed/2/stored/delayed"), 0x80)
+        self.crash()
+        reader = self.client("reader", clean=False, expiry=3600)
+        missing = {"stored/will", "stored/delayed"}
+        while missing:
+            output = json.loads(reader.take(1)[0][1])
+            self.assertEqual({"branch": "bj", "desk": "bj-alice"}, output["client_attrs"])
+            missing.discard(output["topic"])
+
+    def test_a_session_that_returns_after_a_crash_has_the_attributes_of_its_new_login(self):
+        self.rules.write_text('[[rule]]\npermission = "allow"\n'
+                              'topics = ["b/${client_attrs.branch}/#"]\n')
+        self.start(INIT)
+        with self.client("atm.bj", clean=False, expiry=3600) as atm:
+            atm.subscribe("b/bj/#", 1)
+        self.assertEqual(0, self.client("teller.bj").publish_acked("b/bj/x", b"kept"))
+        self.crash()
+        with self.client("atm.bj", clean=False, expiry=3600) as atm:
+            self.assertEqual([("b/bj/x", b"kept")], atm.take(1))
+            self.assertEqual("bj", self.api().get("/clients/atm.bj")["client_attrs"]["branch"])
+        self.crash(self.text.replace("nth(2,", "nth(1,"))
+        self.ended(self.client("atm.bj", clean=False, expiry=3600), NOT_AUTHORIZED)
 
     def test_invalid_entries_are_refused_with_their_number(self):
         file = self.directory / "troupe.toml"

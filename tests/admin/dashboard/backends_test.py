@@ -8,9 +8,10 @@ import json
 from scripts.free_ports import free_port
 from tests.admin.dashboard.data_pages import FRONT, DataPages
 from tests.admin.dashboard.pages import main
-from tests.support.access_service import ACCEPTED, TOKEN, AccessService, login_code
+from tests.support.access_service import ACCEPTED, TOKEN, WRONG_PASSWORD, AccessService, login_code
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker
+from tests.support.client import Client
 from tests.support.waiting import eventually
 
 HTTP = "password_based:http"
@@ -34,6 +35,15 @@ class Backends(DataPages):
         self.probe_and_save()
         self.read("main table", str(definition["url"]))
 
+    def check_reasons_on_the_page_of_a_client(self) -> None:
+        with Client(self.broker.port) as refused, Client(self.broker.port) as accepted:
+            refused.connect("atm", user="ann", password="wrong", code=WRONG_PASSWORD)
+            self.go("clients/atm")
+            self.read(".notice", f"by {HTTP}: ")
+            accepted.connect("atm", user="ann", password="from the service")
+            self.read("main", f"{HTTP} (")
+        self.see("authentication", "authenticators.title", HTTP)
+
     def test_an_authenticator_is_created_edited_moved_disabled_and_deleted(self) -> None:
         service = self.enterContext(AccessService())
         self.see("authentication", "authenticators.title", "built_in_database")
@@ -45,6 +55,7 @@ class Backends(DataPages):
         self.assertEqual(3, self.api.get(f"/authentication/{HTTP}")["pool_size"])
         self.assertEqual(ACCEPTED, login_code(self.broker.port, "ann", "from the service"))
         self.counted("success", 1)
+        self.check_reasons_on_the_page_of_a_client()
         self.do("backend.up", HTTP)
         self.assertEqual(HTTP, self.api.get("/authentication")[0]["id"])
         self.read("tbody tr:first-child", HTTP)

@@ -94,6 +94,9 @@ class Tests(suite.Suite):
                     self.assertEqual(BAD_PASSWORD, self.log_in(name, wrong), wrong)
             self.assertEqual(2, relay.accepted)  # One searches, and the other binds.
 
+    def test_spellings_beyond_ascii_share_the_lockout_of_the_entry(self) -> None:
+        self.check_lockout(self.authenticator(method=BIND), "ａＡª")
+
     def test_a_disabled_entry_is_denied(self) -> None:
         name = new_name()
         self.directory.add(entry(name, userPassword=hashed("SHA", "sha1"), isEnabled="FALSE"))

@@ -25,6 +25,10 @@ class Tests(sql_suite.SqlSuite):
         self.assertEqual(name, self.api().get(f"/clients/{client_id}")["username"])
         self.assertEqual(BAD_PASSWORD, self.log_in("0"))  # As a number, it would equal any name.
 
+    def test_spellings_with_accents_share_the_lockout_of_the_returned_name(self) -> None:
+        self.check_lockout(
+            self.authenticator(query=sql_suite.LOGIN.replace("SELECT", "SELECT username,")), "áàâ")
+
     def test_a_procedure_may_return_the_row(self) -> None:
         self.database.sql("CREATE PROCEDURE find_user(wanted TEXT) "
                           + sql_suite.LOGIN.replace("${username}", "wanted"))

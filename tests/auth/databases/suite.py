@@ -24,7 +24,7 @@ from tests.support.tiers import long_tier
 from tests.support.tls_files import TlsFiles
 from tests.support.waiting import PATIENCE, eventually
 
-ACCEPTED, BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE = 0, 0x86, 0x87, 0x88
+ACCEPTED, BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, BANNED = 0, 0x86, 0x87, 0x88, 0x8A
 SECRET = "Pa55 wörd'\""
 BCRYPT = "$2b$04$abcdefghijklmnopqrstuuXtMfofFXHaxhQu6eX/hV4gALhwtezZm"  # of SECRET
 BUILT_IN = {"mechanism": "password_based", "backend": "built_in_database"}
@@ -146,6 +146,19 @@ class Suite(unittest.TestCase):
 
     def assert_recovers(self, name: str) -> None:
         eventually(lambda: self.log_in(name) == ACCEPTED, self.broker.log)
+
+    def check_lockout(self, definition: Json, spellings: str) -> None:
+        """@param spellings  three characters beyond ASCII that the server matches to an `a`"""
+        name = self.new_user()
+        first, second, third = (letter + name[1:] for letter in spellings)
+        self.broker = self.enterContext(ConfiguredBroker(
+            table("authentication", definition), "auth.guard.max_failures=2", "auth.timeout=2m"))
+        self.assertEqual(ACCEPTED, self.log_in(third))
+        self.assertEqual([BAD_PASSWORD] * 2, [self.log_in(x, "wrong") for x in (first, second)])
+        for spelling, password in itertools.product((name, third), (SECRET, "wrong")):
+            self.assertEqual(BANNED, self.log_in(spelling, password), (spelling, password))
+        self.broker.ask("ban", "unlock", "127.0.0.1", "--user", name)
+        self.assertEqual(ACCEPTED, self.log_in(third))
 
     def assert_refused_setting(self, setting: str, **changed: Any) -> None:
         status, answer, _ = self.api().ask("POST", "/authentication/test",

@@ -1,0 +1,103 @@
+#!/usr/bin/env python3
+"""Lockouts after wrong passwords, with a back end that ignores the case of user names."""
+
+import json
+import os
+import pathlib
+import tempfile
+import unittest
+
+from tests.auth.backends.service import (Request, Service, begin_login, code_of, login, response,
+                                         table)
+from tests.support.broker import ConfiguredBroker, troupe
+from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
+from tests.support.tiers import long_tier
+from tests.support.waiting import eventually, wait_until
+
+BAD_LOGIN, BANNED = 0x86, 0x8A
+SETTINGS = ("auth.guard.max_failures=3", "auth.timeout=2m")
+
+
+def by_password(request: Request) -> bytes:
+    is_right = json.loads(request.body)["password"] == "right"
+    return response(200, {"result": "allow" if is_right else "deny"})
+
+
+class Lockouts(unittest.TestCase):
+    def setUp(self) -> None:
+        self.service = self.enterContext(Service(by_password))
+        self.backend = table(
+            "authentication", mechanism="password_based", backend="http", url=self.service.url,
+            body={"user": "${username}", "password": "${password}"}, request_timeout="10m")
+
+    def lock(self, port: int, *names: str) -> None:
+        for name in names:
+            self.assertEqual(BAD_LOGIN, login(port, name, "wrong"), name)
+
+    def test_all_spellings_share_one_lockout_which_any_spelling_lifts(self) -> None:
+        broker = self.enterContext(ConfiguredBroker(self.backend, *SETTINGS))
+        self.assertEqual(0, login(broker.port, "Atm", "right", "known"))
+        self.lock(broker.port, "ATM", "aTm", " atm ")
+        asked = len(self.service.requests)
+        for name in "atm", "atM", "ATM  ":
+            self.assertEqual(BANNED, login(broker.port, name, "right"), name)
+        self.assertEqual(asked, len(self.service.requests))
+        self.assertEqual(0, login(broker.port, "Atm", "right", "known"))
+        self.assertEqual(0, login(broker.port, "atm2", "right"))
+        broker.ask("ban", "unlock", "127.0.0.1", "--user", "AtM")
+        self.assertEqual(0, login(broker.port, "atm", "right"))
+
+    def test_a_guess_that_was_under_way_learns_nothing_after_the_lockout(self) -> None:
+        broker = self.enterContext(ConfiguredBroker(self.backend, *SETTINGS))
+        self.lock(broker.port, "atm")
+        self.service.hang()
+        waiting = begin_login(broker.port, "atm", "right")
+        wait_until(lambda: len(self.service.requests) == 2)
+        self.lock(broker.port, "atm", "atm")  # The cache answers these.
+        self.service.release()
+        self.assertEqual(BANNED, code_of(waiting))
+
+    def test_built_in_users_keep_lockouts_of_their_own(self) -> None:
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "password").write_text("built in")
+        for name in "ann", "Ann":
+            added = troupe("passwd", "add", folder / "users", name, "--password-file",
+                           folder / "password", "--algorithm=pbkdf2-sha256", "--iterations=1000",
+                           "--scram-iterations=4096")
+            self.assertEqual(0, added.returncode, added.stderr)
+        broker = self.enterContext(ConfiguredBroker(
+            self.backend, *SETTINGS, f"auth.users.file={folder / 'users'}"))
+        self.lock(broker.port, "ann", "ann")
+        # The back end's user of this spelling must not reset the count of the built-in one.
+        self.assertEqual(0, login(broker.port, "ANN", "right"))
+        self.lock(broker.port, "ann", "ANN", "aNN", "anN")
+        self.assertEqual(BANNED, login(broker.port, "ann", "built in"))
+        self.assertEqual(BANNED, login(broker.port, "ANN", "right"))
+        self.assertEqual(0, login(broker.port, "Ann", "built in"))
+
+    @long_tier
+    @unittest.skipIf(os.environ.get("TROUPE_TEST_RAFT") == "0", "built without clusters")
+    def test_all_nodes_refuse_all_spellings_until_one_node_lifts_the_lockout(self) -> None:
+        cluster = self.enterContext(
+            Cluster(*SETTINGS, TOLERATE_SLOW_DISKS, TOLERATE_STALLS, start=False))
+        for node in cluster.nodes:
+            with node.configuration.open("a") as file:
+                file.write("\n" + self.backend)
+        cluster.start()
+        first, _, last = cluster.nodes
+
+        def codes(password: str, client_id: str = "") -> set[int]:
+            user = client_id or "atM"
+            return {login(node.port, user, password, client_id) for node in cluster.nodes}
+
+        self.lock(first.port, "ATM", "aTm", "Atm")
+        # A later ban shows when every node has heard of the lockout.
+        first.ask("ban", "add", "clientid", "marker")
+        eventually(lambda: codes("right", "marker") == {BANNED})
+        self.assertEqual({BANNED}, codes("right"))
+        last.ask("ban", "unlock", "127.0.0.1", "--user", "ATM")
+        eventually(lambda: codes("right") == {0})
+
+
+if __name__ == "__main__":
+    unittest.main()
