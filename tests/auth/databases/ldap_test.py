@@ -16,6 +16,8 @@ from tests.support.tiers import long_tier
 DEVICES = f"ou=devices,{Slapd.SUFFIX}"
 BIND = {"type": "bind", "bind_password": "${password}"}
 BY_FILTER = {"base_dn": DEVICES, "filter": "(&(objectClass=mqttUser)(uid=${username}))"}
+SEARCH_ENTRY, SEARCH_DONE, EXTENDED_RESPONSE = 0x64, 0x65, 0x78
+NOTICE_OF_DISCONNECTION = b"1.3.6.1.4.1.1466.20036"
 ATTRIBUTES = {"publish": "mqttPublishTopic", "subscribe": "mqttSubscriptionTopic",
               "all": "mqttPubSubTopic"}
 
@@ -31,6 +33,16 @@ def dn_of(name: str) -> str:
 
 def entry(name: str, **attributes: str | Sequence[str]) -> str:
     return ldif(dn_of(name), {"objectClass": ["account", "mqttUser"], "uid": name, **attributes})
+
+
+def element(tag: int, content: bytes) -> bytes:
+    """In BER, with a length of four bytes, as Active Directory writes it."""
+    return bytes([tag, 0x84]) + len(content).to_bytes(4, "big") + content
+
+
+def result(message_id: int, tag: int, code: int, diagnostic: bytes, more: bytes = b"") -> bytes:
+    fields = element(0x0A, bytes([code])) + element(0x04, b"") + element(0x04, diagnostic) + more
+    return element(0x30, element(0x02, bytes([message_id])) + element(tag, fields))
 
 
 class Tests(suite.Suite):
@@ -148,6 +160,30 @@ class Tests(suite.Suite):
             relay.spoilers[SECRET.encode()] = lambda broker, _: broker.recv(1)
             self.use(self.authenticator(method=BIND, server=relay.address, query_timeout="1s"))
             self.assertEqual(UNAVAILABLE, self.log_in(name))
+
+    def test_an_error_does_not_repeat_the_password(self) -> None:
+        with Relay(self.port) as relay:
+            # The answer is a short message without an entry, whose fifth byte is its id.
+            relay.spoilers[b"Pa55"] = lambda broker, answer: broker.sendall(
+                result(answer[4], SEARCH_DONE, 51, b"cannot compare with Pa55"))
+            self.use(self.authenticator(server=relay.address, base_dn=DEVICES,
+                                        filter="(userPassword=${password})"))
+            self.assert_no_echo("anybody", "Server is busy")
+
+    def test_a_malformed_or_unasked_message_is_a_failure(self) -> None:
+        messages = [result(0, EXTENDED_RESPONSE, 52, b"", element(0x8A, name))
+                    for name in (b"", NOTICE_OF_DISCONNECTION)]
+        messages += [result(99, SEARCH_DONE, 0, b""), b"\x30\x84\xff\xff\xff\xff", b"\x30\x00",
+                     b"\x30\x80\x00\x00", b"\x30\x03\x02\x01\x02",
+                     element(0x30, b"\x02\x01\x02" + element(SEARCH_ENTRY, b"\x04\x7f"))]
+        name = self.new_user()
+        with Relay(self.port) as relay:
+            self.use(self.authenticator(server=relay.address, pool_size=1))
+            for message in messages:
+                relay.spoilers[name.encode()] = lambda broker, _: broker.sendall(message)
+                self.assertEqual(UNAVAILABLE, self.log_in(name), message)
+            relay.spoilers.clear()
+            self.assert_recovers(name)
 
     def test_malformed_settings_are_refused(self) -> None:
         self.assert_refused_setting("base_dn", base_dn="devices")

@@ -29,6 +29,10 @@ class Tests(sql_suite.SqlSuite):
         self.check_lockout(
             self.authenticator(query=sql_suite.LOGIN.replace("SELECT", "SELECT username,")), "áàâ")
 
+    def test_an_error_does_not_repeat_the_password(self) -> None:
+        self.use(self.authenticator(query="SELECT EXTRACTVALUE(1, CONCAT('~', ${password}))"))
+        self.assert_no_echo("anybody", "error 1")
+
     def test_a_procedure_may_return_the_row(self) -> None:
         self.database.sql("CREATE PROCEDURE find_user(wanted TEXT) "
                           + sql_suite.LOGIN.replace("${username}", "wanted"))

@@ -3,7 +3,7 @@
 import unittest
 
 from tests.auth.databases import sql_suite
-from tests.auth.databases.suite import ACCEPTED, NOT_AUTHORIZED, UNAVAILABLE
+from tests.auth.databases.suite import NOT_AUTHORIZED, UNAVAILABLE
 from tests.support.targets.postgres import Postgres
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
@@ -25,13 +25,9 @@ class Tests(sql_suite.SqlSuite):
         self.assertEqual(NOT_AUTHORIZED, client.publish_acked("b"))
         client.subscribe("a", options=2, code=NOT_AUTHORIZED)
 
-    def test_a_password_that_cannot_be_bound_stays_out_of_the_log(self) -> None:
-        name = self.new_user()
+    def test_an_error_does_not_repeat_the_password(self) -> None:
         self.use(self.authenticator(query=sql_suite.LOGIN + " AND 1 = ${password}"))
-        self.assertEqual(UNAVAILABLE, self.log_in(name))
-        self.assertNotIn("Pa55", self.broker.log())
-        self.use()
-        self.assertEqual(ACCEPTED, self.log_in(name))
+        self.assert_no_echo(self.new_user(), "SQLSTATE 22")
 
     @long_tier
     def test_the_server_gives_up_a_query_that_timed_out(self) -> None:

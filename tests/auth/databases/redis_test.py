@@ -4,6 +4,7 @@ import json
 import unittest
 
 from tests.auth.databases import suite
+from tests.auth.databases.relay import Relay
 from tests.auth.databases.suite import ACCEPTED, BAD_PASSWORD, NOT_AUTHORIZED, SECRET, UNAVAILABLE
 from tests.support.targets.redis import DATABASE, Redis
 from tests.support.targets.target import PASSWORD, Json
@@ -75,6 +76,22 @@ class Tests(suite.HashSuite):
             name = self.new_user()
             self.allow(name, {"a": value})
             self.assertIsNone(self.connected(name).publish_acked("a"), value)
+
+    def test_an_error_does_not_repeat_the_password(self) -> None:
+        with Relay(self.port) as relay:
+            relay.spoilers[b"Pa55"] = lambda broker, _: broker.sendall(
+                b"-NOPERM No permissions to access the 'Pa55 first' key\r\n")
+            self.use(self.authenticator(server=relay.address, cmd="HGET ${password} password"))
+            self.assert_no_echo("anybody", "NOPERM")
+
+    def test_a_server_without_auth_does_not_repeat_the_broker_s_password(self) -> None:
+        with Relay(self.port) as relay:
+            relay.spoilers[b"AUTH"] = lambda broker, _: broker.sendall(
+                b"-ERR unknown command 'AUTH', with args beginning with: 'Pa55 Pa55' \r\n")
+            answer = self.api().ask("POST", "/authentication/test", self.authenticator(
+                server=relay.address, password="Pa55\nPa55"))[1]
+        self.assertIn("unknown command", str(answer))
+        self.assertNotIn("Pa55", str(answer))
 
     def test_other_commands_are_refused(self) -> None:
         for command in ("DEL ${username}", "HMGET key salt", "HGET key password_hash salt", "HMGET",

@@ -15,6 +15,7 @@ class Relay(ThreadedServer):
     def __init__(self, target_port: int) -> None:
         self.target_port = target_port
         self.spoilers: dict[bytes, Spoiler] = {}  # by bytes of the request
+        self.delays: dict[bytes, Callable[[], object]] = {}  # run before the request is passed on
         self.accepted = 0
         self.lock = threading.Lock()
         super().__init__(self.pass_on)
@@ -33,6 +34,9 @@ class Relay(ThreadedServer):
                 if source is broker:
                     spoiler = next((action for marker, action in list(self.spoilers.items())
                                     if marker in data), spoiler)
+                    for marker, delay in list(self.delays.items()):
+                        if marker in data:
+                            delay()
                     server.sendall(data)
                 elif spoiler:
                     spoiler(broker, data)

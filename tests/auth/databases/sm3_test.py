@@ -41,7 +41,7 @@ class Tests(unittest.TestCase):
         with Broker(AS_OLD, http=True) as broker, Api(broker, administrator(broker)) as api:
             status, answer, _ = api.ask("POST", IMPORT, USERS, CSV)
             self.assertEqual(409, status, answer)
-            self.assertIn("finalize", answer["message"])
+            self.assertIn("needs cluster version 7", answer["message"])
 
 
 if __name__ == "__main__":

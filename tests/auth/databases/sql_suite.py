@@ -77,6 +77,10 @@ class SqlSuite(suite.HashSuite):
         shown = self.api().get(f"/clients/{client_id}")
         self.assertEqual((name, {"long": "x" * 300}), (shown["username"], shown["client_attrs"]))
 
+    def test_a_row_without_a_hash_column_is_denied(self) -> None:
+        self.use(self.authenticator(query=LOGIN.replace("password_hash, ", "")))
+        self.assertEqual(NOT_AUTHORIZED, self.log_in(self.new_user(superuser=True)))
+
     def test_the_first_acl_row_that_fits_decides_and_null_means_any(self) -> None:
         self.use(source=self.source())
         name = self.new_user()

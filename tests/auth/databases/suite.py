@@ -30,6 +30,8 @@ BCRYPT = "$2b$04$abcdefghijklmnopqrstuuXtMfofFXHaxhQu6eX/hV4gALhwtezZm"  # of SE
 BUILT_IN = {"mechanism": "password_based", "backend": "built_in_database"}
 LOCAL_PASSWORD = "of the users file"
 NUMBERS = itertools.count()
+# Servers repeat only its first line, cut it short, or name its bytes that are not UTF-8.
+ECHOED_PASSWORDS = [b"Pa55 first\nPa55 second", b"Pa55" * 200, b"Pa55\xf0Pa5"]
 HOSTILE_NAMES = [
     "' OR '1'='1", "'; DROP TABLE mqtt_user; --", '" OR ""="', "back\\slash\\", "%", "_______", "*",
     "victi*", "*)(uid=*", "victim)(|(uid=*", "victim,ou=devices", "#victim", "a+b=c;<d>",
@@ -124,10 +126,12 @@ class Suite(unittest.TestCase):
         text += table("authentication", BUILT_IN)
         self.broker.reload(text + (table("authorization.sources", source) if source else ""))
 
-    def log_in(self, name: str, password: str | bytes | None = SECRET, version: int = 5) -> int:
+    def log_in(self, name: str, password: str | bytes | None = SECRET, version: int = 5,
+               client_id: str = "") -> int:
         """@returns the code of the CONNACK"""
         with Client(self.broker.port, version) as client:
-            client.send_data(connect_packet(version, new_name("id"), user=name, password=password))
+            client.send_data(connect_packet(version, client_id or new_name("id"), user=name,
+                                            password=password))
             code: int = client.expect(CONNACK)[1]
             return code
 
@@ -160,6 +164,21 @@ class Suite(unittest.TestCase):
         self.broker.ask("ban", "unlock", "127.0.0.1", "--user", name)
         self.assertEqual(ACCEPTED, self.log_in(third))
 
+    def status(self) -> Json:
+        """Of the authenticator."""
+        shown: Json = self.api().get(f"/authentication/password_based:{self.backend}/status")
+        return shown
+
+    def assert_no_echo(self, name: str, code: str) -> None:
+        """Each login fails with an error that repeats the password, and has this code."""
+        for password in ECHOED_PASSWORDS:
+            client_id = new_name("id")
+            self.assertEqual(UNAVAILABLE, self.log_in(name, password, client_id=client_id))
+            eventually(lambda: client_id in self.broker.log(), self.broker.log)
+            refusals = str(self.api().get(f"/clients/{client_id}/refusals"))
+            self.assertIn(code, refusals)
+            self.assertNotRegex(refusals + str(self.status()) + self.broker.log(), "Pa5|0x50")
+
     def assert_refused_setting(self, setting: str, **changed: Any) -> None:
         status, answer, _ = self.api().ask("POST", "/authentication/test",
                                            self.authenticator(**changed))
@@ -182,6 +201,14 @@ class Suite(unittest.TestCase):
         self.assertEqual(BAD_PASSWORD, self.log_in("in-both", LOCAL_PASSWORD))
         self.assertEqual(BAD_PASSWORD, self.log_in("nobody"))
         self.assertEqual(BAD_PASSWORD, self.log_in(""))
+
+    def test_a_client_without_a_password_is_ignored(self) -> None:
+        self.use()
+        name, before = self.new_user(), self.status()["metrics"]
+        self.assertEqual(BAD_PASSWORD, self.log_in(name, None))
+        after = self.status()["metrics"]
+        self.assertEqual((before["nomatch"] + 1, before["failed"]),
+                         (after["nomatch"], after["failed"]))
 
     def test_user_names_with_syntax_stay_text(self) -> None:
         self.use()
@@ -261,7 +288,6 @@ class Suite(unittest.TestCase):
             self.use(source=self.source(server=f"127.0.0.1:{stand_in.port}"))
             self.assertIsNone(self.connected(name).publish_acked("up"))
 
-    @long_tier
     def test_a_server_that_is_down_is_a_failure_until_it_returns(self) -> None:
         self.use()
         before, during = self.new_user(), self.new_user()
@@ -271,10 +297,32 @@ class Suite(unittest.TestCase):
             self.assertEqual(3, self.log_in(during, version=4))
             self.assertEqual(UNAVAILABLE, self.log_in("local", LOCAL_PASSWORD))
             client.ping()
+            self.assertEqual("disconnected", self.status()["status"])
             self.use(self.authenticator(on_error="ignore"))
             self.assertEqual(ACCEPTED, self.log_in("local", LOCAL_PASSWORD))
             self.assertEqual(UNAVAILABLE, self.log_in(during))
         self.assert_recovers(during)
+        self.assertEqual("connected", self.status()["status"])
+
+    @long_tier
+    def test_a_slow_answer_counts_and_delays_no_connected_client(self) -> None:
+        before, slow = self.new_user(), self.new_user()
+        asked, released = threading.Event(), threading.Event()
+
+        def hold() -> None:
+            asked.set()
+            released.wait(PATIENCE)
+
+        with Relay(self.port) as relay, concurrent.futures.ThreadPoolExecutor(1) as threads:
+            relay.delays[slow.encode()] = hold
+            self.use(self.authenticator(server=relay.address, pool_size=1))
+            client = self.connected(before)
+            code = threads.submit(self.log_in, slow)
+            self.assertTrue(asked.wait(PATIENCE))
+            self.assertLess(client.publish_acked("meanwhile"), 0x80)
+            self.assertFalse(code.done())
+            released.set()
+            self.assertEqual(ACCEPTED, code.result())
 
     @long_tier
     def test_a_connection_that_timed_out_is_closed_and_its_answer_reaches_nobody(self) -> None:
