@@ -25,6 +25,7 @@ STATUS = "/authentication/password_based:http/status"
 ALLOW = response(200, {"result": "allow"})
 DENY = response(200, {"result": "deny"})
 ALARM = "backend_failing:authentication:password_based:http"
+ACL_FIELDS = ("clientid", "topic", "action", "qos", "retain", "access")
 FORM = "application/x-www-form-urlencoded"
 
 
@@ -41,9 +42,7 @@ def authenticator(service: Service, **more: Any) -> str:
 def source(service: Service, **more: Any) -> str:
     return table("authorization.sources", **{
         "type": "http", "url": service.url + "/acl", "request_timeout": "10m",
-        "body": {name: "${%s}" % name
-                 for name in ("clientid", "topic", "action", "qos", "retain", "access")},
-        **more})
+        "body": {name: "${%s}" % name for name in ACL_FIELDS}, **more})
 
 
 def by_password(request: Request) -> bytes:
@@ -331,7 +330,8 @@ class Acl(unittest.TestCase):
             self.assertEqual(
                 [["atm", "open/+/x", "subscribe", "2", "false", "1"],
                  ["atm", "open/a", "publish", "1", "true", "2"]],
-                [list(json.loads(request.body).values()) for request in service.requests])
+                [[json.loads(request.body)[name] for name in ACL_FIELDS]
+                 for request in service.requests])
             self.assertEqual(NOT_AUTHORIZED, client.publish_acked("shut"))
             client.subscribe("unknown", code=NOT_AUTHORIZED)
 
@@ -367,7 +367,8 @@ class Acl(unittest.TestCase):
 
 class UnusableDefinitions(unittest.TestCase):
     def test_links_whose_files_are_missing_stay_in_their_chains_and_fail(self) -> None:
-        with tempfile.TemporaryDirectory() as folder, Service(lambda _: ALLOW) as service:
+        with tempfile.TemporaryDirectory() as folder, \
+                Service(lambda _: ALLOW, listen=False) as service:
             certs = authority.make(pathlib.Path(folder) / "certs")
             data_dir, ca = pathlib.Path(folder) / "data", certs / "ca.pem"
             with ConfiguredBroker("", data_dir=data_dir, http=True) as broker, \
@@ -384,6 +385,7 @@ class UnusableDefinitions(unittest.TestCase):
                 status = api.get(STATUS)
                 self.assertEqual("disconnected", status["status"])
                 self.assertIn("ca.pem", status["status_reason"])
+                service.listen()
                 api.put("/authentication/password_based:http", definition(service), 204)
                 with Client(broker.port).connect("atm", user="ann", password="right") as client:
                     self.assertIsNone(client.publish_acked("a"))

@@ -111,7 +111,7 @@ def start_trace(api: Api, client_id: str) -> None:
 
 def operators_view(broker: Broker, api: Api, client_id: str, backend_id: str) -> str:
     """All that operators can read about a connected client that is traced, and its back end."""
-    trace = "/trace/login/log?bytes=1000000"
+    trace = "/trace/login/log?bytes=200000"
     wait_until(lambda: "authenticated" in api.get(trace)["items"], interval=0.1)
     paths = (trace, "/clients", f"/clients/{client_id}/refusals", "/authentication", "/alarms",
              f"/authentication/{backend_id}/status", "/audit")
