@@ -126,7 +126,8 @@ class TenantRoutes(unittest.TestCase):
                   USERS: ("user_id", "is_superuser", "namespace")}
         rows = [json.dumps([row.get(x) for x in names]) for path, names in fields.items()
                 for row in self.root.get(path)["data"]]
-        return sorted(x for x in rows if not x.startswith(('["own-', '["own/')))
+        # The subscription of the tenant's stream outlives its connection for a while.
+        return sorted(x for x in rows if not x.startswith(('["own-', '["own/', '["$http/stream/')))
 
     def assert_shows_nothing_foreign(self, answer: Any, route: str) -> None:
         for name in FOREIGN:

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Tenants on a single node: their clients, topics, sessions, limits, deletion and backup."""
 
+import json
 import pathlib
 import signal
 import tempfile
@@ -8,17 +9,23 @@ import time
 import unittest
 from typing import Any
 
+from tests.support.access_service import WRONG_PASSWORD, AccessService, login_code
 from tests.support.api import Api, administrator
-from tests.support.api_access import api_with_key
+from tests.support.api_access import api_with_key, response_of
 from tests.support.broker import Broker, troupe
 from tests.support.client import Client
-from tests.support.packets import CONNACK, PUBACK, Will, connect_packet, publish_packet
+from tests.support.packets import (CONNACK, PUBACK, SUBACK, UNSUBACK, UNSUBSCRIBE, Will,
+                                   connect_packet, packet, publish_packet, string, subscribe_packet)
 from tests.support.tenants import (IDENTIFIER_NOT_VALID, NOT_AUTHORIZED, QUOTA_EXCEEDED, USERS,
                                    disconnect_reason, listeners_of, tenant_metric)
 from tests.support.versions import AS_OLD
 from tests.support.waiting import wait_until
 
 DURABLE = {"clean": False, "expiry": 3_600}
+
+
+def unsubscribe_packet(topic_filter: str) -> bytes:
+    return packet(UNSUBSCRIBE << 4 | 2, b"\0\2\0" + string(topic_filter))
 
 
 class TenantCase(unittest.TestCase):
@@ -124,7 +131,12 @@ class Management(TenantCase):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.start(data_dir=folder / "old")
         self.broker.ask("tenant", "set", "a", "--max-sessions", "1")
-        self.client("a", "meter", **DURABLE).publish_acked("state", b"kept", retain=True)
+        meter = self.client("a", "meter", **DURABLE)
+        meter.publish_acked("state", b"kept", retain=True)
+        # With their prefixes, this filter and this group are too long for the log.
+        meter.send_data(subscribe_packet(5, "t", 1) + unsubscribe_packet("t" * 65_535)
+                        + unsubscribe_packet(f"$share/{'g' * 65_526}/t"))
+        self.assertEqual({SUBACK, UNSUBACK}, {meter.receive()[0] for _ in range(3)})
         self.broker.ask("backup", folder / "copy")
         self.broker.end(signal.SIGKILL)
         restored = troupe("restore", folder / "copy", "--data-dir", folder / "new")
@@ -208,6 +220,71 @@ class Isolation(TenantCase):
         members["b"].publish_acked("$reply/kept", b"5", retain=True)
         self.assertEqual(["a/state", "b/$reply/kept"],
                          sorted(x["topic"] for x in self.broker.ask("retained", "list")))
+
+    def test_a_tenant_takes_no_messages_from_a_group_of_the_head_office(self) -> None:
+        self.start("mqtt.shared_subscription_strategy=round_robin_per_group")
+        key = self.enterContext(api_with_key(self.broker, "a", "--role", "ns:a::administrator"))
+        writer = self.client("default", "writer")
+        payloads = [str(number).encode() for number in range(4)]
+
+        def publish_and_check(office: Any, topic: str) -> None:
+            for payload in payloads:
+                writer.publish_acked(f"a/{topic}", payload)
+            self.assertEqual([(f"a/{topic}", x) for x in payloads], office.take(len(payloads)))
+
+        for topic, group, options in (("live", "$share/g", {}), ("queue", "$queue", {}),
+                                      ("stored", "$share/g", DURABLE)):
+            office = self.client("default", f"office-{topic}", **options)
+            office.subscribe(f"{group}/a/{topic}", 1)
+            members = [self.client("a", f"{topic}-{number}", **options) for number in range(2)]
+            members[0].subscribe(f"{group}/{topic}", 1)
+            key.post(f"/clients/{topic}-1/subscribe", {"topic": f"{group}/{topic}", "qos": 1})
+            self.assertEqual([f"{group}/{topic}"] * 2,
+                             [x["topic"] for x in key.get("/subscriptions")["data"]])
+            publish_and_check(office, topic)
+            # The tenant's members still share the messages among themselves.
+            self.assertEqual(payloads, sorted(x for one in members for _, x in one.take(2)))
+            members[0].send_data(unsubscribe_packet(f"{group}/{topic}"))
+            self.assertEqual(0, members[0].expect(UNSUBACK)[-1])
+            key.post(f"/clients/{topic}-1/unsubscribe", {"topic": f"{group}/{topic}"}, 204)
+
+        with response_of(key, "GET", "/messages/stream?qos=1&topic=$share/g/stored") as stream:
+            wait_until(lambda: any(x["topic"] == "$share/ns:a::g/a/stored"
+                                   for x in self.broker.ask("topics")))
+            publish_and_check(office, "stored")
+            lines = (line for line in stream if line.strip())
+            self.assertEqual(["stored"] * 4, [json.loads(next(lines))["topic"] for _ in payloads])
+
+    def test_a_user_of_a_tenant_cannot_hide_the_user_of_a_back_end(self) -> None:
+        self.start()
+        service = self.enterContext(AccessService())
+        api = self.api()
+        key = self.enterContext(api_with_key(self.broker, "a", "--role", "ns:a::administrator"))
+        link, ann = "/authentication/password_based:http", {"user_id": "ann", "password": "mine"}
+        api.post("/authentication", service.authenticator())
+        self.assertIn("behind all back ends", key.post(USERS, ann, 409)["message"])
+        api.put(link, {**service.authenticator(), "enable": False}, 204)
+        self.assertIn("behind all back ends", key.post(USERS, ann, 409)["message"])
+        api.put(link, service.authenticator(), 204)
+        key.post(USERS.replace("users", "import_users"), b"user_id,password\nann,mine\n", 403)
+
+        api.put(f"{link}/position/front", status=204)
+        for name in ("ann", "bob"):
+            key.post(USERS, {**ann, "user_id": name}, 201)
+        self.assertEqual(WRONG_PASSWORD, login_code(self.broker.port, "ann", "mine"))
+        self.client("default", "ann", user="ann", password=service.passwords["ann"])
+        self.client("default", "bob", user="bob", password="mine")
+        self.assertEqual({"ann": None, "bob": "a"},
+                         {x["clientid"]: x["namespace"] for x in api.get("/clients")["data"]})
+
+    def test_a_user_of_a_tenant_cannot_capture_a_certificate(self) -> None:
+        users = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "users"
+        users.write_text("# no users\n")
+        for must_exist, status in (("false", 409), ("true", 201)):
+            self.start(f"auth.users.file={users}", "auth.certificate.enable=true",
+                       f"auth.certificate.user_must_exist={must_exist}", tenants="a")
+            with api_with_key(self.broker, "a", "--role", "ns:a::administrator") as key:
+                key.post(USERS, {"user_id": "atm-7", "password": "secret"}, status)
 
     def test_a_topic_that_is_too_long_with_its_prefix_is_refused(self) -> None:
         self.start()
