@@ -38,7 +38,7 @@ class Backends(DataPages):
     def check_reasons_on_the_page_of_a_client(self) -> None:
         with Client(self.broker.port) as refused, Client(self.broker.port) as accepted:
             refused.connect("atm", user="ann", password="wrong", code=WRONG_PASSWORD)
-            self.go("clients/atm")
+            self.go("client/atm")
             self.read(".notice", f"by {HTTP}: ")
             accepted.connect("atm", user="ann", password="from the service")
             self.read("main", f"{HTTP} (")
