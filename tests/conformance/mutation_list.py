@@ -149,9 +149,9 @@ MUTATIONS = [
           "#include <sys/ioctl.h>\n#include <unistd.h>\n")]),
     Mutation(
         "mqtt5 3.2.2-2", "Session Present is 1 after a Clean Start",
-        [(CONNECTION_LOGIN, "over->connack(grant->session_present, limits())",
+        [(CONNECTION_LOGIN, "over->connack(grant.session_present, limits())",
           "over->connack(\n"
-          "    grant->session_present\n"
+          "    grant.session_present\n"
           "      || (clean_start_ && said.expiry_interval != 0\n"
           "          && version_ == protocol_version::mqtt_5_0),\n"
           "    limits())")],
@@ -169,8 +169,8 @@ MUTATIONS = [
         [(CONNECTION_LOGIN,
           "  protocol::encode_connack(out().bytes(),\n"
           "                           "
-          "over->connack(grant->session_present, limits()),\n",
-          "  auto packet = over->connack(grant->session_present, limits());\n"
+          "over->connack(grant.session_present, limits()),\n",
+          "  auto packet = over->connack(grant.session_present, limits());\n"
           "  if (!account_->exchange && !here().access().methods.empty())\n"
           "    packet.authentication_method = \"TROUPE-TEST\";\n"
           "  protocol::encode_connack(out().bytes(), packet,\n")]),
@@ -255,7 +255,7 @@ MUTATIONS = [
     Mutation(
         "mqtt311 4.3.2-2", "a repeated identifier with DUP is no new message",
         [(SESSION_PUBLISH,
-          "  const auto topic = mounted(answer.topic, room);\n",
+          "  protocol::message_options made;\n",
           "  thread_local std::pair<std::uint64_t, std::uint16_t> last;\n"
           "  if (in.qos == qos::at_least_once) {\n"
           "    const auto before = std::exchange(\n"
@@ -264,7 +264,7 @@ MUTATIONS = [
           "        && version_ == protocol_version::mqtt_3_1_1) {\n"
           "      acknowledge(in, reason_code::success);\n"
           "      return reason_code::success;\n    }\n  }\n"
-          "  const auto topic = mounted(answer.topic, room);\n")]),
+          "  protocol::message_options made;\n")]),
     Mutation(
         "mqtt311 3.1.3-11", "a user name may be ill-formed",
         [(CONNECT, "out.user_name = body.text();",
@@ -358,7 +358,8 @@ MUTATIONS = [
         "mqtt5 3.1.4-2", "who fails to authenticate is let in",
         [(LOGIN,
           "    return refusal{answer.reason, std::string{answer.cause},\n"
-          "                   std::string{answer.told}, answer.locked};\n",
+          "                   std::string{answer.told}, answer.locked,\n"
+          "                   std::string{method_}};\n",
           "    return admit(at);\n")],
         ["mqtt5 4.12.0-4"]),
     Mutation(
@@ -374,11 +375,11 @@ MUTATIONS = [
           "property_id::server_reference,")]),
     Mutation(
         "mqtt5 3.2.2-7", "who has a bad identifier is refused and not closed",
-        [(CONNECTION_LOGIN, "  turn_away(cause);\n",
+        [(CONNECTION_LOGIN, "  turn_away(cause, authenticator);\n",
           "  if (why == reason_code::client_identifier_not_valid\n"
           "      && version_ == protocol_version::mqtt_5_0) {\n"
           "    wants_flush();\n    return;\n  }\n"
-          "  turn_away(cause);\n")],
+          "  turn_away(cause, authenticator);\n")],
         ["mqtt5 3.1.3-8"]),
     Mutation(
         "mqtt311 4.7.1-3", "what begins with + is granted as it is",

@@ -94,7 +94,7 @@ class Sessions:
         self.assertEqual([(will.topic, b"marker")], watcher.take(1))
 
     def test_a_client_that_gives_up_during_the_check_keeps_its_session(self) -> None:
-        self.hang_in_resume(self.nodes[-1]).socket.close()
+        self.hang_in_resume(self.nodes[-1], version=4).socket.close()
         self.assert_session_is_whole(self.nodes[0])
 
     def test_a_session_is_taken_over_during_the_check(self) -> None:
@@ -106,11 +106,11 @@ class Sessions:
         self.assertEqual([b"sent", b"queued"], [payload for _, payload in second.take(2)])
 
     def test_a_denial_removes_the_subscription_and_delivers_nothing(self) -> None:
-        eventually(lambda: self.filter in str(self.nodes[0].ask("subscriptions", "list")))
+        eventually(lambda: self.filter in str(self.nodes[0].ask("subscriptions")))
         self.answer_subscription(response(200, {"result": "deny"}))
         device = self.client(self.nodes[-1]).connect(self.name, **DURABLE)
         self.assertEqual(NOT_AUTHORIZED, device.expect(DISCONNECT)[0])
-        eventually(lambda: self.filter not in str(self.nodes[0].ask("subscriptions", "list")))
+        eventually(lambda: self.filter not in str(self.nodes[0].ask("subscriptions")))
 
 
 class OneNode(Sessions, unittest.TestCase):
