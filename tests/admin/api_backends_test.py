@@ -228,7 +228,8 @@ class InTheFile(WithService):
         self.use(ConfiguredBroker(
             table("authentication", self.service.authenticator()), AS_OLD, http=True))
         self.assertEqual(ACCEPTED, self.log_in())
-        self.assertIn("finalize", self.api.post("/authentication", JWT, 409)["message"])
+        self.assertIn("needs cluster version 7",
+                      self.api.post("/authentication", JWT, 409)["message"])
 
 
 if __name__ == "__main__":

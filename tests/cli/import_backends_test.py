@@ -100,6 +100,11 @@ class EmqxBackends(InFolder):
     def chain(self) -> list[str]:
         return [x.get("backend", "jwt") for x in self.settings().get("authentication", [])]
 
+    def check_nothing_is_lost(self, said: str) -> None:
+        """Except for the TLS listeners with EMQX's sample certificates."""
+        self.assertNotRegex(said, "left out(?!, because it uses sample)|(cannot be|not) carried")
+        self.assertEqual({"tcp:default", "ws:default"}, set(self.open_listeners()))
+
     def test_a_postgresql_login_and_an_http_acl_serve_the_old_users(self) -> None:
         cleanup = self.enterContext(contextlib.ExitStack())
         folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="troupe-test-"))
@@ -113,7 +118,7 @@ class EmqxBackends(InFolder):
         said = self.bring_text(
             CLUSTER_HOCON.replace("PASSWORD", json.dumps(PASSWORD)).replace("TOKEN", TOKEN)
             .replace("SERVER", f"127.0.0.1:{database.port}").replace("URL", service.url))
-        self.assertNotIn("left out", said)
+        self.check_nothing_is_lost(said)
         self.assertIn("ACL sources in troupe.toml: 3.", said)
         self.assertEqual({"cache_ttl": "2m"}, self.settings()["auth"]["cache"])
         self.assertEqual(64, self.settings()["auth"]["acl"]["cache_entries"])
@@ -129,7 +134,7 @@ class EmqxBackends(InFolder):
 
     def test_the_usual_forms_of_emqx_5_are_accepted(self) -> None:
         said = self.bring_text(USUAL_FORMS)
-        self.assertNotRegex(said, "left out|carried over|enable = false")
+        self.check_nothing_is_lost(said)
         self.assertEqual(1, said.count("verifies the back end's certificate"), said)
         settings = self.settings()
         _, mysql, _, ldap, http = settings["authentication"]
