@@ -80,6 +80,7 @@ class Tests(suite.Suite):
             f"add: {ATTRIBUTES[action]}\n{ATTRIBUTES[action]}: {topic}\n-\n"
             for topic, action in rules.items()))
 
+    @long_tier
     def test_every_scheme(self) -> None:
         self.use()
         stored = [hashed("SHA", "sha1"), hashed("MD5", "md5"), hashed("SHA256", "sha256"),
@@ -106,9 +107,11 @@ class Tests(suite.Suite):
                     self.assertEqual(BAD_PASSWORD, self.log_in(name, wrong), wrong)
             self.assertEqual(2, relay.accepted)  # One searches, and the other binds.
 
+    @long_tier
     def test_spellings_beyond_ascii_share_the_lockout_of_the_entry(self) -> None:
         self.check_lockout(self.authenticator(method=BIND), "ａＡª")
 
+    @long_tier
     def test_a_disabled_entry_is_denied(self) -> None:
         name = new_name()
         self.directory.add(entry(name, userPassword=hashed("SHA", "sha1"), isEnabled="FALSE"))
@@ -116,6 +119,7 @@ class Tests(suite.Suite):
             self.use(self.authenticator(method=method))
             self.assertEqual(NOT_AUTHORIZED, self.log_in(name))
 
+    @long_tier
     def test_values_in_a_filter_stay_text(self) -> None:
         self.use(self.authenticator(**BY_FILTER))
         name, odd = self.new_user(), "(odd*\\ name=)"
@@ -125,6 +129,7 @@ class Tests(suite.Suite):
         self.assertEqual(ACCEPTED, self.log_in(name))
         self.assertEqual(ACCEPTED, self.log_in(odd))
 
+    @long_tier
     def test_several_entries_are_a_failure(self) -> None:
         names = [new_name() for _ in range(3)]
         self.add_users(names)
@@ -133,6 +138,7 @@ class Tests(suite.Suite):
             self.use(self.authenticator(base_dn=DEVICES, filter=f"(|{others})"))
             self.assertEqual(UNAVAILABLE, self.log_in(names[0]))
 
+    @long_tier
     def test_the_directory_s_spelling_replaces_the_client_s(self) -> None:
         name = self.new_user()
         for settings in ({}, BY_FILTER):
@@ -141,6 +147,7 @@ class Tests(suite.Suite):
             self.connected(f" {name.upper()}", client_id)
             self.assertEqual(name, self.api().get(f"/clients/{client_id}")["username"])
 
+    @long_tier
     def test_a_referral_is_not_followed(self) -> None:
         with Relay(self.port) as elsewhere:
             name = self.new_user()

@@ -18,6 +18,7 @@ class Tests(sql_suite.SqlSuite):
     def test_every_hash(self) -> None:
         self.check_every_hash()
 
+    @long_tier
     def test_the_returned_user_name_replaces_a_spelling_that_mysql_matches(self) -> None:
         self.use(self.authenticator(query=sql_suite.LOGIN.replace("SELECT", "SELECT username,")))
         name, client_id = self.new_user(), new_name("id")
@@ -25,6 +26,7 @@ class Tests(sql_suite.SqlSuite):
         self.assertEqual(name, self.api().get(f"/clients/{client_id}")["username"])
         self.assertEqual(BAD_PASSWORD, self.log_in("0"))  # As a number, it would equal any name.
 
+    @long_tier
     def test_spellings_with_accents_share_the_lockout_of_the_returned_name(self) -> None:
         self.check_lockout(
             self.authenticator(query=sql_suite.LOGIN.replace("SELECT", "SELECT username,")), "áàâ")
@@ -33,6 +35,7 @@ class Tests(sql_suite.SqlSuite):
         self.use(self.authenticator(query="SELECT EXTRACTVALUE(1, CONCAT('~', ${password}))"))
         self.assert_no_echo("anybody", "error 1")
 
+    @long_tier
     def test_a_procedure_may_return_the_row(self) -> None:
         self.database.sql("CREATE PROCEDURE find_user(wanted TEXT) "
                           + sql_suite.LOGIN.replace("${username}", "wanted"))

@@ -13,9 +13,11 @@ class Tests(sql_suite.SqlSuite):
     backend = "postgresql"
     database_class = Postgres
 
+    @long_tier
     def test_every_hash(self) -> None:
         self.check_every_hash()
 
+    @long_tier
     def test_bytea_and_arrays_are_read(self) -> None:
         self.use(self.authenticator(query=sql_suite.LOGIN.replace("salt", "salt::bytea")),
                  self.source(query="SELECT 'allow' AS permission, 'all' AS action, "

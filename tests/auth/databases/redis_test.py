@@ -48,6 +48,7 @@ class Tests(suite.HashSuite):
     def test_every_hash(self) -> None:
         self.check_every_hash()
 
+    @long_tier
     def test_hget_reads_one_field_as_a_user_that_may_do_nothing_else(self) -> None:
         self.redis.call("ACL", "SETUSER", "reader", "on", ">reads", "~*", "+hget", "+select")
         name = suite.new_name()
@@ -58,12 +59,14 @@ class Tests(suite.HashSuite):
         self.assertEqual(BAD_PASSWORD, self.log_in(name, "wrong"))
         self.assertEqual(ACCEPTED, self.log_in("local", suite.LOCAL_PASSWORD))
 
+    @long_tier
     def test_a_key_of_another_type_fails_only_its_user(self) -> None:
         self.use()
         self.redis.call("SET", "mqtt_user:text", "x")
         self.assertEqual(UNAVAILABLE, self.log_in("text"))
         self.assertEqual(ACCEPTED, self.log_in(self.new_user()))
 
+    @long_tier
     def test_an_acl_rule_may_be_json_and_a_malformed_one_is_a_failure(self) -> None:
         self.use(source=self.source())
         name = self.new_user()
@@ -84,6 +87,7 @@ class Tests(suite.HashSuite):
             self.use(self.authenticator(server=relay.address, cmd="HGET ${password} password"))
             self.assert_no_echo("anybody", "NOPERM")
 
+    @long_tier
     def test_a_server_without_auth_does_not_repeat_the_broker_s_password(self) -> None:
         with Relay(self.port) as relay:
             relay.spoilers[b"AUTH"] = lambda broker, _: broker.sendall(

@@ -4,6 +4,7 @@ from tests.auth.databases import suite
 from tests.auth.databases.suite import ACCEPTED, BAD_PASSWORD, NOT_AUTHORIZED, SECRET, UNAVAILABLE
 from tests.support.targets.database import Database
 from tests.support.targets.target import PASSWORD, Json
+from tests.support.tiers import long_tier
 
 TABLES = """
 CREATE TABLE mqtt_user (username VARCHAR(100), password_hash TEXT, salt TEXT,
@@ -55,6 +56,7 @@ class SqlSuite(suite.HashSuite):
         self.add_rules(name, *({"permission": "allow", "action": action, "topic": topic}
                                for topic, action in rules.items()))
 
+    @long_tier
     def test_a_quoted_placeholder_is_a_parameter_too(self) -> None:
         name = self.new_user()
         for condition in ('= "${username}"', "= '${username}' LIMIT 1;", "LIKE ${username}"):
@@ -63,6 +65,7 @@ class SqlSuite(suite.HashSuite):
             for hostile in ("atm%", "_" * len(name), "x' OR ''='", 'x" OR ""="'):
                 self.assertEqual(BAD_PASSWORD, self.log_in(hostile), (condition, hostile))
 
+    @long_tier
     def test_the_first_row_counts_and_may_rename_the_user_and_set_attributes(self) -> None:
         name, client_id = suite.new_name(), suite.new_name("id")
         self.store({name: {"password_hash": SECRET, "salt": "1"}})
@@ -77,10 +80,12 @@ class SqlSuite(suite.HashSuite):
         shown = self.api().get(f"/clients/{client_id}")
         self.assertEqual((name, {"long": "x" * 300}), (shown["username"], shown["client_attrs"]))
 
+    @long_tier
     def test_a_row_without_a_hash_column_is_denied(self) -> None:
         self.use(self.authenticator(query=LOGIN.replace("password_hash, ", "")))
         self.assertEqual(NOT_AUTHORIZED, self.log_in(self.new_user(superuser=True)))
 
+    @long_tier
     def test_the_first_acl_row_that_fits_decides_and_null_means_any(self) -> None:
         self.use(source=self.source())
         name = self.new_user()
@@ -96,6 +101,7 @@ class SqlSuite(suite.HashSuite):
         client.subscribe("b", options=2, code=NOT_AUTHORIZED)
         client.subscribe("b", options=1, code=1)
 
+    @long_tier
     def test_a_malformed_acl_row_is_a_failure(self) -> None:
         self.use(source=self.source())
         name = self.new_user()
@@ -103,6 +109,7 @@ class SqlSuite(suite.HashSuite):
                        {"permission": "allow", "action": "all", "topic": "#"})
         self.assertIsNone(self.connected(name).publish_acked("a"))
 
+    @long_tier
     def test_a_missing_table_is_a_failure_that_the_test_names(self) -> None:
         definition = self.authenticator(query=LOGIN.replace("mqtt_user", "absent_table"))
         self.use(definition)

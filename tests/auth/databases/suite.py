@@ -235,6 +235,7 @@ class Suite(unittest.TestCase):
         self.assertEqual(NOT_AUTHORIZED, self.connected(self.new_user()).publish_acked("both"))
         self.assertLess(self.connected(self.new_user(superuser=True)).publish_acked("any"), 0x80)
 
+    @long_tier
     def test_tns_names_the_tenant(self) -> None:
         self.use()
         self.api().expect(204, "POST", "/mt/ns/north")
@@ -243,6 +244,7 @@ class Suite(unittest.TestCase):
         self.assertEqual("north", self.api().get(f"/clients/{client_id}")["namespace"])
         self.assertGreaterEqual(self.log_in(self.new_user(tenant="unknown")), 0x80)
 
+    @long_tier
     def test_tls_verifies_the_server(self) -> None:
         name = self.new_user()
         stranger = TlsFiles(self.folder / "stranger")
@@ -261,6 +263,7 @@ class Suite(unittest.TestCase):
         self.assertLess(self.api().ask("POST", "/authentication/test", self.authenticator())[0],
                         300)
 
+    @long_tier
     def test_logins_share_at_most_pool_size_connections(self) -> None:
         names = [new_name() for _ in range(30)]
         self.add_users(names)
@@ -269,6 +272,7 @@ class Suite(unittest.TestCase):
             self.assertEqual([ACCEPTED] * 30, list(threads.map(self.log_in, names)))
             self.assertIn(relay.accepted, (1, 2, 3))
 
+    @long_tier
     def test_an_answer_that_is_cut_or_nonsense_is_a_failure(self) -> None:
         spoilers = [lambda broker, answer: broker.sendall(answer[:len(answer) // 2]),
                     lambda broker, _: broker.sendall(b"HTTP/1.1 200 OK\r\n\r\n" + b"\xff" * 300)]
@@ -386,6 +390,7 @@ class HashSuite(Suite):
                 self.assertEqual(ACCEPTED, self.log_in(name))
                 self.assertEqual(BAD_PASSWORD, self.log_in(name, SECRET.lower()))
 
+    @long_tier
     def test_a_user_without_a_usable_hash_is_denied(self) -> None:
         users = {new_name(): {"salt": "salt"}, new_name(): {"password_hash": ""}}
         self.store(users)

@@ -28,7 +28,7 @@ class Mariadb(Database):
         common = ["--no-defaults", f"--datadir={self.folder}/data", f"--tmpdir={self.folder}",
                   "--skip-name-resolve", "--innodb-log-file-size=16M"]
         hand_over(self.folder)
-        run(["mariadb-install-db", *common, "--skip-test-db",
+        run(["mariadb-install-db", *common, "--skip-test-db", "--debug-no-sync",
              "--auth-root-authentication-method=normal"], self.folder)
         command = ["mariadbd", *common, "--bind-address=127.0.0.1", f"--port={self.port}",
                    "--socket=socket", f"--max-allowed-packet={PACKET_MAX}",
