@@ -221,6 +221,28 @@ class Isolation(TenantCase):
         self.assertEqual(["a/state", "b/$reply/kept"],
                          sorted(x["topic"] for x in self.broker.ask("retained", "list")))
 
+    def test_acl_rules_and_mountpoints_apply_below_the_prefix(self) -> None:
+        rules = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "acl.toml"
+        rules.write_text('[[rule]]\npermission = "allow"\ntopics = ["open/#"]\n')
+        self.start(f"auth.acl.file={rules}", "listeners.tcp.b.mountpoint=floor/")
+        api = self.api()
+        api.post(USERS, {"user_id": "boss", "password": "secret", "is_superuser": True}, 201)
+        api.post(USERS, {"user_id": "ann", "password": "secret", "is_superuser": True,
+                         "namespace": "a"}, 201)
+        office, ann = (self.client("default", x, user=x, password="secret")
+                       for x in ("boss", "ann"))
+        for superuser in (office, ann):
+            superuser.subscribe("#")
+        self.assertEqual(0, self.client("b", "b").publish_acked("open/1"))
+        self.assertEqual([("b/floor/open/1", b"")], office.take(1))
+        client = self.client("a", "a")
+        client.subscribe("closed", code=NOT_AUTHORIZED)
+        self.assertEqual(NOT_AUTHORIZED, client.publish_acked("a/open/2"))
+        client.publish_acked("open/3")
+        self.assertEqual([("open/3", b"")], ann.take(1))
+        ann.publish_acked("b/closed")
+        self.assertEqual([("a/open/3", b""), ("a/b/closed", b"")], office.take(2))
+
     def test_a_tenant_takes_no_messages_from_a_group_of_the_head_office(self) -> None:
         self.start("mqtt.shared_subscription_strategy=round_robin_per_group")
         key = self.enterContext(api_with_key(self.broker, "a", "--role", "ns:a::administrator"))
