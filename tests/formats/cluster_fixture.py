@@ -20,13 +20,14 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from tests.formats import access_records
 from tests.formats.device import Device
 from tests.formats.fixture import pack
 from tests.support.cluster import Cluster, Node
 from tests.support.packets import Will
 from tests.support.waiting import wait_until
 
-SETTINGS = ("shards.count=4", "storage.reserve=0")
+SETTINGS = ("shards.count=4", "storage.reserve=0", *access_records.SETTINGS)
 MAKING = (*SETTINGS, "sys_topics.sys_msg_interval=disabled",
           "sys_topics.sys_heartbeat_interval=disabled")
 CLIENTS_PER_NODE = 8
@@ -58,6 +59,7 @@ def run_until_killed(cluster: Cluster) -> dict[str, Any]:
         start(node)
     for node in cluster.nodes:
         node.wait_until_ready()
+    access = access_records.create(cluster.nodes[0])
     with Device(cluster.nodes[0].mqtt_port).enter("reader") as reader:
         reader.subscribe("load/+", 1)
         reader.subscribe("will/+", 1)
@@ -80,13 +82,13 @@ def run_until_killed(cluster: Cluster) -> dict[str, Any]:
                 node.process.send_signal(signal.SIGKILL)
     for client in clients:
         client.socket.close()
-    return {"settings": SETTINGS, "acknowledged": acknowledged,
+    return {"settings": SETTINGS, "acknowledged": acknowledged, "access": access,
             "wills": [x.owed.client_id for x in clients]}
 
 
 def main() -> None:
     with tempfile.TemporaryDirectory(prefix="troupe-fixture-") as name, \
-            Cluster(*MAKING, start=False) as cluster:
+            Cluster(*MAKING, http=True, start=False) as cluster:
         folder = pathlib.Path(name)
         owed = run_until_killed(cluster)
         for node in cluster.nodes:

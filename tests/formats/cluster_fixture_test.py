@@ -8,6 +8,7 @@ import shutil
 import tarfile
 import unittest
 
+from tests.formats import access_records
 from tests.formats.device import Device, Message
 from tests.support.broker import troupe
 from tests.support.cluster import TOLERATE_STALLS, Cluster
@@ -26,13 +27,16 @@ class ClusterFixtureTest(unittest.TestCase):
                 assert file is not None
                 owed = json.load(file)
                 with Cluster(*owed["settings"], "storage.flush_interval=100ms", TOLERATE_STALLS,
-                             start=False) as cluster:
+                             http=True, start=False) as cluster:
                     packed.extractall(cluster.directory)
                     for node in cluster.nodes:
                         shutil.copytree(cluster.directory / "data" / node.name, node.data_dir,
                                         dirs_exist_ok=True)
                     cluster.start()
-                    self.check_sessions(cluster, owed["wills"])
+                    access = owed.get("access", {})  # since cluster version 7
+                    self.check_sessions(cluster, owed["wills"], access.get("offline_sessions", 0))
+                    if access:
+                        access_records.check(cluster.nodes, access)
                     self.check_messages(cluster, owed["acknowledged"], owed["wills"])
                     self.check_finalization(cluster)
                     self.check_data(cluster)
@@ -42,9 +46,9 @@ class ClusterFixtureTest(unittest.TestCase):
         self.addCleanup(client.socket.close)
         return client.enter(client_id)
 
-    def check_sessions(self, cluster: Cluster, client_ids: list[str]) -> None:
+    def check_sessions(self, cluster: Cluster, client_ids: list[str], others: int) -> None:
         """Every replica has released the former owners, and kept their sessions."""
-        offline = len(client_ids) + 1  # with the reader
+        offline = len(client_ids) + others + 1  # with the reader
         eventually(lambda: all(node.ask("status")["sessions_offline"] == offline
                                for node in cluster.nodes),
                    "a replica still has owners from before the upgrade")
