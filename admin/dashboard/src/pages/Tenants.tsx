@@ -99,7 +99,7 @@ export function Tenants() {
       {rows && rows.length > 0 && <Table<Tenant> id={(x) => x.namespace} label="tenants.title" rows={rows} columns={[
         { title: "tenant.name", kind: "wide", cell: (x) => <span class="name">{x.namespace}</span> },
         { title: "tenant.sessions", kind: "number", cell: (x) => <Sessions of={x} /> },
-        { title: "state.connected", kind: "number", cell: (x) => count(x.connections) },
+        { title: "tenant.connections", kind: "number", cell: (x) => count(x.connections) },
         { title: "tenant.received", kind: "number", minor: true, cell: (x) => count(x.messages_received) },
         { title: "tenant.sent", kind: "number", minor: true, cell: (x) => count(x.messages_sent) },
         { title: "tenant.rates", minor: true, cell: rates },
@@ -132,7 +132,7 @@ export function OwnTenant() {
       {x && <Facts of={[
         ["tenant.name", x.namespace],
         ["tenant.sessions", <Sessions of={x} />],
-        ["state.connected", count(x.connections)],
+        ["tenant.connections", count(x.connections)],
         ["tenant.received", `${count(x.messages_received)} · ${bytes(x.bytes_received)}`],
         ["tenant.sent", `${count(x.messages_sent)} · ${bytes(x.bytes_sent)}`],
         ["tenant.rates", rates(x)],
