@@ -103,6 +103,9 @@ function App() {
 }
 
 apply();
-loadTexts(language.get()).then(() => render(<App />, document.body),
-  () => document.body.append("The page could not be loaded. Reload it. 页面加载失败，请刷新。"));
+loadTexts(language.get()).then(() => {
+  // Preact would leave the document's frame beside a first page that has none.
+  document.body.replaceChildren();
+  render(<App />, document.body);
+}, () => document.body.append("The page could not be loaded. Reload it. 页面加载失败，请刷新。"));
 if (session.get() === undefined) void look();

@@ -126,7 +126,7 @@ export function Login() {
         )}
         {error && <Failure error={error} />}
         <button type="submit" class="main" disabled={busy}>{t("login.act")}</button>
-        <p class="help">{t(accepted ? "login.code_help" : "login.help")}</p>
+        {!(accepted && enrolment) && <p class="help">{t(accepted ? "login.code_help" : "login.help")}</p>}
         {accepted && <button type="button" class="quiet" onClick={restart}>{t("act.cancel")}</button>}
         <button type="button" class="quiet" lang={language.get() === "zh" ? "en" : "zh-CN"}
           onClick={() => choose({ language: language.get() === "zh" ? "en" : "zh" })}>
