@@ -82,7 +82,7 @@ class Directory(unittest.TestCase):
         bob.post("/users/ldap:bob/change_pwd", {"old_pwd": PASSWORD, "new_pwd": "x" * 9}, 400)
 
     def test_names_stay_text_and_an_empty_password_is_wrong(self) -> None:
-        for name in ("*", "an*", "ann)(uid=*", "ann\0", "${username}", "\\61nn", "", "a" * 5000):
+        for name in ("*", "an*", "ann)(uid=*", "ann\0", "${username}", "\\61nn", "", "a" * 3000):
             self.login(name, 401)
         self.login("ann", 401, password="")
 

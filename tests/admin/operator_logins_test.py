@@ -117,11 +117,11 @@ class Totp(LoginCase):
         for refusal in (
                 self.root.post("/users/bob/mfa", TOTP, 409),
                 self.root.post("/api_key", {"name": "k", "role": "ns:north::viewer"}, 409)):
-            self.assertIn("finalize", refusal["message"])
+            self.assertIn("needs cluster version 7", refusal["message"])
         self.broker.reload('[dashboard]\npassword_expired_time = "1h"\n')
         self.assertNotIn("password_expire_in_seconds", login(self.broker, "bob"))
         self.broker.reload('[dashboard]\ndefault_mfa = "totp"\n')
-        self.assertIn("finalize", login(self.broker, "bob", 409)["message"])
+        self.assertIn("needs cluster version 7", login(self.broker, "bob", 409)["message"])
 
 
 class PasswordExpiry(LoginCase):

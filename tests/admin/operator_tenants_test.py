@@ -6,6 +6,7 @@ from tests.support.api import Api, log_in
 from tests.support.api_access import api_with_key
 from tests.support.broker import Broker
 from tests.support.operators import PASSWORD, login
+from tests.support.tiers import long_tier
 from tests.support.waiting import wait_until
 
 FOREIGN_ROLES = ("administrator", "viewer", "ns:south::viewer", "ns:nowhere::viewer")
@@ -73,6 +74,17 @@ class TenantAdministrator(unittest.TestCase):
                           entry["after"]["api_secret"]))
         self.assertIn(entry["id"], (self.broker.data_dir / "audit-tenant_change.jsonl").read_text())
         self.assertNotIn(entry["id"], (self.broker.data_dir / "audit.jsonl").read_text())
+
+    @long_tier
+    def test_the_number_of_keys_is_limited_for_each_tenant(self) -> None:
+        for number in range(1000):
+            self.nina.post("/api_key", {"name": f"key-{number}"})
+        refusal = self.nina.post("/api_key", {"name": "one-more"}, 400)
+        self.assertIn("at most 1000 API keys", refusal["message"])
+        with log_in(self.broker, "sam", "ns:south::administrator") as sam:
+            sam.post("/api_key", {"name": "one-more"})
+        self.nina.delete("/api_key/key-0")
+        self.nina.post("/api_key", {"name": "instead"})
 
     def test_each_role_of_a_tenant_logs_in_and_out(self) -> None:
         for role in ("administrator", "viewer", "publisher"):

@@ -19,6 +19,9 @@ from typing import Any
 
 PATIENCE = 60.0
 Message = dict[str, Any]
+#: False from a change of the address until the dashboard has replaced the previous page.
+SHOWS_ADDRESS = ("(document.querySelector('main')?.dataset.route ?? location.hash)"
+                 " === location.hash")
 
 
 class Browser:
@@ -52,7 +55,8 @@ class Browser:
         self._numbers = itertools.count(1)
         self._rest = b""
         self.tab = ""
-        self._loaded = False
+        self._targets: dict[str, str] = {}  # by tab
+        self._loaded: set[str] = set()  # the loaders of complete documents
         #: Errors and warnings of the console, uncaught exceptions, violations of
         #: the content security policy, files that could not be loaded.
         self.complaints: list[str] = []
@@ -66,8 +70,10 @@ class Browser:
 
     def _attach(self, target: str) -> None:
         self.tab = self.send("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
+        self._targets[self.tab] = target
         for part in ("Page", "Runtime", "Log", "Network"):
             self.send(f"{part}.enable")
+        self.send("Page.setLifecycleEventsEnabled", enabled=True)
 
     def new_tab(self) -> str:
         """Opens an empty tab, to which further commands go. @returns its name for `use_tab`"""
@@ -78,6 +84,10 @@ class Browser:
     def use_tab(self, tab: str) -> None:
         self.tab = tab
         self.send("Page.bringToFront")
+
+    def close_other_tabs(self) -> None:
+        for tab in set(self._targets) - {self.tab}:
+            self.send("Target.closeTarget", targetId=self._targets.pop(tab))
 
     def resize(self, width: int, height: int, phone: bool = False) -> None:
         self.send("Emulation.setDeviceMetricsOverride", width=width,
@@ -119,8 +129,8 @@ class Browser:
         return message
 
     def _note(self, event: str, of: Message) -> None:
-        if event == "Page.loadEventFired":
-            self._loaded = True
+        if event == "Page.lifecycleEvent" and of["name"] == "load":
+            self._loaded.add(of["loaderId"])
         elif event == "Runtime.consoleAPICalled" and of["type"] in (
                 "error", "warning", "assert"):
             words = [str(x.get("value", x.get("description")))
@@ -143,10 +153,9 @@ class Browser:
 
     def open(self, address: str) -> None:
         """Loads a document anew."""
-        self._loaded = False
-        self.send("Page.navigate", url=address)
+        loader = self.send("Page.navigate", url=address)["loaderId"]
         until = time.monotonic() + PATIENCE
-        while not self._loaded:
+        while loader not in self._loaded:
             assert self._receive(until - time.monotonic()), (
                 f"{address} is not loaded")
 
@@ -158,10 +167,10 @@ class Browser:
         return got["result"].get("value")
 
     def wait_for(self, condition: str, patience: float = PATIENCE) -> Any:
-        """Until an expression is true.
+        """Until an expression is true on the page that the address names.
         @returns its value."""
         until = time.monotonic() + patience
-        while not (value := self.run(condition)):
+        while not (value := self.run(f"{SHOWS_ADDRESS} && ({condition})")):
             assert time.monotonic() < until, (
                 f"in vain: {condition}\non the page:\n{self.text()}\n"
                 + "\n".join(self.complaints))
@@ -192,14 +201,20 @@ class Browser:
         self.wait_for(f"(x => (x?.click(), !!x))({expression})")
 
     def focus(self, selector: str) -> None:
-        """Waits for an element and focuses it in one step. A field's text is selected."""
-        self.wait_for("(x => (x?.select?.(), x?.focus(), !!x))"
+        """Waits until an element takes the focus. A field's text is selected."""
+        self.wait_for("(x => (x?.select?.(), x?.focus(), x && x === document.activeElement))"
                       f"(document.querySelector({json.dumps(selector)}))")
 
     def fill(self, selector: str, text: str) -> None:
         """Types into a field, as a person does."""
         self.focus(selector)
         self.send("Input.insertText", text=text)
+
+    def choose(self, selector: str, value: str) -> None:
+        """Waits until a list offers the value, and chooses it in one step."""
+        self.wait_for("((list, value) => [...list?.options ?? []].some(x => x.value === value)"
+                      " && (list.value = value, list.dispatchEvent(new Event('change')), true))"
+                      f"(document.querySelector({json.dumps(selector)}), {json.dumps(value)})")
 
     def press(self, key: str) -> None:
         codes = {"Enter": 13, "Escape": 27, "Tab": 9}

@@ -57,8 +57,7 @@ class Access(Pages):
         if name:
             self.browser.fill("dialog input[name=name]", name)
         self.browser.fill("dialog input[name=topic]", topic)
-        self.browser.run("document.querySelector('dialog [name=permission]').value ="
-                         f" '{permission}'")
+        self.browser.choose("dialog [name=permission]", permission)
         self.browser.press("Enter")
         self.done()
         self.browser.wait_for_text(topic)
@@ -140,7 +139,7 @@ class Access(Pages):
         self.see("keys", "keys.title", "ann")
         self.browser.click(self.texts["key.add"])
         self.browser.fill("dialog input[name=name]", "billing")
-        self.browser.run("document.querySelector('dialog select').value = 'consumer'")
+        self.browser.choose("dialog select", "consumer")
         self.browser.fill("dialog textarea[name=topics]", "cash/#\nfront desk/+")
         self.browser.fill("dialog textarea[name=groups]", "ledger")
         self.browser.click(self.texts["key.add"], "dialog button")
@@ -178,6 +177,23 @@ class Access(Pages):
         self.assertEqual({"a-1", "m-2"}, left & {"a-1", "m-1", "m-2"})
         for name in ("a-1", "m-2"):
             self.api.delete(f"/banned/clientid/{name}")
+
+    def test_a_dialog_stays_open_when_it_is_opened_again_at_once(self) -> None:
+        self.see("bans", "bans.title")
+        self.browser.click(self.texts["ban.add"])
+        self.browser.focus("dialog input[name=who]")
+        self.assertTrue(self.browser.run("""(async () => {
+            const first = document.querySelector('dialog');
+            const closed = new Promise(tell => first.addEventListener('close', tell));
+            first.querySelector('footer button').click();
+            await 0;
+            document.querySelector('main form button').click();
+            await closed;
+            await new Promise(tell => setTimeout(tell));
+            return !first.isConnected && !!document.querySelector('dialog[open]');
+        })()"""))
+        self.browser.press("Escape")
+        self.done()
 
     def test_a_person_is_added_and_gets_another_password(self) -> None:
         self.see("keys", "keys.title", "ann")

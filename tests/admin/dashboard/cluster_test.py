@@ -63,7 +63,7 @@ class ClusterPages(Pages):
 
     def cell(self, node: str, column: str) -> str:
         selector = json.dumps(f'[data-title="{self.texts[column]}"]')
-        return f"({self.row(node)}?.querySelector({selector}).innerText ?? '')"
+        return f"({self.row(node)}?.querySelector({selector})?.innerText ?? '')"
 
     def expect_cell(self, node: str, column: str, text: str) -> None:
         self.browser.wait_for(f"{self.cell(node, column)} === {json.dumps(text)}")
@@ -108,8 +108,7 @@ class HealthyCluster(ClusterPages):
         leaders = json.dumps(f'table[aria-label="{self.texts["placement.title"]}"] .badge.good')
         self.browser.wait_for(f"document.querySelectorAll({leaders}).length === {shards}")
         self.browser.click(self.texts["placement.change"])
-        self.browser.wait_for("document.querySelector('dialog select') !== null")
-        self.browser.run("document.querySelector('dialog select').value = '5'")
+        self.browser.choose("dialog select", "5")
         self.submit()
         self.browser.wait_for_text("5 replicas need 5 storing nodes")
         self.browser.click(self.texts["act.cancel"])
@@ -202,8 +201,7 @@ class HealthyCluster(ClusterPages):
         self.submit(name="../outside")
         self.browser.wait_for("!!document.querySelector('dialog [role=alert]')")
         # The list offers only the nodes that answered the last poll.
-        self.browser.wait_for("(x => (x.value = 'b', x.value === 'b'))"
-                              "(document.querySelector('dialog select'))")
+        self.browser.choose("dialog select", "b")
         self.submit(name="nightly")
         self.browser.wait_for_text(self.texts["state.done"])
         backup, = self.api.get("/backups")["data"]
@@ -281,7 +279,7 @@ class FailingNode(ClusterPages):
         self.see("node/c", "nodes.title", self.texts["replicas.title"])
         self.browser.wait_for("!!document.querySelector('.problem')")
         self.see("node/b", "nodes.title", self.texts["link.round_trip"])
-        self.browser.wait_for(f"{self.row('c')}.className === 'bad'")
+        self.browser.wait_for(f"{self.row('c')}?.className === 'bad'")
 
 
 if __name__ == "__main__":

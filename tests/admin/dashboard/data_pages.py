@@ -35,11 +35,7 @@ class DataPages(Pages):
         self.read(f"[data-counter='{counter}']", f" {number}")
 
     def choose(self, selector: str, value: str) -> None:
-        select = self.element(selector)
-        self.browser.wait_for(
-            f"[...{select}?.options ?? []].some(x => x.value === {json.dumps(value)})")
-        self.browser.run(f"{select}.value = {json.dumps(value)};"
-                         f"{select}.dispatchEvent(new Event('change'))")
+        self.browser.choose(selector, value)
 
     def enter(self, settings: dict[str, Any], prefix: str = "") -> None:
         for name, value in settings.items():
@@ -47,8 +43,8 @@ class DataPages(Pages):
                 self.enter(value, f"{prefix}{name}.")
                 continue
             field = f"{FRONT} [name='{prefix}{name}']"
-            self.browser.wait_for(f"!!{self.element(field)}")
-            self.browser.run(f"{self.element(field)}.closest('details')?.setAttribute('open', '')")
+            self.browser.wait_for("(x => (x?.closest('details')?.setAttribute('open', ''), !!x))"
+                                  f"({self.element(field)})")
             self.browser.fill(field, str(value))
 
     def probe_and_save(self) -> None:

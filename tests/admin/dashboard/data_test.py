@@ -23,7 +23,7 @@ class InEnglish(DataPages):
         self.browser.fill("textarea[name=sql]", 'SELECT qos FROM "t" WHERE qos != undefined')
         self.read(".notice:not(.bad)", "is_not_null")
         self.browser.fill("textarea[name=sql]", 'SELECT payload.t AS t FROM "air/+" WHERE t > 30')
-        self.browser.wait_for(self.element(".trial [name=topic]") + ".value === 'air/1'")
+        self.browser.wait_for(self.element(".trial [name=topic]") + "?.value === 'air/1'")
         for payload, said in (('{"t":31.5}', '"t": 31.5'),
                               ('{"t":1}', self.texts["test.no_match"])):
             self.browser.fill(".trial [name=payload]", payload)
@@ -65,7 +65,7 @@ class InEnglish(DataPages):
         self.assertEqual([("hot/31", b'{"t":31}')], reader.take(1))
         self.read(".tally", self.texts["data_rule.last_failure"])
         self.add_action("console")
-        self.browser.run(self.element("[name=store_qos0]") + ".click()")
+        self.browser.click_element(self.element("[name=store_qos0]"))
         self.save_rule()
         saved = self.api.get("/rules/hot")
         self.assertEqual((True, 2), (saved["store_qos0"], len(saved["actions"])))

@@ -3,10 +3,9 @@
 
 from __future__ import annotations
 
-import json
 import subprocess
 
-from tests.admin.dashboard.pages import TEXTS, Pages, main
+from tests.admin.dashboard.pages import FOLDER, TEXTS, Pages, main
 from tests.support.api import log_in
 from tests.support.broker import ConfiguredBroker, troupe
 from tests.support.client import Client
@@ -44,15 +43,12 @@ class LoginPages(Pages):
         self.browser.fill("input[name=password]", password)
         self.browser.press("Enter")
 
-    def choose(self, field: str, value: str) -> None:
-        self.browser.wait_for(f"(x => x && (x.value = {json.dumps(value)}))"
-                              f"(document.querySelector('select[name={field}]'))")
-
 
 class Logins(LoginPages):
     def test_a_login_lasts_across_tabs_and_a_logout_ends_it_in_all(self) -> None:
         first = self.browser.tab
         second = self.browser.new_tab()
+        self.addCleanup(self.browser.close_other_tabs)
         self.addCleanup(self.browser.use_tab, first)
         self.browser.open(self.address)
         self.browser.wait_for(ASKS_PASSWORD)
@@ -66,6 +62,20 @@ class Logins(LoginPages):
         self.browser.wait_for(ASKS_PASSWORD)
         self.browser.use_tab(second)
         self.browser.wait_for(ASKS_PASSWORD)
+
+    def test_the_form_replaces_the_frame_when_the_texts_come_last(self) -> None:
+        # The browser holds back the dictionaries until the interception ends.
+        self.addCleanup(self.browser.send, "Fetch.disable")
+        self.browser.send("Fetch.enable", patterns=[
+            {"urlPattern": f"*/{x.name}"} for x in FOLDER.iterdir()
+            if b'"menu.skip":' in x.read_bytes()])
+        self.browser.open(self.address)
+        self.browser.wait_for("performance.getEntriesByType('resource')"
+                              ".some(x => x.name.endsWith('/api/v5/nodes'))")
+        self.assertFalse(self.browser.run(ASKS_PASSWORD))
+        self.browser.send("Fetch.disable")
+        self.browser.wait_for(ASKS_PASSWORD)
+        self.assertFalse(self.browser.run("!!document.querySelector('header')"))
 
     def test_a_user_enrols_for_totp_in_both_languages(self) -> None:
         for language in TEXTS:
@@ -91,7 +101,7 @@ class Logins(LoginPages):
 
             self.log_out(language)
             self.send_password(name)
-            self.browser.wait_for_text(self.texts["login.code"])
+            self.browser.focus("input[name=code]")
             self.assertNotIn(secret, self.browser.text())
 
     def test_an_expired_password_leads_to_its_change(self) -> None:
@@ -133,7 +143,7 @@ class Logins(LoginPages):
         for backend, password, name in (("ldap", PASSWORD, "ldap:ann"),
                                         ("local", self.password, "ann")):
             self.log_out()
-            self.choose("backend", backend)
+            self.browser.choose("select[name=backend]", backend)
             self.send_password("ann", password)
             self.browser.wait_for(f"!!document.querySelector('.person [title=\"{name}\"]')")
 
@@ -151,6 +161,7 @@ class Tenants(LoginPages):
         self.submit(name="south", max_sessions="20", messages="fast")
         self.browser.wait_for("!!document.querySelector('dialog [role=alert]')")
         self.submit(messages="100/s")
+        self.done()
         self.browser.wait_for_text("0 / 20")
         self.browser.click(self.texts["tenant.limits"], "main button", "south")
         self.submit(max_sessions="30")
@@ -162,7 +173,7 @@ class Tenants(LoginPages):
         for label, fields in (("key.add", {"name": "till"}),
                               ("people.add", {"username": "sam", "password": PASSWORD})):
             self.browser.click(self.texts[label])
-            self.choose("namespace", "south")
+            self.browser.choose("select[name=namespace]", "south")
             self.submit(**fields)
             self.done()
         self.assertEqual("ns:south::viewer", self.api.get("/api_key/till")["role"])

@@ -85,13 +85,10 @@ class Pages(unittest.TestCase):
         self.assertFalse(self.browser.run("!!document.querySelector('img')"))
         self.assertNotEqual("taken", self.browser.run("document.title"))
 
-    def speak(self, language: str) -> None:
-        self.texts = TEXTS[language]
-        self.browser.run(f"localStorage.setItem('troupe.language', '{language}')")
-        self.browser.run("location.reload()")
-
     def go(self, page: str) -> None:
+        """Waits until the previous page is gone. The new one may still be loading."""
         self.browser.run(f"location.hash = {json.dumps('#/' + page)}")
+        self.browser.wait_for("!!document.querySelector('main#main, main.login')")
 
     def see(self, page: str, title: str, some: str = "") -> str:
         """Goes there and waits until it is complete. @returns its text"""

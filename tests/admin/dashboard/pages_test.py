@@ -125,7 +125,8 @@ class LookingFor(Pages):
         self.browser.press("/")
         self.browser.send("Input.insertText", text="till-0017")
         self.browser.press("Enter")
-        self.browser.wait_for("document.querySelectorAll('tbody tr').length === 1")
+        self.browser.wait_for("[...document.querySelectorAll('tbody .name')]"
+                              ".map(x => x.innerText).join() === 'till-0017'")
 
     def test_what_is_looked_for_is_in_the_address(self) -> None:
         self.go("clients")
