@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Encryption at rest, as an operator uses it on a single node and in a cluster."""
 
+import base64
 import gzip
 import json
 import os
@@ -13,16 +14,21 @@ import tempfile
 import unittest
 from typing import Any
 
-from tests.support.api import Api, administrator
+from tests.support.api import Api, administrator, log_in
 from tests.support.broker import PROGRAM, Broker, troupe
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
 from tests.support.disk_faults import SLOW_SYNCS, DiskFaults
+from tests.support.operators import PASSWORD, login
+from tests.support.packets import Will
 from tests.support.tiers import long_tier
+from tests.support.versions import NEW, PREVIOUS_PROGRAM
 from tests.support.waiting import PATIENCE, wait_until
 
 EXIT_FAILURE, EXIT_USAGE, EXIT_CONFIGURATION, EXIT_UNAVAILABLE, EXIT_STORAGE = 1, 2, 3, 4, 5
-SMALL = ("shards.count=2", "storage.reserve=0")
+SMALL = ("shards.count=2", "storage.reserve=0", "allow_anonymous=true")
+NOT_FINALIZED = f"cluster.max_version={NEW - 1}"
+MARK = b"TroupeEncrypted1"
 
 
 class EncryptionCase(unittest.TestCase):
@@ -32,7 +38,7 @@ class EncryptionCase(unittest.TestCase):
         self.data = self.folder / "data"
         self.keys = self.folder / "keys"
         self.key_setting = f"storage.encryption_key_file={self.keys}"
-        self.secrets = {x: secrets.token_urlsafe(18) for x in ("payload", "connector", "back end")}
+        self.secrets = {x: secrets.token_urlsafe(30) for x in ("payload", "connector", "back end")}
 
     def run_troupe(self, *words: object, code: int = 0, says: str = "") -> str:
         answer = troupe(*words)
@@ -54,8 +60,9 @@ class EncryptionCase(unittest.TestCase):
     def key_status(self) -> dict[str, Any]:
         return {x["id"]: x for x in json.loads(self.encryption("status", "--json"))["keys"]}
 
-    def start(self, *settings: str, data: pathlib.Path | None = None) -> Broker:
-        broker = Broker(*SMALL, *settings, data_dir=data or self.data, http=True)
+    def start(self, *settings: str, data: pathlib.Path | None = None,
+              program: str | None = None) -> Broker:
+        broker = Broker(*SMALL, *settings, data_dir=data or self.data, http=True, program=program)
         self.addCleanup(broker.close)
         return broker
 
@@ -64,10 +71,13 @@ class EncryptionCase(unittest.TestCase):
             self.assertEqual(code, broker.process.wait(PATIENCE), broker.log())
             self.assertIn(says, broker.log())
 
-    def store_secrets(self, broker: Broker) -> None:
+    def store_payload(self, broker: Broker) -> None:
         with Client(broker.port).connect("publisher") as client:
             self.assertIn(client.publish_acked("vault", self.secrets["payload"].encode(), True),
                           (0, 0x10))
+
+    def store_secrets(self, broker: Broker) -> None:
+        self.store_payload(broker)
         with Api(broker, administrator(broker)) as api:
             api.post("/connectors", {
                 "type": "mqtt", "name": "own", "enable": False, "username": "bridge",
@@ -90,12 +100,91 @@ class EncryptionCase(unittest.TestCase):
                 content = file.read_bytes()
                 if content.startswith(b"\x1f\x8b") and file.suffix == ".gz":
                     content = gzip.decompress(content)
-                found |= {name for name, text in self.secrets.items() if text.encode() in content}
+                # Any piece counts, because compression may interrupt a secret in a plain file.
+                found |= {name for name, text in self.secrets.items() if name not in found
+                          and any(text[x:x + 8].encode() in content for x in range(0, 40, 8))}
         return found
 
 
+class CopiedDirectoryTest(EncryptionCase):
+    def new_secret(self, name: str) -> str:
+        return self.secrets.setdefault(name, secrets.token_urlsafe(30))
+
+    def store_everything(self, broker: Broker) -> None:
+        """Stores a secret in each kind of row that has a payload or a credential."""
+        self.store_secrets(broker)
+        with Client(broker.port).connect(self.new_secret("client ID"), expiry=3600, will=Will(
+                "will", self.new_secret("Will"), delay=3600)) as absent:
+            absent.subscribe("queue/#", 1)
+        with Api(broker, administrator(broker, "maker")) as api:
+            api.post("/actions", {"type": "mqtt", "name": "own", "connector": "own",
+                                  "parameters": {"topic": "out", "qos": 1}}, 201)
+            api.post("/rules", {"sql": 'SELECT * FROM "ruled"', "actions": ["mqtt:own"]}, 201)
+            api.post("/publish", {"topic": "queue/api", "qos": 1,
+                                  "payload": self.new_secret("published over HTTP")})
+        with log_in(broker) as root:
+            root.post("/users", {"username": "ann", "password": PASSWORD, "role": "viewer"})
+        broker.ask("user", "mfa", "ann", "require")
+        totp = login(broker, "ann", 401)["secret"]
+        self.secrets["TOTP"] = base64.b32decode(totp).hex()
+        with Client(broker.port).connect("publisher") as client:
+            for topic, payload in (
+                    (f"queue/{self.new_secret('topic')}", self.new_secret("queued")),
+                    ("queue/large", self.new_secret("large") + secrets.token_urlsafe(50_000)),
+                    ("$delayed/3600/later", self.new_secret("delayed")),
+                    ("ruled", self.new_secret("waiting for an action"))):
+                self.assertIn(client.publish_acked(topic, payload.encode()), (0, 0x10))
+
+    def test_a_copied_data_directory_has_no_payload_in_readable_form(self) -> None:
+        # The plain directory shows that the search finds each secret.
+        for cipher in ("", "aes-256-ctr", "sm4-ctr"):
+            with self.subTest(cipher or "plain"):
+                data, crashed, stopped = (self.folder / f"{x}-{cipher}" for x in "dcs")
+                settings = [self.key_setting] if cipher else []
+                if cipher:
+                    self.create_key(self.keys, cipher)
+                broker = self.start(*settings, data=data)
+                self.store_everything(broker)
+                broker.end(signal.SIGKILL)
+                shutil.copytree(data, crashed, ignore=shutil.ignore_patterns("*.sock"))
+                # Each start moves the write-ahead logs into tables and blob files.
+                for _ in range(2):
+                    self.assertEqual(0, self.start(*settings, data=data).end())
+                shutil.copytree(data, stopped)
+                self.assertTrue(list(stopped.glob("state.db/*.blob")))
+                for copy in (crashed, stopped):
+                    self.assertEqual(set() if cipher else set(self.secrets), self.readable_in(copy))
+                    for file in copy.glob("*.db/*"):
+                        if content := file.read_bytes():
+                            self.assertEqual(bool(cipher), content.startswith(MARK), file)
+                self.assert_serves_payload(self.start(*settings, data=crashed))
+
+    def test_no_two_files_share_a_key_stream_and_no_stored_byte_changes(self) -> None:
+        """Two copies of a directory go on separately, as after restoring a backup twice."""
+        self.create_key(self.keys)
+        contents: dict[bytes, bytes] = {}  # by the counter block and the wrapped key
+
+        def run_and_compare(data: pathlib.Path, ending: signal.Signals) -> None:
+            broker = self.start(self.key_setting, data=data)
+            with Client(broker.port).connect("publisher") as client:
+                client.publish_acked("vault", os.urandom(5_000), True)
+            broker.end(ending)
+            for file in data.glob("*.db/*"):
+                if content := file.read_bytes():
+                    # A file that was seen before has neither grown nor changed.
+                    self.assertTrue(contents.setdefault(content[24:72], content) == content, file)
+
+        run_and_compare(self.data, signal.SIGKILL)
+        twin = shutil.copytree(self.data, self.folder / "twin",
+                               ignore=shutil.ignore_patterns("*.sock"))
+        first = len(contents)
+        for data in (self.data, twin):
+            run_and_compare(data, signal.SIGTERM)
+        self.assertGreater(len(contents), first)
+
+
 class SingleNodeTest(EncryptionCase):
-    def test_data_and_backups_show_secrets_only_without_a_key(self) -> None:
+    def test_a_backup_shows_secrets_only_without_a_key(self) -> None:
         for cipher in ("", "aes-256-ctr", "sm4-ctr"):
             with self.subTest(cipher or "plain"):
                 data, backup, restored = (self.folder / f"{x}-{cipher}" for x in "dbr")
@@ -108,7 +197,6 @@ class SingleNodeTest(EncryptionCase):
                 self.run_troupe("ctl", "-d", data, "backup", backup)
                 broker.end(signal.SIGKILL)
                 expected = set() if cipher else set(self.secrets)
-                self.assertEqual(expected, self.readable_in(data))
                 self.assertEqual(expected, self.readable_in(backup))
                 self.run_troupe("data", "check", "-d", data, *options, says="sound")
                 if cipher:
@@ -200,11 +288,25 @@ class SingleNodeTest(EncryptionCase):
         self.encryption("remove-key", old)
         self.assertEqual([new], list(self.key_status()))
 
+        # A full disk may leave a temporary file that ends inside its header.
+        (self.data / "state.db" / "OPTIONS-000001.dbtmp").write_bytes(MARK + b"torn")
         self.encryption("convert", "--decrypt", says="is plain")
         self.assert_serves_payload(self.start())
 
+    def test_a_node_starts_on_the_logs_that_a_power_failure_leaves(self) -> None:
+        self.create_key(self.keys)
+        broker = self.start(self.key_setting)
+        self.store_payload(broker)
+        broker.end(signal.SIGKILL)
+        for database in self.data.glob("*.db"):
+            log = max(database.glob("*.log"))
+            (database / f"{int(log.stem) + 1000:06}.log").write_bytes(MARK + b"torn")
+            for file in (log, *database.glob("MANIFEST-*")):
+                os.truncate(file, file.stat().st_size + 40_000)
+        self.assert_serves_payload(self.start(self.key_setting))
+
     @long_tier
-    def test_a_conversion_survives_a_kill_at_each_sync(self) -> None:
+    def test_a_conversion_survives_repeated_kills_in_both_directions(self) -> None:
         self.create_key(self.keys)
         broker = self.start()
         self.store_secrets(broker)
@@ -212,12 +314,14 @@ class SingleNodeTest(EncryptionCase):
         faults = DiskFaults(self.folder / "faults")
         self.addCleanup(faults.close)
         faults.delay_syncs(5)
-        for direction, settings in (([], [self.key_setting]), (["--decrypt"], [])):
+        interrupted = set()
+        # On a loaded machine, a kill may come too late to interrupt a conversion.
+        for direction, settings in 5 * (([], [self.key_setting]), (["--decrypt"], [])):
             states: set[str] = set()
             limit = 0
             while True:
-                # Once the databases are closed for good, four syncs convert at least one file.
-                limit = 4 if "converting" in states else limit + 1
+                # Once the databases are closed for good, six syncs convert at least one file.
+                limit = 6 if "converting" in states else limit + 4
                 faults.set(SLOW_SYNCS, 0)
                 with subprocess.Popen(
                         [PROGRAM, "encryption", "convert", *direction, "-d", self.data,
@@ -232,33 +336,76 @@ class SingleNodeTest(EncryptionCase):
                     break
                 if state == "converting" and state not in states:
                     self.assert_refused(*settings, says="was interrupted")
+                    interrupted.add(bool(direction))
                 states.add(state)
+            self.assertEqual(bool(direction), bool(self.readable_in(self.data)))
             broker = self.start(*settings)
             self.assert_serves_payload(broker)
             self.assertEqual(0, broker.end())
+            if len(interrupted) == 2:
+                break
+        self.assertEqual(2, len(interrupted))
 
-    @unittest.skipUnless(os.environ.get("TROUPE_PREVIOUS_PROGRAM"),
-                         "set TROUPE_PREVIOUS_PROGRAM to a release without encryption")
-    def test_an_older_program_refuses_an_encrypted_directory(self) -> None:
+
+@long_tier
+@unittest.skipUnless(PREVIOUS_PROGRAM, "set TROUPE_PREVIOUS_PROGRAM to the previous release")
+class PreviousProgramTest(EncryptionCase):
+    def restore_with(self, program: str | None, backup: pathlib.Path,
+                     to: pathlib.Path) -> "subprocess.CompletedProcess[str]":
+        return subprocess.run([program or PROGRAM, "restore", backup, "-d", to],
+                              capture_output=True, text=True, timeout=PATIENCE)
+
+    def back_up(self, name: str, program: str | None, *settings: str) -> list[pathlib.Path]:
+        """Returns the backups of a single node and of a cluster."""
+        with (Broker(*SMALL, NOT_FINALIZED, *settings, program=program) as single,
+              Cluster(*SMALL, NOT_FINALIZED, *settings, nodes=1, start=False) as cluster):
+            member, = cluster.nodes
+            member.start(program=program)
+            member.wait_until_ready()
+            backups = [self.folder / f"{name}-{x}" for x in ("databases", "rows")]
+            for node, backup in zip((single, member), backups):
+                self.store_payload(node)
+                with Client(node.port).connect("filler") as client:
+                    for number in range(10):  # The gzip stream spans several buffers.
+                        client.publish_acked(f"filler/{number}", os.urandom(200_000), True)
+                self.run_troupe("ctl", "-d", node.data_dir, "backup", backup)
+        self.assertTrue(list(backups[1].glob("*.rows.gz")))
+        return backups
+
+    def test_each_program_restores_the_plain_backups_of_the_other(self) -> None:
+        for name, writer, reader in (("old", PREVIOUS_PROGRAM, None),
+                                     ("new", None, PREVIOUS_PROGRAM)):
+            for backup in self.back_up(name, writer):
+                with self.subTest(backup.name):
+                    restored = backup.with_suffix(".restored")
+                    answer = self.restore_with(reader, backup, restored)
+                    self.assertEqual(0, answer.returncode, answer.stderr)
+                    self.assert_serves_payload(self.start(data=restored, program=reader))
+
+    def test_an_older_program_refuses_encrypted_directories_and_backups(self) -> None:
+        if subprocess.run([str(PREVIOUS_PROGRAM), "encryption", "status", "--json", "-d",
+                           self.folder], capture_output=True).returncode != EXIT_USAGE:
+            self.skipTest("the previous program has encryption")
         self.create_key(self.keys)
-        self.assertEqual(0, self.start(self.key_setting, "cluster.max_version=6").end())
-        with Broker(*SMALL, data_dir=self.data, wait=False,
-                    program=os.environ["TROUPE_PREVIOUS_PROGRAM"]) as older:
+        self.assertEqual(0, self.start(self.key_setting, NOT_FINALIZED).end())
+        with Broker(*SMALL, data_dir=self.data, wait=False, program=PREVIOUS_PROGRAM) as older:
             self.assertEqual(EXIT_STORAGE, older.process.wait(PATIENCE))
             self.assertIn("use the version that wrote it", older.log())
+        for backup in self.back_up("encrypted", None, self.key_setting):
+            answer = self.restore_with(PREVIOUS_PROGRAM, backup, self.folder / "restored")
+            self.assertEqual(EXIT_STORAGE, answer.returncode)
+            self.assertRegex(answer.stderr, "the version that (wrote|made) it")
 
 
 @long_tier
 @unittest.skipUnless(os.environ.get("TROUPE_TEST_RAFT") == "1", "the build has no cluster")
 class ClusterTest(EncryptionCase):
     def test_nodes_are_converted_one_by_one_and_have_different_keys_or_none(self) -> None:
-        cluster = self.enterContext(Cluster(*SMALL, TOLERATE_SLOW_DISKS, edges=1, http=True))
+        one_shard = "shards.count=1"
+        cluster = self.enterContext(
+            Cluster(*SMALL, one_shard, TOLERATE_SLOW_DISKS, edges=1, http=True))
         a, b, c, edge = cluster.nodes
         self.store_secrets(a)
-        # A snapshot goes through files if its shard has more than 16 MB.
-        with Client(a.port).connect("filler") as client:
-            for number in range(200):
-                client.publish_acked(f"filler/{number}", os.urandom(200_000), True)
         for node, cipher in ((a, "aes-256-ctr"), (b, "sm4-ctr"), (edge, "aes-256-ctr")):
             keys = self.folder / f"{node.name}.keys"
             self.create_key(keys, cipher)
@@ -267,10 +414,15 @@ class ClusterTest(EncryptionCase):
             node.settings.append(f"storage.encryption_key_file={keys}")
             cluster.start(node)
             self.assert_serves_payload(node)
+        # A snapshot goes through files if its shard has more than 16 MB.
+        with Client(a.port).connect("filler") as client:
+            for number in range(90):
+                client.publish_acked(f"filler/{number}", bytes(200_000), True)
         b.kill()
         shutil.rmtree(b.data_dir)
         cluster.start(b)
         cluster.wait_until_placed()
+        self.assertTrue((b.data_dir / "state.new").exists())
 
         encrypted, plain = self.folder / "encrypted", self.folder / "plain"
         self.run_troupe("ctl", "-d", b.data_dir, "backup", encrypted)
@@ -290,14 +442,14 @@ class ClusterTest(EncryptionCase):
                         code=EXIT_STORAGE, says="wrong encryption key")
         self.run_troupe("restore", encrypted, "-d", self.data, "--key-file", key_of_b)
         self.assertEqual(set(), self.readable_in(self.data))
-        self.assert_serves_payload(self.start(f"storage.encryption_key_file={key_of_b}"))
+        self.assert_serves_payload(self.start(f"storage.encryption_key_file={key_of_b}", one_shard))
 
         # A recovery reads the directories of other nodes, whether they are plain or not.
         def recover() -> Any:
             return troupe("ctl", "-c", a.configuration, "-d", a.data_dir, "cluster", "recover",
                           "--accept-loss", "--from", b.data_dir, "--from", c.data_dir,
                           env={"TROUPE_STORAGE__ENCRYPTION_KEY_FILE": str(key_of_a),
-                               "TROUPE_SHARDS__COUNT": "2"})
+                               "TROUPE_SHARDS__COUNT": "1"})
         self.assertIn("wrong encryption key", recover().stderr)
         key_of_a.write_text(key_of_b.read_text() + key_of_a.read_text())
         answer = recover()
