@@ -3,7 +3,8 @@
 
 Nothing is lost, and the clients of the other nodes stay connected and wait for at most three
 seconds. Both programs lead, follow, and send each other snapshots. TROUPE_PREVIOUS_PROGRAM names
-the old program. The short form rolls back one node, and the full size all.
+the old program, which runs at its newest cluster version. Without it, the current program is held
+at the oldest version. The short form rolls back one node, and the full size all.
 """
 
 import contextlib
@@ -15,9 +16,10 @@ from tests.crash.cluster_nodes import Member, ProxiedCluster, Shape
 from tests.crash.scenario import Scenario, main
 from tests.crash.scene import Scene
 from tests.support import placement
-from tests.support.versions import PREVIOUS_PROGRAM, previous_settings
+from tests.support.versions import AS_OLD, OLD, PREVIOUS_PROGRAM, newest_version_of
 
 PAUSE_MAX = 3.0  # seconds
+UNLOGGED_SINCE = 6  # the cluster version with which messages avoid the log
 
 
 class RollingUpgrade(Scenario):
@@ -26,13 +28,13 @@ class RollingUpgrade(Scenario):
 
     def prepare(self, cluster: ProxiedCluster) -> None:
         self.steps: list[tuple[str, float, float, str]] = []  # name, beginning, end, node
-        self.as_old = previous_settings()
+        self.old_version = newest_version_of(PREVIOUS_PROGRAM) if PREVIOUS_PROGRAM else OLD
         for member in cluster.members:
             self.install(member, old=True)
 
     def install(self, member: Member, old: bool) -> None:
         member.program = PREVIOUS_PROGRAM if old else None
-        member.own_settings = self.as_old if old else ()
+        member.own_settings = (AS_OLD,) if old and not PREVIOUS_PROGRAM else ()
 
     @contextlib.asynccontextmanager
     async def step(self, scene: Scene, name: str, node: str = "") -> AsyncIterator[None]:
@@ -76,7 +78,8 @@ class RollingUpgrade(Scenario):
                 await self.until_it_leads(scene, a)
         for member in returning:
             await self.replace(scene, member, old=False)
-        self.expect(await self.unlogged(scene) == 0, "messages avoided the log before finalize")
+        if self.old_version < UNLOGGED_SINCE:
+            self.expect(await self.unlogged(scene) == 0, "messages avoided the log before finalize")
         async with self.step(scene, "finalize"):
             await scene.ctl(b, "cluster", "finalize")
 

@@ -8,12 +8,16 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.support.broker import PROGRAM, ConfiguredBroker, troupe
+from tests.support.api import Api, administrator
+from tests.support.broker import PROGRAM, Broker, ConfiguredBroker, troupe
 from tests.support.client import Client
 from tests.support.national import NATIONAL, SM_OPENSSL, PipedClient, needs_sm_build
+from tests.support.targets.threaded_server import web_server
+from tests.support.tls_files import TlsFiles
 from tests.support.waiting import PATIENCE, wait_until
 
 EXIT_USAGE, EXIT_CONFIGURATION = 2, 3
+BAD_LOGIN = 0x86
 IDENTIFIER = "distid:1234567812345678"
 
 
@@ -195,6 +199,32 @@ fail_if_no_peer_cert = true
         storm = self.storm(5, "--ws", "--resume", listener="wss:default")
         result = json.loads(storm.communicate(timeout=PATIENCE)[0])
         self.assertEqual((True, 5), (result["ok"], result["tls"]["resumed"]))
+
+    def test_a_back_end_is_asked_through_the_openssl_of_the_system(self) -> None:
+        """libcurl uses the system's library, while the listener uses the private one."""
+        tls = TlsFiles(self.folder / "service")
+        service = self.enterContext(web_server(
+            lambda request: (204 if b"right" in request.body else 404, ""), tls))
+        self.start(f"""[[authentication]]
+mechanism = "password_based"
+backend = "http"
+method = "post"
+url = "https://127.0.0.1:{service.port}/"
+body = {{ password = "${{password}}" }}
+ssl = {{ cacertfile = "{tls.ca}", certfile = "{tls.ca}", keyfile = "{tls.directory}/ca.key" }}
+""")
+        self.device().connect("device", user="atm", password="right").ping()
+        self.device().connect("other", user="atm", password="wrong", code=BAD_LOGIN)
+
+    def test_connectors_trust_the_authorities_of_the_system(self) -> None:
+        """The private library has other default paths, which must not be used."""
+        target = self.enterContext(ConfiguredBroker(self.listener(self.ecdsa, "")))
+        for authority, status in ((self.ecdsa, 204), (self.sm2, 400)):
+            with Broker(http=True, env={"SSL_CERT_FILE": f"{authority}/ca.pem"}) as broker, \
+                    Api(broker, administrator(broker)) as api:
+                api.post("/connectors_probe", {
+                    "type": "mqtt", "name": "probe", "ssl": {"enable": True},
+                    "server": f"127.0.0.1:{target.port_of('ssl:default')}"}, status)
 
     def test_no_configuration_file_of_openssl_is_loaded(self) -> None:
         """OPENSSL_CONF takes the place of the compiled-in path; this file would end all TLS."""

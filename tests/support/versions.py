@@ -1,10 +1,12 @@
 """The cluster versions of this source tree, and the program that plays a node's previous one."""
 
 import os
+import pathlib
 import re
 import subprocess
 import tomllib
 
+from tests.support.broker import Broker
 from tests.support.paths import ROOT
 
 #: An earlier build. Without one, cluster.max_version holds the current program back.
@@ -28,3 +30,13 @@ def previous_settings() -> tuple[str, ...]:
         return (AS_OLD,)
     shown = subprocess.check_output([PREVIOUS_PROGRAM, "config", "show"], text=True)
     return (AS_OLD,) if "max_version" in tomllib.loads(shown)["cluster"] else ()
+
+
+def format_of(data_dir: pathlib.Path) -> int:
+    return int((data_dir / "format").read_text().split()[1])
+
+
+def newest_version_of(program: str) -> int:
+    """The version of a new data directory of that program. Version 5 is written as 1."""
+    with Broker("shards.count=1", program=program) as broker:
+        return max(declared_version("first"), format_of(broker.data_dir))

@@ -2,30 +2,28 @@
 """Rolling upgrade, roll-back and finalization with real processes.
 
 A node is old if cluster.max_version holds it at the previous cluster version. With
-TROUPE_PREVIOUS_PROGRAM, that program writes the data for the upgrade with a full stop.
+TROUPE_PREVIOUS_PROGRAM, that program is the old one in `FullStop` and `LastRelease`.
 tests/crash/rolling_upgrade_test.py has the upgrade under load.
 """
 
-import pathlib
 import shutil
 import unittest
 from typing import Any
 
-from tests.support.api import Api, administrator
+from tests.support.access_service import ACCEPTED, login_code
+from tests.support.api import Api, administrator, log_in
 from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
+from tests.support.tenants import USERS
 from tests.support.tiers import long_tier
-from tests.support.versions import AS_OLD, NEW, OLD, PREVIOUS_PROGRAM, previous_settings
+from tests.support.versions import (AS_OLD, NEW, OLD, PREVIOUS_PROGRAM, format_of,
+                                    newest_version_of, previous_settings)
 from tests.support.waiting import PATIENCE, eventually
 
 EXIT_CONFIGURATION, EXIT_STORAGE = 3, 5
 SETTINGS = ("shards.count=4", "allow_anonymous=true", "cluster.drain_wait=0s",
             TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
-
-
-def format_of(data_dir: pathlib.Path) -> int:
-    return int((data_dir / "format").read_text().split()[1])
 
 
 class UpgradeCase(unittest.TestCase):
@@ -171,6 +169,83 @@ class FullStop(UpgradeCase):
         d.end()
         self.start_old(d)
         self.assertEqual(EXIT_STORAGE, d.process.wait(PATIENCE), d.log())
+
+
+@long_tier
+class LastRelease(UpgradeCase):
+    """The cluster begins at the newest version of the last release."""
+
+    #: Calls that need version 7, and their status once it is active.
+    GATED = (("/mt/ns/north", None, 204),
+             ("/api_key", {"name": "north", "role": "ns:north::viewer"}, 200),
+             ("/users/ann/mfa", {"mechanism": "totp"}, 204),
+             ("/authentication",
+              {"mechanism": "jwt", "algorithm": "hmac-based", "secret": "of the tokens"}, 200))
+
+    def setUp(self) -> None:
+        self.version = newest_version_of(PREVIOUS_PROGRAM) if PREVIOUS_PROGRAM else NEW - 1
+        super().setUp()
+        self.key = administrator(self.a)
+        self.sent: list[tuple[str, bytes]] = []
+
+    def start_old(self, node: Node) -> None:
+        held = () if PREVIOUS_PROGRAM else (f"cluster.max_version={self.version}",)
+        node.start(*held, program=PREVIOUS_PROGRAM)
+
+    def device(self, node: Node, name: str) -> Client:
+        eventually(lambda: login_code(node.port, "atm", "its password") == ACCEPTED)
+        return Client(node.port).connect(name, clean=False, expiry=3600, user="atm",
+                                         password="its password")
+
+    def publish_on_each_node(self, step: str) -> None:
+        """The session `writer` moves between the programs. Their replicas must then be equal."""
+        for node in self.nodes:
+            with self.device(node, "writer") as writer:
+                self.sent.append((f"kept/{step}/{node.name}", step.encode()))
+                self.assertEqual(0, writer.publish_acked(*self.sent[-1], retain=True))
+        if self.version > OLD:
+            eventually(lambda: self.b.ctl("cluster", "verify").returncode == 0,
+                       lambda: self.b.ctl("cluster", "verify").stdout)
+
+    def test_it_is_upgraded_node_by_node_and_new_features_wait_for_finalize(self) -> None:
+        password = {"username": "ann", "password": "a long password 7"}
+        with Api(self.a, self.key) as api:
+            api.post(USERS, {"user_id": "atm", "password": "its password"}, 201)
+        with log_in(self.a) as root:
+            root.post("/users", {**password, "role": "viewer"})
+        with self.device(self.c, "keeper") as keeper:
+            keeper.subscribe("kept/#", 1)
+        self.publish_on_each_node("old")
+
+        self.a.restart()
+        with log_in(self.a, "of-the-new-program") as root:
+            for path, body, _ in self.GATED:
+                self.assertIn("finalize", root.post(path, body, 409)["message"])
+            root.post(USERS, {"user_id": "later", "password": "another"}, 201)
+        eventually(lambda: login_code(self.b.port, "later", "another") == ACCEPTED)
+        self.check_refusal(self.a, f"offers only version {self.version}", "finalize")
+        self.publish_on_each_node("mixed")
+        self.roll_back(self.a)
+        self.publish_on_each_node("rolled-back")
+
+        for node in self.nodes:
+            node.restart()
+        self.assertEqual(self.version, self.wait_for_state(self.a, "ready")["version"])
+        self.finalize(self.b)
+        self.assertEqual(NEW, self.wait_for_state(self.c, "current")["version"])
+        self.publish_on_each_node("new")
+        with Api(self.c) as anyone, Api(self.c, self.key) as api:
+            anyone.post("/login", password)
+            self.assertEqual({"atm", "later"}, {x["user_id"] for x in api.get(USERS)["data"]})
+        with log_in(self.c, "after-the-upgrade") as root:
+            for path, body, status in self.GATED:
+                root.post(path, body, status)
+        with self.device(self.a, "keeper") as keeper:
+            self.assertEqual(sorted(self.sent), sorted(keeper.take(len(self.sent))))
+
+        self.c.end()
+        self.start_old(self.c)
+        self.assertEqual(EXIT_STORAGE, self.c.process.wait(PATIENCE), self.c.log())
 
 
 class SingleNode(unittest.TestCase):
