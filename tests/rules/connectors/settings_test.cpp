@@ -125,6 +125,13 @@ BOOST_AUTO_TEST_CASE(a_reason_is_printable_and_has_no_secret) {
   BOOST_TEST(result.reason == "\\xff ****** ******");
 }
 
+BOOST_AUTO_TEST_CASE(a_short_secret_is_not_masked_inside_a_word) {
+  const std::string secrets[] = {"a", "s3cret"};
+  const auto result =
+    attempt([] { throw rejected("bad database: 'a', xs3cretx"); }, secrets);
+  BOOST_TEST(result.reason == "bad database: '******', x******x");
+}
+
 BOOST_AUTO_TEST_CASE(an_endpoint_is_a_host_with_or_without_a_port) {
   BOOST_TEST(parse_endpoint("localhost", 7, "s").text() == "localhost:7");
   BOOST_TEST(parse_endpoint("[::1]", 7, "s").host == "::1");
