@@ -36,12 +36,24 @@ std::string heading(std::string_view page, int section,
                      roff(about));
 }
 
+/// Lets a long list of choices be broken after its commas.
+std::string breakable(std::string_view text) {
+  std::string made;
+  for (const char c : text) {
+    made += c;
+    if (c == ',')
+      made += "\\:";
+  }
+  return made;
+}
+
 std::string title_of(const command_option& x) {
   std::string made;
   for (const auto& name : x.names)
     made += (made.empty() ? "\\fB" : ", \\fB") + roff(name) + "\\fR";
   if (!x.value.empty())
-    made += (made.empty() ? "\\fI" : " \\fI") + roff(x.value) + "\\fR";
+    made +=
+      (made.empty() ? "\\fI" : " \\fI") + breakable(roff(x.value)) + "\\fR";
   return made;
 }
 
