@@ -102,7 +102,9 @@ BOOST_AUTO_TEST_CASE(a_proposal_that_counts_twice_is_noticed) {
 }
 
 BOOST_AUTO_TEST_CASE(what_a_former_owner_says_is_noticed) {
-  finds(rule::epochs_end, {"I", "session"}, 10);
+  // A late release takes the session from its new owner, whose requests then
+  // stay unanswered.
+  finds(rule::epochs_end, {"I", "session", "live"}, 10);
 }
 
 BOOST_AUTO_TEST_CASE(a_state_without_a_new_log_is_noticed) {
