@@ -176,7 +176,7 @@ body = {{ username = "${{username}}", password = "${{password}}" }}
             silent.accept()[0].close()
         except TimeoutError:
             raise RunFailed("no login has reached the hanging back end") from None
-        return result
+    return result
 
 
 def measure_tenants(row: Row, programs: Programs, times: list[str]) -> Result:

@@ -29,7 +29,7 @@ class PipedClient(Client):
             self.process = subprocess.Popen(
                 [SM_OPENSSL, "s_client", "-connect", f"127.0.0.1:{port}", "-brief", "-ign_eof",
                  "-nocommands", "-verify_return_error", *map(str, options)],
-                stdin=other_end, stdout=other_end, stderr=self.errors)
+                stdin=other_end.fileno(), stdout=other_end.fileno(), stderr=self.errors)
 
     def report(self) -> str:
         """What s_client has printed about the handshake."""

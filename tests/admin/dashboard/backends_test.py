@@ -74,7 +74,7 @@ class Backends(DataPages):
         self.click("backend.no_match")
         self.choose(f"{FRONT} select", "allow")
         self.click("backend.no_match", "dialog button")
-        eventually(lambda: self.api.get("/authorization/settings")["no_match"] == "allow")
+        eventually(lambda: bool(self.api.get("/authorization/settings")["no_match"] == "allow"))
         self.done()
         self.click("backend.clear_cache")
         self.read(".said", self.texts["backend.cache_cleared"])
