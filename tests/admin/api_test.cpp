@@ -433,10 +433,10 @@ BOOST_AUTO_TEST_CASE(no_call_is_of_the_scope_system_by_oversight) {
     for (const auto& x : subject.calls)
       if (x.access != api_access::anybody && x.access != api_access::people
           && scope_of(x.path) == "system")
-        BOOST_TEST((x.path.starts_with("/listeners")
-                    || x.path.starts_with("/configs")
-                    || subject.name == "Dashboard users"),
-                   x.path);
+        BOOST_TEST(
+          (x.path.starts_with("/listeners") || x.path.starts_with("/configs")
+           || x.path.starts_with("/mt/") || subject.name == "Dashboard users"),
+          x.path);
 }
 
 BOOST_AUTO_TEST_CASE(refusals_are_counted_bounded_and_forgotten) {

@@ -64,6 +64,8 @@ std::string other_value(const setting& s) {
                                                       "[\"3.1\"]",
                                                       "[\"https://a.example\"]",
                                                       "\"verify_peer\"",
+                                                      "\"verify_none\"",
+                                                      "\"totp\"",
                                                       "\"tlsv1.3\"",
                                                       "\"tlsv1.2\"",
                                                       "\"cn\"",
