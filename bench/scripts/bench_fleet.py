@@ -56,7 +56,12 @@ def store_sessions(size: Size, nodes: Nodes, programs: Programs) -> int:
         for i in range(size.edges):
             generators(load, [first.mqtt_port], [first.pid], programs, [], topics=f"fleet{i}-",
                        same_clients=True)
-        return round(read_metrics(first.http_port)["troupe_sessions_count"])
+        deadline = time.monotonic() + 60  # The gauge follows the shards with a delay.
+        while True:
+            stored = round(read_metrics(first.http_port)["troupe_sessions_count"])
+            if stored >= size.sessions or time.monotonic() > deadline:
+                return stored
+            time.sleep(0.2)
 
 
 def devices(size: Size, index: int, edge: Node, programs: Programs) -> Generator:
