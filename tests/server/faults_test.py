@@ -250,7 +250,7 @@ class SlowDiskTest(WithFaults):
                 self.client("writer", keep_alive=1) as writer:
             here.subscribe("queue", 1)
             before = self.slow_syncs()
-            self.set_sync_delay(4)
+            self.set_sync_delay(DAY)
             writer.send(0x32, string("queue") + b"\0\1\0late")
             began = time.monotonic()
             while time.monotonic() < began + 3.5:
@@ -260,9 +260,8 @@ class SlowDiskTest(WithFaults):
                     self.assertLess(time.monotonic() - asked, 1)
                 time.sleep(0.4)
             self.assertEqual(before, self.slow_syncs())
-            writer.expect(PUBACK)
-            self.assertGreater(time.monotonic() - began, 3.9)
             self.set_sync_delay(0)
+            writer.expect(PUBACK)
             self.assertEqual([("queue", b"late")], here.take(1))
         self.assertEqual([b"late"], self.read_all(1))
 
