@@ -66,6 +66,11 @@ do not cover.")
   set(CPACK_DEBIAN_PACKAGE_REPLACES troupe)
   set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS ${PROJECT_BINARY_DIR}/lib/troupe)
   install(FILES ${TROUPE_PRIVATE_LIBRARIES} DESTINATION lib/troupe)
+  # CPack strips only what this project has built.
+  install(CODE "
+    file(GLOB copies \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/troupe/lib*.so.4\")
+    execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded \${copies}
+      COMMAND_ERROR_IS_FATAL ANY)")
   install(FILES copyright DESTINATION share/doc/troupe-sm)
 endif()
 
