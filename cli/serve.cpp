@@ -16,14 +16,17 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 
+#include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <fcntl.h>
 #include <optional>
 #include <stdexcept>
 #include <sys/resource.h>
 #include <thread>
+#include <unistd.h>
 
 namespace troupe::cli {
 
@@ -40,6 +43,24 @@ void raise_file_limit() {
   ::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+/// Linux doubles the table of file descriptors on demand. In a process with
+/// several threads, that blocks the caller for 10 ms or more, and the caller is
+/// a reactor that accepts a connection. Each entry takes 8 bytes.
+void reserve_file_table() {
+  constexpr rlim_t entries_max = 262'144;
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
+    return;
+  const int any = ::open("/", O_PATH | O_CLOEXEC);
+  if (any < 0)
+    return;
+  const auto highest = std::min(limit.rlim_cur, entries_max) - 1;
+  if (const int copy = ::fcntl(any, F_DUPFD_CLOEXEC, static_cast<int>(highest));
+      copy >= 0)
+    ::close(copy);
+  ::close(any);
+}
+
 int fail(const std::exception& why,
          server::exit_code code = server::exit_unavailable) {
   std::fprintf(stderr, "troupe: %s\n", server::text_of_failure(&why).c_str());
@@ -52,6 +73,7 @@ int serve(const config::sources& sources, const config::loaded& from) {
   const auto& settings = from.values;
   std::signal(SIGPIPE, SIG_IGN);
   raise_file_limit();
+  reserve_file_table();
   auto environment = server::take_service_environment();
   const auto lives = server::new_lives::take();
   std::optional<server::data_directory> files;

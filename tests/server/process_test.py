@@ -3,6 +3,8 @@
 
 import os
 import pathlib
+import re
+import resource
 import signal
 import socket
 import tempfile
@@ -12,6 +14,14 @@ import unittest
 from tests.support.broker import Broker, troupe
 from tests.support.client import Client
 from tests.support.packets import DISCONNECT
+
+
+class FileTableTest(unittest.TestCase):
+    def test_the_table_does_not_have_to_grow_while_clients_connect(self):
+        most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        with Broker() as broker:
+            status = pathlib.Path(f"/proc/{broker.pid}/status").read_text()
+        self.assertGreaterEqual(int(re.search(r"FDSize:\s+(\d+)", status)[1]), min(most, 262_144))
 
 
 class CommandLineTest(unittest.TestCase):
