@@ -212,7 +212,7 @@ def measure_encryption(row: Row, programs: Programs, times: list[str]) -> Result
 
 
 def measure_tls(row: Row, programs: Programs, times: list[str]) -> Result:
-    """The first two variants have the same generator, so that they agree on the same group."""
+    """Only Debian's library reads the machine's preference of groups, so the listener names one."""
     variants = {"system": (programs[TROUPE], False), "private": (programs["sm"] / "troupe", False),
                 "national": (programs["sm"] / "troupe", True)}
     results = {}
@@ -224,7 +224,7 @@ bind = "127.0.0.1:0"
 [listeners.ssl.default.ssl_options]
 certfile = "{certs}/server.pem"
 keyfile = "{certs}/server.key"
-national = {json.dumps(national)}''', program=program) as broker:
+{"national = true" if national else 'groups = "X25519"'}''', program=program) as broker:
                 generator = programs["sm"] / "troupe-bench" if national else programs["bench"]
                 results[name] = load({**programs, "bench": generator}, broker,
                                      chosen_load(row, programs) + " --national" * national,
