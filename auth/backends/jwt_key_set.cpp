@@ -119,6 +119,12 @@ base::result<jwt_key_set> jwt_key_set::from_jwks(std::string_view document) {
     if (item.is_object())
       if (auto key = jwt_public_key::from_jwk(item.get_object()))
         keys.push_back(std::move(*key));
+  // Accepting this would count every valid token as a wrong password. An empty
+  // list is different, because it revokes all keys.
+  if (keys.empty() && !list->get_array().empty())
+    return base::error{base::error_kind::invalid,
+                       "no key in the JWKS is usable; publish an RSA key with "
+                       "2048 bits or more, an EC key or an EdDSA key"};
   return jwt_key_set{std::move(keys)};
 }
 

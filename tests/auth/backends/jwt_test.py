@@ -265,6 +265,15 @@ class PublicKeys(unittest.TestCase):
             self.assertEqual(UNAVAILABLE, login(broker.port, "a", signed("ES256", "other")))
             self.assertEqual(0, login(broker.port, "a", token))
 
+    def test_a_jwks_without_a_usable_key_is_a_failure_and_locks_nobody_out(self) -> None:
+        with Service(lambda _: jwks()) as service, ConfiguredBroker(
+                authenticator(use_jwks=True, endpoint=service.url, refresh_interval=1),
+                "auth.guard.max_failures=3") as broker:
+            token = signed("ES256", "k")
+            self.assertEqual([UNAVAILABLE] * 5, [login(broker.port, "a", token) for _ in range(5)])
+            service.answer = lambda _: jwks(k=("ES256", P256))
+            wait_until(lambda: login(broker.port, "a", token) == 0, interval=0.1)
+
 
 if __name__ == "__main__":
     unittest.main()
