@@ -43,11 +43,15 @@ auth::decision connection::may(const auth::request& what, if_late late) {
     note_decision(what, auth::decision::deny, "login");
     return auth::decision::deny;
   }
-  if (what.topic.starts_with(reply_topics))
+  if (what.topic.starts_with(reply_topics)) {
+    // A tenant's Will is mounted, so it would reach ordinary subscribers.
+    const bool is_mounted =
+      what.connecting && !current_account().tenant.empty();
     // An answer is for now: what is retained needs room.
-    return what.what == auth::action::publish && !what.retain
+    return what.what == auth::action::publish && !what.retain && !is_mounted
              ? auth::decision::allow
              : auth::decision::deny;
+  }
   const auto generation = here().access().generation;
   auto& numbers = here().numbers();
   if (!permissions_)
@@ -276,8 +280,14 @@ auth::decision connection::may_publish(const protocol::publish_packet& in) {
     if (const auto delayed = protocol::parse_delayed_topic(topic);
         delayed && delayed.value())
       topic = delayed.value()->topic;
-  const auto answer = may({auth::action::publish, topic, in.qos, in.retain},
-                          if_late::hold_packet);
+  // A tenant's delayed answer is mounted, and would reach ordinary subscribers.
+  const bool is_mounted_answer = topic.size() != in.topic.size()
+                                 && topic.starts_with(reply_topics)
+                                 && !tenant_name().empty();
+  const auto answer = is_mounted_answer
+                        ? auth::decision::deny
+                        : may({auth::action::publish, topic, in.qos, in.retain},
+                              if_late::hold_packet);
   if (answer == auth::decision::deny) {
     count(here().numbers().authorization_denied_publish);
     log(log_level::info, "publish.denied",
