@@ -44,9 +44,9 @@ auth::decision connection::may(const auth::request& what, if_late late) {
     return auth::decision::deny;
   }
   if (what.topic.starts_with(reply_topics)) {
-    // A tenant's Will is mounted, so it would reach ordinary subscribers.
+    // A Will is mounted, and would then reach ordinary subscribers.
     const bool is_mounted =
-      what.connecting && !current_account().tenant.empty();
+      what.connecting && !current_account().mountpoint.empty();
     // An answer is for now: what is retained needs room.
     return what.what == auth::action::publish && !what.retain && !is_mounted
              ? auth::decision::allow
@@ -280,10 +280,10 @@ auth::decision connection::may_publish(const protocol::publish_packet& in) {
     if (const auto delayed = protocol::parse_delayed_topic(topic);
         delayed && delayed.value())
       topic = delayed.value()->topic;
-  // A tenant's delayed answer is mounted, and would reach ordinary subscribers.
+  // A delayed answer is mounted, and would then reach ordinary subscribers.
   const bool is_mounted_answer = topic.size() != in.topic.size()
                                  && topic.starts_with(reply_topics)
-                                 && !tenant_name().empty();
+                                 && mount_size_ != 0;
   const auto answer = is_mounted_answer
                         ? auth::decision::deny
                         : may({auth::action::publish, topic, in.qos, in.retain},
