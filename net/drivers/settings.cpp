@@ -184,6 +184,10 @@ std::string secret_of(const json::object& in, std::string_view name) {
     if (secret.find(cipher) != std::string::npos)
       throw bad_setting{std::string{name} + ": " + cited(path)
                         + " has encryption keys: name a file with the secret"};
+  // All other bytes stay, because a secret need not be text.
+  if (constexpr std::string_view mark = "\xEF\xBB\xBF";
+      secret.starts_with(mark))
+    secret.erase(0, mark.size());
   secret.erase(secret.find_last_not_of("\r\n") + 1);
   return secret;
 }

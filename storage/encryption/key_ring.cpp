@@ -1,6 +1,7 @@
 #include "storage/encryption/key_ring.hpp"
 
 #include "base/secrets.hpp"
+#include "base/text_file.hpp"
 #include "base/whole_file.hpp"
 
 #include <optional>
@@ -50,7 +51,13 @@ base::result<key_ring> key_ring::parse(std::string_view text,
                                        std::string file) {
   key_ring ring;
   ring.file_ = std::move(file);
-  std::istringstream lines{std::string{text}};
+  std::istringstream lines;
+  try {
+    lines.str(base::without_mark(std::string{text}));
+  } catch (const base::wrong_encoding& wrong) {
+    return base::error{base::error_kind::invalid,
+                       "the key file " + ring.file_ + ' ' + wrong.what()};
+  }
   std::size_t number = 0;
   for (std::string line; std::getline(lines, line);) {
     ++number;

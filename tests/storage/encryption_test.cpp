@@ -159,6 +159,17 @@ BOOST_AUTO_TEST_CASE(an_error_in_a_key_file_names_the_line_but_not_the_key) {
   BOOST_TEST(!key_ring::parse("# comment\n\n", "keys"));
 }
 
+BOOST_AUTO_TEST_CASE(a_key_file_may_come_from_a_windows_editor) {
+  const std::string line = "sm4-ctr " + std::string(32, 'c') + "\r\n";
+  BOOST_TEST(!!key_ring::parse("\xEF\xBB\xBF" + line, "keys"));
+  std::string wide = "\xFF\xFE";
+  for (const char c : line)
+    wide += {c, '\0'};
+  const auto keys = key_ring::parse(wide, "keys");
+  BOOST_REQUIRE(!keys);
+  BOOST_TEST(contains(keys.error().message, "UTF-16"));
+}
+
 BOOST_FIXTURE_TEST_CASE(every_changed_byte_of_a_header_is_damage, fixture) {
   const auto made = create_file_key(keys->active());
   BOOST_TEST(unwrap_file_key(made->header, *keys)->bytes == made->key.bytes);

@@ -113,6 +113,8 @@ BOOST_AUTO_TEST_CASE(a_secret_is_read_from_its_file) {
   const auto given =
     with(R"("p":"file:///proc/self/fd/)" + std::to_string(file) + '"');
   BOOST_TEST(secret_of(given, "p") == "s3cret");
+  BOOST_REQUIRE(::pwrite(file, "\xEF\xBB\xBFs3cret\r\n", 11, 0) == 11);
+  BOOST_TEST(secret_of(given, "p") == "s3cret");
   ::close(file);
   BOOST_CHECK_THROW(secret_of(given, "p"), bad_setting);
 }
