@@ -184,7 +184,8 @@ std::vector<std::string> login_directory::groups_of(
     {.base_dn = settings_.group_base_dn.empty() ? settings_.base_dn
                                                 : settings_.group_base_dn,
      .filter = filled_filter(settings_.group_filter, name, user.dn),
-     .entries_max = directory_groups_max},
+     .entries_max = directory_groups_max,
+     .base_must_exist = true},
     limit);
   // A part of the groups could give another role than all of them.
   if (std::ssize(found) == directory_groups_max)
@@ -208,7 +209,8 @@ base::result<directory_verdict> login_directory::check(
     const auto found =
       client.search({.base_dn = settings_.base_dn,
                      .filter = filled_filter(settings_.filter, name, {}),
-                     .attributes = {settings_.username_attribute, "memberOf"}},
+                     .attributes = {settings_.username_attribute, "memberOf"},
+                     .base_must_exist = true},
                     limit);
     if (found.empty())
       return;

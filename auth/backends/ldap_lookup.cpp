@@ -37,7 +37,9 @@ ldap_lookup::ldap_lookup(const boost::json::object& checked,
     base_dn_{net::drivers::text_of(checked, "base_dn"), scope, "base_dn"},
     filter_{net::drivers::text_of(checked, "filter"), scope, "filter"},
     sends_password_{has_password_placeholder(checked, "base_dn")
-                    || has_password_placeholder(checked, "filter")} {
+                    || has_password_placeholder(checked, "filter")},
+    has_fixed_base_{net::drivers::text_of(checked, "base_dn").find("${")
+                    == std::string::npos} {
   if (!net::drivers::is_ldap_dn(example_of(base_dn_)))
     throw net::drivers::bad_setting{
       "base_dn: must be a distinguished name, such as "
@@ -75,8 +77,9 @@ ldap_lookup::find(net::drivers::ldap_client& client,
                   const std::vector<std::string>& attributes,
                   const std::stop_token& stop) const {
   auto entries = net::drivers::without_echo(sends_password_, [&] {
-    return client.search({values.at(0), values.at(1), attributes, 2},
-                         request_limit(stop));
+    return client.search(
+      {values.at(0), values.at(1), attributes, 2, has_fixed_base_},
+      request_limit(stop));
   });
   if (entries.size() > 1)
     throw net::drivers::rejected(

@@ -62,6 +62,7 @@ private:
   request_template base_dn_;
   request_template filter_;
   bool sends_password_;
+  bool has_fixed_base_; ///< `base_dn` has no placeholder
   std::vector<std::string> name_attributes_;
 };
 

@@ -156,6 +156,10 @@ public:
           entries.push_back(entry_of(message.get()));
       } else if (type != LDAP_RES_SEARCH_REFERENCE) {
         const auto verdict = finish(message, LDAP_RES_SEARCH_RESULT);
+        if (verdict.code == LDAP_NO_SUCH_OBJECT && request.base_must_exist)
+          throw misconfigured("the base " + cited(request.base_dn)
+                              + " does not exist, or may not be searched; "
+                                "correct the setting or the account's rights");
         // A lower limit of the server could hide a second entry.
         const bool is_full = verdict.code == LDAP_SIZELIMIT_EXCEEDED
                              && std::ssize(entries) == request.entries_max;

@@ -43,6 +43,8 @@ struct ldap_search {
   std::string filter{};
   std::vector<std::string> attributes{}; ///< empty: none
   int entries_max = 2;                   ///< further entries are left out
+  /// Otherwise a missing base means that nothing is found.
+  bool base_must_exist = false;
 };
 
 struct ldap_entry {

@@ -107,6 +107,7 @@ class Directory(unittest.TestCase):
         self.login("ann")
         for port, wrong in ((self.directory.port, {"password": "an outdated secret"}),
                             (self.directory.port, {"filter": "(|(uid=${username})(sn=staff))"}),
+                            (self.directory.port, {"base_dn": "ou=peple," + Slapd.SUFFIX}),
                             (self.directory.port, {"username_attribute": "mail"}),
                             (self.directory.tls_port, {"ssl.enable": True})):
             self.broker.reload(ldap_section(port, **wrong))

@@ -129,6 +129,10 @@ class Tests(suite.Suite):
         self.assertEqual(ACCEPTED, self.log_in(name))
         self.assertEqual(ACCEPTED, self.log_in(odd))
 
+    def test_a_fixed_base_that_does_not_exist_is_a_failure(self) -> None:
+        self.use(self.authenticator(**{**BY_FILTER, "base_dn": "ou=devises," + Slapd.SUFFIX}))
+        self.assertEqual(UNAVAILABLE, self.log_in(self.new_user()))
+
     @long_tier
     def test_several_entries_are_a_failure(self) -> None:
         names = [new_name() for _ in range(3)]
