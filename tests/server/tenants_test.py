@@ -246,14 +246,15 @@ class Isolation(TenantCase):
     def test_a_delayed_answer_or_a_will_does_not_bypass_the_acl(self) -> None:
         rules = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "acl.toml"
         rules.write_text('[[rule]]\npermission = "allow"\ntopics = ["open/#"]\n')
-        self.start(f"auth.acl.file={rules}")
-        client = self.client("a", "a")
-        self.assertEqual(0, client.publish_acked("$delayed/1/open/command"))
-        self.assertLess(client.publish_acked("$reply/command"), 0x80)
-        # Mounted as `a/$reply/command`, both would match the tenant's filter `+/command`.
-        self.assertEqual(NOT_AUTHORIZED, client.publish_acked("$delayed/1/$reply/command"))
-        for topic in ("$reply/command", "$delayed/1/$reply/command"):
-            self.client("a", "dying", will=topic, code=NOT_AUTHORIZED)
+        self.start(f"auth.acl.file={rules}", "listeners.tcp.default.mountpoint=floor/")
+        for listener in ("a", "default"):
+            client = self.client(listener, listener)
+            self.assertEqual(0, client.publish_acked("$delayed/1/open/command"))
+            self.assertLess(client.publish_acked("$reply/command"), 0x80)
+            # Mounted as `a/$reply/command`, both would match the tenant's filter `+/command`.
+            self.assertEqual(NOT_AUTHORIZED, client.publish_acked("$delayed/1/$reply/command"))
+            for topic in ("$reply/command", "$delayed/1/$reply/command"):
+                self.client(listener, "dying", will=topic, code=NOT_AUTHORIZED)
 
     def test_a_tenant_takes_no_messages_from_a_group_of_the_head_office(self) -> None:
         self.start("mqtt.shared_subscription_strategy=round_robin_per_group")
