@@ -5,7 +5,7 @@
 
 #include <boost/crc.hpp>
 
-#include <stdexcept>
+#include <unistd.h>
 #include <utility>
 
 namespace troupe::storage {
@@ -38,9 +38,16 @@ std::optional<std::string> key_id_in(std::string_view header) {
   return base::to_hex(header.substr(key_id_at, counter_at - key_id_at));
 }
 
-base::result<new_file_key> create_file_key(const master_key& master) try {
-  const auto counter = base::random_bytes(cipher_block_size);
-  auto secret = base::random_bytes(checksum_at - wrapped_key_at);
+base::result<new_file_key> create_file_key(const master_key& master) {
+  // OpenSSL's generator keeps state for each thread, which it cannot free for
+  // RocksDB's threads, because they end after its cleanup.
+  std::string counter(cipher_block_size, '\0');
+  std::string secret(checksum_at - wrapped_key_at, '\0');
+  if (::getentropy(counter.data(), counter.size()) != 0
+      || ::getentropy(secret.data(), secret.size()) != 0)
+    return base::error{
+      base::error_kind::internal,
+      "the kernel gave no random bytes for the key of a new file"};
   new_file_key made{
     {master.key.cipher, secret.substr(0, key_size_of(master.key.cipher))},
     std::string{encryption_mark}};
@@ -51,8 +58,6 @@ base::result<new_file_key> create_file_key(const master_key& master) try {
   made.header += base::from_hex(master.id).value() + counter + secret;
   put(made.header, header_checksum(made.header));
   return made;
-} catch (const std::runtime_error& failure) {
-  return base::error{base::error_kind::internal, failure.what()};
 }
 
 base::result<cipher_key> unwrap_file_key(std::string_view header,
