@@ -187,6 +187,12 @@ BOOST_AUTO_TEST_CASE(a_damaged_entry_is_refused_or_is_another_entry) {
   record_source random{seed};
   std::size_t refused = 0;
   std::size_t read = 0;
+#ifdef __SANITIZE_ADDRESS__ // An exception takes 40 times as long.
+  constexpr std::size_t stride = 7;
+#else
+  constexpr std::size_t stride = 1;
+#endif
+  std::size_t position = seed;
   for (std::uint32_t kind = 0; kind < record_source::kinds; ++kind) {
     auto x = entry_of(random.command(kind));
     // Long ones have nothing that short ones have not.
@@ -195,6 +201,8 @@ BOOST_AUTO_TEST_CASE(a_damaged_entry_is_refused_or_is_another_entry) {
     x.commands.emplace_back(time_command{});
     const auto bytes = encode(x);
     for_each_damage(bytes, [&](std::string_view damaged) {
+      if (++position % stride != 0)
+        return;
       try {
         const auto y = decode(damaged);
         ++read;
