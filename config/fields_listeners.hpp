@@ -114,14 +114,13 @@ inline const auto fields<listener<K>> = field_list{
     "Prefix that is added to every topic and filter of the listener's clients, "
     "and removed from messages to them. ${clientid} and ${username} are "
     "replaced by the client's own values. Applies to new connections."},
-  field{
-    &listener<K>::tenant,
-    "namespace",
-    {0, 64, "bytes"},
-    reload::hot,
-    "The tenant of all clients of this listener. They are refused while it "
-    "does not exist, and so are users of other tenants. Applies to new "
-    "connections."},
+  field{&listener<K>::tenant,
+        "namespace",
+        {0, 64, "bytes"},
+        reload::hot,
+        "The tenant of all clients of this listener. They are refused while it "
+        "does not exist, and so are users of other tenants. Applies to new "
+        "connections."},
   field{
     &listener<K>::enable_authn, "enable_authn", reload::hot,
     "Whether clients must authenticate. Otherwise every client is accepted."},
