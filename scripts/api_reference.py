@@ -131,6 +131,10 @@ class Page:
                            list(field_rows(schema, False)))
 
     def body(self, name: str, media: str, schema: Json) -> None:
+        if media == "application/octet-stream":
+            self.blocks.append("The request body is a file, sent as it is. "
+                               "`http.max_body_size` does not apply to it.")
+            return
         if media != "application/json":
             self.blocks.append(f"The request body is a file, sent as it is or as `{media}`.")
             return

@@ -48,6 +48,7 @@ struct api_field {
   /// In a request: the most items of a list or a map, and of each array or
   /// object within a value of the type `any`.
   std::size_t items_max = default_items_max;
+  bool streamed = false; ///< see `streamed_file`
 
   constexpr api_field must() const {
     auto x = *this;
@@ -111,6 +112,10 @@ constexpr api_field object(std::string_view name, std::string_view help,
 }
 /// A body that is no JSON. A call gets its content as a text.
 inline constexpr api_field uploaded_file{"filename", api_type::file};
+/// A raw body of any size, for a blocking handler. The handler reads it from
+/// `api_request::upload`, and has to enforce a limit of its own.
+inline constexpr api_field streamed_file{
+  .name = "file", .type = api_type::file, .streamed = true};
 /// A body: a value without a name.
 constexpr api_field object(std::span<const api_field> fields) {
   return {{}, api_type::object, {}, fields};
@@ -188,6 +193,10 @@ struct api_call {
   std::span<const api_outcome> outcomes{};
   const api_field* body = nullptr; ///< null: there is none
   api_tenancy tenants = api_tenancy::closed;
+
+  constexpr bool streams_body() const {
+    return body != nullptr && body->streamed;
+  }
 };
 
 /// Opens a route to tenants. Its handler has to filter as `how` says, and

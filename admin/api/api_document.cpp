@@ -119,6 +119,8 @@ json::object content_of_body(const api_field& x) {
   if (x.type != api_type::file)
     return content_of(schema_of(x, direction::request));
   const json::object file{{"type", "string"}, {"format", "binary"}};
+  if (x.streamed)
+    return {{"application/octet-stream", json::object{{"schema", file}}}};
   return {
     {"multipart/form-data",
      json::object{{"schema", json::object{{"type", "object"},

@@ -64,6 +64,15 @@ api_result api_result::bytes(std::string_view content_type,
   return made;
 }
 
+api_result api_result::stream(std::string_view content_type, part_source next,
+                              std::optional<std::uint64_t> size) {
+  api_result made{200, std::nullopt};
+  made.content_type = content_type;
+  made.next_part = std::move(next);
+  made.parts_size = size;
+  return made;
+}
+
 http_answer to_http(api_result&& x) {
   http_answer made;
   made.status = x.status;

@@ -3,10 +3,13 @@
 
 #include "admin/http/http_message.hpp"
 #include "admin/operations/api_role.hpp"
+#include "base/result.hpp"
 
 #include <boost/json/value.hpp>
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,6 +19,7 @@
 namespace troupe::admin {
 
 struct api_call;
+class upload_reader;
 
 /// Who asks.
 struct api_caller {
@@ -41,6 +45,8 @@ struct api_request {
   /// one as often as it came.
   std::vector<std::pair<std::string_view, std::string>> parameters{};
   boost::json::value body{}; ///< checked; null if the call has none
+  /// The body of a call that declares `streamed_file`.
+  std::shared_ptr<upload_reader> upload{};
 
   /// Empty if it is missing.
   const std::string& parameter(std::string_view name) const;
@@ -59,6 +65,11 @@ struct api_result {
   std::string_view content_type{}; ///< static; if set, `body` is the bytes
   /// What the audit log records in place of a request body that has secrets.
   std::optional<boost::json::value> audited{};
+  /// Returns the next part of a body, and an empty one at its end. It may
+  /// block.
+  using part_source = std::function<base::result<std::string>()>;
+  part_source next_part{};                   ///< see `stream`
+  std::optional<std::uint64_t> parts_size{}; ///< likewise
 
   api_result(boost::json::value x) : body(std::move(x)) {} // NOLINT: an answer
   api_result(unsigned code, std::optional<boost::json::value> x)
@@ -70,6 +81,12 @@ struct api_result {
   static api_result nothing() { return {204, std::nullopt}; }
   /// 200 with a body that is no JSON.
   static api_result bytes(std::string_view content_type, std::string_view body);
+  /// 200 with a body in parts, for a blocking handler. A worker calls `next`
+  /// whenever the client has taken the last part, after the handler has
+  /// returned. An error closes the connection before the end of the body.
+  /// @param size  of all parts, if it is known.
+  static api_result stream(std::string_view content_type, part_source next,
+                           std::optional<std::uint64_t> size = std::nullopt);
 };
 
 http_answer to_http(api_result&& x);

@@ -6,6 +6,7 @@
 #include "admin/api/api_rights.hpp"
 #include "admin/api/api_services.hpp"
 #include "admin/api/redaction.hpp"
+#include "admin/api/upload_reader.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 
@@ -169,6 +170,8 @@ api_server::admit(const http_request& head) {
       {.call = &call, .who = may.who, .from = callers().address_of(head)}, head,
       std::move(*may.refusal));
   const bool is_authenticated = may.who.as != api_caller::kind::nobody;
+  if (call.streams_body() && is_authenticated)
+    return streamed_body;
   return call.body != nullptr && is_authenticated ? state_->body_max
                                                   : small_body;
 }
@@ -187,7 +190,10 @@ void api_server::answer(const http_request& request, const http_reply& to) {
   if (may.refusal)
     return to(refuse_request(*this, made, request, std::move(*may.refusal)));
   auto wrong = read_parameters(route, query_of(request), made);
-  if (wrong.empty())
+  if (call.streams_body())
+    made.upload = std::make_shared<upload_reader>(services_.io, request, to,
+                                                  services_.stopping);
+  else if (wrong.empty())
     wrong = read_body(call, request.body, made);
   if (!wrong.empty())
     return to(to_http(api_result::failure(400, "BAD_REQUEST", wrong)));
@@ -237,7 +243,41 @@ api_server::next api_server::answering(const http_reply& to, api_result&& x) {
   // missed the creation of the object, so it never reports one as missing.
   if (x.status == 404 && runner().lacks_quorum())
     x = to_api(ops::unknown_without_majority());
-  return [to, made = to_http(std::move(x))]() mutable { to(std::move(made)); };
+  auto source = std::exchange(x.next_part, nullptr);
+  const auto size = x.parts_size;
+  auto response = to_http(std::move(x));
+  if (source) {
+    const auto shared =
+      std::make_shared<api_result::part_source>(std::move(source));
+    response.next_part = [this, shared](const http_part_callback& done) {
+      fetch_part(shared, done);
+    };
+    response.parts_size = size;
+  }
+  return [to, made = std::move(response)]() mutable { to(std::move(made)); };
+}
+
+void api_server::fetch_part(
+  const std::shared_ptr<api_result::part_source>& source,
+  const http_part_callback& done) {
+  const auto accepted = services_.workers.submit_download([this, source, done] {
+    http_part part{.failed = true};
+    try {
+      if (auto bytes = (*source)()) {
+        const auto owner = std::make_shared<std::string>(std::move(*bytes));
+        part = {owner, *owner};
+      } else {
+        runner().log_error("api",
+                           "a download was cut off: " + bytes.error().message);
+      }
+    } catch (const std::exception& e) { // The storage layer throws.
+      runner().log_error("api",
+                         std::string{"a download was cut off: "} + e.what());
+    }
+    later([done, part] { done(part); });
+  });
+  if (!accepted)
+    done({.failed = true});
 }
 
 void api_server::dispatch(api_patient what, api_request&& request,

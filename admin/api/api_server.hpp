@@ -111,6 +111,9 @@ private:
   void wait(const api_call& route, const http_reply& to,
             std::function<next()> f);
   next answering(const http_reply& to, api_result&& x);
+  /// Has a worker make the next part of a streamed response.
+  void fetch_part(const std::shared_ptr<api_result::part_source>& source,
+                  const http_part_callback& done);
   void dispatch(api_patient what, api_request&& request, const http_reply& to);
 
   api_services& services_;

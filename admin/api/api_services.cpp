@@ -60,6 +60,7 @@ void api_services::apply_reload(const actors::mqtt_options& mqtt) {
 }
 
 void api_services::join() {
+  stopping = true;
   workers.join();
   if (consumers)
     consumers->stop_writing();

@@ -11,6 +11,7 @@
 #include "admin/operations/trace_plans.hpp"
 #include "config/sections.hpp"
 
+#include <atomic>
 #include <memory>
 #include <optional>
 
@@ -50,6 +51,7 @@ struct api_services {
   std::optional<device_asker> devices;
   std::optional<group_consumers> consumers;
 
+  std::atomic<bool> stopping{false}; ///< set by `join`, to end the uploads
   trace_scheduler traces;
   api_workers workers;
 };

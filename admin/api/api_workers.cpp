@@ -24,6 +24,8 @@ void give_way() {
 worker_pool& api_workers::pool_for(const api_call& route) {
   if (route.path == "/sso/login/ldap")
     return directory_logins_;
+  if (route.streams_body())
+    return uploads_;
   const bool is_public = route.access == api_access::anybody;
   if (route.method != api_method::get)
     return route.path.ends_with("_probe") || route.path.ends_with("/test")
@@ -44,9 +46,16 @@ base::result<void> api_workers::submit(const api_call& route,
   });
 }
 
+base::result<void> api_workers::submit_download(std::function<void()> task) {
+  return downloads_.submit([task = std::move(task)] {
+    give_way();
+    task();
+  });
+}
+
 void api_workers::join() {
-  for (auto* pool :
-       {&lookups_, &lists_, &changes_, &probes_, &logins_, &directory_logins_})
+  for (auto* pool : {&lookups_, &lists_, &changes_, &uploads_, &downloads_,
+                     &probes_, &logins_, &directory_logins_})
     pool->join();
 }
 

@@ -12,6 +12,8 @@ class api_workers {
 public:
   /// Runs the task in the route's pool, at a lower priority than MQTT.
   base::result<void> submit(const api_call& route, std::function<void()> task);
+  /// Likewise for a task that makes one part of a streamed response.
+  base::result<void> submit_download(std::function<void()> task);
   /// Waits for the accepted tasks, and refuses further ones.
   void join();
 
@@ -23,6 +25,10 @@ private:
   /// Lists and downloads. Few run at once, because they take memory and CPU.
   worker_pool lists_{4, 1'024};
   worker_pool changes_{16, 1'024};
+  /// An upload keeps its thread for as long as its client sends, so none waits.
+  worker_pool uploads_{16, 16};
+  /// Parts of streamed responses. A connection has at most one task here.
+  worker_pool downloads_{4, 4'096};
   /// Tests of connectors, actions and sources, which wait for other servers.
   worker_pool probes_{8, 64};
   /// Logins, which anybody can send, and which hash a password.

@@ -98,7 +98,7 @@ void http_connection::greet() {
 }
 
 void http_connection::look(clock::time_point now) {
-  if (state_ == state::answering)
+  if (state_ == state::answering || state_ == state::fetching)
     return;
   if (state_ == state::streaming
         ? observer_.may_continue && !observer_.may_continue()
@@ -142,6 +142,8 @@ void http_connection::receive() {
       if (self->state_ == state::streaming || self->state_ == state::draining)
         return self->receive(); // into the same place, to see the end
       self->to_ += size;
+      if (self->state_ == state::uploading)
+        return self->parse_upload();
       self->go_on();
     });
 }
@@ -190,7 +192,7 @@ bool http_connection::step() {
   return true;
 }
 
-/// @returns false: the request was refused.
+/// @returns false: the request was refused, or its handler reads the body.
 bool http_connection::take_header() {
   header_taken_ = true;
   const auto& head = parser_->get();
@@ -212,6 +214,11 @@ bool http_connection::take_header() {
     return false;
   }
   const auto most = std::get<std::uint64_t>(said);
+  if (most == http_handler::streamed_body) {
+    owes_continue_ = waits;
+    hand_over();
+    return false;
+  }
   if (length && *length > most) {
     refuse(http::error::body_limit);
     return false;
@@ -220,10 +227,8 @@ bool http_connection::take_header() {
   reads_large_body_ = most > http_handler::small_body;
   if (reads_large_body_)
     until_ = clock::now() + patience_for_body;
-  if (waits && from_ == to_) {
-    constexpr std::string_view go = "HTTP/1.1 100 Continue\r\n\r\n";
-    socket_.write_aside(go); // it would go on without
-  }
+  if (waits && from_ == to_)
+    socket_.write_aside(continue_line); // it would go on without
   return true;
 }
 
@@ -232,12 +237,15 @@ http_request http_connection::request() const {
   const auto text = [](auto of) {
     return std::string_view{of.data(), of.size()};
   };
+  const auto length = parser_->content_length();
   return {text(x.method_string()),
           text(x.target()),
           *this,
           x.body(),
           address_,
-          from_here_};
+          from_here_,
+          !parser_->is_done(),
+          length ? std::optional<std::uint64_t>{*length} : std::nullopt};
 }
 
 std::string_view http_connection::find(std::string_view name) const {
@@ -309,7 +317,9 @@ std::string http_connection::head_of(const http_answer& x, bool endless) const {
     if (version_ != 10)
       made += "Transfer-Encoding: chunked\r\n";
   } else if (has_body) {
-    made += "Content-Length: " + std::to_string(x.content().size()) + "\r\n";
+    made += "Content-Length: "
+            + std::to_string(x.parts_size.value_or(x.content().size()))
+            + "\r\n";
   }
   if (version_ == 10 && keep_alive_)
     made += "Connection: keep-alive\r\n";
@@ -320,15 +330,22 @@ std::string http_connection::head_of(const http_answer& x, bool endless) const {
 }
 
 void http_connection::answer(http_answer&& with) {
-  if (state_ != state::answering && state_ != state::reading)
+  if (state_ != state::answering && state_ != state::reading
+      && state_ != state::uploading)
     return;
   report_status(with.status);
   observer_ = {};
   answer_ = std::move(with);
-  head_ = head_of(answer_, false);
+  const bool lacks_size = answer_.next_part && !answer_.parts_size;
+  if ((parser_ && !parser_->is_done()) || (lacks_size && version_ == 10))
+    keep_alive_ = false; // The next request or response could not be found.
+  head_ = head_of(answer_, lacks_size);
   if (head_only_ || answer_.status == 204) {
     answer_.body.clear();
     answer_.fixed_body = {};
+  } else if (answer_.next_part && answer_.parts_size != std::uint64_t{0}) {
+    download_ =
+      download_progress{std::move(answer_.next_part), answer_.parts_size};
   }
   state_ = state::writing;
   sent_ = 0;
@@ -346,8 +363,13 @@ void http_connection::write() {
     return end();
   if (sent_ == head_.size() + body.size())
     return written();
-  until_ = clock::now() + patience;
+  until_ = write_deadline();
   write_rest();
+}
+
+http_connection::clock::time_point http_connection::write_deadline() const {
+  // A device stops reading while it writes its flash memory.
+  return clock::now() + (download_ ? patience_for_body : patience);
 }
 
 void http_connection::write_rest() {
@@ -363,7 +385,7 @@ void http_connection::write_rest() {
       if (error || self->state_ == state::ended)
         return self->end();
       self->sent_ += size;
-      self->until_ = clock::now() + patience;
+      self->until_ = self->write_deadline();
       if (self->sent_ < self->head_.size() + self->answer_.content().size())
         return self->write_rest();
       self->written();
@@ -379,6 +401,9 @@ void http_connection::written() {
     sent_ = 0;
     return write_rest();
   }
+  if (download_ && !download_->is_complete)
+    return fetch_part();
+  download_.reset();
   parser_.reset();
   if (!keep_alive_) {
     socket_.shutdown_send();
@@ -410,6 +435,8 @@ void http_connection::end() {
                            ? "the client did not complete its TLS handshake"
                            : socket_.trouble());
   socket_.close();
+  if (const auto done = std::exchange(upload_callback_, nullptr))
+    done(std::nullopt);
   all_.erase(shared_from_this());
 }
 

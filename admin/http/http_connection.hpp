@@ -1,12 +1,12 @@
 #pragma once
 // One connection of the HTTP listener.
 
+#include "admin/http/http_body.hpp"
 #include "admin/http/http_message.hpp"
 #include "admin/http/http_socket.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/string_body.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -30,7 +30,7 @@ public:
   /// For a request, for the next part of an answer to be taken, and for the
   /// other side to close behind the last one.
   static constexpr std::chrono::seconds patience{10};
-  /// For a body that the handler admitted.
+  /// For a body that the handler admitted, or for one part of a streamed body.
   static constexpr std::chrono::seconds patience_for_body{60};
   /// Between two requests.
   static constexpr std::chrono::seconds idle_max{75};
@@ -40,6 +40,7 @@ public:
   static constexpr std::uint32_t header_max = 8'192;
   /// Of an answer without an end that the other side has not taken.
   static constexpr std::size_t unsent_max = std::size_t{1} << 20;
+  static constexpr std::size_t upload_part_size = std::size_t{256} << 10;
 
   /// @param tls    null: it is spoken without
   /// @param place  kept while it lives
@@ -66,17 +67,29 @@ public:
   void begin(http_answer&& head) override;
   bool send(std::string&& part) override;
   void observe(http_observer&& observer) override;
+  void read_body(http_upload_callback&& done) override;
 
 private:
-  using parser =
-    boost::beast::http::request_parser<boost::beast::http::string_body>;
+  using parser = boost::beast::http::request_parser<http_body>;
+  static constexpr std::string_view continue_line =
+    "HTTP/1.1 100 Continue\r\n\r\n";
   enum class state : std::uint8_t {
     reading,
     answering, ///< the handler has the request
+    uploading, ///< the handler waits for a part of the request's body
     writing,
+    fetching,  ///< waits for a part of the response's body
     streaming, ///< an answer without an end
     draining,  ///< all is said; what still comes is passed over
     ended,
+  };
+  /// A response whose body comes from `http_answer::next_part`.
+  struct download_progress {
+    std::function<void(http_part_callback)> next_part;
+    std::optional<std::uint64_t> remaining;
+    std::shared_ptr<const void> part_owner{};
+    bool has_parts = false;
+    bool is_complete = false;
   };
 
   /// Waits for the first bytes where TLS is spoken.
@@ -93,6 +106,10 @@ private:
   void write_rest();
   void written();
   void drain();
+  void parse_upload();
+  void fetch_part();
+  void write_part(http_part&& part);
+  clock::time_point write_deadline() const;
   void report_status(unsigned status);
   http_request request() const;
   std::string_view find(std::string_view name) const override;
@@ -126,7 +143,10 @@ private:
   std::string head_;
   http_answer answer_;
   std::size_t sent_ = 0;
-  std::string stream_; ///< parts that wait while another one is written
+  std::string stream_;         ///< parts that wait while another one is written
+  bool owes_continue_ = false; ///< the client waits for status 100
+  http_upload_callback upload_callback_;
+  std::optional<download_progress> download_;
 };
 
 } // namespace troupe::admin

@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -32,7 +34,23 @@ struct http_request {
   std::string_view body;
   std::string_view address; ///< of the other side, without port
   bool from_here = false;   ///< which is this machine
+  /// The handler has admitted a streamed body, which it gets from `read_body`.
+  bool body_follows = false;
+  std::optional<std::uint64_t> content_length{};
 };
+
+/// Gets the next part of a request's body: an empty one at the end, and none if
+/// the body is cut off or malformed.
+using http_upload_callback = std::function<void(std::optional<std::string>)>;
+
+/// A part of a response's body. One without bytes ends the body.
+struct http_part {
+  std::shared_ptr<const void> owner{}; ///< keeps `bytes` alive
+  std::string_view bytes{};
+  bool failed = false; ///< The connection is closed in the middle of the body.
+};
+/// To be called once, on the thread of the connection.
+using http_part_callback = std::function<void(http_part)>;
 
 struct http_answer {
   unsigned status = 200;
@@ -43,6 +61,10 @@ struct http_answer {
   /// In place of `body`, if it is not null: bytes that live as long as the
   /// program.
   std::string_view fixed_body{};
+  /// In place of `body`: is called whenever the client has taken the last part.
+  std::function<void(http_part_callback)> next_part{};
+  /// The size of all parts, if it is known. Otherwise they are sent as chunks.
+  std::optional<std::uint64_t> parts_size{};
 
   std::string_view content() const {
     return fixed_body.data() != nullptr ? fixed_body : std::string_view{body};
@@ -70,6 +92,8 @@ public:
   virtual bool send(std::string&& part) = 0;
   /// Before `answer` or `begin`.
   virtual void observe(http_observer&& /*observer*/) {}
+  /// Reads one part of a streamed body, before `answer`.
+  virtual void read_body(http_upload_callback&& done) { done(std::nullopt); }
 };
 
 /// Where an answer goes; keeps nobody alive, so it may outlive the server.
@@ -91,6 +115,12 @@ public:
     if (const auto x = to_.lock())
       x->observe(std::move(observer));
   }
+  void read_body(http_upload_callback&& done) const {
+    if (const auto x = to_.lock())
+      x->read_body(std::move(done));
+    else
+      done(std::nullopt);
+  }
   /// False: whoever asked has gone.
   bool waits() const { return !to_.expired(); }
   bool send(std::string&& part) const {
@@ -107,6 +137,9 @@ class http_handler {
 public:
   /// Bytes of a body that nobody has to admit.
   static constexpr std::uint64_t small_body = 4'096;
+  /// As the result of `admit`: `answer` is called at once, and reads the body.
+  static constexpr std::uint64_t streamed_body =
+    std::numeric_limits<std::uint64_t>::max();
 
   virtual ~http_handler() = default;
   /// The header of a request is there, and its body is not, wholly or in part.
