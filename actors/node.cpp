@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/listener.hpp"
+#include "actors/devices/device_hub.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/supervisor.hpp"
@@ -60,6 +61,8 @@ node::node(node_options options, log_sink log) : started_(options.world.now()) {
               caf::timespan{std::chrono::seconds{1}});
   system_ = std::make_unique<caf::actor_system>(config_);
   shared_ = std::make_unique<shared_state>(*system_, options, std::move(log));
+  if (storage_) // The state machines of the shards need it.
+    shared_->times = &storage_->times();
   const auto& dials = shared_->options.actors;
   for (std::size_t i = 0; i < dials.reactors; ++i) {
     net::reactor_options x;
@@ -139,8 +142,8 @@ void node::end_without_threads() {
 }
 
 void node::start() {
+  shared_->devices->catalog.follow(*shared_);
   if (storage_) {
-    shared_->times = &storage_->times();
     shared_->index.exact_durable().reserve(
       estimated_exact_filters(storage_->state(), shared_->shard_actors.size()));
     for (auto* x : shared_->shard_actors)

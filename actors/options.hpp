@@ -8,6 +8,8 @@
 #include "actors/observation/slow_subscriptions.hpp"
 #include "actors/routing/work_slice.hpp"
 #include "base/cluster_version.hpp"
+#include "devices/options.hpp"
+#include "devices/schema_check.hpp"
 #include "shard/log/replicated_log.hpp"
 #include "shard/time_base.hpp"
 #include "storage/running.hpp"
@@ -177,6 +179,9 @@ struct node_options {
     std::make_shared<access_control>();
   admission_options admission;
   observation_options observation;
+  devices::device_options device_limits{};
+  /// Empty: shadows are not checked. All replicas must have the same one.
+  devices::schema_compiler compile_schema{};
   std::filesystem::path trace_directory;  ///< empty: there are no traces
   std::optional<storage_options> storage; ///< none: memory only
   /// Called on any thread when a part has failed that all clients need; does

@@ -42,6 +42,8 @@ struct account {
   std::int64_t expires_at_ms = 0;
   /// If false, the client stays connected, and `login_acl` denies everything.
   bool disconnect_after_expire = true;
+  /// The `login_version` of a registered device; 0 for all other clients.
+  std::uint64_t device_login = 0;
 };
 
 struct authentication_answer {

@@ -16,7 +16,7 @@ inline constexpr cluster_version first_cluster_version = 5;
 inline constexpr cluster_version oldest_cluster_version = 5;
 /// Each change that adds a peer message, a command or a field takes the next
 /// number, and so does each fix that changes the result of a command.
-inline constexpr cluster_version newest_cluster_version = 7;
+inline constexpr cluster_version newest_cluster_version = 8;
 
 /// Something that must not be used before a cluster version.
 struct feature {
@@ -37,6 +37,7 @@ inline constexpr feature access_backends{"storing an access back end", 7};
 inline constexpr feature tenants{"a tenant", 7};
 inline constexpr feature operator_logins{"this login method", 7};
 inline constexpr feature sm3_hashes{"storing an SM3 hash", 7};
+inline constexpr feature devices{"device management", 8};
 } // namespace features
 
 } // namespace troupe::base

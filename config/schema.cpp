@@ -4,6 +4,7 @@
 #include "config/fields_auth.hpp"
 #include "config/fields_cluster.hpp"
 #include "config/fields_dashboard.hpp"
+#include "config/fields_devices.hpp"
 #include "config/fields_listeners.hpp"
 #include "config/fields_mqtt.hpp"
 #include "config/fields_node.hpp"
@@ -328,6 +329,11 @@ schema_data make_schema() {
   add<ssl_options>(all, "https.ssl_options",
                    [](auto& s, name) -> auto& { return s.https_tls; },
                    {"peer_cert_as_", "handshake_timeout"});
+  add<devices>(
+    all, "devices", [](auto& s, name) -> auto& { return s.devices; });
+  add<device_files>(
+    all, "devices.files",
+    [](auto& s, name) -> auto& { return s.device_files; });
   add<api_key>(
     all, "api_key", [](auto& s, name) -> auto& { return s.api_key; });
   add<log>(

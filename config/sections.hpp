@@ -342,6 +342,26 @@ struct https {
   address bind{"127.0.0.1", 18084};
 };
 
+/// `[devices]`
+struct devices {
+  std::optional<rate> request_rate = rate{20, 1s};
+  std::uint32_t max_open_jobs = 200;
+  milliseconds job_retention = 2'160h;
+  byte_size import_max_size = 256_MB;
+};
+
+/// `[devices.files]`: firmware files and their listener.
+struct device_files {
+  bool enable = false;
+  address bind{"127.0.0.1", 18085};
+  bool tls = false;
+  std::string public_url; ///< empty: the listener's address
+  std::uint32_t max_connections = 1'024;
+  milliseconds url_lifetime = 1h;
+  byte_size upload_rate = 8_MB; ///< per second
+  byte_size max_total_size = 4'096_MB;
+};
+
 /// `[api_key]`: programs that use the HTTP API.
 struct api_key {
   std::string bootstrap_file;     ///< empty: none
@@ -433,6 +453,8 @@ struct settings {
   config::http http;
   config::https https;
   config::ssl_options https_tls; ///< `[https.ssl_options]`
+  config::devices devices;
+  config::device_files device_files; ///< `[devices.files]`
   config::api_key api_key;
   config::log log;
   config::ctl ctl;

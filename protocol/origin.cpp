@@ -19,6 +19,8 @@ enum class part : std::uint8_t {
   serial,
   clock_lead,
   attributes,
+  device_tenant,
+  device_gateway,
 };
 
 void put(std::string& to, part what, std::string_view text) {
@@ -92,6 +94,9 @@ std::string encode_origin(const origin& x) {
   put_number(made, part::clock_lead,
              static_cast<std::uint64_t>(x.clock_lead_ms));
   put_known(part::attributes, x.attributes);
+  if (x.device_tenant)
+    put(made, part::device_tenant, *x.device_tenant);
+  put_known(part::device_gateway, x.device_gateway);
   return made;
 }
 
@@ -130,6 +135,12 @@ origin decode_origin(std::string_view bytes) noexcept {
       break;
     case part::attributes:
       made.attributes = *text;
+      break;
+    case part::device_tenant:
+      made.device_tenant = text;
+      break;
+    case part::device_gateway:
+      made.device_gateway = *text;
       break;
     case part::serial:
       made.serial = number_of(*text);

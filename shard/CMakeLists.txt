@@ -1,6 +1,6 @@
 troupe_schemas(troupe_records common.capnp log.capnp state.capnp)
 
-troupe_library(shard DEPENDS troupe::protocol troupe::storage)
+troupe_library(shard DEPENDS troupe::protocol troupe::storage troupe::devices)
 target_link_libraries(troupe_shard PRIVATE troupe_records)
 troupe_batch(troupe_shard log/local_log.cpp log/members.cpp log/memory_log.cpp
   log/raft_records.cpp log_decode.cpp log_encode.cpp state/approximate_set.cpp

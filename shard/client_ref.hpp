@@ -57,4 +57,17 @@ struct client_ref {
   friend bool operator==(const client_ref&, const client_ref&) = default;
 };
 
+/// Names a client within one incarnation of its node.
+constexpr std::uint64_t connection_number(const client_ref& x) noexcept {
+  return std::uint64_t{x.slot} << 32 | std::uint64_t{x.generation} << 16
+         | x.reactor;
+}
+/// The inverse of `connection_number`.
+constexpr client_ref connection_at(std::uint64_t number,
+                                   node_life life) noexcept {
+  return {static_cast<std::uint32_t>(number >> 32),
+          static_cast<std::uint16_t>(number >> 16),
+          static_cast<std::uint16_t>(number), life};
+}
+
 } // namespace troupe::shard

@@ -9,6 +9,11 @@
 #include <optional>
 #include <variant>
 
+namespace troupe::devices {
+struct change;
+struct requester;
+} // namespace troupe::devices
+
 namespace troupe::shard {
 
 /// A PUBLISH whose topic hashes to the shard.
@@ -33,6 +38,10 @@ struct publish_command {
   /// In a cluster: the number under which a leader may have relayed the message
   /// without the log; else 0. Such a message has no delay and no `inbound`.
   std::uint64_t relayed_as = 0;
+  /// If set, the message is a shadow or job request, and this is the shard of
+  /// its device. The shard publishes the answers instead of the message, which
+  /// is `logged` and has no delay.
+  std::shared_ptr<const devices::requester> requester{};
 };
 
 /// A CONNECT asks to own the session of a Client Identifier.
@@ -366,6 +375,12 @@ struct checksum_command {
   std::uint64_t round = 0; ///< chosen by the node that compares the results
 };
 
+/// Changes the shard's devices, shadows, jobs or files.
+struct device_command {
+  std::shared_ptr<const devices::change> change; ///< not null
+  client_ref who{}; ///< waits for a `devices::reply`; may be nobody
+};
+
 struct boxed_command;
 
 /// A command that another shard's state led to. It is sent until it is known
@@ -415,7 +430,7 @@ using command = std::variant<
   owner_silent_command, give_up_command, exclusive_command, fence_command,
   settled_command, group_failure_command, remove_delayed_command,
   node_slow_command, version_command, checksum_command, node_behind_command,
-  fetch_read, retained_read>;
+  device_command, fetch_read, retained_read>;
 
 struct boxed_command {
   command what;
@@ -451,6 +466,21 @@ void for_each_shard_of(std::string_view filter, std::size_t shards, F&& f) {
   else
     for (std::size_t i = 0; i < shards; ++i)
       f(static_cast<std::uint16_t>(i));
+}
+
+/// The shard that publishes a device's answers on exactly this topic, unless it
+/// is the topic's own shard (ADR 34).
+std::optional<std::uint16_t> answering_shard_of(std::string_view filter,
+                                                std::size_t shards) noexcept;
+
+/// Calls `f(std::uint16_t)` for each shard that may publish a message for
+/// `filter`.
+template <class F>
+void for_each_source_of(std::string_view filter, std::size_t shards, F&& f) {
+  for_each_shard_of(filter, shards, f);
+  if (filter.starts_with('$'))
+    if (const auto answering = answering_shard_of(filter, shards))
+      f(*answering);
 }
 
 } // namespace troupe::shard

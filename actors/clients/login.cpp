@@ -239,6 +239,7 @@ login::objection login::take_account_of(const auth::account& who,
   account_->version = who.version;
   account_->tenant = who.tenant;
   account_->login_acl = who.login_acl;
+  account_->device_login = who.device_login;
   account_->expires_at_ms = who.expires_at_ms;
   account_->disconnect_after_expire = who.disconnect_after_expire;
   return std::nullopt;

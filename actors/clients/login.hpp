@@ -40,6 +40,8 @@ struct client_account {
   std::shared_ptr<const auth::acl> login_acl; ///< null: none
   /// Milliseconds since 1970; 0: never, or the expiry has been handled.
   std::int64_t expires_at_ms = 0;
+  /// The `login_version` of a registered device; 0 for all other clients.
+  std::uint64_t device_login = 0;
   bool disconnect_after_expire = true;
   bool login_acl_expired = false;
 

@@ -2,6 +2,7 @@
 // The queries about a shard's state, and their answers.
 
 #include "actors/operations/client_messages.hpp"
+#include "devices/changes.hpp"
 #include "shard/client_ref.hpp"
 #include "shard/state/rows.hpp"
 
@@ -12,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -145,6 +147,47 @@ struct backlogs_query {
   using answer = largest_backlogs;
 };
 
+// The next four queries need `features::devices`. `device_store` asks them.
+
+struct device_values {
+  /// For the first keys, and for at least one; nullopt: there is no such row.
+  std::vector<std::optional<std::string>> values{};
+};
+struct device_values_query {
+  using answer = device_values;
+  std::vector<std::string> keys{}; ///< see devices/row_keys.hpp
+};
+
+struct device_row_page {
+  std::vector<std::pair<std::string, std::string>> rows{}; ///< by key
+  std::string next{}; ///< the next `after`; empty at the end
+};
+struct device_scan_query {
+  using answer = device_row_page;
+  std::vector<std::string> prefixes{}; ///< ascending
+  std::string after{};
+  std::size_t limit = page_limits::examined_rows;
+};
+
+struct device_status {
+  devices::device_counts counts{};
+  /// The nodes that have ended, and on which devices are still online.
+  std::vector<devices::node_run> lost{};
+};
+struct device_status_query {
+  using answer = device_status;
+};
+
+/// The durable subscriptions whose answers another shard publishes.
+struct answer_hold_page {
+  std::vector<devices::held_filter> rows{};
+  std::string next{}; ///< the next `after`; empty at the end
+};
+struct answer_holds_query {
+  using answer = answer_hold_page;
+  std::string after{};
+};
+
 /// The replica could not read its disk.
 struct query_failure {
   std::string message;
@@ -152,10 +195,12 @@ struct query_failure {
 
 using shard_query =
   std::variant<status_query, session_query, sessions_query, users_query,
-               delayed_query, groups_query, backlogs_query>;
+               delayed_query, groups_query, backlogs_query, device_values_query,
+               device_scan_query, device_status_query, answer_holds_query>;
 using shard_answer =
   std::variant<shard_status, session_answer, session_page, session_users,
-               delayed_page, group_page, largest_backlogs, query_failure>;
+               delayed_page, group_page, largest_backlogs, device_values,
+               device_row_page, device_status, answer_hold_page, query_failure>;
 using shard_answer_ptr = std::shared_ptr<shard_answer>;
 /// Is called on the shard's reactor, with null if the shard is unavailable.
 using query_callback = std::function<void(shard_answer_ptr)>;

@@ -1,6 +1,7 @@
 #include "actors/routing/shared_state.hpp"
 
 #include "actors/clients/connection.hpp"
+#include "actors/devices/device_hub.hpp"
 #include "actors/routing/reactor.hpp"
 
 namespace troupe::actors {
@@ -25,7 +26,8 @@ shared_state::shared_state(caf::actor_system& actors,
            [this](const std::shared_ptr<const trace_set>& now) {
              for (auto& x : reactors)
                x->post([on = x.get(), now] { on->set_traces(now); });
-           }) {}
+           }),
+    devices(std::make_unique<device_hub>(settings.device_limits)) {}
 
 shared_state::~shared_state() = default;
 

@@ -28,6 +28,7 @@
 
 namespace troupe::actors {
 
+class device_hub;
 class reactor;
 class shard_actor;
 
@@ -101,6 +102,9 @@ struct shared_state {
   drain_gate drain;
   exclusive_filters exclusive;
   tenant_table tenants;
+  const std::unique_ptr<device_hub> devices;
+  /// There is a kind of device. Otherwise, clients never reach the registry.
+  std::atomic<bool> has_devices{false};
 
   std::atomic<std::size_t> connections{0};
   std::atomic<bool> stopping{false};

@@ -40,11 +40,6 @@ void put_time_first(std::vector<shard::command>& next) {
     std::rotate(next.begin(), end, end + 1);
 }
 
-std::uint64_t fence_key(const client_ref& x) noexcept {
-  return std::uint64_t{x.slot} << 32 | std::uint64_t{x.generation} << 16
-         | x.reactor;
-}
-
 bool is_client_publish(const shard::command& x) {
   const auto* publish = std::get_if<shard::publish_command>(&x);
   return publish != nullptr && publish->publisher;
@@ -122,12 +117,12 @@ void proposer::drop(std::vector<shard::command>& from, Predicate which) {
 bool proposer::is_fenced(const shard::command& x) const {
   const auto* its = std::get_if<shard::publish_command>(&x);
   return its != nullptr && its->publisher
-         && fenced_.contains(fence_key(its->publisher));
+         && fenced_.contains(shard::connection_number(its->publisher));
 }
 
 void proposer::fence(client_ref former) {
   ++fences_;
-  fenced_[fence_key(former)] = reactor_.now() + fence_duration;
+  fenced_[shard::connection_number(former)] = reactor_.now() + fence_duration;
   drop(gathered_, [this](const shard::command& x) { return is_fenced(x); });
 }
 

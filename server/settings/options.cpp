@@ -1,5 +1,6 @@
 #include "server/settings/options.hpp"
 
+#include "server/devices/kind_sync.hpp"
 #include "server/settings/listeners.hpp"
 
 #include <algorithm>
@@ -152,6 +153,16 @@ node_options_of(const config::settings& from,
   }
   to.trace_directory = std::filesystem::path{from.node.data_dir} / "trace";
   to.observation = observation_of(from);
+  const auto rate = from.devices.request_rate.value_or(config::rate{});
+  to.device_limits = {rate.count,
+                      rate.per,
+                      from.devices.max_open_jobs,
+                      from.devices.job_retention,
+                      from.device_files.url_lifetime,
+                      from.device_files.upload_rate.count,
+                      from.device_files.max_total_size.count,
+                      from.devices.import_max_size.count};
+  to.compile_schema = &compile_shadow_schema;
   to.listeners = std::move(listeners);
   to.sys_message_interval =
     from.sys_topics.sys_msg_interval.value_or(config::milliseconds{0});

@@ -14,9 +14,10 @@ import sys
 ROWS = [["cli"],
         ["admin"],
         ["server"],
-        ["cluster", "rules", "devices"],
+        ["cluster", "rules"],
         ["actors"],
         ["shard", "auth"],
+        ["devices"],
         ["config", "storage", "net"],
         ["protocol", "base"]]
 ROW_OF = {folder: number for number, row in enumerate(ROWS) for folder in row}

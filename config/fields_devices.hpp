@@ -1,0 +1,76 @@
+#pragma once
+
+#include "config/field.hpp"
+#include "config/sections.hpp"
+
+/// @file
+/// The settings of device management.
+namespace troupe::config {
+
+template <>
+inline constexpr std::string_view about<devices> =
+  "Registered devices, their shadows and their jobs.";
+
+template <>
+inline const auto fields<devices> = field_list{
+  field{&devices::request_rate, "request_rate", reload::cold,
+        "Rate limit for the shadow and job requests of one device, per node. "
+        "Further requests are rejected.",
+        "infinity"},
+  field{&devices::max_open_jobs,
+        "max_open_jobs",
+        {1, 10'000, "jobs"},
+        reload::cold,
+        "Maximum number of jobs that are running or paused. Further jobs are "
+        "refused."},
+  field{&devices::job_retention,
+        "job_retention",
+        {1s, 87'600h},
+        reload::cold,
+        "How long a job and its executions are kept after the job has ended."},
+  field{&devices::import_max_size,
+        "import_max_size",
+        {1_MB, 4'096_MB},
+        reload::cold,
+        "Largest CSV file that an import accepts."}};
+
+template <>
+inline constexpr std::string_view about<device_files> =
+  "Firmware files, and the listener from which devices download them.";
+
+template <>
+inline const auto fields<device_files> = field_list{
+  field{&device_files::enable, "enable", reload::cold,
+        "Whether the listener is opened. Jobs can refer to files only if it is "
+        "open or `devices.files.public_url` is set."},
+  field{
+    &device_files::bind, "bind", reload::cold,
+    "Address and port to listen on, in the same form as for MQTT listeners."},
+  field{&device_files::tls, "tls", reload::cold,
+        "Whether the listener uses HTTPS; `https.ssl_options` has its "
+        "certificate."},
+  field{&device_files::public_url, "public_url", reload::cold,
+        "The URL under which devices reach the listener, such as that of a "
+        "load balancer. By default it is the listener's address."},
+  field{&device_files::max_connections,
+        "max_connections",
+        {1, 1'000'000, "connections"},
+        reload::cold,
+        "Maximum number of connections to the listener."},
+  field{&device_files::url_lifetime,
+        "url_lifetime",
+        {1s, 168h},
+        reload::cold,
+        "How long a signed URL is valid."},
+  field{&device_files::upload_rate,
+        "upload_rate",
+        {64_KB, 1'024_MB},
+        reload::cold,
+        "How many bytes per second this node writes of uploaded files."},
+  field{&device_files::max_total_size,
+        "max_total_size",
+        {1_MB, 1'048'576_MB},
+        reload::cold,
+        "Maximum size of all files together. Further uploads are refused."}};
+
+} // namespace troupe::config

@@ -1,0 +1,3 @@
+# troupe::net has the compiled part of Boost.JSON.
+troupe_library(devices DEPENDS troupe::protocol troupe::base troupe::net)
+troupe_batch(troupe_devices topics.cpp)

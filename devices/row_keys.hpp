@@ -1,0 +1,58 @@
+#pragma once
+// The keys of device rows within their shard; see docs/formats/devices.md.
+
+#include "devices/execution.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace troupe::devices {
+
+/// The first byte of a key. Each part that follows begins with a zero byte.
+enum class row_kind : char {
+  device = 'd',          ///< name
+  shadow = 's',          ///< device, shadow
+  execution = 'e',       ///< device, job
+  group_index = 'g',     ///< group, device
+  kind_index = 'k',      ///< kind, device
+  online_index = 'n',    ///< generation and life, device
+  execution_index = 'x', ///< job, status, device
+  group_counts = 'G',    ///< group
+  kind_counts = 'K',     ///< tenant, kind
+  pair_counts = 'P',     ///< kind, group
+  kind_policy = 'r',     ///< kind
+  job_plan = 'j',        ///< job
+  job_progress = 'p',    ///< job
+  file_part = 'f',       ///< file, index
+  totals = 't',
+};
+
+template <class... Parts>
+std::string row_key(row_kind kind, const Parts&... parts) {
+  std::string key(1, static_cast<char>(kind));
+  (key.append(1, '\0').append(parts), ...);
+  return key;
+}
+/// The beginning of all keys with these first parts.
+template <class... Parts>
+std::string row_prefix(row_kind kind, const Parts&... parts) {
+  return row_key(kind, parts...) + '\0';
+}
+/// The last part of a key, which is the device in all indexes.
+inline std::string_view last_part(std::string_view key) noexcept {
+  return key.substr(key.rfind('\0') + 1);
+}
+
+// The parts that are not text:
+inline std::string key_part(execution_status status) {
+  return std::to_string(static_cast<unsigned>(status));
+}
+inline std::string key_part(const node_run& node) {
+  return std::to_string(node.generation) + '.' + std::to_string(node.life);
+}
+inline std::string file_part_key(std::string_view file, std::uint32_t index) {
+  return row_key(row_kind::file_part, file, std::to_string(index));
+}
+
+} // namespace troupe::devices

@@ -1,0 +1,17 @@
+#pragma once
+// How a shard checks a shadow against a schema. The validator belongs to the
+// rule engine, which is a higher layer, so the server passes it in.
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+namespace troupe::devices {
+
+/// Whether a JSON text conforms to one schema. It does not throw, and its
+/// result depends on nothing but the schema and the text.
+using schema_check = std::function<bool(std::string_view json)>;
+/// Compiles a JSON Schema. It does not throw.
+using schema_compiler = std::function<schema_check(const std::string& source)>;
+
+} // namespace troupe::devices

@@ -1,0 +1,30 @@
+#pragma once
+// Copies kinds and their schemas from the cluster metadata into the shards.
+
+#include "base/result.hpp"
+#include "devices/device.hpp"
+#include "devices/schema_check.hpp"
+
+#include <string>
+#include <string_view>
+
+namespace troupe::actors {
+struct shared_state;
+} // namespace troupe::actors
+
+namespace troupe::server {
+
+/// Fails with `invalid` unless the schema registry has a JSON Schema of that
+/// name.
+base::result<void> check_kind_schema(const actors::shared_state& node,
+                                     const std::string& name);
+
+/// Returns when all shards have the kind as this node's catalog has it. If that
+/// fails, `device_service` repeats it. It blocks.
+base::result<void> sync_kind(actors::shared_state& node, std::string_view name);
+
+/// A `devices::schema_compiler`. Its checks count steps instead of time, so all
+/// replicas give up at the same point.
+devices::schema_check compile_shadow_schema(const std::string& source);
+
+} // namespace troupe::server
