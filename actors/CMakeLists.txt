@@ -78,3 +78,4 @@ troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sen
 troupe_batch(troupe_actors operations/cluster_versions.cpp shards/replica_checksums.cpp)
 troupe_batch(troupe_actors operations/backlogs.cpp operations/shard_queries.cpp
   shards/query_runner.cpp shards/remote_users.cpp)
+troupe_batch(troupe_actors devices/presence_log.cpp)

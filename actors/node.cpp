@@ -219,6 +219,7 @@ void node::stop() {
     for (auto* x : all)
       x->handle(kick{protocol::reason_code::server_shutting_down});
   });
+  shared_->devices->presence.propose_soon(*shared_);
   // Releases and wills pass the shards before these end. The last nodes of a
   // cluster to stop have no majority for that; when nodes start again, the
   // others hear that the earlier life is over.

@@ -1,3 +1,4 @@
 # troupe::net has the compiled part of Boost.JSON.
 troupe_library(devices DEPENDS troupe::protocol troupe::base troupe::net)
 troupe_batch(troupe_devices topics.cpp)
+troupe_batch(troupe_devices events.cpp)

@@ -18,6 +18,15 @@ constexpr std::string_view name_of(device_event event) noexcept {
   return names[static_cast<std::size_t>(event)];
 }
 
+inline constexpr std::array device_events{
+  device_event::online, device_event::offline, device_event::missing,
+  device_event::changed};
+
+constexpr std::string_view name_of(presence_status status) noexcept {
+  constexpr std::array<std::string_view, 3> names{"never", "online", "offline"};
+  return names[static_cast<std::size_t>(status)];
+}
+
 /// The name in a rule's FROM, and the `origin::subject` of the event.
 inline std::string event_subject(device_event event) {
   return std::string{"$events/device/"}.append(name_of(event));

@@ -223,6 +223,11 @@ private:
   void note_claim(bool is_confirmed);
   void claim_committed(const shard::claim_granted& grant);
   void claim_lost();
+  /// Publishes and logs that a client is connected, once its claim is
+  /// committed.
+  void report_start(bool session_present);
+  /// Logs the presence of a registered device. Other clients have none.
+  void report_presence(bool online, std::string_view reason);
   /// Publishes and logs that the connection of a client with a session ends.
   void report_end(const ending& why);
   // connection_access.cpp

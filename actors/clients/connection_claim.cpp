@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/devices/device_hub.hpp"
 #include "protocol/hash.hpp"
 #include "shard/rules.hpp"
 
@@ -30,7 +31,7 @@ void connection::claim_committed(const shard::claim_granted& grant) {
   session_->confirm_claim(grant);
   note_claim(true);
   // If this node dies from now on, another one reports the client's end.
-  here().shared().news.connected(here(), *this, false);
+  report_start(false);
   if (!has_waited)
     return;
   if (giving_way_)
@@ -46,6 +47,25 @@ void connection::claim_lost() {
         "taken over by another connection");
 }
 
+void connection::report_start(bool session_present) {
+  here().shared().news.connected(here(), *this, session_present);
+  report_presence(true, {});
+}
+
+void connection::report_presence(bool online, std::string_view reason) {
+  if (account().device_login == 0)
+    return;
+  auto& node = here().shared();
+  node.devices->presence.report(
+    here(), {.name = session_->client_id(),
+             .online = online,
+             .order = node.clustered() ? session_->epoch() : 0,
+             .login_version = account().device_login,
+             .connection = shard::connection_number(self_),
+             .at_ms = node.options.world.wall_ms(),
+             .detail = online ? remote().address() : std::string{reason}});
+}
+
 void connection::report_end(const ending& why) {
   // The client is connected elsewhere, and must not appear to be offline.
   if (claim_ == claim_state::lost)
@@ -53,6 +73,8 @@ void connection::report_end(const ending& why) {
   auto& news = here().shared().news;
   if (claim_ != claim_state::committed)
     news.connected(here(), *this, false);
+  else // Only an epoch orders the presence against that of other connections.
+    report_presence(false, why.word);
   news.disconnected(here(), *this, why);
 }
 

@@ -383,7 +383,7 @@ void connection::begin_session(const shard::claim_granted& grant) {
   if (grant.epoch == 0 && here().shared().clustered())
     claim_ = claim_state::early;
   else
-    here().shared().news.connected(here(), *this, grant.session_present);
+    report_start(grant.session_present);
   if (here().rules_want(rule_event::client_connack))
     report_connack(here(), *this, *over, reason_code::success);
   if (here().rules_want(rule_event::client_connected))

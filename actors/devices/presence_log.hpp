@@ -3,19 +3,33 @@
 
 #include "base/result.hpp"
 #include "devices/changes.hpp"
+#include "net/timing_wheel.hpp"
+
+#include <mutex>
+#include <vector>
 
 namespace troupe::actors {
 
 class reactor;
 struct shared_state;
 
-/// Gathers the presence changes of all reactors of a node in their order, and
-/// proposes them in batches. Thread-safe.
-class presence_log {
+/// Gathers the presence changes of all reactors of a node in their order. The
+/// first reactor proposes them in batches, so the shards get that order too.
+class presence_log final : private net::timing_wheel::timer {
 public:
   /// Called on the connection's reactor. The end of a connection is reported
   /// before its session is released.
   void report(reactor& on, devices::presence_change&& change);
+  /// Has the gathered changes proposed now. For any thread; it does not wait.
+  void propose_soon(shared_state& node);
+
+private:
+  void on_timer() override { propose(*timer_node_); }
+  void propose(shared_state& node);
+
+  std::mutex mutex_; ///< guards `gathered_`
+  std::vector<devices::presence_change> gathered_;
+  shared_state* timer_node_ = nullptr; ///< belongs to the first reactor
 };
 
 /// Sets the devices offline that are online on a node that has ended. It

@@ -21,13 +21,18 @@ enum class rule_event : std::uint8_t {
   session_unsubscribed,
   alarm_activated,
   alarm_deactivated,
+  // Shards store these themselves. They are in the order of `device_event`.
+  device_online,
+  device_offline,
+  device_missing,
+  device_changed,
 };
-inline constexpr std::size_t rule_event_count = 14;
+inline constexpr std::size_t rule_event_count = 18;
 
 /// A bit for each event.
-using rule_events = std::uint16_t;
+using rule_events = std::uint32_t;
 constexpr rule_events bit_of(rule_event x) noexcept {
-  return static_cast<rule_events>(1U << static_cast<unsigned>(x));
+  return 1U << static_cast<unsigned>(x);
 }
 
 } // namespace troupe::actors

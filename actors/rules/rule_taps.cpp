@@ -64,6 +64,10 @@ std::string_view topic_of(rule_event x) noexcept {
     "$events/session/unsubscribed",
     "$events/sys/alarm_activated",
     "$events/sys/alarm_deactivated",
+    "$events/device/online",
+    "$events/device/offline",
+    "$events/device/missing",
+    "$events/device/changed",
   };
   return all[static_cast<std::size_t>(x)];
 }

@@ -128,6 +128,10 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
   after.modified_ms = port_.wall_ms();
   after.created_ms = is_new ? after.modified_ms : x.before.created_ms;
   if (after.of == subject::rule) {
+    // A node with the previous program could not read such a rule.
+    if (!inputs{after.from}.device_events().empty())
+      if (const auto usable = port_.require_devices(); !usable)
+        throw refusal{refusal::kind::needs_finalize, usable.error().message};
     plan_holds(after, x.before);
   } else if (!is_of_schema_registry(after.of) && (after.enabled() || is_new)) {
     try_to_make(after, connector_of(after)); // a broken one can be disabled

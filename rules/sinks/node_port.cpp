@@ -1,5 +1,7 @@
 #include "rules/sinks/node_port.hpp"
 
+#include "actors/devices/device_hub.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/outside_messages.hpp"
 #include "actors/operations/shard_queries.hpp"
 #include "actors/rules/origins.hpp"
@@ -217,6 +219,14 @@ std::int64_t node_port::received_ms(const protocol::message& of) const {
 
 protocol::origin node_port::new_origin() const {
   return actors::new_origin(node_.shared(), now());
+}
+
+std::string node_port::device_group_path(std::string_view id) const {
+  return node_.shared().devices->catalog.path_of(id);
+}
+
+base::result<void> node_port::require_devices() const {
+  return actors::require_feature(node_.shared(), base::features::devices);
 }
 
 std::string_view node_port::node_name() const { return node_.options().name; }

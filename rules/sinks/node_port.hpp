@@ -41,10 +41,13 @@ public:
   protocol::origin new_origin() const override;
   void log(bool warning, std::string_view cause,
            std::string_view text) override;
+  std::string device_group_path(std::string_view id) const override;
   rule_trace trace_of(const std::string& rule) override;
 
   std::string_view node_name() const;
   bool clustered() const;
+  /// Fails until the cluster's version has the feature `devices`.
+  base::result<void> require_devices() const;
   std::int64_t wall_ms() const;
   /// Now, as `received_ms` counts.
   std::int64_t shard_ms() const;

@@ -150,6 +150,8 @@ bool rule_set::add_taps(actors::rule_taps& to) const {
       continue;
     auto filters = x.running->from.topics;
     filters.push_back(shard::own_filter(id));
+    for (const auto one : x.running->from.device_events())
+      filters.push_back(devices::event_filter(one));
     to.add({x.tap, shard::own_topic(id), x.running->from.events,
             x.defined.settings.at("store_qos0").as_bool()},
            filters);

@@ -41,6 +41,8 @@ void parser::check_nesting(std::size_t levels, std::size_t offset) const {
 }
 
 void parser::resolve_call(expression& site) {
+  if (!allows_jq_ && site.name == "jq")
+    tokens_.refuse(site.offset, "jq is only for rules; use a path instead");
   site.callee = find_function(site.name);
   if (site.callee == nullptr)
     tokens_.refuse(site.offset, why_unknown(site.name));

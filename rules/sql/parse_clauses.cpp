@@ -54,6 +54,13 @@ void parser::read_statement() {
         : "separate topics by commas, and start a condition with WHERE");
 }
 
+void parser::read_condition() {
+  allows_jq_ = false;
+  tree_.where = read_expression();
+  if (tokens_.next().kind != token_kind::end)
+    tokens_.refuse_next("the end", "join conditions by AND or OR");
+}
+
 void parser::read_foreach() {
   tree_.fields = read_fields();
   auto& collection = tree_.collection.emplace(std::move(tree_.fields.back()));

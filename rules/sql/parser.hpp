@@ -16,6 +16,7 @@ public:
       tokens_{tree.source, tree.texts} {}
 
   void read_statement();
+  void read_condition();
 
 private:
   // parse_clauses.cpp
@@ -65,6 +66,7 @@ private:
   lexer tokens_;
   std::size_t nesting_ = 0;
   std::size_t compiled_ = 0; ///< regular expressions and programs of jq
+  bool allows_jq_ = true;
 };
 
 } // namespace troupe::rules::sql

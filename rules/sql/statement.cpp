@@ -33,6 +33,17 @@ statement statement::parse(std::string_view sql) {
   return statement{std::move(tree)};
 }
 
+statement statement::parse_condition(std::string_view condition) {
+  if (condition.size() > source_max)
+    throw syntax_error{condition, source_max,
+                       "a condition has at most " + std::to_string(source_max)
+                         + " bytes"};
+  auto tree = std::make_shared<syntax_tree>();
+  tree->source = condition;
+  parser{*tree}.read_condition();
+  return statement{std::move(tree)};
+}
+
 const std::vector<std::string>& statement::from() const noexcept {
   return tree_->from;
 }

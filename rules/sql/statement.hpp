@@ -67,6 +67,10 @@ public:
   /// Waits for another process if the statement calls `jq`; so does `evaluate`.
   /// @throws syntax_error
   static statement parse(std::string_view sql);
+  /// Parses what would follow WHERE, as a statement without fields and topics.
+  /// It may not call `jq`, so neither this nor `evaluate` starts a process.
+  /// @throws syntax_error
+  static statement parse_condition(std::string_view condition);
 
   /// The texts of FROM, each a valid Topic Filter, none twice.
   const std::vector<std::string>& from() const noexcept;

@@ -138,7 +138,7 @@ private:
       return base::error{kind, "rule " + letter.rule + ": " + why};
     };
     const message_columns input{*letter.message, letter.rule,
-                                letter.received_ms};
+                                letter.received_ms, &port_};
     connectors::position at{0, letter.first_item, letter.id, letter.received_ms,
                             input.from().clock_lead_ms};
     latest_ms_ = std::max(latest_ms_, at.later_ms());

@@ -25,6 +25,15 @@ bool has(const std::vector<std::string>& all, const std::string& one) {
   return std::find(all.begin(), all.end(), one) != all.end();
 }
 
+/// JSON cannot have the filters that are not UTF-8, so `held` has names for
+/// them.
+std::string filter_in_shards(const definition& rule, const std::string& held) {
+  for (const auto one : devices::device_events)
+    if (held == devices::event_subject(one))
+      return devices::event_filter(one);
+  return held == own_copies ? shard::own_filter(rule.id) : held;
+}
+
 /// Adds a command for each hold that only `of` has.
 void add_holds(const definition& of, const definition& other, bool holds,
                std::vector<shard::hold_command>& to) {
@@ -34,8 +43,7 @@ void add_holds(const definition& of, const definition& other, bool holds,
         continue;
       auto& x = to.emplace_back();
       x.client_id = shard::sink_holder(of.id, sink);
-      x.subscription.filter =
-        filter == own_copies ? shard::own_filter(of.id) : filter;
+      x.subscription.filter = filter_in_shards(of, filter);
       x.subscription.options.maximum_qos = protocol::qos::exactly_once;
       x.holds = holds;
     }
@@ -69,6 +77,8 @@ void plan_holds(definition& rule, const definition& before) {
   if (from.events != 0 || !from.sources.empty()
       || rule.settings.at("store_qos0").as_bool())
     rule.held.emplace_back(own_copies);
+  for (const auto one : from.device_events())
+    rule.held.push_back(devices::event_subject(one));
 }
 
 definition with_holds_of(definition before, const definition& after) {

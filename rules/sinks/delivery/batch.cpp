@@ -84,7 +84,7 @@ bool batch::add(const item& what) {
   thread_local std::vector<value> outputs;
   auto& rule = *plan_.rule;
   const auto received = port_.received_ms(*what.message);
-  const message_columns input{*what.message, rule.id, received};
+  const message_columns input{*what.message, rule.id, received, &port_};
   const connectors::position at{what.shard, 0, what.stored ? what.number : 0,
                                 received, input.from().clock_lead_ms};
   if (what.stored)

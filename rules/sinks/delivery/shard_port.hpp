@@ -75,6 +75,10 @@ public:
   /// @param cause  a fixed text: the rate of lines is limited for each.
   virtual void log(bool warning, std::string_view cause,
                    std::string_view text) = 0;
+  /// The path of a group of devices; empty if there is no such group.
+  virtual std::string device_group_path(std::string_view /*id*/) const {
+    return {};
+  }
   /// Writes to the traces that follow the rule now.
   virtual rule_trace trace_of(const std::string& /*rule*/) { return {}; }
 };

@@ -38,6 +38,10 @@ std::vector<input_kind> make_kinds() {
   const names terms{"keepalive", "clean_start", "expiry_interval"};
   const names login{"conn_props", "connected_at"};
   const names alarm{"name", "details", "message", "activated_at"};
+  const names device{"clientid",   "name",      "kind",    "group",
+                     "group_id",   "namespace", "enabled", "version",
+                     "attributes", "status",    "address", "connected_at"};
+  const names absence{"disconnected_at", "reason"};
   return {
     {std::nullopt, "$events/message_publish", "message.publish",
      "Message published", "消息发布", columns({message, client})},
@@ -81,6 +85,14 @@ std::vector<input_kind> make_kinds() {
           "告警触发", {alarm}),
     event(rule_event::alarm_deactivated, "alarm.deactivated", "Alarm cleared",
           "告警解除", {alarm, {"deactivated_at"}}),
+    event(rule_event::device_online, "device.online", "Device online",
+          "设备上线", {device, absence}),
+    event(rule_event::device_offline, "device.offline", "Device offline",
+          "设备离线", {device, absence}),
+    event(rule_event::device_missing, "device.missing", "Device missing",
+          "设备失联", {device, absence}),
+    event(rule_event::device_changed, "device.changed", "Device changed",
+          "设备变更", {device, {"change"}}),
   };
 }
 
@@ -95,7 +107,13 @@ actors::rule_events events_of(std::string_view filter) {
   for (const auto& x : input_kinds()) {
     if (!x.event)
       continue;
-    if (protocol::matches(filter, x.topic) || filter == "$events/" + x.type())
+    // Stored rules with `$events/#` do not hold the events about devices, and
+    // the same SQL has to mean the same in a new rule.
+    const bool is_eligible =
+      !x.is_about_devices() || filter.starts_with("$events/device");
+    if (is_eligible
+        && (protocol::matches(filter, x.topic)
+            || filter == "$events/" + x.type()))
       found |= actors::bit_of(*x.event);
     (all += all.empty() ? "" : ", ") += x.topic;
   }
@@ -147,6 +165,17 @@ inputs::inputs(std::span<const std::string> from) {
     else
       topics.push_back(x);
   }
+}
+
+std::vector<devices::device_event> inputs::device_events() const {
+  std::vector<devices::device_event> found;
+  auto bit = actors::bit_of(rule_event::device_online);
+  for (const auto one : devices::device_events) {
+    if ((events & bit) != 0)
+      found.push_back(one);
+    bit <<= 1U;
+  }
+  return found;
 }
 
 bool inputs::reads(const input_kind& kind, std::string_view subject) const {

@@ -2,6 +2,7 @@
 // What FROM can name, and the columns of each: EMQX's names throughout.
 
 #include "actors/rules/rule_event.hpp"
+#include "devices/events.hpp"
 
 #include <optional>
 #include <span>
@@ -24,6 +25,7 @@ struct input_kind {
 
   /// `client_connected`: of tests, and behind `$events/` the older name.
   std::string type() const;
+  bool is_about_devices() const { return name.starts_with("device."); }
 };
 
 std::span<const input_kind> input_kinds();
@@ -39,6 +41,8 @@ struct inputs {
 
   /// @param subject  a topic name, or `$bridges/type:name`.
   bool reads(const input_kind& kind, std::string_view subject) const;
+  /// A rule gets these by holding their `devices::event_filter`.
+  std::vector<devices::device_event> device_events() const;
 
   std::vector<std::string> topics;  ///< filters
   std::vector<std::string> sources; ///< filters below `source_prefix`

@@ -3,6 +3,7 @@
 #include "actors/rules/origins.hpp"
 #include "protocol/codec.hpp"
 #include "protocol/properties.hpp"
+#include "rules/sinks/delivery/shard_port.hpp"
 #include "rules/sql/json.hpp"
 
 #include <algorithm>
@@ -58,12 +59,14 @@ value properties_of(const protocol::message& x, sql::arena& memory) {
 
 message_columns::message_columns(const protocol::message& of,
                                  std::string_view rule,
-                                 std::int64_t received_ms)
+                                 std::int64_t received_ms,
+                                 const shard_port* node)
   : message_(of),
     from_(protocol::decode_origin(of.origin())),
     kind_(from_.subject.empty() ? message_kind() : kind_of_copy(from_.subject)),
     rule_(rule),
-    timestamp_(received_ms + from_.clock_lead_ms) {}
+    timestamp_(received_ms + from_.clock_lead_ms),
+    node_(node) {}
 
 value message_columns::get(std::string_view name, sql::arena& memory) const {
   if (from_.facts.empty())
@@ -72,8 +75,19 @@ value message_columns::get(std::string_view name, sql::arena& memory) const {
     return {};
   if (facts_.is_undefined())
     facts_ = parse_json(from_.facts, memory).value_or(value::null());
+  if (name == "group")
+    return group_of_device(memory);
   const auto said = facts_.find(name);
   return said.is_undefined() ? of_message(name, memory) : said;
+}
+
+/// A shard knows only the ID of a group, so this is its path as of now.
+value message_columns::group_of_device(sql::arena& memory) const {
+  const auto id = facts_.find("group_id");
+  const auto path = node_ != nullptr && id.is_text()
+                      ? node_->device_group_path(id.as_text())
+                      : std::string{};
+  return path.empty() ? value::null() : make_text(memory, path);
 }
 
 value message_columns::of_message(std::string_view name,

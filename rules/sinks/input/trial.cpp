@@ -17,14 +17,18 @@ namespace {
 namespace json = boost::json;
 
 /// Of columns that people like to change for a test.
-const json::object& chosen_samples() {
+const json::object& chosen_samples(const input_kind& kind) {
+  static const auto of_devices = json::parse(R"({
+    "clientid": "atm-3", "name": "atm-3", "kind": "atm", "status": "offline",
+    "group": "east/outlet-17", "reason": "keepalive_timeout",
+    "change": "updated"})");
   static const auto all = json::parse(R"({
     "clientid": "atm-3", "username": "bj", "from_clientid": "center",
     "from_username": "backend", "topic": "t/a", "qos": 1,
     "payload": "{\"temp\":31.5}", "peerhost": "192.0.2.7", "reason": "normal",
     "reason_code": "success", "action": "publish", "result": "allow",
     "name": "disk_low", "message": "the disk is getting full"})");
-  return all.get_object();
+  return (kind.is_about_devices() ? of_devices : all).get_object();
 }
 
 const json::object& other_samples() {
@@ -35,6 +39,8 @@ const json::object& other_samples() {
     "proto_name": "MQTT", "proto_ver": 5, "keepalive": 60, "clean_start": true,
     "expiry_interval": 0, "is_bridge": false, "is_superuser": false,
     "is_anonymous": false, "authz_source": "file", "client_attrs": {},
+    "group_id": "17", "namespace": "", "enabled": true, "version": 1,
+    "attributes": {"model": "X200"}, "address": "192.0.2.7",
     "details": {}, "metadata": {"rule_id": "test"}})");
   return all.get_object();
 }
@@ -42,7 +48,7 @@ const json::object& other_samples() {
 json::object sample_of(const input_kind& kind, std::int64_t now_ms) {
   json::object made;
   for (const auto name : kind.columns)
-    if (const auto* chosen = chosen_samples().if_contains(name))
+    if (const auto* chosen = chosen_samples(kind).if_contains(name))
       made[name] = *chosen;
     else if (const auto* other = other_samples().if_contains(name))
       made[name] = *other;
@@ -131,7 +137,7 @@ json::array describe_inputs() {
   for (const auto& x : input_kinds()) {
     json::object chosen;
     for (const auto name : x.columns)
-      if (const auto* sample = chosen_samples().if_contains(name))
+      if (const auto* sample = chosen_samples(x).if_contains(name))
         chosen[name] = *sample;
     const std::string from{x.event                ? x.topic
                            : &x == &source_kind() ? "$bridges/mqtt:name"

@@ -1,0 +1,116 @@
+#include "actors/devices/presence_log.hpp"
+
+#include "actors/devices/device_store.hpp"
+#include "actors/routing/reactor.hpp"
+#include "devices/row_keys.hpp"
+
+#include <chrono>
+#include <utility>
+
+namespace troupe::actors {
+
+namespace {
+
+/// A login that raced with a change of its device ends when its presence is
+/// committed, and that has to happen within a second.
+constexpr std::chrono::milliseconds presence_delay{300};
+/// This many changes are proposed without that delay.
+constexpr std::size_t presence_batch_max = 4'096;
+
+/// Returns a scan for each shard that has devices on nodes that have ended.
+std::vector<row_scan> scans_of_lost(const device_store& store,
+                                    base::result<void>& outcome) {
+  std::vector<row_scan> scans;
+  const auto statuses = store.status();
+  for (std::size_t i = 0; i < statuses.size(); ++i) {
+    if (!statuses[i]) {
+      outcome = statuses[i].error();
+      continue;
+    }
+    row_scan scan{.shard = static_cast<std::uint16_t>(i)};
+    scan.prefixes.reserve(statuses[i]->lost.size());
+    for (const auto& run : statuses[i]->lost)
+      scan.prefixes.push_back(devices::row_prefix(
+        devices::row_kind::online_index, devices::key_part(run)));
+    if (!scan.prefixes.empty())
+      scans.push_back(std::move(scan));
+  }
+  return scans;
+}
+
+} // namespace
+
+void presence_log::report(reactor& on, devices::presence_change&& change) {
+  std::unique_lock lock(mutex_);
+  gathered_.push_back(std::move(change));
+  const auto size = gathered_.size();
+  lock.unlock();
+  auto& node = on.shared();
+  if (size == presence_batch_max) {
+    propose_soon(node);
+  } else if (size == 1) {
+    auto& first = *node.reactors.front();
+    first.post([this, &first] {
+      timer_node_ = &first.shared();
+      first.wheel().arm(*this, first.now() + presence_delay);
+    });
+  }
+}
+
+void presence_log::propose_soon(shared_state& node) {
+  node.reactors.front()->post([this, &node] { propose(node); });
+}
+
+void presence_log::propose(shared_state& node) {
+  net::timing_wheel::disarm(*this);
+  std::unique_lock lock(mutex_);
+  auto changes = std::exchange(gathered_, {});
+  lock.unlock();
+  std::vector<devices::report_presence> reports(node.options.actors.shards);
+  const auto send = [&](std::uint16_t index) {
+    propose_device_change(node, index,
+                          devices::change{std::exchange(reports[index], {})});
+  };
+  for (auto& change : changes) {
+    const auto index = node.reactors.front()->shard_of(change.name);
+    reports[index].items.push_back(std::move(change));
+    if (reports[index].items.size() == devices::change_items_max)
+      send(index);
+  }
+  for (std::size_t i = 0; i < reports.size(); ++i)
+    if (!reports[i].items.empty())
+      send(static_cast<std::uint16_t>(i));
+}
+
+base::result<void> release_lost_devices(shared_state& node) {
+  const device_store store{node};
+  // A shard that fails does not hold the others up, and the next call tries it
+  // again.
+  base::result<void> outcome;
+  auto scans = scans_of_lost(store, outcome);
+  while (!scans.empty() && !node.stopping.load()) {
+    std::vector<shard_change> changes;
+    std::vector<row_scan> proposed; // one for each change
+    for (auto& scan : scans) {
+      auto page = store.scan_names(scan);
+      if (!page) {
+        outcome = page.error();
+        continue;
+      }
+      changes.emplace_back(*scan.shard, devices::change{devices::release_lost{
+                                          std::move(page->rows)}});
+      scan.after = std::move(page->next);
+      proposed.push_back(std::move(scan));
+    }
+    const auto replies = store.apply_all(std::move(changes));
+    scans.clear();
+    for (std::size_t i = 0; i < replies.size(); ++i)
+      if (!replies[i])
+        outcome = replies[i].error();
+      else if (!proposed[i].after.empty())
+        scans.push_back(std::move(proposed[i]));
+  }
+  return outcome;
+}
+
+} // namespace troupe::actors
