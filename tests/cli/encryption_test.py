@@ -22,12 +22,11 @@ from tests.support.disk_faults import SLOW_SYNCS, DiskFaults
 from tests.support.operators import PASSWORD, login
 from tests.support.packets import Will
 from tests.support.tiers import long_tier
-from tests.support.versions import NEW, PREVIOUS_PROGRAM
+from tests.support.versions import PREVIOUS_PROGRAM, newest_version_of
 from tests.support.waiting import PATIENCE, wait_until
 
 EXIT_FAILURE, EXIT_USAGE, EXIT_CONFIGURATION, EXIT_UNAVAILABLE, EXIT_STORAGE = 1, 2, 3, 4, 5
 SMALL = ("shards.count=2", "storage.reserve=0", "allow_anonymous=true")
-NOT_FINALIZED = f"cluster.max_version={NEW - 1}"
 MARK = b"TroupeEncrypted1"
 
 
@@ -350,6 +349,10 @@ class SingleNodeTest(EncryptionCase):
 @long_tier
 @unittest.skipUnless(PREVIOUS_PROGRAM, "set TROUPE_PREVIOUS_PROGRAM to the previous release")
 class PreviousProgramTest(EncryptionCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.held_back = f"cluster.max_version={newest_version_of(str(PREVIOUS_PROGRAM))}"
+
     def restore_with(self, program: str | None, backup: pathlib.Path,
                      to: pathlib.Path) -> "subprocess.CompletedProcess[str]":
         return subprocess.run([program or PROGRAM, "restore", backup, "-d", to],
@@ -357,8 +360,8 @@ class PreviousProgramTest(EncryptionCase):
 
     def back_up(self, name: str, program: str | None, *settings: str) -> list[pathlib.Path]:
         """Returns the backups of a single node and of a cluster."""
-        with (Broker(*SMALL, NOT_FINALIZED, *settings, program=program) as single,
-              Cluster(*SMALL, NOT_FINALIZED, *settings, nodes=1, start=False) as cluster):
+        with (Broker(*SMALL, self.held_back, *settings, program=program) as single,
+              Cluster(*SMALL, self.held_back, *settings, nodes=1, start=False) as cluster):
             member, = cluster.nodes
             member.start(program=program)
             member.wait_until_ready()
@@ -387,7 +390,7 @@ class PreviousProgramTest(EncryptionCase):
                            self.folder], capture_output=True).returncode != EXIT_USAGE:
             self.skipTest("the previous program has encryption")
         self.create_key(self.keys)
-        self.assertEqual(0, self.start(self.key_setting, NOT_FINALIZED).end())
+        self.assertEqual(0, self.start(self.key_setting, self.held_back).end())
         with Broker(*SMALL, data_dir=self.data, wait=False, program=PREVIOUS_PROGRAM) as older:
             self.assertEqual(EXIT_STORAGE, older.process.wait(PATIENCE))
             self.assertIn("use the version that wrote it", older.log())

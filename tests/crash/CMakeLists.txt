@@ -9,6 +9,7 @@ troupe_test(crash_encrypted_chaos TIER chaos ENVIRONMENT ${key_file}/aes.keys
 
 # The checks of that test, against histories in which something is wrong.
 troupe_scripts(crash TIER quick LABELS crash TIMEOUT 60 SCRIPTS checker)
+troupe_scripts(crash TIER standard LABELS crash SCRIPTS device_checker)
 
 # The fast client of the fault report, and the tests of its checker and of the page.
 add_executable(crash_volume)
@@ -35,7 +36,7 @@ troupe_test(cluster_crash_two_of_five TIER chaos
   COMMAND ${nodes} --nodes 5 --kills 5 --trouble two_away --trouble two_away)
 
 # Each scenario has a short form, and its full size in the tier chaos.
-foreach(scenario leader_kills link_bytes rolling_upgrade scale)
+foreach(scenario devices leader_kills link_bytes rolling_upgrade scale)
   set(script Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${scenario}_test.py)
   troupe_test(crash_${scenario} TIER long LABELS crash members TIMEOUT 600 COMMAND ${script})
   troupe_test(crash_${scenario}_chaos TIER chaos COMMAND ${script} --full)

@@ -38,6 +38,7 @@ class Workload:
     steady_streams: int = 3  # see steady.py
     steady_interval: float = 0.2
     steady_homes: tuple[str, ...] = ()  # the addresses of their clients; by default, all
+    thing_topics: bool = False  # Clients use AWS IoT's topics with names that are not registered.
 
 
 class Faults(processes.Observer):
@@ -78,6 +79,19 @@ class Faults(processes.Observer):
 
 
 Ordeal = Callable[[Faults], Awaitable[None]]
+
+
+def make_thing_clients(world: World, interval: float) -> list[Role]:
+    """From cluster version 8 on, an exact filter for an answer's topic has two shards."""
+    topics = [(f"$aws/things/unregistered-{i}/{suffix}", 1 + i % 2, False)
+              for i, suffix in enumerate(("shadow/update", "shadow/update/accepted",
+                                          "shadow/update/delta", "jobs/notify", "jobs/get", "log"))]
+    exact: list[Filter] = [(topic, qos, "") for topic, qos, _ in topics]
+    return [Publisher(world, "things-publisher", True, topics, window=10, interval=interval / 2),
+            Subscriber(world, "things-exact", exact),
+            Subscriber(world, "things-fickle", exact, fickle=True),
+            Subscriber(world, "things-transient", exact, durable=False, away=(0, 0.3)),
+            Subscriber(world, "things-wildcard", [("$aws/things/+/shadow/#", 1, "")])]
 
 
 def make_clients(world: World, workload: Workload) -> list[Role]:
@@ -137,6 +151,8 @@ def make_clients(world: World, workload: Workload) -> list[Role]:
         clients.append(Wills(world, f"will{w}", w % 3 != 2, w % 2))
     for r in range(workload.readers):
         clients.append(Reader(world, f"reader{r}", "state/#", retained))
+    if workload.thing_topics:
+        clients += make_thing_clients(world, workload.publish_interval)
     clients += make_streams(world, workload.steady_streams, workload.steady_homes,
                             workload.steady_interval)
     return [Watcher(world), *clients]

@@ -4,16 +4,19 @@
 Nothing is lost, and the clients of the other nodes stay connected and wait for at most three
 seconds. Both programs lead, follow, and send each other snapshots. TROUPE_PREVIOUS_PROGRAM names
 the old program, which runs at its newest cluster version. Without it, the current program is held
-at the oldest version. The short form rolls back one node, and the full size all.
+at the oldest version. The short form rolls back one node, and the full size all. After the
+finalization, devices use shadows and jobs, while other clients keep their topics below
+`$aws/things/`.
 """
 
 import contextlib
+import dataclasses
 import sys
 from collections.abc import AsyncIterator
 
-from tests.crash import steady
+from tests.crash import device_load, steady
 from tests.crash.cluster_nodes import Member, ProxiedCluster, Shape
-from tests.crash.scenario import Scenario, main
+from tests.crash.scenario import WORKLOAD, Scenario, main
 from tests.crash.scene import Scene
 from tests.support import placement
 from tests.support.versions import AS_OLD, OLD, PREVIOUS_PROGRAM, newest_version_of
@@ -24,7 +27,8 @@ UNLOGGED_SINCE = 6  # the cluster version with which messages avoid the log
 
 class RollingUpgrade(Scenario):
     shape = Shape(3)
-    settings = ("cluster.drain_wait=0s",)
+    settings = ("cluster.drain_wait=0s", *device_load.SETTINGS)
+    workload = dataclasses.replace(WORKLOAD, thing_topics=True)
 
     def prepare(self, cluster: ProxiedCluster) -> None:
         self.steps: list[tuple[str, float, float, str]] = []  # name, beginning, end, node
@@ -87,7 +91,17 @@ class RollingUpgrade(Scenario):
                 return await self.unlogged(scene) > 100
 
             await scene.until("messages avoid the log", avoid_the_log)
+        await self.use_devices(scene)
         await scene.verify(c)
+
+    async def use_devices(self, scene: Scene) -> None:
+        load = device_load.DeviceLoad(scene.world, scene.cluster.all, roaming=6, spares=100)
+        async with self.step(scene, "use devices"):
+            await load.register()
+            async with load.running():
+                await load.start_job()
+                await scene.sleep(device_load.JOB_SECONDS)
+                await load.finish()
 
     def judge(self) -> None:
         for name, began, ended, node in self.steps:

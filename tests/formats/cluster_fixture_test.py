@@ -8,7 +8,7 @@ import shutil
 import tarfile
 import unittest
 
-from tests.formats import access_records
+from tests.formats import access_records, device_records
 from tests.formats.device import Device, Message
 from tests.support.broker import troupe
 from tests.support.cluster import TOLERATE_STALLS, Cluster
@@ -37,6 +37,8 @@ class ClusterFixtureTest(unittest.TestCase):
                     self.check_sessions(cluster, owed["wills"], access.get("offline_sessions", 0))
                     if access:
                         access_records.check(cluster.nodes, access)
+                    if "devices" in owed:  # since cluster version 8
+                        device_records.check(cluster.nodes[-1], owed["devices"])
                     self.check_messages(cluster, owed["acknowledged"], owed["wills"])
                     self.check_finalization(cluster)
                     self.check_data(cluster)

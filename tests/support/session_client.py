@@ -121,6 +121,7 @@ class Client:
         self.expiry = expiry
         self.receive_maximum = receive_maximum
         self.ack_delay = ack_delay
+        self.credentials: tuple[str | None, str | None] = None, None  # user name and password
         self.link: Connection | None = None
         self.connected = False
         self.connections = 0
@@ -183,7 +184,8 @@ class Client:
         answer = self.expect(CONNACK, 0)
         properties = struct.pack(">BIBH", SESSION_EXPIRY, self.expiry,
                                  RECEIVE_MAXIMUM, self.receive_maximum)
-        self.write(connect_packet(5, self.client_id, clean_start, 0, properties, will))
+        self.write(connect_packet(5, self.client_id, clean_start, 0, properties, will,
+                                  *self.credentials))
         try:
             return bool(await asyncio.wait_for(answer, timeout))
         except asyncio.TimeoutError:

@@ -15,6 +15,7 @@ from tests.support.api import Api, administrator, log_in
 from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
+from tests.support.devices import Device, Registry, thing_topic
 from tests.support.tenants import USERS
 from tests.support.tiers import long_tier
 from tests.support.versions import (AS_OLD, NEW, OLD, PREVIOUS_PROGRAM, format_of,
@@ -22,6 +23,8 @@ from tests.support.versions import (AS_OLD, NEW, OLD, PREVIOUS_PROGRAM, format_o
 from tests.support.waiting import PATIENCE, eventually
 
 EXIT_CONFIGURATION, EXIT_STORAGE = 3, 5
+DOCUMENT = {"operation": "restart"}
+DURABLE = {"clean": False, "expiry": 3_600}
 SETTINGS = ("shards.count=4", "allow_anonymous=true", "cluster.drain_wait=0s",
             TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
 
@@ -175,18 +178,27 @@ class FullStop(UpgradeCase):
 class LastRelease(UpgradeCase):
     """The cluster begins at the newest version of the last release."""
 
-    #: Calls that need version 7, and their status once it is active.
-    GATED = (("/mt/ns/north", None, 204),
-             ("/api_key", {"name": "north", "role": "ns:north::viewer"}, 200),
-             ("/users/ann/mfa", {"mechanism": "totp"}, 204),
-             ("/authentication",
-              {"mechanism": "jwt", "algorithm": "hmac-based", "secret": "of the tokens"}, 200))
+    #: Calls with the version that they need, and their status once it is active.
+    GATED = ((7, "/mt/ns/north", None, 204),
+             (7, "/api_key", {"name": "north", "role": "ns:north::viewer"}, 200),
+             (7, "/users/ann/mfa", {"mechanism": "totp"}, 204),
+             (7, "/authentication",
+              {"mechanism": "jwt", "algorithm": "hmac-based", "secret": "of the tokens"}, 200),
+             (8, "/device_kinds", {"name": "screen"}, 201),
+             (8, "/device_groups", {"path": "west"}, 201),
+             (8, "/devices", {"name": "screen-1", "kind": "screen", "group": "west"}, 201),
+             (8, "/jobs", {"id": "restart", "target": {"kind": "screen"}, "document": DOCUMENT},
+              201))
+    #: Exact filters, of which most belong to another shard than their device.
+    ANSWERS = ("shadow/update/accepted", "shadow/update/documents", "shadow/update/delta",
+               "shadow/get/accepted", "jobs/notify", "jobs/notify-next")
 
     def setUp(self) -> None:
         self.version = newest_version_of(PREVIOUS_PROGRAM) if PREVIOUS_PROGRAM else NEW - 1
         super().setUp()
         self.key = administrator(self.a)
         self.sent: list[tuple[str, bytes]] = []
+        self.gated = [x[1:] for x in self.GATED if x[0] > self.version]
 
     def start_old(self, node: Node) -> None:
         held = () if PREVIOUS_PROGRAM else (f"cluster.max_version={self.version}",)
@@ -207,6 +219,54 @@ class LastRelease(UpgradeCase):
             eventually(lambda: self.b.ctl("cluster", "verify").returncode == 0,
                        lambda: self.b.ctl("cluster", "verify").stdout)
 
+    def use_thing_topics(self) -> None:
+        """`atm-1` will be registered after the upgrade, and `legacy` will not."""
+        with Api(self.a, self.key) as api:
+            api.post(USERS, {"user_id": "atm-1", "password": "its password"}, 201)
+        eventually(lambda: login_code(self.b.port, "atm-1", "its password") == ACCEPTED)
+        with Device(self.b.port, "atm-1").log_in("its password", False, **DURABLE) as atm:
+            for suffix in ("log", *self.ANSWERS):
+                atm.subscribe(thing_topic("atm-1", suffix), 1)
+        with self.device(self.c, "legacy") as legacy:
+            for suffix in ("shadow/update", *self.ANSWERS):
+                legacy.subscribe(thing_topic("legacy", suffix), 1)
+        with self.device(self.a, "writer") as writer:
+            self.assertEqual(0, writer.publish_acked(thing_topic("atm-1", "log"), b"stored"))
+        self.publish_to_legacy(self.a, b"before", retain=True)
+
+    def publish_to_legacy(self, node: Node, payload: bytes, retain: bool = False) -> None:
+        with self.device(node, "writer") as writer:
+            for suffix in ("shadow/update", *self.ANSWERS):
+                self.assertEqual(
+                    0, writer.publish_acked(thing_topic("legacy", suffix), payload, retain))
+
+    def check_thing_topics(self) -> None:
+        """A device's old session gets answers, and unregistered names are ordinary topics."""
+        api = self.enterContext(Api(self.c, self.key))
+        secret = Registry(api).device("atm-1")
+        with Device(self.c.port, "atm-1").log_in(secret, False, **DURABLE) as atm:
+            self.assertTrue(atm.session_present)
+            atm.accepted("shadow/update", {"state": {"desired": {"volume": 3}}})
+            self.assertEqual({"volume": 3}, atm.next_on("shadow/update/delta")["state"])
+            self.assertEqual(1, atm.next_on("shadow/update/documents")["current"]["version"])
+            self.assertEqual(1, atm.accepted("shadow/get")["version"])
+            api.post("/jobs", {"id": "fw", "target": {"devices": ["atm-1"]},
+                               "document": DOCUMENT}, 201)
+            self.assertEqual("fw", atm.next_on("jobs/notify-next")["execution"]["jobId"])
+            self.assertEqual(1, len(atm.next_on("jobs/notify")["jobs"]["QUEUED"]))
+            while (thing_topic("atm-1", "log"), b"stored") not in atm.inbox:
+                atm.read_next()
+
+        self.publish_to_legacy(self.c, b"after")
+        topics = [thing_topic("legacy", x) for x in ("shadow/update", *self.ANSWERS)]
+        with self.device(self.b, "legacy") as legacy:
+            received = legacy.take(2 * len(topics))
+        for topic in topics:
+            self.assertEqual([b"before", b"after"], [x for name, x in received if name == topic])
+        with self.device(self.c, "reader") as reader:
+            reader.subscribe(thing_topic("legacy", "#"))
+            self.assertCountEqual([(x, b"before") for x in topics], reader.take(len(topics)))
+
     def test_it_is_upgraded_node_by_node_and_new_features_wait_for_finalize(self) -> None:
         password = {"username": "ann", "password": "a long password 7"}
         with Api(self.a, self.key) as api:
@@ -216,10 +276,11 @@ class LastRelease(UpgradeCase):
         with self.device(self.c, "keeper") as keeper:
             keeper.subscribe("kept/#", 1)
         self.publish_on_each_node("old")
+        self.use_thing_topics()
 
         self.a.restart()
         with log_in(self.a, "of-the-new-program") as root:
-            for path, body, _ in self.GATED:
+            for path, body, _ in self.gated:
                 self.assertIn("finalize", root.post(path, body, 409)["message"])
             root.post(USERS, {"user_id": "later", "password": "another"}, 201)
         eventually(lambda: login_code(self.b.port, "later", "another") == ACCEPTED)
@@ -236,9 +297,11 @@ class LastRelease(UpgradeCase):
         self.publish_on_each_node("new")
         with Api(self.c) as anyone, Api(self.c, self.key) as api:
             anyone.post("/login", password)
-            self.assertEqual({"atm", "later"}, {x["user_id"] for x in api.get(USERS)["data"]})
+            self.assertEqual({"atm", "atm-1", "later"},
+                             {x["user_id"] for x in api.get(USERS)["data"]})
+        self.check_thing_topics()
         with log_in(self.c, "after-the-upgrade") as root:
-            for path, body, status in self.GATED:
+            for path, body, status in self.gated:
                 root.post(path, body, status)
         with self.device(self.a, "keeper") as keeper:
             self.assertEqual(sorted(self.sent), sorted(keeper.take(len(self.sent))))
