@@ -26,19 +26,6 @@ bool has_zeros_from(std::string_view bytes, std::size_t first) {
   return true;
 }
 
-/// @returns the name of the encoding as iconv has it, or nothing.
-std::string_view wide_encoding(std::string_view bytes) {
-  // The mark of UTF-32 begins with that of UTF-16.
-  if (bytes.starts_with("\xFF\xFE\0\0"sv)
-      || bytes.starts_with("\0\0\xFE\xFF"sv))
-    return "UTF-32";
-  if (bytes.starts_with("\xFF\xFE"sv) || bytes.starts_with("\xFE\xFF"sv))
-    return "UTF-16";
-  return has_zeros_from(bytes, 1)   ? "UTF-16LE"sv
-         : has_zeros_from(bytes, 0) ? "UTF-16BE"sv
-                                    : ""sv;
-}
-
 /// Bytes of the character that `text` begins with; 0: it is ill-formed.
 std::size_t character_size(std::string_view text) {
   const auto lead = static_cast<unsigned char>(text.front());
@@ -77,6 +64,18 @@ std::size_t well_formed(std::string_view text) {
 }
 
 } // namespace
+
+std::string_view wide_encoding(std::string_view bytes) {
+  // The mark of UTF-32 begins with that of UTF-16.
+  if (bytes.starts_with("\xFF\xFE\0\0"sv)
+      || bytes.starts_with("\0\0\xFE\xFF"sv))
+    return "UTF-32";
+  if (bytes.starts_with("\xFF\xFE"sv) || bytes.starts_with("\xFE\xFF"sv))
+    return "UTF-16";
+  return has_zeros_from(bytes, 1)   ? "UTF-16LE"sv
+         : has_zeros_from(bytes, 0) ? "UTF-16BE"sv
+                                    : ""sv;
+}
 
 std::string without_mark(std::string bytes) {
   if (const auto encoding = wide_encoding(bytes); !encoding.empty())

@@ -17,6 +17,9 @@ public:
   using std::runtime_error::runtime_error;
 };
 
+/// Returns iconv's name for the UTF-16 or UTF-32 of a file, or an empty text.
+std::string_view wide_encoding(std::string_view bytes);
+
 /// Takes the byte order mark off, which Windows' editors and spreadsheets put
 /// in front of UTF-8. All other bytes stay: a password may be any.
 /// @throws wrong_encoding  the bytes are UTF-16 or UTF-32, with a mark or not.
