@@ -32,6 +32,9 @@ troupe_batch(troupe_admin api/device_asker.cpp api/group_consumers.cpp
   api/response_topic_locks.cpp api/message_stream.cpp)
 troupe_batch(troupe_admin api/static_files.cpp http/http_connection.cpp
   http/http_server.cpp http/http_socket.cpp http/http_transfers.cpp api/upload_reader.cpp)
+troupe_batch(troupe_admin api/calls/calls_files.cpp ctl/ctl_firmware.cpp
+  downloads/download_handler.cpp downloads/download_listener.cpp
+  downloads/file_part_cache.cpp http/byte_range.cpp operations/firmware_files.cpp)
 troupe_batch(troupe_admin admin_service.cpp http_service.cpp pages.cpp start_desk.cpp)
 troupe_batch(troupe_admin api/calls/calls_accounts.cpp api/calls/calls_audit.cpp
   api/calls/calls_banned.cpp api/calls/calls_clients.cpp api/calls/calls_cluster.cpp

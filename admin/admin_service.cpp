@@ -1,5 +1,6 @@
 #include "admin/admin_service.hpp"
 
+#include "admin/downloads/download_listener.hpp"
 #include "admin/http_service.hpp"
 #include "admin/operations/drain_service.hpp"
 #include "admin/operations/verification_service.hpp"
@@ -26,6 +27,8 @@ admin_service::admin_service(server::broker& broker,
         [this] { return broker_.unready(); },
         {},
         [this] { return broker_.node().shared().drain.unready.load(); }})),
+    downloads_(
+      std::make_unique<download_listener>(broker.settings().device_files)),
     ctl_(control, broker.settings().ctl.group_access,
          [this](std::string_view request, const std::string& user,
                 const ctl_server::reply& reply) {
@@ -49,9 +52,10 @@ std::vector<std::string> admin_service::open(const tls& https) {
   std::vector<std::string> problems;
   if (settings.http.enable)
     server::attempt(problems, [&] { listener.open(settings.http.bind); });
-  if (https)
+  if (settings.https.enable)
     server::attempt(problems,
                     [&] { listener.open_tls(settings.https.bind, https); });
+  server::attempt(problems, [&] { downloads_->open(https); });
   server::attempt(problems, [&] {
     ctl_.open(ctl_socket_path(settings.node.data_dir, settings.ctl.socket));
   });
@@ -61,7 +65,8 @@ std::vector<std::string> admin_service::open(const tls& https) {
 std::vector<admin_service::address> admin_service::addresses() {
   const auto& listener = http_->listener();
   std::vector<address> all{{"http", listener.address()},
-                           {"https", listener.tls_address()}};
+                           {"https", listener.tls_address()},
+                           {"files", downloads_->address()}};
   std::erase_if(all, [](const address& each) { return each.text.empty(); });
   return all;
 }
@@ -86,6 +91,7 @@ void admin_service::start() {
   services_.logins.set(next_login_policy_);
   if (broker_.settings().serves_http())
     http_->start(services_.file_keys, broker_.node().options().mqtt);
+  downloads_->start(broker_.node().shared());
   ctl_.start();
 }
 
@@ -95,8 +101,10 @@ void admin_service::apply_reload(const actors::mqtt_options& mqtt,
   services_.logins.set(next_login_policy_);
   if (broker_.settings().serves_http())
     http_->apply_reload(services_.file_keys, mqtt);
-  if (https)
+  if (https) {
     http_->set_tls(https);
+    downloads_->set_tls(https);
+  }
 }
 
 void admin_service::answer_peer(const std::string& request,
@@ -108,6 +116,7 @@ void admin_service::join() {
   drain_->join();
   verification_->join();
   http_->join();
+  downloads_->join();
   answers_.join();
   runner_.join();
   services_.audit.stop();

@@ -12,14 +12,15 @@
 
 namespace troupe::admin {
 
+class download_listener;
 class drain_service;
 class http_service;
 class start_desk;
 class verification_service;
 
-/// Owns the operations, the HTTP service and the socket of `troupe ctl`. It
-/// belongs to the thread that runs `control`. The constructor's arguments
-/// outlive it.
+/// Owns the operations, the HTTP service, the listener for firmware files and
+/// the socket of `troupe ctl`. It belongs to the thread that runs `control`.
+/// The constructor's arguments outlive it.
 class admin_service final : public server::operator_interfaces {
 public:
   admin_service(server::broker& broker, boost::asio::io_context& control);
@@ -48,6 +49,7 @@ private:
   std::vector<api_key> next_file_keys_; ///< read, and not in force yet
   login_policy next_login_policy_;
   std::unique_ptr<http_service> http_;
+  std::unique_ptr<download_listener> downloads_;
   ctl_server ctl_;
   std::unique_ptr<start_desk> progress_; ///< while a cluster node starts
 };

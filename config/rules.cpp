@@ -34,6 +34,7 @@ public:
   void socket_path();
   void listeners();
   void https();
+  void file_listener();
   void origins(const std::string& key, const text_list& list);
   void cluster();
 
@@ -74,6 +75,7 @@ std::vector<std::pair<std::string, address>> checker::opened() const {
   });
   add("http", s_.http.enable, s_.http.bind);
   add("https", s_.https.enable, s_.https.bind);
+  add("devices.files", s_.device_files.enable, s_.device_files.bind);
   add("cluster", s_.cluster.enable, s_.cluster.bind);
   return all;
 }
@@ -312,8 +314,38 @@ void checker::listeners() {
 
 void checker::https() {
   origins("http.allowed_origins", s_.http.allowed_origins);
-  if (s_.https.enable && !is_wrong("https.enable"))
+  if ((s_.https.enable && !is_wrong("https.enable"))
+      || (s_.device_files.enable && s_.device_files.tls))
     tls("https.ssl_options", s_.https_tls);
+}
+
+void checker::file_listener() {
+  const std::string key = "devices.files.public_url";
+  const auto& files = s_.device_files;
+  const auto& url = files.public_url;
+  if (url.empty()) {
+    const auto& host = files.bind.host;
+    if (files.enable && !is_wrong(key) && !is_wrong("devices.files.bind")
+        && (host.empty() || host == "0.0.0.0" || host == "::"))
+      problems_.push_back(
+        about(key, "is missing, and devices.files.bind names no single "
+                   "address: set the URL under which devices reach the "
+                   "listener, such as http://firmware.example:18085"));
+    return;
+  }
+  // The URL is put into job documents as it is, with a path appended.
+  const bool is_plain = std::all_of(url.begin(), url.end(), [](char c) {
+    return c > ' ' && c <= '~' && c != '"' && c != '\\' && c != '?' && c != '#';
+  });
+  const bool has_scheme =
+    url.starts_with("http://") || url.starts_with("https://");
+  const auto host_at = url.find("//") + 2;
+  if (!is_plain || !has_scheme || host_at == url.size() || url[host_at] == '/')
+    problems_.push_back(
+      about(key, quoted(url)
+                   + " is not a URL such as https://firmware.example: it "
+                     "needs http:// or https:// and a host, and has only "
+                     "ASCII characters and no query"));
 }
 
 void checker::cluster() {
@@ -346,6 +378,7 @@ void check_rules(const settings& s, const origin_map& origins,
   c.socket_path();
   c.listeners();
   c.https();
+  c.file_listener();
   c.cluster();
 }
 

@@ -1,4 +1,5 @@
 # troupe::net has the compiled part of Boost.JSON.
 troupe_library(devices DEPENDS troupe::protocol troupe::base troupe::net)
+troupe_batch(troupe_devices file_digest.cpp file_link.cpp file_record.cpp)
 troupe_batch(troupe_devices topics.cpp)
 troupe_batch(troupe_devices events.cpp)

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -24,5 +25,26 @@ struct file_link {
 /// @param base_url  without a slash at its end.
 std::string signed_url(std::string_view base_url, const file_link& file,
                        std::string_view device, std::int64_t expires_at_s);
+
+/// What the URL of a download claims. Only `is_signed` shows that it is true.
+struct file_url_claim {
+  std::string name{};
+  std::string device{};
+  std::int64_t expires_at_s = 0;
+  std::string signature{};
+};
+
+/// @param target  the path and the query of a request. A proxy may have left a
+///                prefix before the path, and may have added parameters.
+/// @returns nullopt unless it has the form that `signed_url` gives it.
+std::optional<file_url_claim> parse_signed_url(std::string_view target);
+bool is_signed(const file_url_claim& claim, const file_link& file);
+
+/// Completes an error message about a name that `is_file_name` refuses.
+inline constexpr std::string_view file_name_help =
+  "a file's name has 1 to 128 letters, digits, '.', '_' or '-', and does not "
+  "begin with '.'";
+/// A valid name needs no escaping in a URL, a header or a JSON string.
+bool is_file_name(std::string_view name) noexcept;
 
 } // namespace troupe::devices

@@ -28,7 +28,7 @@ class operator_interfaces {
 public:
   using tls = std::shared_ptr<const net::tls_context>;
   struct address {
-    std::string scheme; ///< `http` or `https`
+    std::string scheme; ///< `http`, `https` or `files`
     std::string text;
   };
 
@@ -37,7 +37,7 @@ public:
   /// @throws std::runtime_error with a line for each error.
   virtual void read_files(const config::settings& settings) = 0;
   /// Binds the sockets, and accepts no connection yet.
-  /// @param https  null without HTTPS.
+  /// @param https  null unless the API or the firmware files use HTTPS.
   /// @returns an error for each socket that cannot be bound.
   virtual std::vector<std::string> open(const tls& https) = 0;
   virtual std::vector<address> addresses() = 0;

@@ -2,23 +2,62 @@
 // Firmware files: a metadata record each, and parts in all shards.
 
 #include "base/result.hpp"
-#include "devices/file_link.hpp"
+#include "devices/file_record.hpp"
 
+#include <cstdint>
+#include <functional>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace troupe::actors {
 
 struct shared_state;
 
-/// Finds a complete file that a job of `tenant` may refer to. It reads only the
-/// cluster metadata.
+// A `tenant` sees only its own files. An empty one sees all.
+
+// ---- These read only the cluster metadata, and do not block. ---------------
+
+/// Finds a complete file.
+std::optional<devices::firmware_file> find_file(const shared_state& node,
+                                                std::string_view name,
+                                                std::string_view tenant);
+/// Finds a complete file that a job of `tenant` may refer to.
 std::optional<devices::file_link> find_file_link(const shared_state& node,
                                                  std::string_view name,
                                                  std::string_view tenant);
+/// The complete files, by name.
+std::vector<devices::firmware_file> list_files(const shared_state& node,
+                                               std::string_view tenant);
+/// Fails with `conflict` while a job that has not ended refers to the file.
+base::result<void> check_file_is_unused(const shared_state& node,
+                                        const devices::firmware_file& file);
+base::error no_such_file(std::string_view name);
+std::uint16_t shard_of_file_part(shared_state& node, std::string_view id,
+                                 std::uint32_t index);
 
-/// Erases the parts of deleted files and abandoned uploads. It blocks, and the
-/// leader of shard 0 calls it once a second.
+// ---- These block. ----------------------------------------------------------
+
+/// Returns exactly the bytes that the part must have.
+base::result<std::string> read_file_part(shared_state& node,
+                                         const devices::firmware_file& file,
+                                         std::uint32_t index);
+
+/// Changes the record of a name, unless `edit` fails. `edit` is called again if
+/// another change has come first.
+base::result<void> change_file_record(
+  shared_state& node, std::string_view name,
+  const std::function<base::result<void>(devices::file_record&)>& edit);
+
+/// The file's URLs stop working at once, and its parts are erased later.
+base::result<void> delete_file(shared_state& node, std::string_view name,
+                               std::string_view tenant);
+/// Deletes the files and uploads of a tenant, also if jobs refer to them.
+base::result<void> delete_files_of(shared_state& node, std::string_view tenant);
+
+/// Erases some parts of deleted files and abandoned uploads. The leader of
+/// shard 0 calls it once a second.
 base::result<void> erase_unused_file_parts(shared_state& node);
 
 } // namespace troupe::actors

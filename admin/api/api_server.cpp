@@ -32,6 +32,14 @@ std::string_view query_of(const http_request& x) {
                                         : x.target.substr(mark + 1);
 }
 
+/// The framing of a form would otherwise be taken for a part of the file.
+std::string check_raw_body(const http_request& request) {
+  if (request.headers.find("Content-Type").starts_with("multipart/"))
+    return "the body has to be the file itself, and not a form; with curl, "
+           "use --upload-file or --data-binary";
+  return {};
+}
+
 api_result no_such_call(const api_router::missing& why) {
   if (why.allowed.empty())
     return api_result::failure(
@@ -190,17 +198,18 @@ void api_server::answer(const http_request& request, const http_reply& to) {
   if (may.refusal)
     return to(refuse_request(*this, made, request, std::move(*may.refusal)));
   auto wrong = read_parameters(route, query_of(request), made);
-  if (call.streams_body())
-    made.upload = std::make_shared<upload_reader>(services_.io, request, to,
-                                                  services_.stopping);
-  else if (wrong.empty())
-    wrong = read_body(call, request.body, made);
+  if (wrong.empty())
+    wrong = call.streams_body() ? check_raw_body(request)
+                                : read_body(call, request.body, made);
   if (!wrong.empty())
     return to(to_http(api_result::failure(400, "BAD_REQUEST", wrong)));
   if (const auto allowed = check_targets(made, may.key); !allowed)
     return to(
       refuse_request(*this, made, request, refusal_of(allowed.error())));
   observe_request(*this, made, request, to);
+  if (call.streams_body())
+    made.upload = std::make_shared<upload_reader>(services_.io, request, to,
+                                                  services_.stopping);
   if (call.method != api_method::get)
     made.path = path_of(request);
   else

@@ -10,6 +10,7 @@
 #include "admin/ctl/ctl_cluster.hpp"
 #include "admin/ctl/ctl_dead_letters.hpp"
 #include "admin/ctl/ctl_drain.hpp"
+#include "admin/ctl/ctl_firmware.hpp"
 #include "admin/ctl/ctl_hops.hpp"
 #include "admin/ctl/ctl_leases.hpp"
 #include "admin/ctl/ctl_listeners.hpp"
@@ -477,6 +478,16 @@ constexpr ctl_command commands[] = {
   {"tenant delete",
    "Delete a tenant with its sessions, messages, users and keys", tenant_place,
    runs<ops::delete_tenant>, print_deleted_tenant},
+  {"file list",
+   "List the firmware files",
+   {},
+   runs<ops::list_firmware_files>,
+   print_firmware_files},
+  {"file show", "Show the size and the digests of a firmware file",
+   firmware_file_place, runs<ops::show_firmware_file>, print_firmware_file},
+  {"file delete", "Delete a firmware file that no running job refers to",
+   firmware_file_place, runs<ops::delete_firmware_file>,
+   print_deleted_firmware_file},
   {"backup", "Copy the data of the running broker to a directory",
    directory_place, runs<ops::back_up>, print_backup},
   {"backups start", "Start a backup in storage.backup_dir without waiting",
@@ -508,6 +519,7 @@ constexpr ctl_group groups[] = {
   {"user", "Manage dashboard users, which are not MQTT users"},
   {"tenant", "Manage tenants, which have their own topics, users and limits"},
   {"backups", "Start, list and delete backups in storage.backup_dir"},
+  {"file", "List and delete firmware files, which the HTTP API uploads"},
   {"trace", "Record the events of clients, addresses and topics in files"},
 };
 

@@ -68,13 +68,14 @@ std::string http_server::address_of(const acceptor& x) {
                                : std::string{};
 }
 
-void http_server::open(const config::address& at) {
-  open(acceptor_, at, "http");
+void http_server::open(const config::address& at, const std::string& section) {
+  open(acceptor_, at, section);
 }
 
 void http_server::open_tls(const config::address& at,
-                           std::shared_ptr<const net::tls_context> with) {
-  open(tls_acceptor_, at, "https");
+                           std::shared_ptr<const net::tls_context> with,
+                           const std::string& section) {
+  open(tls_acceptor_, at, section);
   tls_ = std::move(with);
 }
 

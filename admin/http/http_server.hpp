@@ -30,10 +30,12 @@ public:
 
   /// Opens the listener.
   /// @throws std::runtime_error naming the setting to change.
-  void open(const config::address& at);
+  /// @param section  of the settings, for the error.
+  void open(const config::address& at, const std::string& section = "http");
   /// Likewise the one for TLS.
   void open_tls(const config::address& at,
-                std::shared_ptr<const net::tls_context> with);
+                std::shared_ptr<const net::tls_context> with,
+                const std::string& section = "https");
   /// For connections from now on. On the thread of the io_context.
   void set_tls(std::shared_ptr<const net::tls_context> with) {
     tls_ = std::move(with);

@@ -9,6 +9,7 @@
 #include "admin/operations/configuration.hpp"
 #include "admin/operations/dead_letters.hpp"
 #include "admin/operations/drain.hpp"
+#include "admin/operations/firmware_files.hpp"
 #include "admin/operations/groups.hpp"
 #include "admin/operations/keys.hpp"
 #include "admin/operations/listeners.hpp"
@@ -53,6 +54,9 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::list_topics>,
   entry_of<ops::subscribe_client>,
   entry_of<ops::unsubscribe_client>,
+  entry_of<ops::list_firmware_files>,
+  entry_of<ops::show_firmware_file>,
+  entry_of<ops::delete_firmware_file>,
   entry_of<ops::list_retained>,
   entry_of<ops::show_retained>,
   entry_of<ops::delete_retained>,

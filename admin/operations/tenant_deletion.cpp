@@ -1,5 +1,6 @@
 // Removes a tenant and everything that belongs to it.
 
+#include "actors/devices/file_store.hpp"
 #include "actors/operations/delayed_messages.hpp"
 #include "actors/operations/operations.hpp"
 #include "admin/operations/api_keys.hpp"
@@ -117,6 +118,8 @@ base::result<void> remove_belongings(const operation_context& context,
     return removed;
   if (const auto removed = delete_all_retained{tenant}.run(context); !removed)
     return removed.error();
+  if (auto removed = actors::delete_files_of(node.shared(), tenant); !removed)
+    return removed;
   auto& runner = *context.services.runner;
   auto* users = runner.on_control(
     [](server::broker& broker) { return &broker.shared_accounts(); });

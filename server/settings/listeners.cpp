@@ -195,6 +195,7 @@ listeners_of(const config::settings& from,
 std::shared_ptr<const net::tls_context>
 https_context_of(const config::settings& from, const net::tls_context* before) {
   return from.https.enable
+             || (from.device_files.enable && from.device_files.tls)
            ? context_of("https.ssl_options", from.https_tls, "https", before)
            : nullptr;
 }

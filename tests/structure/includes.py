@@ -25,7 +25,7 @@ WITH_CONFIG = ["cli", "admin", "server"]
 LAYERS = {"cluster": ["links", "raft", "members"], "rules": ["sql", "connectors", "sinks"]}
 # What a subfolder of admin/ may include of admin/, besides itself.
 ADMIN_PARTS = {"http": [], "operations": [], "ctl": ["operations", "http"],
-               "api": ["operations", "http"]}
+               "api": ["operations", "http"], "downloads": ["operations", "http"]}
 NOT_THE_PROGRAM = {"tests", "bench", "build", "packaging"}
 SUFFIXES = {".hpp", ".cpp", ".h", ".c"}
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')

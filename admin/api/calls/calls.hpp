@@ -21,6 +21,7 @@ std::span<const api_call> device_calls();
 std::span<const api_call> document_calls();
 std::span<const api_call> drain_calls();
 std::span<const api_call> exporter_calls();
+std::span<const api_call> file_calls();
 std::span<const api_call> group_calls();
 std::span<const api_call> key_calls();
 std::span<const api_call> listener_calls();

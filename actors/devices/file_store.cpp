@@ -1,0 +1,235 @@
+#include "actors/devices/file_store.hpp"
+
+#include "actors/devices/device_store.hpp"
+#include "actors/devices/job_driver.hpp"
+#include "actors/routing/shared_state.hpp"
+#include "protocol/safe_text.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::actors {
+
+namespace {
+
+/// An upload that has reported no progress for so long has lost its node.
+constexpr std::int64_t upload_abandoned_ms = 5 * 60 * 1'000;
+/// Keeps each call short, because its thread has other work.
+constexpr std::uint32_t erased_parts_max = 128;
+
+std::string file_record_key(std::string_view name) {
+  return std::string{devices::file_records}.append(name);
+}
+
+using named_file_record = std::pair<std::string, devices::file_record>;
+
+std::vector<named_file_record> all_file_records(const shared_state& node) {
+  const auto stored = node.records.all(devices::file_records);
+  std::vector<named_file_record> records;
+  records.reserve(stored.size());
+  for (const auto& [key, record] : stored) {
+    const auto name = key.substr(devices::file_records.size());
+    records.emplace_back(name, devices::parse_file_record(name, record.value));
+  }
+  return records;
+}
+
+bool tenant_sees_file(std::string_view tenant,
+                      const std::optional<devices::firmware_file>& file) {
+  return file && (tenant.empty() || file->tenant == tenant);
+}
+
+/// Erases the last `count` of the parts, and then notes that in the record.
+base::result<void> erase_last_parts(shared_state& node, std::string_view name,
+                                    const devices::unused_file_parts& parts,
+                                    std::uint32_t count) {
+  std::vector<shard_change> changes;
+  changes.reserve(count);
+  for (auto index = parts.count - count; index < parts.count; ++index)
+    changes.emplace_back(
+      shard_of_file_part(node, parts.id, index),
+      devices::change{devices::put_file_part{parts.id, index}});
+  for (const auto& erased : device_store{node}.apply_all(std::move(changes)))
+    if (!erased)
+      return erased.error();
+  return change_file_record(
+    node, name, [&](devices::file_record& record) -> base::result<void> {
+      if (record.unused.empty() || record.unused.front() != parts)
+        return {}; // The previous leader has noted it.
+      record.unused.front().count -= count;
+      if (record.unused.front().count == 0)
+        record.unused.erase(record.unused.begin());
+      return {};
+    });
+}
+
+} // namespace
+
+std::optional<devices::firmware_file> find_file(const shared_state& node,
+                                                std::string_view name,
+                                                std::string_view tenant) {
+  const auto stored = node.records.find(file_record_key(name));
+  if (!stored)
+    return std::nullopt;
+  auto record = devices::parse_file_record(name, stored->value);
+  if (!tenant_sees_file(tenant, record.file))
+    return std::nullopt;
+  return std::move(record.file);
+}
+
+std::optional<devices::file_link> find_file_link(const shared_state& node,
+                                                 std::string_view name,
+                                                 std::string_view tenant) {
+  const auto file = find_file(node, name, tenant);
+  if (!file)
+    return std::nullopt;
+  return file->link;
+}
+
+std::vector<devices::firmware_file> list_files(const shared_state& node,
+                                               std::string_view tenant) {
+  std::vector<devices::firmware_file> files;
+  for (auto& [name, record] : all_file_records(node))
+    if (tenant_sees_file(tenant, record.file))
+      files.push_back(std::move(*record.file));
+  return files;
+}
+
+base::result<void> check_file_is_unused(const shared_state& node,
+                                        const devices::firmware_file& file) {
+  if (references_of_open_jobs(node).file_ids.contains(file.link.id))
+    return base::error{base::error_kind::conflict,
+                       "a job refers to the file " + file.link.name
+                         + "; wait until the job has ended, or cancel it"};
+  return {};
+}
+
+base::error no_such_file(std::string_view name) {
+  return {base::error_kind::not_found,
+          "there is no file \""
+            + protocol::printable(protocol::shortened(name, 128)) + '"'};
+}
+
+std::uint16_t shard_of_file_part(shared_state& node, std::string_view id,
+                                 std::uint32_t index) {
+  const device_store store{node};
+  return static_cast<std::uint16_t>((store.shard_of(id) + std::size_t{index})
+                                    % store.shard_count());
+}
+
+base::result<std::string> read_file_part(shared_state& node,
+                                         const devices::firmware_file& file,
+                                         std::uint32_t index) {
+  const auto& id = file.link.id;
+  const auto shard = shard_of_file_part(node, id, index);
+  const auto read = [&](freshness wanted) {
+    return device_store{node, {.wanted = wanted}}.find_file_part(shard, id,
+                                                                 index);
+  };
+  // A part never changes, so any replica that has it may answer.
+  auto part = read(freshness::recent);
+  if (!part || !part->has_value())
+    part = read(freshness::current);
+  if (!part)
+    return part.error();
+  auto& bytes = *part;
+  const auto expected_size = std::min<std::uint64_t>(
+    devices::file_part_bytes,
+    file.size - std::uint64_t{index} * devices::file_part_bytes);
+  if (bytes && bytes->size() == expected_size)
+    return std::move(*bytes);
+  if (find_file_link(node, file.link.name, {}) != file.link)
+    return base::error{base::error_kind::not_found,
+                       "the file " + file.link.name
+                         + " was deleted or replaced during its download"};
+  return base::error{base::error_kind::internal,
+                     "shard " + std::to_string(shard) + " lacks part "
+                       + std::to_string(index) + " of the file "
+                       + file.link.name + "; upload the file again"};
+}
+
+base::result<void> change_file_record(
+  shared_state& node, std::string_view name,
+  const std::function<base::result<void>(devices::file_record&)>& edit) {
+  const auto key = file_record_key(name);
+  for (;;) {
+    const auto stored = node.records.find(key);
+    auto record = stored ? devices::parse_file_record(name, stored->value)
+                         : devices::file_record{};
+    if (auto edited = edit(record); !edited)
+      return edited;
+    std::optional<std::string> value;
+    if (!record.empty())
+      value = devices::print_file_record(record);
+    const auto answer = node.records.put_and_wait(
+      key, std::move(value), stored ? stored->revision : 0);
+    if (answer.what == record_board::outcome::done)
+      return {};
+    if (answer.what == record_board::outcome::no_majority)
+      return base::error{base::error_kind::unavailable,
+                         "no majority of the cluster's nodes answers; the "
+                         "change may take effect when there is one"};
+  }
+}
+
+base::result<void> delete_file(shared_state& node, std::string_view name,
+                               std::string_view tenant) {
+  return change_file_record(
+    node, name, [&](devices::file_record& record) -> base::result<void> {
+      if (!tenant_sees_file(tenant, record.file))
+        return no_such_file(name);
+      if (auto unused = check_file_is_unused(node, *record.file); !unused)
+        return unused;
+      record.discard_file();
+      return {};
+    });
+}
+
+base::result<void> delete_files_of(shared_state& node,
+                                   std::string_view tenant) {
+  const auto owns = [&](const std::optional<devices::firmware_file>& file) {
+    return file && file->tenant == tenant;
+  };
+  const auto discard = [&](devices::file_record& record) -> base::result<void> {
+    if (owns(record.file))
+      record.discard_file();
+    if (owns(record.upload))
+      record.discard_upload();
+    return {};
+  };
+  for (const auto& [name, record] : all_file_records(node))
+    if (owns(record.file) || owns(record.upload))
+      if (auto changed = change_file_record(node, name, discard); !changed)
+        return changed;
+  return {};
+}
+
+base::result<void> erase_unused_file_parts(shared_state& node) {
+  const auto is_abandoned = [&](const devices::file_record& record) {
+    return record.upload
+           && node.options.world.wall_ms() - record.upload->written_at_ms
+                > upload_abandoned_ms;
+  };
+  const auto discard = [&](devices::file_record& record) -> base::result<void> {
+    if (is_abandoned(record))
+      record.discard_upload();
+    return {};
+  };
+  auto budget = erased_parts_max;
+  for (const auto& [name, record] : all_file_records(node)) {
+    base::result<void> done;
+    if (is_abandoned(record)) {
+      done = change_file_record(node, name, discard);
+    } else if (!record.unused.empty() && budget != 0) {
+      const auto& parts = record.unused.front();
+      const auto count = std::min(parts.count, budget);
+      budget -= count;
+      done = erase_last_parts(node, name, parts, count);
+    }
+    if (!done)
+      return done;
+  }
+  return {};
+}
+
+} // namespace troupe::actors

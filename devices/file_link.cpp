@@ -1,0 +1,98 @@
+#include "devices/file_link.hpp"
+
+#include "base/secrets.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+namespace troupe::devices {
+
+namespace {
+
+constexpr std::string_view file_url_folder = "/files/";
+
+std::string file_url_signature(const file_link& file, std::string_view device,
+                               std::int64_t expires_at_s) {
+  const auto text =
+    file.id + '\n' + std::to_string(expires_at_s) + '\n' + std::string{device};
+  return base::to_hex(base::view(base::hmac_sha256(file.key, text)));
+}
+
+/// The value of the first parameter with this name; empty if there is none.
+std::string_view file_url_parameter(std::string_view query,
+                                    std::string_view name) {
+  while (!query.empty()) {
+    const auto pair = query.substr(0, query.find('&'));
+    if (pair.size() > name.size() && pair.starts_with(name)
+        && pair[name.size()] == '=')
+      return pair.substr(name.size() + 1);
+    query.remove_prefix(std::min(query.size(), pair.size() + 1));
+  }
+  return {};
+}
+
+/// Some HTTP clients escape the colons in a device's name.
+std::string with_plain_colons(std::string_view text) {
+  std::string plain;
+  while (!text.empty()) {
+    const bool is_escape = text.starts_with("%3A") || text.starts_with("%3a");
+    plain += is_escape ? ':' : text.front();
+    text.remove_prefix(is_escape ? 3 : 1);
+  }
+  return plain;
+}
+
+} // namespace
+
+std::string signed_url(std::string_view base_url, const file_link& file,
+                       std::string_view device, std::int64_t expires_at_s) {
+  return std::string{base_url}
+    .append(file_url_folder)
+    .append(file.name)
+    .append("?device=")
+    .append(device)
+    .append("&expires=")
+    .append(std::to_string(expires_at_s))
+    .append("&signature=")
+    .append(file_url_signature(file, device, expires_at_s));
+}
+
+std::optional<file_url_claim> parse_signed_url(std::string_view target) {
+  const auto mark = target.find('?');
+  if (mark == std::string_view::npos)
+    return std::nullopt;
+  const auto path = target.substr(0, mark);
+  const auto query = target.substr(mark + 1);
+  const auto name_at = path.rfind('/') + 1;
+  file_url_claim claim{
+    .name = std::string{path.substr(name_at)},
+    .device = with_plain_colons(file_url_parameter(query, "device")),
+    .signature = std::string{file_url_parameter(query, "signature")}};
+  const auto expires = file_url_parameter(query, "expires");
+  const auto* end = expires.data() + expires.size();
+  const auto read = std::from_chars(expires.data(), end, claim.expires_at_s);
+  if (!path.substr(0, name_at).ends_with(file_url_folder)
+      || !is_file_name(claim.name) || claim.device.empty()
+      || claim.signature.empty() || read.ec != std::errc{} || read.ptr != end)
+    return std::nullopt;
+  return claim;
+}
+
+bool is_signed(const file_url_claim& claim, const file_link& file) {
+  return claim.name == file.name
+         && base::equal_in_constant_time(
+           claim.signature,
+           file_url_signature(file, claim.device, claim.expires_at_s));
+}
+
+bool is_file_name(std::string_view name) noexcept {
+  constexpr std::size_t size_max = 128;
+  return !name.empty() && name.size() <= size_max && name.front() != '.'
+         && std::all_of(name.begin(), name.end(), [](char c) {
+              return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
+                     || (c >= '0' && c <= '9') || c == '.' || c == '_'
+                     || c == '-';
+            });
+}
+
+} // namespace troupe::devices
