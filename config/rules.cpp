@@ -330,7 +330,7 @@ void checker::file_listener() {
       problems_.push_back(
         about(key, "is missing, and devices.files.bind names no single "
                    "address: set the URL under which devices reach the "
-                   "listener, such as http://firmware.example:18085"));
+                   "listener, such as http://firmware.example:18080"));
     return;
   }
   // The URL is put into job documents as it is, with a path appended.

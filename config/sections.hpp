@@ -353,7 +353,7 @@ struct devices {
 /// `[devices.files]`: firmware files and their listener.
 struct device_files {
   bool enable = false;
-  address bind{"127.0.0.1", 18085};
+  address bind{"127.0.0.1", 18080};
   bool tls = false;
   std::string public_url; ///< empty: the listener's address
   std::uint32_t max_connections = 1'024;

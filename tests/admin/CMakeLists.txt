@@ -13,6 +13,14 @@ if(TROUPE_RAFT)
   troupe_scripts(admin TIER long LABELS admin SCRIPTS monitor_history)
 endif()
 
+troupe_suites(admin files_test.cpp)
+if(NOT TROUPE_RAFT)
+  set(file_cases OneNode OwnBrokers)
+endif()
+troupe_test(admin_api_files TIER standard LABELS admin
+  COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/api_files_test.py ${file_cases})
+also_with_long_cases(admin_api_files)
+
 if(TROUPE_DASHBOARD)
   add_subdirectory(dashboard)
 endif()

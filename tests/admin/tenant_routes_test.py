@@ -60,6 +60,9 @@ def calls_on(owner: str, delayed_id: str) -> dict[str, Call]:
         "PUT /authentication/{id}/users/{user_id}": (f"{USERS}/{owner}-user",
                                                      {"is_superuser": True}),
         "DELETE /authentication/{id}/users/{user_id}": (f"{USERS}/{owner}-user", None),
+        "GET /files/{name}": (f"/files/{owner}-file", None),
+        "GET /files/{name}/download": (f"/files/{owner}-file/download", None),
+        "DELETE /files/{name}": (f"/files/{owner}-file", None),
         "GET /mt/ns/{ns}/config": (f"/mt/ns/{owner}/config", None),
         "GET /mt/ns/{ns}/client_count": (f"/mt/ns/{owner}/client_count", None),
         "GET /mt/ns/{ns}/metrics": (f"/mt/ns/{owner}/metrics", None),
@@ -74,11 +77,13 @@ LISTS = {
     "GET /subscriptions": ("topic", ["$share/g/work", "t", "t"]),
     "GET /topics": ("topic", ["$share/g/work", "t"]),
     "GET /mqtt/retainer/messages": ("topic", ["t"]),
+    "GET /files": ("name", ["own-file"]),
     "GET /mqtt/delayed/messages": ("topic", ["t", "t"]),
     "GET /authentication/{id}/users": ("user_id", ["own-user"]),
 }
 #: The routes that `test_other_open_routes_stay_within_the_tenant` calls.
 OTHERS = {"GET /api_key_scopes", "GET /whoami", "GET /mt/managed_ns_list",
+          "PUT /files/{name}",
           "GET /messages/stream", "POST /publish", "POST /publish/bulk",
           "POST /clients/kickout/bulk", "DELETE /mqtt/retainer/messages",
           "POST /authentication/{id}/users"}
@@ -112,6 +117,8 @@ class TenantRoutes(unittest.TestCase):
             live.publish_acked(topic, owner.encode(), retain=True)
             for _ in range(2):
                 live.publish_acked(f"$delayed/3600/{topic}", owner.encode())
+            self.root.put(f"/files/{owner}-file?namespace={'' if is_office else owner}",
+                          json.dumps(owner).encode(), 201)
             self.root.post(USERS, {"user_id": f"{owner}-user", "password": "secret",
                                    "namespace": "" if is_office else owner}, 201)
         self.delayed = {x["topic"].removesuffix("/t"): x["msgid"]
@@ -121,6 +128,7 @@ class TenantRoutes(unittest.TestCase):
         """What the head office sees of itself and of the other tenant."""
         fields = {"/clients": ("clientid", "connected", "inflight_cnt"),
                   "/subscriptions": ("clientid", "topic"),
+                  "/files": ("name", "namespace", "sha256"),
                   "/mqtt/retainer/messages": ("topic", "payload_size"),
                   "/mqtt/delayed/messages": ("topic", "msgid"),
                   USERS: ("user_id", "is_superuser", "namespace")}
@@ -200,6 +208,11 @@ class TenantRoutes(unittest.TestCase):
         self.assertEqual(["own"], self.key.get("/mt/managed_ns_list"))
         self.assertEqual("own", self.key.get("/whoami")["namespace"])
         self.assertEqual(self.root.get("/api_key_scopes"), self.key.get("/api_key_scopes"))
+
+        self.assertEqual("own", self.key.put("/files/own-new", b"new", 201)["namespace"])
+        self.key.put("/files/own-new?namespace=rival", b"new", 404)
+        for owner in FOREIGN:
+            self.key.put(f"/files/{owner}-file?replace=true", b"new", 409)
 
         for other in ("rival", ""):
             self.key.post(USERS, {**new_user, "namespace": other}, 403)
