@@ -46,6 +46,7 @@ struct client {
 struct arrival {
   payload_header payload;
   instant at;
+  bytes_view content{}; ///< the whole payload, until the handler returns
 };
 
 } // namespace troupe::bench

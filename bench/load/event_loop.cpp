@@ -297,7 +297,9 @@ void event_loop::handle_publish(client& c, std::uint8_t first,
   }
   if (static_cast<std::size_t>(end - at) < payload_min)
     return handler_.foreign(c);
-  arrival message{.payload = {}, .at = read_at_};
+  arrival message{.payload = {},
+                  .at = read_at_,
+                  .content = {at, static_cast<std::size_t>(end - at)}};
   std::memcpy(&message.payload, at, sizeof message.payload);
   handler_.delivered(c, message);
 }

@@ -132,6 +132,19 @@ void add_filters(CLI::App& app, options& o) {
   add_outstanding(*at, o);
 }
 
+void add_shadows(CLI::App& app, options& o) {
+  o.connections = 1'000;
+  o.payload = 200;
+  o.qos = 1;
+  auto* at =
+    add_mode(app, o, mode::shadows,
+             "N registered devices, named PREFIX-THREAD-NUMBER, update "
+             "their shadows up to 16 times a second");
+  add_count(*at, "-n,--devices", o.connections, "Devices");
+  add_load(*at, o);
+  add_threads(*at, o);
+}
+
 /// @throws CLI::ValidationError  if the options do not go together.
 void check(const options& o) {
   if (o.threads > 1 && o.what == mode::pairs && o.threads > o.connections)
@@ -188,6 +201,8 @@ const char* to_string(mode what) {
     return "broadcast";
   case mode::storm:
     return "storm";
+  case mode::shadows:
+    return "shadows";
   }
   return "?";
 }
@@ -204,7 +219,7 @@ std::optional<options> parse_options(int argc, char** argv, int& status) {
   app.set_help_all_flag("--help-all", "Options of all subcommands");
   all_options all;
   for (auto* add : {add_pairs, add_fan_in, add_fan_out, add_shared, add_connect,
-                    add_idle, add_filters})
+                    add_idle, add_filters, add_shadows})
     add(app, all.emplace_back());
   add_durable_modes(app, all);
   add_storm_mode(app, all);

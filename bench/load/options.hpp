@@ -26,6 +26,7 @@ enum class mode : std::uint8_t {
   retained,
   broadcast,
   storm,
+  shadows,
 };
 
 /// All that a run is told. What a mode has no use for keeps its default.

@@ -73,6 +73,8 @@ const char* unit_of(mode what) {
     return "SUBACKs";
   case mode::storm:
     return "clients";
+  case mode::shadows:
+    return "updates";
   case mode::durable:
   case mode::broadcast:
     return "PUBACKs";
@@ -148,9 +150,9 @@ void add_options(json_writer& json, const options& o) {
   const auto any_of = [&](auto... modes) { return ((o.what == modes) || ...); };
   using enum mode;
   if (any_of(pairs, connect, idle, sessions, subscribe, resume, broadcast,
-             storm))
+             storm, shadows))
     json.add("connections", std::uint64_t{o.connections});
-  if (!any_of(pairs, connect, idle, sessions, subscribe, storm))
+  if (!any_of(pairs, connect, idle, sessions, subscribe, storm, shadows))
     json.add("publishers", std::uint64_t{o.publishers});
   if (any_of(fan_out, shared, mode::filters, retained))
     json.add("subscribers", std::uint64_t{o.subscribers});

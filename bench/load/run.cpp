@@ -7,6 +7,7 @@
 #include "bench/load/progress.hpp"
 #include "bench/load/resume_worker.hpp"
 #include "bench/load/retained_worker.hpp"
+#include "bench/load/shadow_worker.hpp"
 #include "bench/load/storm_worker.hpp"
 #include "bench/load/stream_worker.hpp"
 #include "bench/load/subscribe_worker.hpp"
@@ -42,6 +43,8 @@ std::unique_ptr<worker> make_worker(const options& o, run_control& control,
     return std::make_unique<retained_worker>(o, control, number);
   case mode::storm:
     return std::make_unique<storm_worker>(o, control, number);
+  case mode::shadows:
+    return std::make_unique<shadow_worker>(o, control, number);
   default:
     return std::make_unique<stream_worker>(o, control, number);
   }

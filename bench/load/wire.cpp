@@ -126,6 +126,20 @@ void append_subscribe(out_buffer& out, protocol_version version,
   append_packet(out, first_byte::subscribe, body);
 }
 
+void append_publish(out_buffer& out, protocol_version version,
+                    std::uint16_t packet_id, std::string_view topic,
+                    std::string_view payload) {
+  constexpr std::uint8_t publish_at_qos_1 = first_byte::publish | 0x02;
+  std::vector<std::uint8_t> body;
+  body.reserve(topic.size() + payload.size() + 5);
+  append_string(body, topic);
+  append_u16(body, packet_id);
+  if (version == protocol_version::mqtt_5_0)
+    body.push_back(0); // no properties
+  body.insert(body.end(), payload.begin(), payload.end());
+  append_packet(out, publish_at_qos_1, body);
+}
+
 void append_pingreq(out_buffer& out) {
   auto* at = out.extend(2);
   at[0] = first_byte::pingreq;

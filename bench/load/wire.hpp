@@ -98,6 +98,11 @@ void append_subscribe(out_buffer& out, protocol_version version,
                       const std::vector<std::string>& filters,
                       std::uint8_t qos);
 
+/// PUBLISH at QoS 1, for a payload that differs each time.
+void append_publish(out_buffer& out, protocol_version version,
+                    std::uint16_t packet_id, std::string_view topic,
+                    std::string_view payload);
+
 void append_pingreq(out_buffer& out);
 void append_disconnect(out_buffer& out);
 

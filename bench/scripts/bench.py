@@ -12,7 +12,8 @@ what Troupe keeps on disk instead, `doors` those about TLS, WebSocket and access
 rules, `cluster` those about several nodes, `fleet` the largest cluster,
 `http` those about the HTTP API,
 `rules` those about rules and sinks, `access` those about back ends, tenants and
-national cryptography, and each writes its section of the document.
+national cryptography, `devices` those about the registry, shadows and jobs,
+and each writes its section of the document.
 With --other, a broker that the user has built takes Mosquitto's place.
 """
 
@@ -36,6 +37,7 @@ from bench_access_rows import access_rows  # noqa: E402
 from bench_brokers import (REALTIME, RunFailed, broker,  # noqa: E402
                            door_of, free_port)
 from bench_cluster_rows import cluster_rows  # noqa: E402
+from bench_devices_rows import devices_rows  # noqa: E402
 from bench_doors_rows import door_rows  # noqa: E402
 from bench_durable_rows import durable_rows  # noqa: E402
 from bench_fleet import fleet_rows  # noqa: E402
@@ -62,7 +64,7 @@ BARE_S = 3
 # disk or the machine has changed between the two.
 BARE_SLOWER_MAX = 1.25
 BARE_TRIES = 3
-ON_DISK = ("durable", "cluster", "fleet", "http", "rules", "access")
+ON_DISK = ("durable", "cluster", "fleet", "http", "rules", "access", "devices")
 
 
 # ---- runs -------------------------------------------------------------------
@@ -287,15 +289,16 @@ def main() -> int:
         + "; cluster: " + " ".join(row.name for row in cluster_rows())
         + "; http: " + " ".join(row.name for row in http_rows())
         + "; rules: " + " ".join(row.name for row in rules_rows())
-        + "; access: " + " ".join(row.name for row in access_rows()))
+        + "; access: " + " ".join(row.name for row in access_rows())
+        + "; devices: " + " ".join(row.name for row in devices_rows()))
     parser.add_argument("what", nargs="?",
                         choices=["durable", "doors", "cluster", "fleet", "http", "rules",
-                                 "access"],
+                                 "access", "devices"],
                         help="the rows about what is kept on disk, about TLS, "
                         "WebSocket and access rules, about several nodes, "
                         "about the largest cluster, "
-                        "about the HTTP API, about rules and sinks, or about back ends, "
-                        "tenants and national cryptography")
+                        "about the HTTP API, about rules and sinks, about back ends, "
+                        "tenants and national cryptography, or about device management")
     parser.add_argument("--quick", action="store_true",
                         help="two short rounds; writes nothing")
     parser.add_argument("--only", action="append", metavar="NAME", default=[],
@@ -315,7 +318,7 @@ def main() -> int:
     parser.add_argument("--storm-resumed", action="store_true",
                         help="of tls-storm: the clients resume their sessions")
     parser.add_argument("--rounds", type=int, help="5, with --quick 2, of "
-                        "cluster and rules 1, of http, access and cluster-scale 3")
+                        "cluster, rules and devices 1, of http, access and cluster-scale 3")
     parser.add_argument("--without", action="append", default=[],
                         choices=[TROUPE, MOSQUITTO, "rabbitmq"],
                         help="leave a broker out")
@@ -352,6 +355,7 @@ def main() -> int:
             parser.error(f"{option} names {program}, which is not an executable program")
     known = {None: rows, "durable": durable_rows, "cluster": cluster_rows, "fleet": fleet_rows,
              "http": http_rows, "rules": rules_rows, "access": access_rows,
+             "devices": devices_rows,
              "doors": lambda: door_rows(args.storm_paced, args.storm_resumed)
              }[args.what]()
     other = None
@@ -395,7 +399,8 @@ def main() -> int:
     if os.getloadavg()[0] > IDLE_LOAD:
         print(f"bench: the machine is busy (load {os.getloadavg()[0]:.1f}); "
               "the numbers will say so", file=sys.stderr)
-    usual = {"cluster": 1, "fleet": 1, "http": 3, "rules": 1, "access": 3}.get(args.what, 5)
+    usual = {"cluster": 1, "fleet": 1, "http": 3, "rules": 1, "access": 3,
+             "devices": 1}.get(args.what, 5)
     rounds = args.rounds or min(usual, 2 if args.quick else usual)
     stored["machine"]["rounds"] = str(rounds)
     stored["machine"]["seconds"] = f"{seconds:g}"

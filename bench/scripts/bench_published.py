@@ -8,6 +8,7 @@ from collections.abc import Callable
 
 from bench_access_rows import LIBRARIES, access_rows
 from bench_cluster_rows import cluster_rows
+from bench_devices_rows import devices_rows
 from bench_doors_rows import door_rows
 from bench_durable_rows import durable_rows
 from bench_fleet import fleet_rows
@@ -61,6 +62,9 @@ STORED = "Stored messages, full load"
 RELATIVE_P99 = "p99 latency of others, relative to usual"
 RELATIVE_ACKS = "PUBACKs per CPU-second relative to plain"
 BUSIEST_CPU = "busiest node's CPU per message, 6 nodes relative to 3"
+REGISTRY = "2,000,000 devices with shadows"
+JOB = "A job for 100,000 devices"
+KILLED = "A node is killed under updates and a job"
 
 SECTIONS: dict[str | None, Section] = {
     None: Section(
@@ -231,4 +235,23 @@ SECTIONS: dict[str | None, Section] = {
               for i, title in enumerate(LIBRARIES.values())),
             *(Line("access-tls-pairs", i, f"50 pairs, QoS 1, TLS, {title}", PER_CPU)
               for i, title in enumerate(LIBRARIES.values())))),
+    "devices": Section(
+        "Devices",
+        "`./dev bench devices` puts 100 devices into each outlet. Shadow updates have 200 bytes.",
+        "", devices_rows, (
+            Line("devices-scale", 0, REGISTRY, "import, s"),
+            Line("devices-scale", 1, REGISTRY, "memory per device beyond caches, bytes"),
+            Line("devices-scale", 2, REGISTRY, "restart after `kill -9`, s"),
+            Line("devices-scale", 3, REGISTRY, "page of an outlet, ms"),
+            Line("devices-scale", 4, REGISTRY, "counts of the tree, ms"),
+            Line("devices-scale", 5, REGISTRY, "import time relative to 200,000"),
+            Line("devices-scale", 6, REGISTRY, "memory relative to 200,000"),
+            Line("devices-logins", 0, "Logins from the registry", "rate relative to anonymous"),
+            Line("devices-shadows", 0, "Shadows, one node", "updates per second"),
+            Line("devices-cluster-shadows", 0, "Shadows, three nodes", "updates per second"),
+            Line("devices-job", 0, JOB, "time to queue, s"),
+            Line("devices-job", 1, JOB, "time to abort, s"),
+            Line("devices-kill", 0, KILLED, "accepted updates lost"),
+            Line("devices-kill", 1, KILLED, "versions repeated"),
+            Line("devices-kill", 2, KILLED, "executions repeated"))),
 }
