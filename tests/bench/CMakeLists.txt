@@ -25,4 +25,7 @@ set_tests_properties(bench_cluster_long PROPERTIES RUN_SERIAL TRUE)
 if(NOT TROUPE_WITHOUT_CAF)
   bench_script(durable ARGUMENTS ${generator})
   bench_script(other ARGUMENTS ${scripts})
+  troupe_scripts(bench TIER long LABELS bench SCRIPTS bank)
+  troupe_test(bench_devices TIER long LABELS bench
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/devices_test.py ${scripts})
 endif()
