@@ -1,7 +1,8 @@
 # These sources do not use CAF, so their tests also run under the thread sanitizer.
-troupe_library(actor_logic DEPENDS troupe::shard troupe::net troupe::auth)
+troupe_library(actor_logic DEPENDS troupe::shard troupe::net troupe::auth troupe::devices)
 troupe_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cpp
   clients/listener_options.cpp clients/login_connect.cpp clients/login.cpp
+  clients/login_registry.cpp
   clients/output.cpp clients/permissions.cpp observation/busiest.cpp
   observation/overload_rules.cpp observation/slow_subscriptions.cpp
   observation/trace_event.cpp observation/trace_rules.cpp observation/tracer.cpp
@@ -80,3 +81,5 @@ troupe_batch(troupe_actors operations/cluster_versions.cpp shards/replica_checks
 troupe_batch(troupe_actors operations/backlogs.cpp operations/shard_queries.cpp
   shards/query_runner.cpp shards/remote_users.cpp)
 troupe_batch(troupe_actors devices/presence_log.cpp)
+troupe_batch(troupe_actors devices/device_catalog.cpp devices/device_authenticator.cpp
+  clients/connection_registry.cpp)

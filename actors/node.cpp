@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/listener.hpp"
+#include "actors/devices/device_authenticator.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
@@ -142,6 +143,7 @@ void node::end_without_threads() {
 }
 
 void node::start() {
+  shared_->devices->logins = make_device_authenticator(*shared_);
   shared_->devices->catalog.follow(*shared_);
   if (storage_) {
     shared_->index.exact_durable().reserve(

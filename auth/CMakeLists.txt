@@ -18,4 +18,5 @@ troupe_batch(troupe_auth file_authenticator.cpp password_hash_parse.cpp
   user_import.cpp filter_forest.cpp user_import_json.cpp verified_cache.cpp)
 troupe_batch(troupe_auth client_attributes.cpp lockout_name.cpp
   scram_keys.cpp user_table.cpp name_regex.cpp subject_acl.cpp)
+troupe_batch(troupe_auth acl_json.cpp)
 add_subdirectory(backends)

@@ -11,6 +11,9 @@
 
 namespace troupe::auth {
 
+/// The name of the link that logs registered devices in.
+inline constexpr std::string_view device_registry_link = "device_registry";
+
 /// Whether the link with this name checks passwords at a back end.
 bool is_password_backend(std::string_view link) noexcept;
 

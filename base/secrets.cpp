@@ -123,6 +123,17 @@ std::string digest_of(hmac_hash with, std::string_view text) {
   return made;
 }
 
+std::string hmac_of(hmac_hash with, std::string_view key,
+                    std::string_view text) {
+  std::string made(digest_size(with), '\0');
+  if (HMAC(openssl_digest(with), key.data(), static_cast<int>(key.size()),
+           raw(text), text.size(),
+           reinterpret_cast<unsigned char*>(made.data()), nullptr)
+      == nullptr)
+    throw std::runtime_error("OpenSSL refuses to compute the HMAC");
+  return made;
+}
+
 std::string pbkdf2(hmac_hash with, std::string_view password,
                    std::string_view salt, std::uint32_t iterations,
                    std::size_t size) {

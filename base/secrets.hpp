@@ -56,6 +56,9 @@ enum class hmac_hash : std::uint8_t {
 std::size_t digest_size(hmac_hash with);
 /// @throws std::runtime_error  OpenSSL is configured without the algorithm.
 std::string digest_of(hmac_hash with, std::string_view text);
+/// @throws std::runtime_error  OpenSSL is configured without the algorithm.
+std::string hmac_of(hmac_hash with, std::string_view key,
+                    std::string_view text);
 /// PBKDF2 of RFC 8018 with HMAC. Takes about 0.5 us for each iteration.
 std::string pbkdf2(hmac_hash with, std::string_view password,
                    std::string_view salt, std::uint32_t iterations,

@@ -32,7 +32,11 @@ inline const auto fields<devices> = field_list{
         "import_max_size",
         {1_MB, 4'096_MB},
         reload::cold,
-        "Largest CSV file that an import accepts."}};
+        "Largest CSV file that an import accepts."},
+  field{
+    &devices::sole_authenticator, "sole_authenticator", reload::hot,
+    "Allows listeners that other machines can reach although there are no "
+    "users or back ends, so that only registered devices can log in there."}};
 
 template <>
 inline constexpr std::string_view about<device_files> =

@@ -84,7 +84,7 @@ void checker::anonymous_access() {
   if (is_wrong("allow_anonymous"))
     return;
   const bool knows = !s_.auth_users.file.empty() || s_.auth_certificate.enable
-                     || s_.has_authenticators;
+                     || s_.has_authenticators || s_.devices.sole_authenticator;
   for_each_kind(s_.listeners, [&](auto kind, const auto& all) {
     if constexpr (kind != listener_kind::local)
       for (const auto& [name, x] : all) {
@@ -109,12 +109,13 @@ void checker::anonymous_access() {
           warnings_.push_back(
             about(key, open + "anybody can connect (allow_anonymous = true)"));
         else if (!knows)
-          problems_.push_back(
-            about(key, open
-                         + "no client could authenticate: configure users "
-                           "(auth.users.file), "
-                         + (of.proxy_protocol ? "" : "bind to 127.0.0.1, ")
-                         + "or set allow_anonymous = true"));
+          problems_.push_back(about(
+            key, open
+                   + "no client could authenticate: configure users "
+                     "(auth.users.file), "
+                   + (of.proxy_protocol ? "" : "bind to 127.0.0.1, ")
+                   + "or set allow_anonymous = true; if only registered "
+                     "devices connect, set devices.sole_authenticator = true"));
       }
   });
 }

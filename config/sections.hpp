@@ -348,6 +348,7 @@ struct devices {
   std::uint32_t max_open_jobs = 200;
   milliseconds job_retention = 2'160h;
   byte_size import_max_size = 256_MB;
+  bool sole_authenticator = false;
 };
 
 /// `[devices.files]`: firmware files and their listener.

@@ -380,7 +380,8 @@ void broker::say_who_may_come() const {
     log_.info("access",
               "there are no users (auth.users.file): any program on this "
               "machine may connect to listeners on loopback addresses and "
-              "Unix sockets; other listeners refuse every client");
+              "Unix sockets; other listeners refuse every client except "
+              "registered devices");
   if (settings_.auth_acl.file.empty()
       && access_.no_match() == auth::decision::allow
       && !access_.backends().has_definitions(chain_kind::authorization))

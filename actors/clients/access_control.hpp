@@ -13,6 +13,10 @@
 #include <memory>
 #include <vector>
 
+namespace troupe::auth {
+class hash_pool;
+} // namespace troupe::auth
+
 namespace troupe::actors {
 
 /// Replaced as a whole by a reload; each reactor has it as it is. The objects
@@ -25,6 +29,8 @@ struct access_control {
   std::vector<std::shared_ptr<auth::method>> methods;
   /// Whose accounts the methods recognise; may be null.
   std::shared_ptr<const auth::authenticator> method_accounts;
+  /// The threads that verify the imported hashes of devices; may be null.
+  std::shared_ptr<auth::hash_pool> password_pool;
   /// Clients without a name are taken by every listener, and not only by those
   /// that no other machine reaches while there are no authenticators.
   bool allow_anonymous = false;

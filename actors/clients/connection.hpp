@@ -208,6 +208,15 @@ private:
   void give_way();
   void finish_redirect();
   void count_flapping(const std::string& client_id);
+  auth::chain_answer unless_account_is_locked(const auth::credentials& asked,
+                                              auth::chain_answer answer) const;
+  // connection_registry.cpp
+  bool carry_out(const login::registry_inquiry& x);
+  void registry_answered(const login::registry_inquiry& asked,
+                         const auth::authentication_answer& said);
+  /// Takes over the current ACL rules of a device's kind.
+  /// @returns whether they have changed.
+  bool follow_device_kind();
   // connection_tenant.cpp
   void reserve_tenant_session(shard::claim_command& claim) const;
   /// Whether the packet is a PUBLISH that has to wait for the tenant's rates.

@@ -375,7 +375,7 @@ void connection::check_again(bool rules) {
           ban->reason.empty() ? "banned" : "banned: " + ban->reason);
     return;
   }
-  if (!check_tenant() || !rules)
+  if (!check_tenant() || (!follow_device_kind() && !rules))
     return;
   const auto& access = here().access();
   if (scope_.options().authentication && account().by

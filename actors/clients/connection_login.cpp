@@ -36,12 +36,18 @@ bool is_locked_elsewhere(reactor& on, const auth::identity& who) {
   return locked;
 }
 
-/// Only a back end's answer shows which account a name belongs to. If that
-/// account is locked, the client does not learn whether its password was right.
-auth::chain_answer unless_account_is_locked(reactor& on,
-                                            const auth::credentials& asked,
-                                            auth::chain_answer answer) {
-  if (!asked.password || !auth::is_password_backend(answer.link)
+} // namespace
+
+/// Only the answer of a back end or of the device registry shows which account
+/// a login is for. If that account is locked, the client does not learn whether
+/// its password was right.
+auth::chain_answer
+connection::unless_account_is_locked(const auth::credentials& asked,
+                                     auth::chain_answer answer) const {
+  auto& on = here();
+  if (!asked.password
+      || (!auth::is_password_backend(answer.link)
+          && answer.link != auth::device_registry_link)
       || answer.said.what == auth::authentication_answer::outcome::failure)
     return answer;
   auto who = asked.who.view();
@@ -58,8 +64,6 @@ auth::chain_answer unless_account_is_locked(reactor& on,
   answer.by = nullptr;
   return answer;
 }
-
-} // namespace
 
 login_surroundings connection::surroundings() const {
   auto& shared = here().shared();
@@ -78,7 +82,8 @@ login_surroundings connection::surroundings() const {
           .now = here().now(),
           .stored_now = shared.as_stored(here().now()),
           .wall_ms = shared.options.world.wall_ms(),
-          .tenants = &shared.tenants};
+          .tenants = &shared.tenants,
+          .has_devices = shared.has_devices.load(std::memory_order_relaxed)};
 }
 
 auth::identity connection::identity() const {
@@ -169,7 +174,7 @@ bool connection::carry_out(const login::inquiry& x) {
       }
       on->post([on, self, asked, answer = std::move(answer)] {
         if (auto* to = on->clients().connection_of(self))
-          to->verified(unless_account_is_locked(*on, *asked, answer));
+          to->verified(to->unless_account_is_locked(*asked, answer));
       });
     });
   {
@@ -180,7 +185,7 @@ bool connection::carry_out(const login::inquiry& x) {
     }
   }
   return carry_out(login_->verified(
-    unless_account_is_locked(here(), *x.who, std::move(*shared->early)),
+    unless_account_is_locked(*x.who, std::move(*shared->early)),
     surroundings()));
 }
 
@@ -230,7 +235,9 @@ bool connection::peer_has_closed() const noexcept {
 void connection::claim_session(shard::time_point fresh_until) {
   auto command = login_->command(self_);
   command.fresh_until = fresh_until;
-  command.any_user = !limits().session_owner_check;
+  // A device keeps the session that it had under an earlier user name.
+  command.any_user =
+    !limits().session_owner_check || login_->account().device_login != 0;
   reserve_tenant_session(command);
   if (command.will && command.will->message->origin().empty())
     command.will->message = with_origin(here(), *command.will->message, *this);

@@ -203,10 +203,9 @@ bool login::takes_anonymous(const access_control& access,
          || (access.authenticators.empty() && listener.is_local());
 }
 
-login::step login::ask_authenticators(const protocol::connect_packet& in,
-                                      const login_surroundings& at) {
-  if (!at.listener.options().authentication)
-    return admit(at);
+std::shared_ptr<const auth::credentials>
+login::credentials_of(const protocol::connect_packet& in,
+                      const login_surroundings& at) const {
   auto what = std::make_shared<auth::credentials>();
   what->who = auth::client_facts::of(identity(at));
   if (in.password) {
@@ -217,8 +216,16 @@ login::step login::ask_authenticators(const protocol::connect_packet& in,
         auth::lockout_identity{identity(at), at.access.authenticators}.view(),
         at.now);
   }
+  return what;
+}
+
+login::step login::ask_authenticators(const protocol::connect_packet& in,
+                                      const login_surroundings& at) {
+  if (!at.listener.options().authentication)
+    return admit(at);
   state_ = verifying{at.now};
-  return inquiry{std::move(what), takes_anonymous(at.access, at.listener)};
+  return inquiry{credentials_of(in, at),
+                 takes_anonymous(at.access, at.listener)};
 }
 
 login::objection login::take_account_of(const auth::account& who,

@@ -74,6 +74,7 @@ struct login_surroundings {
   std::chrono::steady_clock::time_point stored_now; ///< as it is stored
   std::int64_t wall_ms;
   const tenant_table* tenants = nullptr; ///< null: there are none
+  bool has_devices = false;              ///< as `shared_state::has_devices`
 };
 
 /// The rules of a login as a plain state machine: it is told what came, and
@@ -106,6 +107,14 @@ public:
     std::shared_ptr<const auth::credentials> who;
     bool allow_anonymous;
   };
+  /// The device registry is asked first; `registry_answered` takes what it
+  /// says.
+  struct registry_inquiry {
+    std::shared_ptr<const auth::credentials> who;
+    // The CONNECT's enhanced authentication, which begins if `who` is unknown.
+    std::optional<std::string> method{};
+    std::vector<std::uint8_t> method_data{};
+  };
   /// The client is known by `by`, a name for logs; `admit` goes on.
   struct recognition {
     std::string_view by;
@@ -119,13 +128,17 @@ public:
   struct claim {};
 
   using step = std::variant<refusal, dismissal, challenge, inquiry, recognition,
-                            will_question, claim>;
+                            will_question, claim, registry_inquiry>;
 
   // ---- what came -----------------------------------------------------------
 
   /// A packet, while `waits` is false.
   step receive(const protocol::frame& in, const login_surroundings& at);
   step verified(const auth::chain_answer& answer, const login_surroundings& at);
+  /// Unlike the chain, the registry may answer `ignore`.
+  step registry_answered(const registry_inquiry& asked,
+                         const auth::chain_answer& answer,
+                         const login_surroundings& at);
   step admit(const login_surroundings& at);
   step will_decided(bool allowed, const login_surroundings& at);
   /// An ACL source failed for the Will or for a resumed subscription.
@@ -235,6 +248,15 @@ private:
   step begin_exchange(const protocol::connect_packet& in,
                       const login_surroundings& at);
   step go_on(auth_exchange::answer&& answer, const login_surroundings& at);
+  std::shared_ptr<const auth::credentials>
+  credentials_of(const protocol::connect_packet& in,
+                 const login_surroundings& at) const;
+  bool may_be_device(const protocol::connect_packet& in,
+                     const login_surroundings& at) const;
+  step ask_registry(const protocol::connect_packet& in,
+                    const login_surroundings& at);
+  /// After a signed login, the session is the device's.
+  void take_device_name(const std::string& name);
   step ask_authenticators(const protocol::connect_packet& in,
                           const login_surroundings& at);
   /// Takes over what an authenticator or a method says about the client.

@@ -17,6 +17,8 @@ using protocol::reason_code;
 
 namespace {
 
+constexpr std::string_view sdk_suffix = "?SDK=";
+
 /// A Client Identifier that no client would choose: 128 random bits.
 std::string make_client_id() {
   static constexpr std::string_view digits =
@@ -74,6 +76,8 @@ login::step login::connect(const protocol::frame& in,
   if (at.access.initial_attributes)
     account_->attributes =
       at.access.initial_attributes(identity(at), said_.user_properties);
+  if (at.has_devices && may_be_device(packet, at))
+    return ask_registry(packet, at);
   return packet.authentication_method ? begin_exchange(packet, at)
                                       : ask_authenticators(packet, at);
 }
@@ -123,8 +127,10 @@ void login::take(const protocol::connect_packet& in,
     x.packet_limit = std::size_t{*in.maximum_packet_size};
   x.topic_alias_maximum =
     std::min(in.topic_alias_maximum, rules.max_topic_alias_out);
-  if (in.user_name)
-    account_->user_name = *in.user_name;
+  // The SDKs of AWS IoT append their version, also if there is no user name.
+  if (in.user_name && !in.user_name->starts_with(sdk_suffix))
+    account_->user_name =
+      in.user_name->substr(0, in.user_name->find(sdk_suffix));
 }
 
 login::objection login::check(const protocol::connect_packet& in,

@@ -65,6 +65,11 @@ public:
     cache_.store(what, answer, generation, valid_for == auth::until_acl_changes,
                  now, valid_for);
   }
+  /// The client's own rules have changed within a generation.
+  void forget_decisions() noexcept {
+    cache_.clear();
+    allowed_.generation = 0;
+  }
   /// The rules that the ACL sources have returned for this client.
   auth::kept_acls& kept_rules(std::uint64_t generation);
   /// Whether the publication is as the one that was allowed last in this turn:

@@ -9,9 +9,14 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <utility>
+
+namespace troupe::auth {
+class authenticator;
+} // namespace troupe::auth
 
 namespace troupe::actors {
 
@@ -24,6 +29,8 @@ public:
   device_catalog catalog;
   presence_log presence;
   request_limiter limiter;
+  /// The registry's authenticator. It is set before the node starts.
+  std::shared_ptr<auth::authenticator> logins;
 
   void count(devices::counter which, std::uint64_t by = 1) noexcept {
     counters_[static_cast<std::size_t>(which)].fetch_add(

@@ -167,6 +167,9 @@ public:
   }
   /// Ends a session without a connection, as Clean Start does.
   outcome end_session(const std::string& client_id);
+  /// Ends a session of exactly this tenant, or of none if the tenant is empty,
+  /// and takes it from its connection if it has one.
+  outcome discard_session(const std::string& client_id);
 
   /// Keeps messages for a group though it has no members, or no longer. The
   /// name and the filter are valid. @returns false if a shard did not say in
@@ -249,6 +252,8 @@ private:
   std::optional<client_event> ask(
     std::size_t on, std::function<void(reactor&, client_ref)> begin,
     std::function<bool(reactor&, client_ref, client_event&)> go_on = {}) const;
+  /// Claims the session with Clean Start, and releases it at once.
+  outcome replace_session(const shard::claim_command& claim) const;
   /// Until all is committed that reactor `on` has sent to the client's shard.
   void wait_for_shard_of(const std::string& client_id, std::size_t on) const;
   /// Reads what a shard has for a session. Null: no answer in time.

@@ -160,17 +160,36 @@ operations::messages_for(const offline_session& who, open_messages which,
 operations::outcome operations::end_session(const std::string& client_id) {
   if (const auto session = offline(client_id); !session || !*session)
     return session ? outcome::none : outcome::late;
+  shard::claim_command claim;
+  claim.client_id = client_id;
+  return replace_session(claim);
+}
+
+operations::outcome operations::discard_session(const std::string& client_id) {
+  shard::claim_command claim;
+  claim.client_id = client_id;
+  claim.user = std::make_shared<const shard::session_user>(
+    shard::session_user{client_id, {}, tenant_});
+  claim.any_user = true;
+  claim.patience = std::chrono::seconds{1};
+  // The claim is logged, and refused if there is no session.
+  claim.tenant_is_full = claim.tenant_has_limit = true;
+  return replace_session(claim);
+}
+
+operations::outcome
+operations::replace_session(const shard::claim_command& claim) const {
   // As a CONNECT with Clean Start that leaves at once. It goes on by itself,
   // so a late answer does not leave an owner that nobody knows.
   const auto said = ask(
     0,
-    [client_id](reactor& on, client_ref who) {
-      shard::claim_command claim;
-      claim.client_id = client_id;
-      claim.who = who;
-      on.outboxes().to_shard(on.shard_of(client_id), std::move(claim));
+    [claim](reactor& on, client_ref who) {
+      auto own = claim;
+      own.who = who;
+      on.outboxes().to_shard(on.shard_of(claim.client_id), std::move(own));
     },
-    [client_id](reactor& on, client_ref who, client_event& what) {
+    [client_id = claim.client_id](reactor& on, client_ref who,
+                                  client_event& what) {
       const auto* grant = std::get_if<claim_granted_ptr>(&what);
       if (grant == nullptr)
         return std::holds_alternative<eviction>(what);
@@ -189,6 +208,8 @@ operations::outcome operations::end_session(const std::string& client_id) {
     });
   if (!said)
     return outcome::late;
+  if (std::holds_alternative<claim_refused>(*said))
+    return outcome::none;
   return std::holds_alternative<retained_page_ptr>(*said) ? outcome::done
                                                           : outcome::late;
 }

@@ -23,6 +23,9 @@ constexpr api_scope scopes[] = {
    "schema_registry_external dead_letters bridges "},
   {"access_control", "MQTT users and ACL rules",
    " authentication authorization "},
+  {"devices", "Registered devices with their shadows, jobs and firmware files",
+   " devices device_kinds device_groups device_counts device_imports jobs "
+   "files "},
   {"monitoring", "Metrics, alarms, traces and the log",
    " metrics stats monitor monitor_current prometheus alarms trace log "},
   {"cluster_operations", "Nodes and backups",

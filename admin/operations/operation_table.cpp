@@ -8,6 +8,9 @@
 #include "admin/operations/cluster_nodes.hpp"
 #include "admin/operations/configuration.hpp"
 #include "admin/operations/dead_letters.hpp"
+#include "admin/operations/device_groups.hpp"
+#include "admin/operations/device_kinds.hpp"
+#include "admin/operations/device_registry.hpp"
 #include "admin/operations/drain.hpp"
 #include "admin/operations/firmware_files.hpp"
 #include "admin/operations/groups.hpp"
@@ -134,6 +137,21 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::delete_user>,
   entry_of<ops::change_user_mfa>,
   entry_of<ops::unlock_login>,
+  entry_of<ops::save_device_kind>,
+  entry_of<ops::list_device_kinds>,
+  entry_of<ops::show_device_kind>,
+  entry_of<ops::delete_device_kind>,
+  entry_of<ops::create_device_group>,
+  entry_of<ops::change_device_group>,
+  entry_of<ops::list_device_groups>,
+  entry_of<ops::show_device_group>,
+  entry_of<ops::delete_device_group>,
+  entry_of<ops::create_device>,
+  entry_of<ops::change_device>,
+  entry_of<ops::show_device>,
+  entry_of<ops::delete_device>,
+  entry_of<ops::add_device_credential>,
+  entry_of<ops::delete_device_credential>,
   entry_of<ops::create_tenant>,
   entry_of<ops::change_tenant>,
   entry_of<ops::list_tenants>,

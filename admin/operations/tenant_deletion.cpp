@@ -4,6 +4,7 @@
 #include "actors/operations/delayed_messages.hpp"
 #include "actors/operations/operations.hpp"
 #include "admin/operations/api_keys.hpp"
+#include "admin/operations/device_groups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/messages.hpp"
 #include "admin/operations/node_services.hpp"
@@ -108,7 +109,9 @@ base::result<void> remove_callers(actors::node& node,
 base::result<void> remove_belongings(const operation_context& context,
                                      const std::string& tenant) {
   auto& node = context.node;
-  // Sessions come first, because their Wills may be retained or delayed.
+  if (auto removed = remove_devices_of(node, tenant); !removed)
+    return removed;
+  // Sessions precede messages, because their Wills may be retained or delayed.
   // Delayed messages come next, because they may be retained when they are due.
   if (auto removed = remove_sessions(node, tenant); !removed)
     return removed;

@@ -256,6 +256,7 @@ std::shared_ptr<const actors::access_control> access::make() {
   made->allow_anonymous = from.root_keys.allow_anonymous;
   made->initial_attributes = files_.initial_attributes;
   made->authentication_timeout = from.auth.timeout;
+  made->password_pool = pool_;
   pool_->set_wait_max(from.auth.timeout);
   asks_everybody_ = asks_everybody(files_);
   const bool has_users = files_.users || shared_.users;

@@ -1,27 +1,12 @@
 #pragma once
-// Rules as EMQX's API writes them: `[{"topic":"a/#","permission":"allow",
-// "action":"all","qos":[0,1,2],"retain":"all"}]`.
+// The ACL rules of the HTTP API, under the names that this folder uses.
 
-#include "auth/acl.hpp"
-
-#include <boost/json.hpp>
-
-#include <string>
-#include <vector>
+#include "auth/acl_json.hpp"
 
 namespace troupe::server {
 
-/// Whom rules are about.
-enum class rule_subject : std::uint8_t { client, user, all };
-
-struct read_rules {
-  std::vector<auth::acl_rule> rules;
-  boost::json::array as_written; ///< with what was left out
-  std::string problem; ///< what is wrong with the first that is; else empty
-};
-
-/// @param who  the client or user; of `all` empty.
-read_rules rules_of_json(const boost::json::array& from, rule_subject of,
-                         const std::string& who);
+using auth::read_rules;
+using auth::rule_subject;
+using auth::rules_of_json;
 
 } // namespace troupe::server

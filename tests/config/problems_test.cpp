@@ -232,7 +232,11 @@ BOOST_AUTO_TEST_CASE(open_listeners_need_allow_anonymous) {
              == "t.toml:2: listeners.tcp.default.bind: :1883 is open to other "
                 "machines, and no client could authenticate: configure users "
                 "(auth.users.file), bind to 127.0.0.1, or set allow_anonymous "
-                "= true");
+                "= true; if only registered devices connect, set "
+                "devices.sole_authenticator = true");
+  BOOST_TEST(must_load(set({"devices.sole_authenticator=true",
+                            "listeners.tcp.default.bind=10.0.0.1:1883"}))
+               .warnings.empty());
   const auto l = must_load(
     set({"allow_anonymous=true", "listeners.tcp.default.bind=10.0.0.1:1883"}));
   BOOST_TEST_REQUIRE(l.warnings.size() == 1U);

@@ -25,8 +25,10 @@ constexpr api_outcome of_file{
   409, "It is defined in a configuration file, and must be changed there"};
 constexpr api_outcome wrong{
   400, "The definition is invalid, or the name is in use (ALREADY_EXISTS)"};
-constexpr api_outcome deleted[] = {
-  {204, "It was deleted"}, {400, "A rule uses it"}, none, of_file};
+constexpr api_outcome deleted[] = {{204, "It was deleted"},
+                                   {400, "A rule or a device kind uses it"},
+                                   none,
+                                   of_file};
 
 constexpr api_outcome schema_list[] = {{200, "All", a_schema.many()}};
 constexpr api_outcome schema_made[] = {

@@ -1,6 +1,7 @@
 #include "admin/api/rules/definition_desk.hpp"
 
 #include "admin/api/rules/definition_views.hpp"
+#include "admin/operations/device_kinds.hpp"
 #include "admin/operations/rule_status.hpp"
 #include "protocol/topic.hpp"
 #include "rules/sinks/definitions/checks.hpp"
@@ -186,6 +187,11 @@ api_result definition_desk::change() {
   if (made.id != before.id)
     throw std::invalid_argument{"the body names " + made.id + ", and the path "
                                 + before.id + ": an id cannot be changed"};
+  if (of_ == subject::schema
+      && server::text_in(made.settings, "type") != "json")
+    if (const auto unused = ops::check_no_kind_uses(api_.node(), made.id);
+        !unused)
+      return to_api(unused.error());
   return {200, put(std::move(made), before)};
 }
 
@@ -193,6 +199,9 @@ api_result definition_desk::remove() {
   const auto x = named();
   if (!x.files.empty() && request_.parameter("discard") != "true")
     throw is_of_file(x);
+  if (of_ == subject::schema)
+    if (const auto unused = ops::check_no_kind_uses(api_.node(), x.id); !unused)
+      return to_api(unused.error());
   rules_.catalog().remove(x, waiting::discard);
   return api_result::nothing();
 }

@@ -1,13 +1,15 @@
-#include "server/access/shared_rules.hpp"
+#include "auth/acl_json.hpp"
 
-#include "server/text/text.hpp"
+#include "protocol/safe_text.hpp"
 
 #include <algorithm>
 #include <array>
 
-namespace troupe::server {
+namespace troupe::auth {
 
 namespace json = boost::json;
+using protocol::printable;
+using protocol::shortened;
 
 namespace {
 
@@ -154,4 +156,4 @@ read_rules rules_of_json(const json::array& from, rule_subject of,
   return made;
 }
 
-} // namespace troupe::server
+} // namespace troupe::auth

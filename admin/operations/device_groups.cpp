@@ -1,0 +1,266 @@
+#include "admin/operations/device_groups.hpp"
+
+#include "actors/devices/device_hub.hpp"
+#include "actors/devices/device_store.hpp"
+#include "actors/devices/job_driver.hpp"
+#include "actors/node.hpp"
+#include "actors/operations/cluster_versions.hpp"
+#include "admin/operations/device_lookups.hpp"
+#include "admin/operations/device_view.hpp"
+#include "admin/operations/errors.hpp"
+#include "admin/operations/node_replies.hpp"
+#include "admin/operations/tenants.hpp"
+#include "auth/tenant_name.hpp"
+#include "devices/row_keys.hpp"
+
+#include <algorithm>
+#include <map>
+
+namespace troupe::admin::ops {
+
+namespace json = boost::json;
+
+namespace {
+namespace group_steps {
+
+using devices::device_group;
+
+/// The group that a request is about, as the cluster has it now.
+base::result<device_group> current(actors::shared_state& node,
+                                   std::string_view id_or_path,
+                                   std::string_view tenant,
+                                   std::optional<std::uint64_t> version) {
+  if (const auto refreshed = refresh_catalog(node); !refreshed)
+    return refreshed.error();
+  auto group = require_group(node, id_or_path, tenant);
+  if (!group)
+    return as_missing(group.error());
+  if (const auto same = check_version(version, group->version); !same)
+    return same.error();
+  return group;
+}
+
+base::result<void> check_unused(actors::shared_state& node,
+                                const device_group& group) {
+  const auto& catalog = node.devices->catalog;
+  const auto title =
+    "the group " + devices::quoted_value(catalog.path_of(group.id));
+  if (!catalog.children(group.id, {}).empty())
+    return conflict(title + " has groups below it; delete or move them first");
+  auto counts = actors::device_store{node}.count_groups(
+    {}, std::vector<std::string>{group.id});
+  if (!counts)
+    return counts.error();
+  if (const auto total = (*counts)[group.id].total; total != 0)
+    return conflict(title + " still has devices (" + std::to_string(total)
+                    + "); delete or move them first");
+  if (actors::references_of_open_jobs(node).groups.contains(group.id))
+    return conflict("a job for " + title + " has not ended; cancel it first");
+  for (const auto& entry : catalog.enrolling_kinds())
+    if (entry->kind.enroll_group == group.id)
+      return conflict("the device kind " + entry->kind.name
+                      + " enrolls devices into " + title
+                      + "; change the kind first");
+  return {};
+}
+
+/// Deletes the tenant's devices among those that the keys name.
+base::result<void> delete_scanned(const actors::device_store& store,
+                                  std::vector<std::string> prefixes,
+                                  const std::string& tenant) {
+  actors::row_scan range{.prefixes = std::move(prefixes)};
+  do {
+    auto page = store.scan_devices(range);
+    if (!page)
+      return page.error();
+    std::map<std::uint16_t, devices::delete_devices> by_shard;
+    for (const auto& row : page->rows)
+      if (row.settings.tenant == tenant)
+        by_shard[store.shard_of(row.name)].items.push_back(
+          {row.name, row.id, row.version});
+    std::vector<actors::shard_change> changes;
+    changes.reserve(by_shard.size());
+    for (auto& [number, deletions] : by_shard)
+      changes.emplace_back(number, devices::change{std::move(deletions)});
+    for (const auto& applied : store.apply_all(std::move(changes)))
+      if (!applied)
+        return applied.error();
+    range.after = std::move(page->next);
+  } while (!range.after.empty());
+  return {};
+}
+
+base::result<bool> has_devices(const actors::device_store& store,
+                               const std::string& tenant) {
+  const auto counts = store.count_kinds(tenant);
+  if (!counts)
+    return counts.error();
+  return std::any_of(counts->begin(), counts->end(),
+                     [](const auto& kind) { return kind.second.total != 0; });
+}
+
+} // namespace group_steps
+} // namespace
+
+operation_result
+create_device_group::run(const operation_context& context) const {
+  auto& node = context.node.shared();
+  if (const auto refreshed = refresh_catalog(node); !refreshed)
+    return refreshed.error();
+  if (!tenant.empty() && !owner.empty() && owner != tenant)
+    return base::error{base::error_kind::forbidden,
+                       "a tenant can create groups only for itself"};
+  const auto& root_tenant = owner.empty() ? tenant : owner;
+  if (!root_tenant.empty()
+      && !node.records.find(auth::tenant_record_key(root_tenant)))
+    return invalid(no_such_tenant(root_tenant).message);
+  const auto& catalog = node.devices->catalog;
+  auto full_path = path;
+  if (!parent.empty()) {
+    const auto above = require_group(node, parent, tenant);
+    if (!above)
+      return above.error();
+    full_path = catalog.path_of(above->id) + '/' + path;
+  }
+  if (catalog.find_path(full_path, root_tenant))
+    return conflict("the group " + devices::quoted_value(full_path)
+                    + " exists already");
+  const auto created = actors::ensure_group_paths(
+    node, std::vector<std::string>{full_path}, root_tenant);
+  if (!created.front())
+    return created.front().error();
+  return json::value(group_view(catalog, *created.front()));
+}
+
+std::string create_device_group::log_text() const { return log_word(path); }
+
+operation_result
+change_device_group::run(const operation_context& context) const {
+  auto& node = context.node.shared();
+  for (;;) {
+    auto changed = group_steps::current(node, group, tenant, version);
+    if (!changed)
+      return changed.error();
+    changed->name = name.value_or(changed->name);
+    if (parent)
+      changed->parent.clear();
+    if (parent && !parent->empty()) {
+      const auto above = require_group(node, *parent, tenant);
+      if (!above)
+        return above.error();
+      changed->parent = above->id;
+    }
+    if (const auto valid = node.devices->catalog.read_groups(
+          [&](const devices::group_tree& tree) {
+            return tree.check_move(*changed);
+          });
+        !valid)
+      return valid.error();
+    const auto stored = replace_record(node, devices::group_key(changed->id),
+                                       to_record(*changed), changed->version);
+    if (!stored)
+      return stored.error();
+    if (*stored)
+      return show_device_group{changed->id}.run(context);
+  }
+}
+
+std::string change_device_group::log_text() const { return log_word(group); }
+
+operation_result
+list_device_groups::run(const operation_context& context) const {
+  auto& node = context.node.shared();
+  if (const auto refreshed = refresh_catalog(node); !refreshed)
+    return refreshed.error();
+  const auto& catalog = node.devices->catalog;
+  std::vector<devices::device_group> found;
+  if (parent.empty())
+    found = catalog.groups(tenant);
+  else if (const auto above = require_group(node, parent, tenant))
+    found = catalog.children(above->id, tenant);
+  else
+    return as_missing(above.error());
+  std::vector<std::pair<std::string, std::size_t>> order;
+  order.reserve(found.size());
+  for (std::size_t i = 0; i < found.size(); ++i)
+    order.emplace_back(catalog.path_of(found[i].id), i);
+  std::sort(order.begin(), order.end());
+  json::array rows;
+  for (auto i = skip; i < order.size() && rows.size() < limit; ++i)
+    rows.emplace_back(group_view(catalog, found[order[i].second]));
+  return list_reply(std::move(rows), found.size(), limit);
+}
+
+operation_result
+show_device_group::run(const operation_context& context) const {
+  auto& node = context.node.shared();
+  const auto found = group_steps::current(node, group, tenant, std::nullopt);
+  if (!found)
+    return found.error();
+  return json::value(group_view(node.devices->catalog, *found));
+}
+
+operation_result
+delete_device_group::run(const operation_context& context) const {
+  auto& node = context.node.shared();
+  for (;;) {
+    const auto found = group_steps::current(node, group, tenant, version);
+    if (!found)
+      return found.error();
+    if (const auto unused = group_steps::check_unused(node, *found); !unused)
+      return unused.error();
+    const auto erased = replace_record(node, devices::group_key(found->id),
+                                       std::nullopt, found->version);
+    if (!erased)
+      return erased.error();
+    if (*erased)
+      return json::value{{"name", found->name}, {"deleted", true}};
+  }
+}
+
+std::string delete_device_group::log_text() const { return log_word(group); }
+
+base::result<void> remove_devices_of(actors::node& node,
+                                     const std::string& tenant) {
+  using devices::row_kind;
+  using devices::row_prefix;
+  auto& shared = node.shared();
+  if (!actors::has_feature(shared, base::features::devices))
+    return {};
+  const actors::device_store store{shared};
+  const auto groups = shared.devices->catalog.groups(tenant);
+  std::vector<std::string> of_groups;
+  of_groups.reserve(groups.size());
+  for (const auto& group : groups)
+    of_groups.push_back(row_prefix(row_kind::group_index, group.id));
+  // The second scan finds devices that were written during the first one, or
+  // whose group is gone.
+  for (const auto& prefixes :
+       {of_groups, std::vector<std::string>{row_prefix(row_kind::device)}}) {
+    const auto any = group_steps::has_devices(store, tenant);
+    if (!any)
+      return any.error();
+    if (*any && !prefixes.empty())
+      if (auto deleted = group_steps::delete_scanned(store, prefixes, tenant);
+          !deleted)
+        return deleted;
+  }
+  if (const auto any = group_steps::has_devices(store, tenant); !any || *any)
+    return any ? unavailable("devices are still being added to it")
+               : any.error();
+  constexpr std::size_t batch_size = 1'000;
+  constexpr auto any_revision = shard::put_record_command::any;
+  for (std::size_t i = 1; i <= groups.size(); ++i) {
+    const auto key = devices::group_key(groups[i - 1].id);
+    // Records are applied in order, so only the last of a batch is awaited.
+    if (i % batch_size != 0 && i != groups.size())
+      shared.records.put(key, std::nullopt, any_revision, {});
+    else if (const auto erased =
+               replace_record(shared, key, std::nullopt, any_revision);
+             !erased)
+      return erased.error();
+  }
+  return {};
+}
+
+} // namespace troupe::admin::ops

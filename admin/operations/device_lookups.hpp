@@ -1,0 +1,49 @@
+#pragma once
+// Finds the kinds, groups and devices that a request names. All calls block,
+// and fail with `conflict` before the feature `devices`.
+
+#include "base/result.hpp"
+#include "devices/catalog.hpp"
+#include "devices/device.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace troupe::actors {
+struct shared_state;
+} // namespace troupe::actors
+
+namespace troupe::admin::ops {
+
+/// Waits until this node has the changes of the metadata that other nodes have
+/// acknowledged. Without a majority, the node goes on with what it has.
+base::result<void> refresh_catalog(actors::shared_state& node);
+
+// An empty `tenant` sees everything. A missing kind or group is `invalid`, as
+// befits a field of a request.
+base::result<devices::device_kind> require_kind(actors::shared_state& node,
+                                                std::string_view name);
+base::result<devices::device_group> require_group(actors::shared_state& node,
+                                                  std::string_view id_or_path,
+                                                  std::string_view tenant);
+/// A missing device is `not_found`.
+base::result<devices::device> require_device(actors::shared_state& node,
+                                             std::string_view name,
+                                             std::string_view tenant);
+
+base::error no_such_device(std::string_view name);
+/// Turns `invalid` into `not_found`, for the object that a request is about.
+base::error as_missing(base::error error);
+
+/// Fails with `conflict` if a version is given and is not the current one.
+base::result<void> check_version(std::optional<std::uint64_t> given,
+                                 std::uint64_t current);
+/// Replaces or erases a record of the metadata.
+/// @returns false if it no longer has that revision.
+base::result<bool> replace_record(actors::shared_state& node, std::string key,
+                                  std::optional<std::string> value,
+                                  std::uint64_t revision);
+
+} // namespace troupe::admin::ops
