@@ -48,7 +48,8 @@ struct api_field {
   /// In a request: the most items of a list or a map, and of each array or
   /// object within a value of the type `any`.
   std::size_t items_max = default_items_max;
-  bool streamed = false; ///< see `streamed_file`
+  bool streamed = false;   ///< see `streamed_file`
+  bool keeps_text = false; ///< see `api_request::body_text`
 
   constexpr api_field must() const {
     auto x = *this;
@@ -79,6 +80,11 @@ struct api_field {
   constexpr api_field or_null() const {
     auto x = *this;
     x.nullable = true;
+    return x;
+  }
+  constexpr api_field with_text() const {
+    auto x = *this;
+    x.keeps_text = true;
     return x;
   }
   constexpr api_field outdated() const {

@@ -404,6 +404,8 @@ std::string read_body(const api_call& of, std::string_view text,
            + std::to_string(read);
   std::destroy_at(&into.body); // an assignment would copy it out of there
   std::construct_at(&into.body, parser.release());
+  if (of.body->keeps_text)
+    into.body_text = text;
   convert_to_declared(into.body, *of.body);
   return check(into.body, *of.body);
 }

@@ -45,6 +45,9 @@ struct api_request {
   /// one as often as it came.
   std::vector<std::pair<std::string_view, std::string>> parameters{};
   boost::json::value body{}; ///< checked; null if the call has none
+  /// The JSON as it came, if the body is declared `with_text`. Unlike `body`,
+  /// it has the exact numbers.
+  std::string body_text{};
   /// The body of a call that declares `streamed_file`.
   std::shared_ptr<upload_reader> upload{};
 
