@@ -30,6 +30,7 @@ troupe_batch(troupe_actor_logic backup/backup_messages.cpp backup/captured_rows.
   backup/fetched_rows.cpp)
 troupe_batch(troupe_actor_logic claims/early_claimant.cpp claims/early_claim_table.cpp)
 troupe_batch(troupe_actor_logic tenants/tenant_state.cpp tenants/tenant_table.cpp)
+troupe_batch(troupe_actor_logic devices/request_limiter.cpp devices/topic_access.cpp)
 
 if(TROUPE_WITHOUT_CAF)
   return()
@@ -75,7 +76,8 @@ troupe_batch(troupe_actors shards/replica_driver.cpp shards/replica_eraser.cpp
 troupe_batch(troupe_actors shards/shard_feed.cpp shards/feed_consumer.cpp
   shards/feed_source.cpp shards/relay_source.cpp shards/unlogged_publisher.cpp)
 troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sender.cpp
-  clients/connection_claim.cpp clients/connection_tenant.cpp)
+  clients/connection_claim.cpp clients/connection_tenant.cpp
+  clients/connection_device_topics.cpp clients/session_device_topics.cpp)
 troupe_batch(troupe_actors devices/file_store.cpp devices/file_writer.cpp)
 troupe_batch(troupe_actors operations/cluster_versions.cpp shards/replica_checksums.cpp)
 troupe_batch(troupe_actors operations/backlogs.cpp operations/shard_queries.cpp

@@ -63,6 +63,8 @@ troupe_batch(troupe_admin ctl/ctl_answers.cpp ctl/ctl_commands.cpp ctl/ctl_reque
 troupe_batch(troupe_admin api/calls/calls_login.cpp operations/login_attempt.cpp
   operations/login_directory.cpp operations/login_policy.cpp operations/tenant_roles.cpp)
 troupe_batch(troupe_admin operations/totp.cpp)
+troupe_batch(troupe_admin api/calls/calls_shadows.cpp ctl/ctl_shadows.cpp
+  operations/shadows.cpp)
 troupe_batch(troupe_admin operations/cluster_history.cpp operations/sampler.cpp)
 troupe_batch(troupe_admin api/calls/calls_drain.cpp api/calls/calls_load_rebalance.cpp
   ctl/ctl_drain.cpp operations/drain.cpp operations/drain_service.cpp)

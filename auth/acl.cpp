@@ -50,9 +50,12 @@ public:
       action_{
         static_cast<std::uint8_t>(what.what == action::publish ? 0b01 : 0b10)},
       qos_{static_cast<std::uint8_t>(1U << static_cast<unsigned>(what.qos))},
-      retain_{static_cast<std::uint8_t>(what.retain ? 0b10 : 0b01)} {}
+      retain_{static_cast<std::uint8_t>(what.retain ? 0b10 : 0b01)},
+      needs_rule_{what.needs_rule} {}
 
   bool applies(std::uint32_t rule) const override {
+    if (needs_rule_ && of_.rules_[rule].allow && of_.rules_[rule].all_topics)
+      return false;
     const auto& b = of_.briefs_[rule];
     return (b.actions & action_) != 0 && (b.qos & qos_) != 0
            && (b.retain & retain_) != 0 && (b.networks == 0 || in_network_of(b))
@@ -94,6 +97,7 @@ private:
   std::uint8_t action_;
   std::uint8_t qos_;
   std::uint8_t retain_;
+  bool needs_rule_;
   mutable std::optional<address> peer_; ///< converted when a rule needs it
 };
 

@@ -214,8 +214,9 @@ authorization_chain::authorize(const identity& who, const client_rights& rights,
     if (rules->no_match() == decision::deny)
       return {decision::deny, "login"};
   }
-  progress so_far{rights.login_acl != nullptr ? rights.no_match
-                                              : chain_->how.no_match};
+  progress so_far{what.needs_rule               ? decision::deny
+                  : rights.login_acl != nullptr ? rights.no_match
+                                                : chain_->how.no_match};
   for (std::size_t next = 0; next != chain_->links.size(); ++next) {
     auto& link = *chain_->links[next];
     auto answer = ask_kept(rights, next, who, what);

@@ -27,6 +27,9 @@ struct request {
   /// The client has no CONNACK yet: this is its Will, or a subscription of the
   /// session that it resumes. A back end must not use an expired answer.
   bool connecting = false;
+  /// Only a rule that names topics may allow it, and neither `no_match` nor a
+  /// rule for all topics. The topics of registered devices demand that.
+  bool needs_rule = false;
 };
 
 enum class decision : std::uint8_t {

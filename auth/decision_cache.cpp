@@ -12,9 +12,9 @@ namespace {
 
 /// All of a request but its topic.
 std::uint8_t kind_of(const request& what) noexcept {
-  return static_cast<std::uint8_t>(static_cast<unsigned>(what.what) << 4U
-                                   | static_cast<unsigned>(what.qos) << 1U
-                                   | (what.retain ? 1U : 0U));
+  return static_cast<std::uint8_t>(
+    (what.needs_rule ? 1U : 0U) << 5U | static_cast<unsigned>(what.what) << 4U
+    | static_cast<unsigned>(what.qos) << 1U | (what.retain ? 1U : 0U));
 }
 
 struct entry {

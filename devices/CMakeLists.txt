@@ -2,5 +2,6 @@
 troupe_library(devices DEPENDS troupe::protocol troupe::base troupe::net)
 troupe_batch(troupe_devices file_digest.cpp file_link.cpp file_record.cpp)
 troupe_batch(troupe_devices topics.cpp)
+troupe_batch(troupe_devices shadow.cpp shadow_node.cpp shadow_state.cpp)
 troupe_batch(troupe_devices events.cpp)
 troupe_batch(troupe_devices catalog.cpp credentials.cpp group_tree.cpp login_proof.cpp)

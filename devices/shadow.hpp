@@ -14,6 +14,10 @@
 namespace troupe::devices {
 
 inline constexpr std::size_t named_shadows_max = 16;
+/// The limit of `shadow::state`.
+inline constexpr std::size_t shadow_state_bytes_max = 8'192;
+/// A larger request is refused unread, so the refusal lacks its `clientToken`.
+inline constexpr std::size_t shadow_request_bytes_max = 131'072;
 
 struct shadow {
   std::uint64_t version = 0;

@@ -1,7 +1,7 @@
 include(Tests)
 
 foreach(folder structure support base protocol config storage net shard auth actors
-  cluster rules conformance fuzz bench)
+  cluster rules devices conformance fuzz bench)
   add_subdirectory(${folder})
 endforeach()
 if(NOT TROUPE_WITHOUT_CAF)

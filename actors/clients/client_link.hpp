@@ -51,9 +51,10 @@ public:
     return account_ ? std::string_view{account_->tenant} : std::string_view{};
   }
   /// A tenant's filter `NAME/#` also matches the topics `NAME` and `NAME/`,
-  /// which are not the tenant's.
+  /// which are not the tenant's. The topics of its devices have no prefix.
   bool is_outside_tenant(std::string_view topic) const noexcept {
-    return topic.size() <= mount_size_ && !tenant_name().empty();
+    return topic.size() <= mount_size_ && !tenant_name().empty()
+           && !topic.starts_with('$');
   }
   /// Bytes of `topic`'s front that are its mountpoint.
   std::uint16_t prefix_of(std::string_view topic) const noexcept {
@@ -100,6 +101,13 @@ public:
   ///          `session::acl_answered` or closes.
   virtual auth::decision may_have(std::string_view topic,
                                   protocol::qos qos) = 0;
+  /// Whether the client may get a message below `devices::things_prefix`.
+  /// @returns as `may_have`, or `ignore` if it is like any other message.
+  virtual auth::decision may_receive(const protocol::message& message,
+                                     protocol::qos qos) = 0;
+  /// Whether `may_subscribe` has just found a device in the filter that the
+  /// client's tenant can see. Such a filter has no mountpoint.
+  virtual bool names_visible_device(std::string_view filter) const = 0;
 
   // ---- flow control and the end --------------------------------------------
 

@@ -60,6 +60,9 @@ public:
   auth::decision
   may_subscribe(const protocol::subscription_request& one) override;
   auth::decision may_have(std::string_view topic, protocol::qos qos) override;
+  auth::decision may_receive(const protocol::message& message,
+                             protocol::qos qos) override;
+  bool names_visible_device(std::string_view filter) const override;
   void slow_down(std::size_t bytes) override;
   void publications_committed() override;
   void close(protocol::reason_code why, std::string_view cause,
@@ -97,6 +100,9 @@ public:
   /// @returns false if it was leaving already.
   bool redirect(bool force);
   std::size_t subscription_count() const noexcept;
+  /// Saves the next `may_subscribe` the lookup of this device.
+  void remember_device(std::string_view name,
+                       const device_registration& registration);
   /// The limits of its listener have changed.
   void limits_changed();
   /// Nothing before CONNACK.
@@ -266,8 +272,11 @@ private:
   /// connection.
   void check_access_deadlines();
   void login_expired();
-  /// Only if `asks_rules()`. With `later`, the packet is held.
-  auth::decision may_publish(const protocol::publish_packet& in);
+  /// With `later`, the packet is held.
+  auth::decision may_publish(const protocol::publish_packet& in,
+                             device_publication& how);
+  /// Like `may_have`, for a topic or filter without the mountpoint.
+  auth::decision may_deliver(const auth::request& what);
   /// Whether the ACL now denies a Will that its shard cannot check.
   bool is_will_denied();
   /// @returns how many subscriptions there were.
@@ -281,6 +290,31 @@ private:
   bool looks_again() const noexcept {
     return done_in_part_ || (permissions_ && permissions_->looks_again());
   }
+  // connection_device_topics.cpp
+  bool concerns_devices(std::string_view topic) const noexcept;
+  topic_user as_topic_user() const;
+  /// Whether the client counts as having an explicit rule for every topic.
+  bool needs_no_rule() const noexcept;
+  /// Whether an explicit rule allows it. Only unless `rules_may_wait()`.
+  bool has_rule_at_once(auth::request what);
+  permissions& ensure_permissions();
+  /// Null unless the device in the topic was looked up lately.
+  const device_registration* registration_for(std::string_view topic) const;
+  void look_up_device(std::string_view topic);
+  /// @param registration  nullopt: the lookup has failed.
+  void on_looked_up(const std::string& name,
+                    const std::optional<device_registration>& registration);
+  // The next three hold the packet if they return `later`.
+  auth::decision may_with(topic_right right, auth::request what);
+  /// @param may_request  see `right_to_publish`.
+  auth::decision may_publish_for_device(const auth::request& what,
+                                        bool may_request,
+                                        device_publication& how);
+  auth::decision may_subscribe_to_device(const auth::request& what);
+  /// Whether a subscription stays whatever the ACL says, because `may_receive`
+  /// decides about each of its messages.
+  bool is_checked_on_delivery(std::string_view filter) const noexcept;
+  auth::decision has_rule_to_receive(std::string_view topic, protocol::qos qos);
   // connection_time.cpp
   /// Whether an answer of somebody else, or time, is waited for.
   bool waits() const noexcept {

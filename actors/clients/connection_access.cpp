@@ -54,12 +54,11 @@ auth::decision connection::may(const auth::request& what, if_late late) {
   }
   const auto generation = here().access().generation;
   auto& numbers = here().numbers();
-  if (!permissions_)
-    permissions_ = std::make_unique<permissions>(here().access_cache());
-  auto& its = *permissions_;
+  auto& its = ensure_permissions();
   if (const auto known = its.cached(what, generation, here().now())) {
     count(numbers.authorization_cache_hit);
-    note_decision(what, *known, "");
+    if (!what.needs_rule || late != if_late::go_on) // not for each delivery
+      note_decision(what, *known, "");
     return *known;
   }
   count(numbers.authorization_cache_miss);
@@ -173,7 +172,9 @@ void connection::on_decided(const permissions::question& asked,
       return filter.substr(prefix_of(filter)) == asked.topic
              && qos == asked.qos;
     };
-    if (current && answer.what == auth::decision::deny
+    // Without an explicit rule, a subscription only misses the devices'
+    // answers.
+    if (current && answer.what == auth::decision::deny && !asked.needs_rule
         && session_->drop_subscriptions(is_asked) != 0)
       return close_after_lost_subscription();
     if (permissions_->delivery_answered(asked, answer.what, generation)) {
@@ -267,27 +268,32 @@ bool connection::is_will_denied() {
   return true;
 }
 
-auth::decision connection::may_publish(const protocol::publish_packet& in) {
-  if (permissions_
+auth::decision connection::may_publish(const protocol::publish_packet& in,
+                                       device_publication& how) {
+  auto topic = in.topic;
+  bool is_for_device = false;
+  if (topic.starts_with('$')) {
+    if (const auto delayed = protocol::parse_delayed_topic(topic);
+        delayed && delayed.value())
+      topic = delayed.value()->topic;
+    is_for_device = concerns_devices(topic);
+  }
+  if (!is_for_device && permissions_
       && permissions_->allowed_just_now(in, here().access().generation,
                                         here().now())
       && !here().tracing() && !here().rules_want(rule_event::authorization)) {
     count(here().numbers().authorization_cache_hit);
     return auth::decision::allow;
   }
-  auto topic = in.topic;
-  if (topic.starts_with('$'))
-    if (const auto delayed = protocol::parse_delayed_topic(topic);
-        delayed && delayed.value())
-      topic = delayed.value()->topic;
+  const auth::request what{auth::action::publish, topic, in.qos, in.retain};
+  const bool is_delayed = topic.size() != in.topic.size();
   // A delayed answer is mounted, and would then reach ordinary subscribers.
-  const bool is_mounted_answer = topic.size() != in.topic.size()
-                                 && topic.starts_with(reply_topics)
-                                 && mount_size_ != 0;
-  const auto answer = is_mounted_answer
-                        ? auth::decision::deny
-                        : may({auth::action::publish, topic, in.qos, in.retain},
-                              if_late::hold_packet);
+  const bool is_mounted_answer =
+    is_delayed && topic.starts_with(reply_topics) && mount_size_ != 0;
+  const auto answer = is_mounted_answer ? auth::decision::deny
+                      : is_for_device
+                        ? may_publish_for_device(what, !is_delayed, how)
+                        : may(what, if_late::hold_packet);
   if (answer == auth::decision::deny) {
     count(here().numbers().authorization_denied_publish);
     log(log_level::info, "publish.denied",
@@ -298,14 +304,16 @@ auth::decision connection::may_publish(const protocol::publish_packet& in) {
 
 auth::decision
 connection::may_subscribe(const protocol::subscription_request& one) {
-  if (!asks_rules())
+  if (!asks_rules() && !one.filter.starts_with('$'))
     return auth::decision::allow;
   const auto parsed = protocol::parse_subscription_filter(one.filter);
   if (!parsed)
     return auth::decision::allow; // another rule refuses it
-  const auto answer = may({auth::action::subscribe, parsed.value().filter,
-                           one.options.maximum_qos, false},
-                          if_late::hold_packet);
+  const auth::request what{auth::action::subscribe, parsed.value().filter,
+                           one.options.maximum_qos, false};
+  const auto answer = concerns_devices(what.topic)
+                        ? may_subscribe_to_device(what)
+                        : may(what, if_late::hold_packet);
   if (answer == auth::decision::deny) {
     count(here().numbers().authorization_denied_subscribe);
     log(log_level::info, "subscribe.denied",
@@ -317,8 +325,11 @@ connection::may_subscribe(const protocol::subscription_request& one) {
 // ---- changes of the rules --------------------------------------------------
 
 auth::decision connection::may_have(std::string_view topic, protocol::qos qos) {
-  const auth::request what{auth::action::subscribe,
-                           topic.substr(prefix_of(topic)), qos, false};
+  return may_deliver(
+    {auth::action::subscribe, topic.substr(prefix_of(topic)), qos, false});
+}
+
+auth::decision connection::may_deliver(const auth::request& what) {
   if (permissions_) {
     if (const auto answer =
           permissions_->take_delivery_answer(what, here().access().generation))
@@ -342,6 +353,8 @@ std::size_t connection::drop_what_is_not_allowed() {
     return 0;
   return session_->drop_subscriptions(
     [this](std::string_view filter, protocol::qos qos) {
+      if (is_checked_on_delivery(filter))
+        return false;
       const auto answer = may(
         {auth::action::subscribe, filter.substr(prefix_of(filter)), qos, false},
         if_late::go_on);

@@ -205,17 +205,23 @@ bool connection::carry_out(const login::recognition& x) {
 }
 
 bool connection::carry_out(const login::will_question& x) {
-  if (!will_ && (asks_rules() || login_->account().has_unstored_rights()))
+  const bool is_for_device = concerns_devices(x.what.topic);
+  if (!will_
+      && (asks_rules() || is_for_device
+          || login_->account().has_unstored_rights()))
     will_ = std::make_unique<permissions::question>(x.what);
-  const auto answer = may(x.what, if_late::hold_packet);
+  device_publication device;
+  const auto answer = is_for_device
+                        ? may_publish_for_device(x.what, false, device)
+                        : may(x.what, if_late::hold_packet);
   if (answer == auth::decision::later)
     return true; // `go_on_after_answer` comes back here
   if (permissions_)
     permissions_->end_packet();
   if (auth::is_failure(answer))
     return carry_out(login::authorization_failed(answer));
-  return carry_out(
-    login_->will_decided(answer == auth::decision::allow, surroundings()));
+  return carry_out(login_->will_decided(answer == auth::decision::allow,
+                                        surroundings(), device.is_unmounted));
 }
 
 bool connection::carry_out(const login::claim&) {
@@ -281,6 +287,8 @@ void connection::check_resumed_session() {
   const auto& all = resumed->grant->record->subscriptions;
   for (; resumed->checked < all.size(); ++resumed->checked) {
     const auto& one = all[resumed->checked];
+    if (is_checked_on_delivery(one.filter))
+      continue;
     std::string_view filter = one.filter;
     if (filter.starts_with(mountpoint))
       filter.remove_prefix(mountpoint.size());

@@ -165,8 +165,10 @@ bool connection::on_publish(const protocol::frame& in) {
     if (const auto wrong = aliases_->resolve(packet, told_.topic_alias_maximum))
       return fail(wrong->reason, wrong->cause);
   }
-  const auto allowed =
-    asks_rules() ? may_publish(packet) : auth::decision::allow;
+  device_publication device;
+  const auto allowed = asks_rules() || packet.topic.starts_with('$')
+                         ? may_publish(packet, device)
+                         : auth::decision::allow;
   if (allowed == auth::decision::later)
     return true; // it is held
   if (auth::is_failure(allowed)) {
@@ -184,7 +186,7 @@ bool connection::on_publish(const protocol::frame& in) {
   if (auto* looked_at = here().watched())
     looked_at->topics.add(packet.topic, packet.payload.size());
   const auto answer =
-    session_->on_publish(packet, in, allowed == auth::decision::allow);
+    session_->on_publish(packet, in, allowed == auth::decision::allow, device);
   if (here().slows_publishers() && answer == reason_code::success)
     slow_down(packet.payload.size());
   return answer == reason_code::success

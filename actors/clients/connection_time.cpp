@@ -110,12 +110,19 @@ bool connection::waits_for_feeds(const protocol::frame& in) {
       const bool adds =
         adds_routes
         && parsed.value().what != protocol::subscription_filter::kind::shared;
-      if (adds)
-        session_->prepare_route(filter);
-      here().for_each_feed_of(filter, [&](std::uint16_t shard) {
-        if (adds || !catch_up_->asked[shard])
-          needed[shard] = true;
-      });
+      const auto prepare = [&](std::string_view text) {
+        if (adds)
+          session_->prepare_route(text);
+        here().for_each_feed_of(text, [&](std::uint16_t shard) {
+          if (adds || !catch_up_->asked[shard])
+            needed[shard] = true;
+        });
+      };
+      prepare(filter);
+      // Which of the two forms it gets is known only after a lookup.
+      if (const auto as_sent = parsed.value().filter;
+          concerns_devices(as_sent) && session_->may_have_unmounted(as_sent))
+        prepare(as_sent);
     });
   const auto go_on = [on = &here(), self = self_] {
     if (auto* x = on->clients().connection_of(self))

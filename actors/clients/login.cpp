@@ -376,12 +376,13 @@ login::step login::claim_session(const login_surroundings& at) {
   return claim{};
 }
 
-login::step login::will_decided(bool allowed, const login_surroundings& at) {
+login::step login::will_decided(bool allowed, const login_surroundings& at,
+                                bool is_unmounted) {
   if (!allowed) {
     count(at.numbers.authorization_denied_publish);
     return no(reason_code::not_authorized, "the Will Topic is not allowed");
   }
-  if (!account_->mountpoint.empty()) {
+  if (!account_->mountpoint.empty() && !is_unmounted) {
     auto& message = said_.will->message;
     const auto [delay, behind] = split_will(message->topic());
     const auto topic =

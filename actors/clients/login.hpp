@@ -140,7 +140,9 @@ public:
                          const auth::chain_answer& answer,
                          const login_surroundings& at);
   step admit(const login_surroundings& at);
-  step will_decided(bool allowed, const login_surroundings& at);
+  /// @param is_unmounted  The Will's topic belongs to a registered device.
+  step will_decided(bool allowed, const login_surroundings& at,
+                    bool is_unmounted = false);
   /// An ACL source failed for the Will or for a resumed subscription.
   static refusal authorization_failed(auth::decision failure);
   /// A later CONNECT with the same Client Identifier claimed the session.

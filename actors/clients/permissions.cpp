@@ -1,5 +1,7 @@
 #include "actors/clients/permissions.hpp"
 
+#include "devices/topics.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -116,6 +118,19 @@ permissions::take_delivery_answer(const auth::request& what,
   const auto answer = found->answer;
   answers.erase(found);
   return answer;
+}
+
+known_devices& permissions::ensure_known() {
+  if (!deliveries_)
+    deliveries_ = std::make_unique<deliveries>();
+  return deliveries_->known;
+}
+
+bool permissions::device_found(std::string_view name) noexcept {
+  if (!holds() || devices::parse_topic(asked_->topic).device != name)
+    return false;
+  packet_ = packet::ready;
+  return true;
 }
 
 void permissions::recheck_later(time_point now) noexcept {

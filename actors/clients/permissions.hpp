@@ -2,6 +2,7 @@
 // What the rules have said about one client, and the packet that waits for
 // them.
 
+#include "actors/devices/known_devices.hpp"
 #include "auth/authorization_chain.hpp"
 #include "auth/decision_cache.hpp"
 #include "protocol/control_packet.hpp"
@@ -30,13 +31,14 @@ public:
         what(x.what),
         qos(x.qos),
         retain(x.retain),
-        connecting(x.connecting) {}
+        connecting(x.connecting),
+        needs_rule(x.needs_rule) {}
     bool is(const auth::request& x) const {
       return topic == x.topic && what == x.what && qos == x.qos
-             && retain == x.retain;
+             && retain == x.retain && needs_rule == x.needs_rule;
     }
     auth::request request() const {
-      return {what, topic, qos, retain, connecting};
+      return {what, topic, qos, retain, connecting, needs_rule};
     }
 
     std::string topic;
@@ -44,6 +46,7 @@ public:
     protocol::qos qos;
     bool retain;
     bool connecting;
+    bool needs_rule;
   };
 
   /// @param how  outlives this.
@@ -118,6 +121,17 @@ public:
   std::optional<auth::decision> take_delivery_answer(const auth::request& what,
                                                      std::uint64_t generation);
 
+  // ---- devices -------------------------------------------------------------
+
+  /// Null if the client has never needed a lookup.
+  const known_devices* known() const noexcept {
+    return deliveries_ ? &deliveries_->known : nullptr;
+  }
+  known_devices& ensure_known();
+  /// A lookup has ended.
+  /// @returns whether the packet waited for it and is to be looked at again.
+  bool device_found(std::string_view name) noexcept;
+
   // ---- subscriptions -------------------------------------------------------
 
   /// A source failed while the subscriptions were checked again. They stay, and
@@ -144,6 +158,7 @@ private:
     time_point since;
     std::vector<late_answer> answers;
     std::uint64_t generation = 0; ///< of `answers`
+    known_devices known; ///< It is here to cost other clients no memory.
   };
 
   auth::decision_cache cache_;

@@ -7,6 +7,7 @@
 #include "actors/clients/retained_reader.hpp"
 #include "actors/clients/subscription_requests.hpp"
 #include "actors/clients/subscriptions.hpp"
+#include "actors/devices/topic_access.hpp"
 #include "actors/routing/reactor.hpp"
 #include "protocol/client_session.hpp"
 #include "protocol/publish_rules.hpp"
@@ -75,6 +76,9 @@ public:
 
   /// `topic` behind the client's mountpoint; in `room` if there is one.
   std::string_view mounted(std::string_view topic, std::string& room) const;
+  /// Whether a subscription to this filter lacks the mountpoint that `mounted`
+  /// adds, if the device in it is registered at the time of the SUBSCRIBE.
+  bool may_have_unmounted(std::string_view filter) const noexcept;
   /// Takes over what its listener says now about queues.
   void limits_changed();
   /// Takes the state of an earlier connection over.
@@ -91,7 +95,8 @@ public:
   /// @param allowed  false: by the rules about who may do what.
   protocol::reason_code on_publish(const protocol::publish_packet& in,
                                    const protocol::frame& as_read,
-                                   bool allowed = true);
+                                   bool allowed = true,
+                                   device_publication device = {});
   protocol::reason_code on_ack(const protocol::ack_packet& in);
   /// In a cluster: adds the route of a filter of the client's next SUBSCRIBE,
   /// and keeps it until that packet is answered.
@@ -185,6 +190,11 @@ public:
   std::vector<subscription_info> describe_subscriptions() const {
     return subscriptions_.describe(here());
   }
+  /// See `subscriptions::any_matching`.
+  template <class F>
+  bool any_subscription(std::string_view topic, F&& f) const {
+    return subscriptions_.any_matching(topic, std::forward<F>(f));
+  }
 
 private:
   using pending_request = subscription_requests::request;
@@ -253,17 +263,30 @@ private:
   inbound take_identifier(const protocol::publish_packet& in);
   /// Whether publications of this client wait in `shard`.
   bool waits_in(std::uint16_t shard) const noexcept;
-  void hand_to_shard(const protocol::publish_packet& in,
-                     const protocol::publish_answer& answer,
-                     std::uint16_t shard, message_ptr&& message);
+  void
+  hand_to_shard(const protocol::publish_packet& in,
+                const protocol::publish_answer& answer, std::uint16_t shard,
+                message_ptr&& message,
+                std::shared_ptr<const devices::requester>&& requester = {});
   /// Before the first publication to `shard`: those of former owners, if they
   /// are late, do not come behind it.
   /// @returns whether the fence may not be committed yet.
   bool fence(std::uint16_t shard);
   protocol::reason_code refuse(const protocol::publish_packet& in,
                                protocol::reason_code reason);
+  /// Refuses a message for which there is no room.
+  protocol::reason_code refuse_unstored(const protocol::publish_packet& in,
+                                        protocol::reason_code reason);
   void acknowledge(const protocol::publish_packet& in,
                    protocol::reason_code reason);
+  // session_device_topics.cpp
+  /// Sends a shadow or job request to the shard of its device.
+  protocol::reason_code publish_request(const protocol::publish_packet& in,
+                                        protocol::publish_answer answer,
+                                        bool has_rule);
+  /// Checks a message below `devices::things_prefix`.
+  /// @returns false if it was dropped, or queued until the check has an answer.
+  bool passes_device_check(protocol::outbound& x, bool had_room);
   // session_subscribe.cpp
   protocol::reason_code subscribe_one(const protocol::subscription_request& in,
                                       std::uint32_t identifier,
@@ -350,6 +373,8 @@ private:
   ///          `acl_answered`.
   auth::decision still_allowed(const protocol::outbound& x);
   void lose(protocol::outbound&& x, protocol::drop_reason why);
+  /// Drops a message without offering it to other members of its group.
+  void discard_not_allowed(const protocol::outbound& x);
   /// Counts a failed delivery, and offers the message to the group again.
   void return_to_group(protocol::outbound&& x);
   void settle(protocol::outbound& x, bool refused);

@@ -4,6 +4,7 @@
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
+#include "devices/topics.hpp"
 
 #include <algorithm>
 
@@ -13,6 +14,14 @@ using protocol::drop_reason;
 using protocol::outbound;
 using protocol::qos;
 using sent_message = protocol::client_session::in_flight;
+
+namespace {
+
+bool has_device_topic(const protocol::message& message) noexcept {
+  return message.topic().starts_with(devices::things_prefix);
+}
+
+} // namespace
 
 bool session::is_full() const noexcept {
   return extras_ ? rules_.queue_full(extras_->retained.held().size(),
@@ -64,7 +73,7 @@ session::deliver(const message_ptr& message, message_ptr* last,
     && !reads_retained_ && !behind_notes() && rules_.queued() == 0
     && !here().watchful() && connection_->writable() && !message->has_expiry()
     && connection_->packet_limit() == protocol::no_packet_limit
-    && !is_local(*message, options)
+    && !is_local(*message, options) && !has_device_topic(*message)
     && !connection_->is_outside_tenant(message->topic());
   if (!direct) [[unlikely]] {
     deliver_with_state(message, last, position, options, identifier, group,
@@ -196,6 +205,8 @@ void session::note_if_slow(const protocol::message& what) {
 }
 
 void session::send_or_queue(outbound&& x, bool had_room) {
+  if (has_device_topic(*x.message) && !passes_device_check(x, had_room))
+    return;
   if (here().watchful() && here().sheds_qos0() && x.qos == qos::at_most_once
       && (connection_->blocked() || rules_.queued() != 0)) {
     count(here().numbers().overload_shed);
@@ -227,9 +238,7 @@ bool session::expired_or_too_large(const outbound& x) {
     return true;
   }
   if (connection_->is_outside_tenant(x.message->topic())) {
-    count_drop(here().numbers(), drop_reason::not_allowed);
-    note_drop(x.message, drop_reason::not_allowed, x.position);
-    done_for_group(x);
+    discard_not_allowed(x);
     return true;
   }
   if (!is_too_large(x))
@@ -324,6 +333,13 @@ void session::send_now(outbound&& x) {
 
 auth::decision session::still_allowed(const outbound& x) {
   using auth::decision;
+  if (x.message && has_device_topic(*x.message)) {
+    const auto verdict = connection_->may_receive(*x.message, x.qos);
+    if (verdict == decision::later)
+      awaits_acl_ = true;
+    if (verdict != decision::ignore)
+      return verdict;
+  }
   if (!connection_->asks_rules())
     return decision::allow;
   // Rules may allow a filter and not each topic in it. The cheaper of the two
@@ -373,7 +389,10 @@ void session::pump() {
     if (!rules_.take_queued(x))
       break;
     left_queue(*x.message);
-    if (allowed != decision::allow)
+    // The group would offer a device's answer to this member again.
+    if (allowed != decision::allow && has_device_topic(*x.message))
+      discard_not_allowed(x);
+    else if (allowed != decision::allow)
       lose(std::move(x), drop_reason::not_allowed);
     else if (!expired_or_too_large(x))
       send_now(std::move(x));
@@ -408,6 +427,12 @@ void session::lose(outbound&& x, drop_reason why) {
   note_drop(x.message, why, x.position);
   done_for_group(x);
   count_drop(here().numbers(), why);
+}
+
+void session::discard_not_allowed(const outbound& x) {
+  count_drop(here().numbers(), drop_reason::not_allowed);
+  note_drop(x.message, drop_reason::not_allowed, x.position);
+  done_for_group(x);
 }
 
 bool session::serves_inside_client() const noexcept {

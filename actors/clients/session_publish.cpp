@@ -6,6 +6,7 @@
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/rules/rule_taps.hpp"
+#include "devices/topics.hpp"
 #include "protocol/publish_rules.hpp"
 
 #include <algorithm>
@@ -47,14 +48,16 @@ std::string_view session::mounted(std::string_view topic,
                                   std::string& room) const {
   // A tenant must not read the answers that devices of others send.
   if (connection_->mount().empty()
-      || (topic.starts_with(reply_topics)
-          && connection_->tenant_name().empty()))
+      || (topic.starts_with(reply_topics) && connection_->tenant_name().empty())
+      || (topic.starts_with(devices::things_prefix)
+          && connection_->account().device_login != 0))
     return topic;
   return room.assign(connection_->mount()).append(topic);
 }
 
 reason_code session::on_publish(const protocol::publish_packet& in,
-                                const protocol::frame& as_read, bool allowed) {
+                                const protocol::frame& as_read, bool allowed,
+                                device_publication device) {
   using way = protocol::publish_answer::way;
   auto& numbers = here().numbers();
   const auto& limits = connection_->limits();
@@ -85,12 +88,16 @@ reason_code session::on_publish(const protocol::publish_packet& in,
       count(numbers.publish_auth_error);
     return refuse(in, answer.reason);
   }
+  if (device.is_request) [[unlikely]]
+    return publish_request(in, answer, device.has_rule);
 
   std::string room;
   // An answer to an HTTP request leaves the tenant, unless it is to be kept.
   const bool is_answer = answer.topic.starts_with(reply_topics) && !in.retain
                          && answer.delay_seconds == 0;
-  const auto topic = is_answer ? answer.topic : mounted(answer.topic, room);
+  const auto topic = is_answer || device.is_unmounted
+                       ? answer.topic
+                       : mounted(answer.topic, room);
   protocol::message_options made;
   made.topic = topic;
   made.payload = in.payload;
@@ -120,14 +127,8 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   at.behind_others = extras_ && !extras_->outstanding.empty()
                      && waits_in(here().shard_of(topic));
   protocol::choose_way(answer, in, at);
-  if (answer.what == way::refuse) {
-    if (version_ == protocol_version::mqtt_5_0 || in.qos == qos::at_most_once)
-      return refuse(in, answer.reason);
-    count(numbers.accepted_refused);
-    if (in.qos == qos::exactly_once)
-      rules_.on_pubrel(in.packet_identifier); // it may come again
-    return answer.reason; // an acknowledgement would be a lie
-  }
+  if (answer.what == way::refuse)
+    return refuse_unstored(in, answer.reason);
   if (answer.what == way::shard) {
     auto message = protocol::message::make(made);
     const auto shard = here().shard_of(topic);
@@ -189,9 +190,10 @@ bool session::waits_in(std::uint16_t shard) const noexcept {
     [&](const outstanding_in_shard& x) { return x.shard == shard; });
 }
 
-void session::hand_to_shard(const protocol::publish_packet& in,
-                            const protocol::publish_answer& answer,
-                            std::uint16_t shard, message_ptr&& message) {
+void session::hand_to_shard(
+  const protocol::publish_packet& in, const protocol::publish_answer& answer,
+  std::uint16_t shard, message_ptr&& message,
+  std::shared_ptr<const devices::requester>&& requester) {
   auto& x = more();
   auto open = std::find_if(
     x.outstanding.begin(), x.outstanding.end(),
@@ -218,6 +220,7 @@ void session::hand_to_shard(const protocol::publish_packet& in,
     publish_token{in.packet_identifier, in.qos, shard, answer.logged}.pack();
   command.delay_seconds = answer.delay_seconds;
   command.logged = answer.logged;
+  command.requester = std::move(requester);
   if (answer.once)
     command.inbound = {client_id_, x.incarnation, in.packet_identifier};
   if (!x.former.empty() && fence(shard))
@@ -262,6 +265,16 @@ reason_code session::refuse(const protocol::publish_packet& in,
   return reason_code::success;
 }
 
+reason_code session::refuse_unstored(const protocol::publish_packet& in,
+                                     reason_code reason) {
+  if (version_ == protocol_version::mqtt_5_0 || in.qos == qos::at_most_once)
+    return refuse(in, reason);
+  count(here().numbers().accepted_refused);
+  if (in.qos == qos::exactly_once)
+    rules_.on_pubrel(in.packet_identifier); // it may come again
+  return reason;                            // an acknowledgement would be a lie
+}
+
 void session::acknowledge(const protocol::publish_packet& in,
                           reason_code reason) {
   if (in.qos != qos::at_most_once)
@@ -297,9 +310,10 @@ void session::handle(const publish_acked& in) {
       connection_->publications_committed();
   }
   // Before MQTT 5 there is no way to say no, and an acknowledgement would be a
-  // lie.
+  // lie. A request without the right to it is acknowledged, as in `refuse`.
   const auto answer = [&](packet_type type) {
-    if (is_failure(in.reason) && version_ != protocol_version::mqtt_5_0)
+    if (is_failure(in.reason) && version_ != protocol_version::mqtt_5_0
+        && in.reason != reason_code::not_authorized)
       connection_->close(in.reason,
                          "there is no disk space for one of its messages");
     else

@@ -153,6 +153,9 @@ reason_code session::subscribe_one(const protocol::subscription_request& in,
   subscription_mount room;
   if (!room.mount(what, *this, connection_->tenant_name()))
     return reason_code::topic_filter_invalid;
+  if (const auto as_sent = parsed.value().filter;
+      may_have_unmounted(as_sent) && connection_->names_visible_device(as_sent))
+    what.filter = as_sent;
   if (durable_ && here().shared().disk_full.load(std::memory_order_relaxed))
     return reason_code::quota_exceeded;
   if (limits.max_subscriptions != 0
@@ -417,7 +420,12 @@ reason_code session::unsubscribe_one(std::string_view text,
   subscription_mount room;
   room.mount(what, *this, connection_->tenant_name());
   count(here().numbers().client_unsubscribe);
-  return remove(what, request);
+  const auto answer = remove(what, request);
+  what.filter = parsed.value().filter;
+  return may_have_unmounted(what.filter)
+             && remove(what, request) == reason_code::success
+           ? reason_code::success
+           : answer;
 }
 
 std::size_t session::drop_subscriptions(

@@ -38,16 +38,8 @@ subscriptions::granted_qos(reactor& on,
 }
 
 bool subscriptions::matches(std::string_view topic) const {
-  const auto covers = [&](const filter_node& node) {
-    return protocol::matches(node.text(), topic);
-  };
-  return std::any_of(plain_.begin(), plain_.end(),
-                     [&](const plain& x) { return covers(*x.node); })
-         || (groups_
-             && std::any_of(groups_->begin(), groups_->end(),
-                            [&](const membership& x) {
-                              return !x.left && covers(*x.group->filter);
-                            }));
+  return any_matching(topic,
+                      [](std::string_view, protocol::qos) { return true; });
 }
 
 bool subscriptions::matches_at_qos0(std::string_view topic) const {

@@ -46,6 +46,22 @@ public:
                             const protocol::subscription_filter& what);
   /// Whether any subscription matches `topic`.
   bool matches(std::string_view topic) const;
+  /// Calls `f(filter, granted QoS)` for those that do, until it returns true.
+  template <class F>
+  bool any_matching(std::string_view topic, F&& f) const {
+    const auto takes = [&](const filter_node& node, packed_options options) {
+      return protocol::matches(node.text(), topic)
+             && f(node.text(), static_cast<protocol::qos>(options & 3U));
+    };
+    for (const auto& x : plain_)
+      if (takes(*x.node, x.options))
+        return true;
+    if (groups_)
+      for (const auto& x : *groups_)
+        if (!x.left && takes(*x.group->filter, x.options))
+          return true;
+    return false;
+  }
   /// Whether one that is not shared and has QoS 0 does.
   bool matches_at_qos0(std::string_view topic) const;
   std::vector<subscription_info> describe(reactor& on) const;

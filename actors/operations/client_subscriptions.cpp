@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/devices/device_store.hpp"
 #include "actors/node.hpp"
 #include "actors/operations/one_client.hpp"
 #include "actors/tenants/group_names.hpp"
@@ -46,7 +47,10 @@ bool has(const connection& at, const session& its, const std::string& as_sent) {
     share_name = "$exclusive";
   const auto all = its.describe_subscriptions();
   return std::any_of(all.begin(), all.end(), [&](const subscription_info& x) {
-    return x.share_name == share_name && x.filter == filter;
+    return x.share_name == share_name
+           && (x.filter == filter
+               || (x.filter == what.filter
+                   && its.may_have_unmounted(what.filter)));
   });
 }
 
@@ -111,7 +115,17 @@ subscribed subscribe_for(node& of, const std::string& client_id,
     return subscribed::no_client;
   if (!route.wait())
     return subscribed::busy;
+  const auto device = devices::parse_topic(parsed.value().filter).device;
+  std::optional<device_registration> registration;
+  if (!device.empty() && of.shared().has_devices.load()) {
+    const auto found = device_store(of.shared()).find(device);
+    if (!found)
+      return subscribed::busy;
+    registration = registration_of(*found);
+  }
   return if_free(of, client_id, tenant, [&](connection& at, session& its) {
+    if (registration)
+      at.remember_device(device, *registration);
     const protocol::subscription_request one{filter, how};
     const auto may = at.may_subscribe(one);
     if (may != auth::decision::allow)

@@ -50,6 +50,8 @@ struct api_field {
   std::size_t items_max = default_items_max;
   bool streamed = false;   ///< see `streamed_file`
   bool keeps_text = false; ///< see `api_request::body_text`
+  /// The handler gets only `api_request::body_text`, and checks it itself.
+  bool unparsed = false;
 
   constexpr api_field must() const {
     auto x = *this;
@@ -85,6 +87,11 @@ struct api_field {
   constexpr api_field with_text() const {
     auto x = *this;
     x.keeps_text = true;
+    return x;
+  }
+  constexpr api_field only_text() const {
+    auto x = *this;
+    x.unparsed = true;
     return x;
   }
   constexpr api_field outdated() const {

@@ -380,6 +380,10 @@ std::string read_body(const api_call& of, std::string_view text,
     return into.body.as_string().empty() ? "the body has to be a file"
                                          : std::string{};
   }
+  if (of.body->unparsed) {
+    into.body_text = text;
+    return {};
+  }
   // A POST whose fields are all optional needs no body.
   if (const auto fields = of.body->fields;
       text.empty() && of.method == api_method::post && !of.body->list

@@ -13,6 +13,7 @@ std::span<const api_subject> api_subjects() {
   static const std::vector<api_subject> all{
     {"Publish", publish_calls()},
     {"Requests to devices", device_calls()},
+    {"Shadows", shadow_calls()},
     {"Firmware files", file_calls()},
     {"Consume", consumer_calls()},
     {"API keys", key_calls()},

@@ -20,6 +20,7 @@
 #include "admin/ctl/ctl_registry.hpp"
 #include "admin/ctl/ctl_rules.hpp"
 #include "admin/ctl/ctl_settings.hpp"
+#include "admin/ctl/ctl_shadows.hpp"
 #include "admin/ctl/ctl_status.hpp"
 #include "admin/ctl/ctl_tenants.hpp"
 #include "admin/ctl/ctl_top.hpp"
@@ -527,6 +528,14 @@ constexpr ctl_command commands[] = {
   {"tenant delete",
    "Delete a tenant with its sessions, messages, users and keys", tenant_place,
    runs<ops::delete_tenant>, print_deleted_tenant},
+  {"shadow show", "Print a device's shadow as JSON", shadow_places,
+   runs<ops::show_shadow>, print_shadow},
+  {"shadow update", "Merge an update into a device's shadow",
+   shadow_update_places, runs<ops::update_shadow>, print_shadow},
+  {"shadow delete", "Delete a device's shadow", shadow_places,
+   runs<ops::delete_shadow>, print_shadow},
+  {"shadow list", "List a device's named shadows", shadow_list_places,
+   runs<ops::list_shadows>, print_shadow_names},
   {"file list",
    "List the firmware files",
    {},
@@ -571,6 +580,7 @@ constexpr ctl_group groups[] = {
   {"device-group", "Manage the tree of device groups"},
   {"tenant", "Manage tenants, which have their own topics, users and limits"},
   {"backups", "Start, list and delete backups in storage.backup_dir"},
+  {"shadow", "Read and change the shadows of devices"},
   {"file", "List and delete firmware files, which the HTTP API uploads"},
   {"trace", "Record the events of clients, addresses and topics in files"},
 };

@@ -3,6 +3,7 @@
 #include "actors/operations/operations.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"
+#include "admin/operations/shadows.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 #include "protocol/topic.hpp"
@@ -193,6 +194,8 @@ operation_result publish_message::run(const operation_context& context) const {
   }
   if (what.topic.starts_with("$SYS/"))
     return invalid("topics below $SYS/ are for the broker's own messages");
+  if (const auto usable = check_no_device_topic(context.node, {topic}); !usable)
+    return usable.error();
   if (qos > 2)
     return invalid("the QoS has to be 0, 1 or 2");
   auto bytes = base::from_base64(payload, base::base64::padded);

@@ -22,6 +22,7 @@
 #include "admin/operations/peer_protocol.hpp"
 #include "admin/operations/replica_placement.hpp"
 #include "admin/operations/rule_status.hpp"
+#include "admin/operations/shadows.hpp"
 #include "admin/operations/subscriptions.hpp"
 #include "admin/operations/tenants.hpp"
 #include "admin/operations/traces.hpp"
@@ -65,6 +66,10 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::delete_retained>,
   entry_of<ops::delete_all_retained>,
   entry_of<ops::publish_message>,
+  entry_of<ops::show_shadow>,
+  entry_of<ops::update_shadow>,
+  entry_of<ops::delete_shadow>,
+  entry_of<ops::list_shadows>,
   entry_of<ops::list_bans>,
   entry_of<ops::add_ban>,
   entry_of<ops::delete_ban>,

@@ -1,8 +1,10 @@
 // Publishing over HTTP.
 
+#include "admin/api/api_errors.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/http_publisher.hpp"
+#include "admin/operations/shadows.hpp"
 
 namespace troupe::admin {
 
@@ -51,12 +53,50 @@ constexpr api_field result_fields[] = {
   text("message", "The name of the reason code"),
 };
 
-void publish_one(api_server& api, api_request&& request, const http_reply& to) {
-  api.publisher().publish(request.body, false, request.who.tenant, to);
+/// The request's topics that are reserved if their device is registered. Those
+/// of a tenant get its prefix, so they never are.
+std::vector<std::string> device_topics_in(api_server& api,
+                                          const api_request& request) {
+  std::vector<std::string> topics;
+  if (!request.who.tenant.empty() || !api.node().shared().has_devices.load())
+    return topics;
+  const auto add = [&](const boost::json::value& one) {
+    const std::string_view topic = one.at("topic").as_string().subview();
+    if (ops::may_be_device_topic(api.node(), topic))
+      topics.emplace_back(topic);
+  };
+  if (!request.body.is_array())
+    add(request.body);
+  else
+    for (const auto& one : request.body.get_array())
+      add(one);
+  return topics;
 }
-void publish_many(api_server& api, api_request&& request,
-                  const http_reply& to) {
-  api.publisher().publish(request.body, true, request.who.tenant, to);
+
+std::optional<api_result> refuse_device_topics(api_server& api,
+                                               api_request& request) {
+  const auto checked =
+    ops::check_no_device_topic(api.node(), device_topics_in(api, request));
+  if (checked)
+    return std::nullopt;
+  auto refusal = to_api(checked.error());
+  refusal.body->as_object()["reason_code"] = static_cast<int>(
+    refusal.status == 400 ? protocol::reason_code::not_authorized
+                          : protocol::reason_code::unspecified_error);
+  return refusal;
+}
+
+void hand_over(api_server& api, const api_request& request,
+               const http_reply& to) {
+  api.publisher().publish(request.body, request.body.is_array(),
+                          request.who.tenant, to);
+}
+
+void publish(api_server& api, api_request&& request, const http_reply& to) {
+  if (device_topics_in(api, request).empty())
+    return hand_over(api, request, to);
+  api.after(&refuse_device_topics, std::move(request), to,
+            [&api, to](api_request&& checked) { hand_over(api, checked, to); });
 }
 
 constexpr api_outcome over_rate{
@@ -89,7 +129,7 @@ constexpr api_call calls[] = {
    .path = "/publish",
    .summary = "Publish a message",
    .access = api_access::publish,
-   .answer = &publish_one,
+   .answer = &publish,
    .outcomes = one,
    .body = &message,
    .tenants = api_tenancy::by_topic},
@@ -97,7 +137,7 @@ constexpr api_call calls[] = {
    .path = "/publish/bulk",
    .summary = "Publish several messages",
    .access = api_access::publish,
-   .answer = &publish_many,
+   .answer = &publish,
    .outcomes = many,
    .body = &messages,
    .tenants = api_tenancy::by_topic},

@@ -1,0 +1,66 @@
+#!/usr/bin/env python3
+"""Runs both device SDKs of AWS IoT against a broker on loopback.
+
+The scripts are in aws_sdk/, and `./dev test` installs the SDKs into build/aws-sdk.
+"""
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from tests.support.api import Api, administrator
+from tests.support.authority import Authority
+from tests.support.broker import Broker
+from tests.support.devices import Registry
+from tests.support.waiting import PATIENCE
+
+SCRIPTS = pathlib.Path(__file__).resolve().parent / "aws_sdk"
+MODULES = SCRIPTS.parents[2] / "build" / "aws-sdk" / "node_modules"
+NODE = shutil.which("node")
+
+
+class AwsSdks(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.authority = Authority(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        certificate, key = cls.authority.sign("server", "/CN=localhost", "server")
+        tls = {"certfile": certificate, "keyfile": key, "cacertfile": cls.authority.pem,
+               "verify": "verify_peer"}
+        cls.broker = cls.enterClassContext(Broker(
+            "shards.count=4", "devices.request_rate=infinity",
+            "listeners.ssl.default.bind=127.0.0.1:0",
+            *(f"listeners.ssl.default.ssl_options.{name}={value}" for name, value in tls.items()),
+            http=True))
+        cls.key = administrator(cls.broker)
+        cls.registry = Registry(cls.enterClassContext(Api(cls.broker, cls.key)))
+
+    def run_script(self, script, **options):
+        options.update(api=f"http://127.0.0.1:{self.broker.http_port}/api/v5", key=self.key)
+        # The script gets no proxy and no AWS credentials from the environment.
+        run = subprocess.run([NODE, SCRIPTS / script, json.dumps(options, default=str)],
+                             env={"PATH": os.environ["PATH"], "NODE_PATH": str(MODULES)},
+                             capture_output=True, text=True, timeout=2 * PATIENCE)
+        self.assertEqual((0, "passed\n"), (run.returncode, run.stdout),
+                         run.stderr + self.broker.log())
+
+    def test_the_first_sdk_with_a_certificate(self):
+        self.registry.device("atm-1", credential={"type": "certificate"})
+        certificate, key = self.authority.sign("device", "/CN=atm-1")
+        self.run_script("v1.js", name="atm-1", port=self.broker.port_of("ssl:default"),
+                        caPath=self.authority.pem, certPath=certificate, keyPath=key)
+
+    def test_the_second_sdk_with_a_secret(self):
+        secret = self.registry.device("atm-2")
+        self.run_script("v2.js", name="atm-2", port=self.broker.port, secret=secret)
+
+
+if __name__ == "__main__":
+    if NODE is None or not MODULES.is_dir():
+        print(f"left out: node or {MODULES} is missing; ./dev test installs them")
+        sys.exit(77)
+    unittest.main()
