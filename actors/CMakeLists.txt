@@ -25,7 +25,7 @@ troupe_batch(troupe_actor_logic feed/copy_queue.cpp feed/publication_order.cpp
 troupe_batch(troupe_actor_logic feed/feed_encode.cpp feed/feed_decode.cpp
   queries/query_decode.cpp queries/query_encode.cpp)
 troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries.cpp
-  queries/session_scan.cpp queries/shard_query.cpp)
+  queries/session_scan.cpp queries/shard_query.cpp queries/device_scan.cpp)
 troupe_batch(troupe_actor_logic backup/backup_messages.cpp backup/captured_rows.cpp
   backup/fetched_rows.cpp)
 troupe_batch(troupe_actor_logic claims/early_claimant.cpp claims/early_claim_table.cpp)
@@ -82,6 +82,8 @@ troupe_batch(troupe_actors devices/file_store.cpp devices/file_writer.cpp)
 troupe_batch(troupe_actors operations/cluster_versions.cpp shards/replica_checksums.cpp)
 troupe_batch(troupe_actors operations/backlogs.cpp operations/shard_queries.cpp
   shards/query_runner.cpp shards/remote_users.cpp)
+troupe_batch(troupe_actors devices/device_store.cpp devices/device_changes.cpp
+  devices/device_row_reader.cpp)
 troupe_batch(troupe_actors devices/presence_log.cpp)
 troupe_batch(troupe_actors devices/device_catalog.cpp devices/device_authenticator.cpp
   clients/connection_registry.cpp)

@@ -45,6 +45,10 @@ struct kick {
   bool only_new = false;
 };
 
+inline constexpr kick device_revoked{
+  protocol::reason_code::not_authorized, false,
+  "its device was disabled, deleted, moved or rekeyed"};
+
 /// The socket of one client. The first four answer its claim.
 using connection_interface = interface<
   // The session is the client's, with what its shard kept of it: CONNACK.
@@ -116,13 +120,17 @@ using session_interface = interface<
   // A page of retained messages for a new subscription.
   retained_page_ptr>;
 
+/// The reply to a `shard::device_command`. Only `operator_questions` ask.
+using device_reply_ptr = std::shared_ptr<devices::reply>;
+
 /// What a reactor tells a client of another one: addressed to its connection or
 /// to its session, whichever takes the message.
 using client_event =
   std::variant<claim_granted_ptr, claim_superseded, claim_late, claim_refused,
                eviction, kick, publish_acked, subscription_committed,
                hold_committed, inbound_noted, outbound_noted, group_taken,
-               exclusive_decided, fetched_page_ptr, retained_page_ptr>;
+               exclusive_decided, fetched_page_ptr, retained_page_ptr,
+               device_reply_ptr>;
 
 // ---- reactors and shards ---------------------------------------------------
 

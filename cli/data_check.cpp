@@ -43,11 +43,7 @@ void read_outbox(const storage::state_store& state, std::uint16_t shard,
   outbox_rows target{into, shard};
   for (const auto family :
        {shard::row_family::applied, shard::row_family::outbox})
-    state.scan(static_cast<std::uint8_t>(family), storage::key_of(shard),
-               [&](std::string_view key, std::string_view value) {
-                 shard::load_row(family, key, value, shard, times, target);
-                 return true;
-               });
+    shard::load_family(shard::stored_rows{state}, family, shard, times, target);
 }
 
 /// Creates a private temporary directory, if the rows fit on its disk.

@@ -114,6 +114,36 @@ void shard_check::compare_counts() {
   compare("sessions without an owner", at_.offline, counted_.offline);
   compare("retained messages", at_.retained, counted_.retained);
   compare("delayed messages", at_.delayed, counted_.delayed);
+  compare("devices", device_totals_.total, counted_devices_.total);
+  compare("online devices", device_totals_.online, counted_devices_.online);
+}
+
+// ---- devices ----------------------------------------------------------------
+
+void shard_check::load_device_row(std::string_view key,
+                                  std::string_view value) {
+  using devices::row_kind;
+  const auto kind = static_cast<row_kind>(key.front());
+  if (kind == row_kind::totals)
+    device_totals_ =
+      shard::decode_device_row<devices::device_totals>(value).counts;
+  if (kind != row_kind::device)
+    return;
+  const auto device = shard::decode_device_row<devices::device>(value);
+  counted_devices_ += devices::counts_of(device);
+  const auto require = [&](const std::string& row, const std::string& what) {
+    if (!is_there(row_family::applied, shard::device_row_key(shard_, row)))
+      tell("device " + device.name + " lacks " + what);
+  };
+  require(
+    devices::row_key(row_kind::group_index, device.settings.group, device.name),
+    "its row in the index of groups");
+  require(
+    devices::row_key(row_kind::kind_index, device.settings.kind, device.name),
+    "its row in the index of kinds");
+  for (const auto& job : device.open_jobs)
+    require(devices::row_key(row_kind::execution, device.name, job),
+            "its execution of the job " + job);
 }
 
 // ---- filters ----------------------------------------------------------------
@@ -313,6 +343,14 @@ void shard_check::load_timer(shard::timer_row&& x) {
     break;
   case timer_kind::retained:
     break; // see `load_retained`
+  case timer_kind::missing:
+  case timer_kind::execution:
+    if (const auto name = of.substr(0, of.find('\0'));
+        !is_there(row_family::applied,
+                  shard::device_row_key(
+                    shard_, devices::row_key(devices::row_kind::device, name))))
+      tell("device " + name + " has a timer, but no row");
+    break;
   }
 }
 

@@ -67,12 +67,15 @@ private:
   void load_owned(const std::string& key) override;
   void load_timer(shard::timer_row&& x) override;
   void load_retained(shard::retained_row&& x) override;
+  void load_device_row(std::string_view key, std::string_view value) override;
 
   const shard::row_source& rows_;
   std::uint16_t shard_;
   shard::time_base times_{shard::time_point{}, 0};
   shard::applied_row at_;
-  shard::applied_row counted_; ///< rows that were read
+  shard::applied_row counted_;           ///< rows that were read
+  devices::device_counts device_totals_; ///< as their row says
+  devices::device_counts counted_devices_;
   std::unordered_map<std::uint32_t, filter_figures> filters_;
   std::string holder_; ///< whose cursor was read last
   std::uint64_t cursor_ = 0;

@@ -33,26 +33,39 @@ struct device_write {
   std::uint64_t expected_id = 0;
   std::uint64_t expected_version = 0;
   device_settings settings{}; ///< The caller has checked them.
+
+  friend bool operator==(const device_write&, const device_write&) = default;
 };
 /// Disconnects a device if it is disabled, if its kind, group or tenant
-/// changes, or if it loses a credential.
+/// changes, or if it loses a credential. In another tenant, it gets a new `id`
+/// and loses its executions.
 struct put_devices {
   std::vector<device_write> items{};
+
+  friend bool operator==(const put_devices&, const put_devices&) = default;
 };
 
 struct device_deletion {
   std::string name{};
   std::uint64_t expected_id = 0;      ///< 0: any
   std::uint64_t expected_version = 0; ///< 0: any
+
+  friend bool operator==(const device_deletion&,
+                         const device_deletion&) = default;
 };
 /// Also disconnects the devices, deletes their shadows, and sets their open
 /// executions to `removed`.
 struct delete_devices {
   std::vector<device_deletion> items{};
+
+  friend bool operator==(const delete_devices&,
+                         const delete_devices&) = default;
 };
 
 struct put_kind {
   kind_policy policy{};
+
+  friend bool operator==(const put_kind&, const put_kind&) = default;
 };
 
 struct presence_change {
@@ -67,15 +80,23 @@ struct presence_change {
   std::uint64_t connection = 0; ///< see `shard::connection_number`
   std::int64_t at_ms = 0;
   std::string detail{}; ///< the address if `online`, and otherwise the reason
+
+  friend bool operator==(const presence_change&,
+                         const presence_change&) = default;
 };
 /// Must be proposed by the node that has the connections.
 struct report_presence {
   std::vector<presence_change> items{};
+
+  friend bool operator==(const report_presence&,
+                         const report_presence&) = default;
 };
 
 /// Sets these devices offline if they are online on a node that has ended.
 struct release_lost {
   std::vector<std::string> names{};
+
+  friend bool operator==(const release_lost&, const release_lost&) = default;
 };
 
 /// A shadow request of the HTTP API. The answers to an accepted update or
@@ -85,10 +106,14 @@ struct call_shadow {
   std::string payload{};
   std::string tenant{}; ///< The devices of other tenants are not found.
   bool throttled = false;
+
+  friend bool operator==(const call_shadow&, const call_shadow&) = default;
 };
 
 struct put_job {
   job_plan plan{};
+
+  friend bool operator==(const put_job&, const put_job&) = default;
 };
 
 /// Has no effect, and the outcome `conflict`, unless the job is running and its
@@ -101,6 +126,9 @@ struct queue_executions {
   std::string expected_cursor{};
   std::string next_cursor{};
   std::vector<std::string> names{};
+
+  friend bool operator==(const queue_executions&,
+                         const queue_executions&) = default;
 };
 
 enum class execution_action : std::uint8_t {
@@ -113,17 +141,24 @@ struct update_executions {
   std::string job{};
   execution_action action = execution_action::cancel_queued;
   std::vector<std::string> names{};
+
+  friend bool operator==(const update_executions&,
+                         const update_executions&) = default;
 };
 
 /// Has the outcome `conflict` while the shard has executions of the job.
 struct erase_job {
   std::string job{};
+
+  friend bool operator==(const erase_job&, const erase_job&) = default;
 };
 
 struct put_file_part {
   std::string file{}; ///< a `file_link::id`
   std::uint32_t index = 0;
   std::optional<std::string> bytes{}; ///< nullopt: the part is erased
+
+  friend bool operator==(const put_file_part&, const put_file_part&) = default;
 };
 
 /// A durable subscription in the shard of its filter.
@@ -131,18 +166,36 @@ struct held_filter {
   std::string client_id{};
   std::string share_name{};
   std::string filter{};
+
+  friend bool operator==(const held_filter&, const held_filter&) = default;
 };
 /// Copies subscriptions from before the feature `devices` to the shards that
 /// publish their answers (ADR 34).
 struct mirror_holds {
   std::vector<held_filter> items{};
+
+  friend bool operator==(const mirror_holds&, const mirror_holds&) = default;
+};
+
+/// The shard's time does not follow corrections of the wall clock, or a long
+/// downtime. Timestamps and time windows add this difference to it.
+struct set_clock_lead {
+  /// A thousand years; it keeps sums of times from overflowing.
+  static constexpr std::int64_t lead_max_ms = 31'557'600'000'000;
+  std::int64_t lead_ms = 0;
+
+  friend bool operator==(const set_clock_lead&,
+                         const set_clock_lead&) = default;
 };
 
 struct change {
   std::variant<put_devices, delete_devices, put_kind, report_presence,
                release_lost, call_shadow, put_job, queue_executions,
-               update_executions, erase_job, put_file_part, mirror_holds>
+               update_executions, erase_job, put_file_part, mirror_holds,
+               set_clock_lead>
     what;
+
+  friend bool operator==(const change&, const change&) = default;
 };
 
 enum class outcome : std::uint8_t {
@@ -162,6 +215,8 @@ struct reply {
   // For `call_shadow`:
   std::uint16_t code = 0;
   std::string document{}; ///< the payload of `accepted` or `rejected`
+
+  friend bool operator==(const reply&, const reply&) = default;
 };
 
 } // namespace troupe::devices

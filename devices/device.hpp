@@ -63,9 +63,9 @@ struct device_presence {
   std::int64_t disconnected_at_ms = 0;
   std::string disconnect_reason{};
   std::string address{};
-  std::uint64_t order = 0;        ///< see `presence_change::order`
-  node_run node{};                ///< if it is online
-  std::int64_t missing_at_ms = 0; ///< when its timer is due
+  std::uint64_t order = 0;      ///< see `presence_change::order`
+  node_run node{};              ///< if it is online
+  std::int64_t timer_at_ms = 0; ///< when it is missing, in the shard's time
 
   friend bool operator==(const device_presence&,
                          const device_presence&) = default;
@@ -117,6 +117,31 @@ struct device_counts {
     return *this;
   }
   friend bool operator==(const device_counts&, const device_counts&) = default;
+};
+
+/// What one device adds to the counts.
+inline device_counts counts_of(const device& one) noexcept {
+  const auto status = one.presence.status;
+  return {1, status == presence_status::online ? 1U : 0U,
+          status == presence_status::offline ? 1U : 0U,
+          one.presence.missing ? 1U : 0U, one.settings.enabled ? 0U : 1U};
+}
+
+/// What a shard always has in memory about its devices.
+struct device_totals {
+  struct node_count {
+    node_run node{};
+    std::uint64_t online = 0; ///< not 0
+
+    friend bool operator==(const node_count&, const node_count&) = default;
+  };
+  device_counts counts{};
+  std::vector<node_count> nodes{};
+  std::uint64_t last_number = 0;  ///< the last `id` or `login_version`
+  std::uint32_t generation = 0;   ///< see `node_run`
+  std::int64_t clock_lead_ms = 0; ///< the wall clock minus the shard's time
+
+  friend bool operator==(const device_totals&, const device_totals&) = default;
 };
 
 /// A shard's copy of the parts of a kind that its commands depend on.

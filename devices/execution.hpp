@@ -56,6 +56,7 @@ struct execution {
   std::int64_t updated_at_ms = 0;
   /// The shard keeps a timer for it. It is in the future when it is set.
   std::int64_t timeout_at_ms = 0;
+  std::int64_t timer_at_ms = 0; ///< The shard sets it, in its own time.
   text_map details{};
   std::vector<failed_attempt> earlier{};
 
@@ -98,7 +99,8 @@ struct job_plan {
 
 struct stage_counts {
   std::array<std::uint64_t, execution_status_count> by_status{};
-  std::uint64_t retries = 0; ///< the failed attempts that were retried
+  std::uint64_t retries = 0;  ///< the failed attempts that were retried
+  std::uint64_t retrying = 0; ///< the open executions with a `number` above 1
 
   friend bool operator==(const stage_counts&, const stage_counts&) = default;
 };

@@ -4,6 +4,7 @@
 #include "rules/sinks/rule_service.hpp"
 #include "server/access/tenant_records.hpp"
 #include "server/backup/backup_service.hpp"
+#include "server/devices/device_service.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
 #include "server/process/shutdown_guard.hpp"
@@ -218,6 +219,7 @@ void broker::start(operator_interfaces& operators) {
     if (serves_.load())
       return;
     node_->shared().no_more_questions = true;
+    device_tasks_.reset();
     if (rules_)
       rules_->stop();
     access_.stop();
@@ -274,6 +276,7 @@ void broker::start(operator_interfaces& operators) {
   operators_->start();
   for (const auto& x : operators_->addresses())
     tell_address(x.scheme, x.text);
+  device_tasks_ = std::make_shared<device_service>(node_->shared(), log_);
   ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_));
   say_who_may_come();
   serves_ = true;
@@ -421,6 +424,7 @@ void broker::stop() {
                     settings_.node.shutdown_timeout);
   node_->shared().no_more_questions = true;
   stopper_ = std::thread([this] {
+    device_tasks_->stop();
     rules_->stop();
     operators_->join();
     backups_->stop();

@@ -36,6 +36,7 @@ class rule_service;
 namespace troupe::server {
 
 class backup_service;
+class device_service;
 class shared_settings;
 struct checked_settings;
 
@@ -151,6 +152,7 @@ private:
   std::optional<actors::node> node_;
   std::shared_ptr<rules::sinks::rule_service> rules_;
   std::shared_ptr<backup_service> backups_;
+  std::shared_ptr<device_service> device_tasks_;
   ocsp_stapler ocsp_;
   std::optional<health> health_;
   std::optional<watchdog> watchdog_;

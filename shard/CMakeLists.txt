@@ -1,4 +1,4 @@
-troupe_schemas(troupe_records common.capnp log.capnp state.capnp)
+troupe_schemas(troupe_records common.capnp devices.capnp log.capnp state.capnp)
 
 troupe_library(shard DEPENDS troupe::protocol troupe::storage troupe::devices)
 target_link_libraries(troupe_shard PRIVATE troupe_records)
@@ -18,4 +18,10 @@ troupe_batch(troupe_shard state/shard_state_machine.cpp state/backlog_cleaner.cp
   state/shard_outbox.cpp state/shard_rows.cpp state/shard_wants.cpp
   state/shared_records.cpp state/subscription_places.cpp state/timer_window.cpp
   state/shard_version.cpp)
+troupe_batch(troupe_shard devices/device_handler.cpp devices/answer_publisher.cpp
+  devices/device_registry.cpp devices/device_rows.cpp devices/device_table.cpp
+  devices/execution_handler.cpp devices/execution_table.cpp devices/hold_mirror.cpp
+  devices/kind_table.cpp devices/presence_tracker.cpp devices/shadow_store.cpp)
+troupe_batch(troupe_shard devices/device_codec.cpp devices/change_codec.cpp
+  devices/device_wire.cpp)
 troupe_batch(troupe_shard state/checksum_scan.cpp version_record.cpp)

@@ -15,6 +15,7 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::shard::wire");
 
 using Common = import "common.capnp";
+using Devices = import "devices.capnp";
 
 struct LogEntry {
   # The root. Lies in log.db under shard and index.
@@ -91,6 +92,8 @@ struct Command {
     checksum @36 :Checksum; # from cluster version 6 on
     nodeBehind @37 :NodeBehind;           # likewise
     repeatedPublish @38 :RepeatedPublish; # likewise
+    device @39 :Devices.Change;       # from cluster version 8 on
+    deviceRequest @40 :DeviceRequest; # likewise
   }
 }
 
@@ -311,6 +314,13 @@ struct RepeatedPublish {
   # A PUBLISH that a leader may have relayed without the log. Only in a cluster.
   message @0 :Common.Message;
   number @1 :UInt64; # under which the entry's node has sent it; not 0
+}
+
+struct DeviceRequest {
+  # A shadow or job request for a device whose name hashes to the shard.
+  message @0 :Common.Message;
+  inbound @1 :Common.InboundIdentity; # null: not QoS 2 of a durable session
+  requester @2 :Devices.Requester;
 }
 
 struct Version {

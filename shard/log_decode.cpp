@@ -1,5 +1,6 @@
 // Reading entries of the log.
 
+#include "shard/devices/device_wire.hpp"
 #include "shard/log_codec.hpp"
 #include "shard/wire_records.hpp"
 
@@ -194,6 +195,19 @@ command read_command(wire::Command::Reader from, const source& in,
     publish_command x;
     x.message = read_message_of(at, in);
     x.relayed_as = at.getNumber();
+    return x;
+  }
+  case wire::Command::DEVICE:
+    return device_command{std::make_shared<const devices::change>(
+      read_device_part(from.getDevice(), in))};
+  case wire::Command::DEVICE_REQUEST: {
+    const auto at = from.getDeviceRequest();
+    publish_command x;
+    x.message = read_message_of(at, in);
+    if (at.hasInbound())
+      x.inbound = read(at.getInbound());
+    x.requester = std::make_shared<const devices::requester>(
+      read_device_part(at.getRequester(), in));
     return x;
   }
   case wire::Command::OWNER_SILENT: {

@@ -1,5 +1,6 @@
 // Writing entries of the log.
 
+#include "shard/devices/device_wire.hpp"
 #include "shard/log_codec.hpp"
 #include "shard/wire_records.hpp"
 
@@ -18,7 +19,13 @@ std::size_t text(const std::string& x) { return text_words(x.size()); }
 struct command_words {
   std::size_t operator()(const publish_command& x) const {
     return words(*x.message) + (x.inbound ? words(*x.inbound) : 0)
-           + (x.relayed_as != 0 ? words_of<wire::RepeatedPublish> : 0);
+           + (x.relayed_as != 0 ? words_of<wire::RepeatedPublish> : 0)
+           + (x.requester
+                ? device_words(*x.requester) + words_of<wire::DeviceRequest>
+                : 0);
+  }
+  std::size_t operator()(const device_command& x) const {
+    return device_words(*x.change);
   }
   std::size_t operator()(const claim_command& x) const {
     return shard::words(x);
@@ -169,6 +176,14 @@ struct command_writer {
       auto repeated = to.initRepeatedPublish();
       write(repeated.initMessage(), *x.message, times);
       repeated.setNumber(x.relayed_as);
+      return;
+    }
+    if (x.requester) {
+      auto request = to.initDeviceRequest();
+      write(request.initMessage(), *x.message, times);
+      if (x.inbound)
+        write(request.initInbound(), *x.inbound);
+      write_device_part(request.initRequester(), *x.requester);
       return;
     }
     auto at = to.initPublish();
@@ -381,6 +396,9 @@ struct command_writer {
   }
   void operator()(const checksum_command& x) {
     to.initChecksum().setRound(x.round);
+  }
+  void operator()(const device_command& x) {
+    write_device_part(to.initDevice(), *x.change);
   }
   // What never is in the log. Its kind stays unset, which no reader takes.
   void operator()(const group_online_command&) { assert(false); }

@@ -91,7 +91,7 @@ void session::restore(const shard::session_record& from) {
       subscriptions_.subscribe(here(), *this, x.filter, options, x.identifier,
                                x.exclusive);
       if (x.held())
-        here().for_each_shard_of(x.filter, [&](std::uint16_t shard) {
+        here().for_each_source_of(x.filter, [&](std::uint16_t shard) {
           backlog.track(shard).fall_behind();
         });
       continue;
@@ -101,7 +101,7 @@ void session::restore(const shard::session_record& from) {
     tell_shards_of(*joined.group, true, nullptr);
     if (here().shared().clustered())
       continue;
-    here().for_each_shard_of(x.filter, [&](std::uint16_t shard) {
+    here().for_each_source_of(x.filter, [&](std::uint16_t shard) {
       here().outboxes().to_shard(
         shard, shard::group_online_command{x.share_name, x.filter});
     });

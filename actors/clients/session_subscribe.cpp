@@ -245,11 +245,13 @@ void session::keep_subscription(const shard::subscription_record& what,
   const bool holds = subscribes && what.held();
   const bool forgets = held_before && !holds && what.share_name.empty();
   request.forgets |= forgets;
+  // A shard that copies the hold to a device's shard lets that one answer.
   if (holds || held_before)
-    here().for_each_shard_of(what.filter, [&](std::uint16_t shard) {
+    here().for_each_shard_of(what.filter, [&](std::uint16_t) {
       request.waiting += shard::holds(shard::rule::subacks_wait) ? 1 : 0;
-      if (!what.share_name.empty())
-        return;
+    });
+  if ((holds || held_before) && what.share_name.empty())
+    here().for_each_source_of(what.filter, [&](std::uint16_t shard) {
       auto& progress = more().backlog.track(shard);
       if (forgets)
         progress.mark_all_uncertain();
@@ -305,7 +307,7 @@ void session::subscribe_group(const subscription_filter& parsed,
                        false},
                       true, joined.before.held, request);
   if (group.durable_members.load() != 0 && !here().shared().clustered())
-    here().for_each_shard_of(parsed.filter, [&](std::uint16_t shard) {
+    here().for_each_source_of(parsed.filter, [&](std::uint16_t shard) {
       here().outboxes().to_shard(
         shard, shard::group_online_command{std::string{parsed.share_name},
                                            std::string{parsed.filter}});
@@ -326,7 +328,7 @@ void session::tell_shards_of(const shared_group& group, bool joins,
     command.who = self_;
     command.token = waits->token;
   }
-  here().for_each_shard_of(command.filter, [&](std::uint16_t shard) {
+  here().for_each_source_of(command.filter, [&](std::uint16_t shard) {
     if (waits != nullptr)
       ++waits->waiting;
     here().outboxes().to_shard(shard, shard::group_member_command{command});

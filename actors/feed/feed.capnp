@@ -8,6 +8,7 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::actors::feed_wire");
 
 using Common = import "../../shard/common.capnp";
+using Devices = import "../../shard/devices.capnp";
 using Queries = import "../queries/queries.capnp";
 
 struct Request {
@@ -202,6 +203,9 @@ struct Event {
     retainedPage @19 :RetainedPage;
     queryAnswer @20 :Queries.Answer; # only in a readAnswer
     earlyGrant @22 :UInt64; # the epoch; only in the readAnswer of a claim
+    # From cluster version 8 on:
+    deviceReply @23 :Devices.Reply;
+    deviceRevoked @24 :Void;
   }
 }
 

@@ -4,6 +4,7 @@
 #include "actors/feed/feed.capnp.h"
 #include "actors/feed/feed_codec.hpp"
 #include "actors/queries/query_codec.hpp"
+#include "shard/devices/device_wire.hpp"
 #include "shard/wire_records.hpp"
 
 #include <utility>
@@ -140,6 +141,11 @@ client_event read_event(feed_wire::Event::Reader from,
     return exclusive_decided{at.getToken(), feed_string(at.getFilter()),
                              at.getGranted()};
   }
+  case feed_wire::Event::DEVICE_REPLY:
+    return std::make_shared<devices::reply>(
+      shard::read_device_part(from.getDeviceReply(), in));
+  case feed_wire::Event::DEVICE_REVOKED:
+    return device_revoked;
   case feed_wire::Event::BACKLOG_PAGE:
     return read_backlog_page(from.getBacklogPage(), in);
   case feed_wire::Event::RETAINED_PAGE:

@@ -3,6 +3,7 @@
 #include "actors/feed/feed.capnp.h"
 #include "actors/feed/feed_codec.hpp"
 #include "actors/queries/query_codec.hpp"
+#include "shard/devices/device_wire.hpp"
 #include "shard/wire_records.hpp"
 
 #include <cassert>
@@ -116,8 +117,14 @@ struct event_writer {
   }
   // The grants of the log are `session_grant`s.
   void operator()(const claim_granted_ptr& x) { to.setEarlyGrant(x->epoch); }
-  // It has an item of its own. The kind stays unset, which no reader takes.
-  void operator()(const kick&) { assert(false); }
+  void operator()(const device_reply_ptr& x) {
+    shard::write_device_part(to.initDeviceReply(), *x);
+  }
+  // No other kick is an answer: a fence has an item of its own.
+  void operator()([[maybe_unused]] const kick& x) {
+    assert(x.cause == device_revoked.cause);
+    to.setDeviceRevoked();
+  }
 };
 
 void write_metadata(feed_wire::MetadataRecord::Builder to,

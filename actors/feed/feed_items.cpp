@@ -30,6 +30,12 @@ struct referenced_bytes {
   std::size_t operator()(const group_message& x) const {
     return x.share_name.size() + x.filter.size() + message_bytes(x.message);
   }
+  std::size_t operator()(const client_answer& x) const {
+    const auto* reply = std::get_if<device_reply_ptr>(&x.what);
+    return reply == nullptr
+             ? 0
+             : (*reply)->outcomes.size() + (*reply)->document.size();
+  }
   std::size_t operator()(const session_grant& x) const {
     std::size_t sum = sizeof(shard::claim_granted);
     if (const auto& record = x.grant->record) {

@@ -47,7 +47,7 @@ struct relayed_copies {
 
 // ---- for one node ----------------------------------------------------------
 
-/// Any event but a grant, a kick or a page. `who` may stand for the waiter of a
+/// Any event but a grant or a page. `who` may stand for the waiter of a
 /// command; see `name_waiters`.
 struct client_answer {
   client_ref who;

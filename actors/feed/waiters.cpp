@@ -25,6 +25,8 @@ auto* unlogged_waiter(Command& command) {
     return &x->who;
   if (auto* x = std::get_if<shard::hold_command>(&command))
     return &x->who;
+  if (auto* x = std::get_if<shard::device_command>(&command))
+    return &x->who;
   auto* end = std::get_if<shard::inbound_end_command>(&command);
   return end == nullptr ? nullptr : &end->who;
 }

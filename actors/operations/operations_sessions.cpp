@@ -16,8 +16,8 @@ std::map<std::uint16_t, std::uint64_t> cursors_of(const offline_session& who,
   std::map<std::uint16_t, std::uint64_t> all;
   for (const auto& x : who.subscriptions)
     if (x.held() && x.share_name.empty())
-      shard::for_each_shard_of(x.filter, shards,
-                               [&](std::uint16_t shard) { all[shard] = 0; });
+      shard::for_each_source_of(x.filter, shards,
+                                [&](std::uint16_t shard) { all[shard] = 0; });
   for (const auto& x : who.cursors)
     if (all.contains(x.shard))
       all[x.shard] = x.sequence;

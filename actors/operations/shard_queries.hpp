@@ -35,20 +35,41 @@ public:
   template <class Query>
   base::result<typename Query::answer> ask(std::uint16_t shard,
                                            const Query& query) const {
-    return typed<typename Query::answer>(shard, collect(shard, 1, query)[0]);
+    std::vector<std::pair<std::uint16_t, shard_query>> one;
+    one.emplace_back(shard, query);
+    return typed<typename Query::answer>(shard, collect(std::move(one))[0]);
   }
 
   /// Asks all shards at once, and returns the results by shard number.
   template <class Query>
   std::vector<base::result<typename Query::answer>>
   ask_all(const Query& query) const {
-    const auto answers = collect(0, shard_count(), query);
+    std::vector<std::pair<std::uint16_t, Query>> all;
+    all.reserve(shard_count());
+    for (std::size_t i = 0; i < shard_count(); ++i)
+      all.emplace_back(static_cast<std::uint16_t>(i), query);
+    return ask_each(std::move(all));
+  }
+
+  /// Asks each query of its shard at once, and returns the results in order.
+  template <class Query>
+  std::vector<base::result<typename Query::answer>>
+  ask_each(std::vector<std::pair<std::uint16_t, Query>> queries) const {
+    std::vector<std::pair<std::uint16_t, shard_query>> untyped;
+    untyped.reserve(queries.size());
+    for (auto& one : queries)
+      untyped.emplace_back(one.first, std::move(one.second));
+    const auto answers = collect(std::move(untyped));
     std::vector<base::result<typename Query::answer>> results;
     results.reserve(answers.size());
-    for (const auto& answer : answers)
-      results.push_back(typed<typename Query::answer>(results.size(), answer));
+    for (std::size_t i = 0; i < answers.size(); ++i)
+      results.push_back(
+        typed<typename Query::answer>(queries[i].first, answers[i]));
     return results;
   }
+
+  /// @param answer  is not the expected one; null: there was none in time.
+  base::error error_of(std::size_t shard, const shard_answer* answer) const;
 
 private:
   template <class Answer>
@@ -60,9 +81,8 @@ private:
   }
   std::size_t shard_count() const;
   /// An answer is null if it has not come in time.
-  std::vector<shard_answer_ptr> collect(std::size_t first, std::size_t count,
-                                        const shard_query& query) const;
-  base::error error_of(std::size_t shard, const shard_answer* answer) const;
+  std::vector<shard_answer_ptr>
+  collect(std::vector<std::pair<std::uint16_t, shard_query>> queries) const;
 
   shared_state& node_;
   query_options options_;

@@ -8,6 +8,7 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::actors::query_wire");
 
 using Common = import "../../shard/common.capnp";
+using Devices = import "../../shard/devices.capnp";
 
 struct Query {
   limit @0 :UInt32; # of a page
@@ -32,6 +33,14 @@ struct Query {
     }
     groups @12 :GroupName; # the first one
     backlogs @13 :Void;
+    # From cluster version 8 on:
+    deviceValues @15 :List(Data); # keys
+    deviceScan :group {
+      prefixes @16 :List(Data);
+      after @17 :Data;
+    }
+    deviceStatus @18 :Void;
+    answerHolds @19 :Data; # after
   }
 }
 
@@ -63,7 +72,28 @@ struct Answer {
       next @14 :GroupName; # null at the end
     }
     backlogs @15 :List(Backlog);
+    # From cluster version 8 on:
+    deviceValues @16 :List(DeviceValue);
+    deviceRows :group {
+      rows @17 :List(Devices.Pair); # keys and values
+      next @18 :Data;
+    }
+    deviceStatus :group {
+      counts @19 :Devices.Counts;
+      lost @20 :List(Devices.NodeCount); # without their counts
+      clockLead @21 :Int64;
+      wallTime @22 :Int64;
+    }
+    answerHolds :group {
+      rows @23 :List(Devices.HeldFilter);
+      next @24 :Data;
+    }
   }
+}
+
+struct DeviceValue {
+  exists @0 :Bool;
+  value @1 :Data;
 }
 
 struct OfflineSession {

@@ -5,6 +5,7 @@
 #include "actors/queries/queries.capnp.h"
 #include "actors/queries/shard_query.hpp"
 #include "actors/queries/shard_totals.hpp"
+#include "shard/devices/device_wire.hpp"
 #include "shard/wire_records.hpp"
 
 namespace troupe::actors {

@@ -112,6 +112,45 @@ filter_backlog read_filter_backlog(query_wire::Backlog::Reader from) {
     from.getMessages(), from.getBytes(),  from.getRefused()};
 }
 
+std::optional<std::string>
+read_device_value(query_wire::DeviceValue::Reader from) {
+  if (!from.getExists())
+    return std::nullopt;
+  return query_string(from.getValue());
+}
+
+device_row_page
+read_device_row_page(query_wire::Answer::DeviceRows::Reader from,
+                     const shard::source& in) {
+  return {read_each(from.getRows(), in,
+                    [](shard::device_wire::Pair::Reader row) {
+                      return std::pair{query_string(row.getName()),
+                                       query_string(row.getValue())};
+                    }),
+          query_string(from.getNext())};
+}
+
+device_status read_device_status(query_wire::Answer::DeviceStatus::Reader from,
+                                 const shard::source& in) {
+  return {
+    shard::read_device_part(from.getCounts(), in),
+    read_each(from.getLost(), in,
+              [](shard::device_wire::NodeCount::Reader one) {
+                return devices::node_run{one.getGeneration(), one.getLife()};
+              }),
+    from.getClockLead(), from.getWallTime()};
+}
+
+answer_hold_page
+read_answer_hold_page(query_wire::Answer::AnswerHolds::Reader from,
+                      const shard::source& in) {
+  return {read_each(from.getRows(), in,
+                    [&in](shard::device_wire::HeldFilter::Reader row) {
+                      return shard::read_device_part(row, in);
+                    }),
+          query_string(from.getNext())};
+}
+
 } // namespace
 
 shard_query read_shard_query(query_wire::Query::Reader from,
@@ -143,6 +182,18 @@ shard_query read_shard_query(query_wire::Query::Reader from,
     return groups_query{read_group_name(from.getGroups()), from.getLimit()};
   case query_wire::Query::BACKLOGS:
     return backlogs_query{};
+  case query_wire::Query::DEVICE_VALUES:
+    return device_values_query{
+      read_each(from.getDeviceValues(), in, query_string)};
+  case query_wire::Query::DEVICE_SCAN: {
+    const auto at = from.getDeviceScan();
+    return device_scan_query{read_each(at.getPrefixes(), in, query_string),
+                             query_string(at.getAfter()), from.getLimit()};
+  }
+  case query_wire::Query::DEVICE_STATUS:
+    return device_status_query{};
+  case query_wire::Query::ANSWER_HOLDS:
+    return answer_holds_query{query_string(from.getAnswerHolds())};
   }
   throw shard::record_error{"a feed request has a query of an unknown kind"};
 }
@@ -177,6 +228,15 @@ shard_answer read_shard_answer(query_wire::Answer::Reader from,
   case query_wire::Answer::BACKLOGS:
     return largest_backlogs{
       read_each(from.getBacklogs(), in, read_filter_backlog)};
+  case query_wire::Answer::DEVICE_VALUES:
+    return device_values{
+      read_each(from.getDeviceValues(), in, read_device_value)};
+  case query_wire::Answer::DEVICE_ROWS:
+    return read_device_row_page(from.getDeviceRows(), in);
+  case query_wire::Answer::DEVICE_STATUS:
+    return read_device_status(from.getDeviceStatus(), in);
+  case query_wire::Answer::ANSWER_HOLDS:
+    return read_answer_hold_page(from.getAnswerHolds(), in);
   }
   throw shard::record_error{"a feed frame has an answer of an unknown kind"};
 }

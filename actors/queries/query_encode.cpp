@@ -101,6 +101,20 @@ struct shard_query_writer {
     write_part(to.initGroups(), query.first);
   }
   void operator()(const backlogs_query&) { to.setBacklogs(); }
+  void operator()(const device_values_query& query) {
+    write_part(to.initDeviceValues(shard::size_of(query.keys)), query.keys);
+  }
+  void operator()(const device_scan_query& query) {
+    to.setLimit(static_cast<std::uint32_t>(
+      std::min(query.limit, page_limits::examined_rows)));
+    auto at = to.initDeviceScan();
+    write_part(at.initPrefixes(shard::size_of(query.prefixes)), query.prefixes);
+    at.setAfter(query_data(query.after));
+  }
+  void operator()(const device_status_query&) { to.setDeviceStatus(); }
+  void operator()(const answer_holds_query& query) {
+    to.setAnswerHolds(query_data(query.after));
+  }
 };
 
 struct shard_answer_writer {
@@ -171,6 +185,41 @@ struct shard_answer_writer {
       rows[i].setBytes(backlog.bytes);
       rows[i].setRefused(backlog.refused);
     }
+  }
+  void operator()(const device_values& found) {
+    auto values = to.initDeviceValues(shard::size_of(found.values));
+    for (unsigned i = 0; i < values.size(); ++i)
+      if (const auto& value = found.values[i]) {
+        values[i].setExists(true);
+        values[i].setValue(query_data(*value));
+      }
+  }
+  void operator()(const device_row_page& page) {
+    auto at = to.initDeviceRows();
+    auto rows = at.initRows(shard::size_of(page.rows));
+    for (unsigned i = 0; i < rows.size(); ++i) {
+      rows[i].setName(query_data(page.rows[i].first));
+      rows[i].setValue(query_data(page.rows[i].second));
+    }
+    at.setNext(query_data(page.next));
+  }
+  void operator()(const device_status& status) {
+    auto at = to.initDeviceStatus();
+    shard::write_device_part(at.initCounts(), status.counts);
+    auto lost = at.initLost(shard::size_of(status.lost));
+    for (unsigned i = 0; i < lost.size(); ++i) {
+      lost[i].setGeneration(status.lost[i].generation);
+      lost[i].setLife(status.lost[i].life);
+    }
+    at.setClockLead(status.clock_lead_ms);
+    at.setWallTime(status.wall_ms);
+  }
+  void operator()(const answer_hold_page& page) {
+    auto at = to.initAnswerHolds();
+    auto rows = at.initRows(shard::size_of(page.rows));
+    for (unsigned i = 0; i < rows.size(); ++i)
+      shard::write_device_part(rows[i], page.rows[i]);
+    at.setNext(query_data(page.next));
   }
 };
 

@@ -1,6 +1,7 @@
 #include "actors/queries/replica_queries.hpp"
 
 #include "actors/queries/delayed_scan.hpp"
+#include "actors/queries/device_scan.hpp"
 #include "actors/queries/session_scan.hpp"
 #include "shard/sink_names.hpp"
 
@@ -146,6 +147,41 @@ query_progress begin_one(const replica_view& replica, const backlogs_query&) {
        std::binary_search(full.begin(), full.end(), pin.filter)});
   }
   return shard_answer{std::move(backlogs)};
+}
+
+/// @param scan  has `needs_disk` and `finish`.
+template <class Scan>
+query_progress finish_scan(const replica_view& replica, Scan scan) {
+  if (!replica.has_disk || !scan.needs_disk())
+    return shard_answer{scan.finish(nullptr)};
+  return disk_lookup{[shared = std::make_shared<Scan>(std::move(scan))](
+                       const shard::shard_reader& disk) {
+    return shard_answer{shared->finish(&disk)};
+  }};
+}
+
+query_progress begin_one(const replica_view& replica,
+                         const device_values_query& query) {
+  return finish_scan(replica, device_value_lookup{replica.state, query});
+}
+
+query_progress begin_one(const replica_view& replica,
+                         const device_scan_query& query) {
+  return finish_scan(replica, device_row_scan{replica.state, query});
+}
+
+query_progress begin_one(const replica_view& replica,
+                         const answer_holds_query& query) {
+  return finish_scan(replica, answer_hold_scan{replica.state, query});
+}
+
+query_progress begin_one(const replica_view& replica,
+                         const device_status_query&) {
+  const auto& state = replica.state.device_state();
+  const auto& totals = state.rows().totals();
+  return shard_answer{
+    device_status{totals.counts, state.presence().lost_nodes(),
+                  totals.clock_lead_ms, state.rows().wall_ms(replica.now)}};
 }
 
 } // namespace

@@ -45,6 +45,28 @@ struct answer_bytes {
       sum += sizeof row + row.client_id.size();
     return sum;
   }
+  std::size_t operator()(const device_values& found) const {
+    std::size_t sum = 0;
+    for (const auto& value : found.values)
+      sum += sizeof value + (value ? value->size() : 0);
+    return sum;
+  }
+  std::size_t operator()(const device_row_page& page) const {
+    auto sum = page.next.size();
+    for (const auto& row : page.rows)
+      sum += sizeof row + row.first.size() + row.second.size();
+    return sum;
+  }
+  std::size_t operator()(const device_status& status) const {
+    return status.lost.size() * sizeof(devices::node_run);
+  }
+  std::size_t operator()(const answer_hold_page& page) const {
+    auto sum = page.next.size();
+    for (const auto& row : page.rows)
+      sum += sizeof row + row.client_id.size() + row.share_name.size()
+             + row.filter.size();
+    return sum;
+  }
   std::size_t operator()(const query_failure& failure) const {
     return failure.message.size();
   }
@@ -68,6 +90,16 @@ struct query_bytes {
   std::size_t operator()(const groups_query& query) const {
     return query.first.share_name.size() + query.first.filter.size();
   }
+  std::size_t operator()(const device_values_query& query) const {
+    return text_bytes(query.keys);
+  }
+  std::size_t operator()(const device_scan_query& query) const {
+    return text_bytes(query.prefixes) + query.after.size();
+  }
+  std::size_t operator()(const answer_holds_query& query) const {
+    return query.after.size();
+  }
+  std::size_t operator()(const device_status_query&) const { return 0; }
   std::size_t operator()(const status_query&) const { return 0; }
   std::size_t operator()(const backlogs_query&) const { return 0; }
 };

@@ -173,6 +173,8 @@ struct device_status {
   devices::device_counts counts{};
   /// The nodes that have ended, and on which devices are still online.
   std::vector<devices::node_run> lost{};
+  std::int64_t clock_lead_ms = 0; ///< see `devices::set_clock_lead`
+  std::int64_t wall_ms = 0;       ///< the shard's time plus that lead
 };
 struct device_status_query {
   using answer = device_status;

@@ -225,7 +225,12 @@ public:
 
   // ---- subscriptions and their order ---------------------------------------
 
-  /// The shards a filter's messages can be in.
+  /// The shards that may publish a message for the filter.
+  template <class F>
+  void for_each_source_of(std::string_view filter, F&& f) const {
+    shard::for_each_source_of(filter, dials().shards, std::forward<F>(f));
+  }
+  /// The shards to which a durable subscription of the filter is sent.
   template <class F>
   void for_each_shard_of(std::string_view filter, F&& f) const {
     shard::for_each_shard_of(filter, dials().shards, std::forward<F>(f));
@@ -238,8 +243,8 @@ public:
     const bool is_client_event =
       filter.starts_with("$SYS/brokers/")
       && filter.find("/clients/") != std::string_view::npos;
-    for_each_shard_of(is_client_event ? std::string_view{"#"} : filter,
-                      std::forward<F>(f));
+    for_each_source_of(is_client_event ? std::string_view{"#"} : filter,
+                       std::forward<F>(f));
   }
   /// In a cluster: asks the leaders of those shards for the filter's messages.
   /// Each call needs one `remove_route` on the same reactor.

@@ -228,7 +228,10 @@ void router::redeliver(const message_ptr& message, shard_position position,
     back.filter = std::string{group.filter->text()};
     back.message = message.kept();
     back.sequence = position.sequence;
-    outboxes_.to_shard(reactor_.shard_of(message->topic()), std::move(back));
+    // The answers of a device are not in the shard of their topic.
+    outboxes_.to_shard(position ? position.shard
+                                : reactor_.shard_of(message->topic()),
+                       std::move(back));
     return;
   }
   count(reactor_.numbers().routed);
@@ -288,7 +291,7 @@ void router::deliver_event(client_ref who, client_event& what) {
   // event without an addressee is stale and may be dropped.
   std::visit(
     [&]<class T>(const T& x) {
-      const auto give = [&](auto* to) {
+      [[maybe_unused]] const auto give = [&](auto* to) {
         if (to != nullptr)
           clients_.guarded(who, [&] {
             reactor_.may_fail("event");
@@ -297,7 +300,7 @@ void router::deliver_event(client_ref who, client_event& what) {
       };
       if constexpr (session_interface::takes<T>)
         give(clients_.session_of(who));
-      else
+      else if constexpr (connection_interface::takes<T>)
         give(clients_.connection_of(who));
     },
     what);

@@ -1,5 +1,6 @@
 #include "actors/shards/effect_runner.hpp"
 
+#include "actors/devices/device_hub.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "actors/shards/indexed_filters.hpp"
 #include "actors/shards/local_delivery.hpp"
@@ -254,6 +255,28 @@ void effect_runner::session_ended(const std::string&,
   count(numbers.session_terminated);
   count_drop(numbers, protocol::drop_reason::session_ended, record.kept.size());
   count(numbers.resumed, static_cast<std::uint64_t>(record.kept.size()));
+}
+
+// ---- devices ---------------------------------------------------------------
+
+void effect_runner::device_replied(client_ref who, devices::reply&& reply) {
+  if (who)
+    answer(who, std::make_shared<devices::reply>(std::move(reply)));
+}
+
+void effect_runner::revoke(client_ref who, const std::string& client_id) {
+  if (!replica_.clustered() && replica_.is_replaying())
+    return; // The connections of an earlier run have other addresses now.
+  const auto owner = who ? who : claims_.owner_of(client_id);
+  if (!owner)
+    return;
+  count_for_devices(devices::counter::disconnected);
+  answer(owner, device_revoked);
+}
+
+void effect_runner::count_for_devices(devices::counter which) {
+  if (replica_.acts())
+    reactor_.shared().devices->count(which);
 }
 
 // ---- answers to sessions ---------------------------------------------------

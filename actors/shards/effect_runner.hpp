@@ -86,6 +86,9 @@ private:
                       const shard::shared_record* now) override;
   void record_put(std::uint32_t token, bool done,
                   std::uint64_t revision) override;
+  void device_replied(client_ref who, devices::reply&& reply) override;
+  void revoke(client_ref who, const std::string& client_id) override;
+  void count_for_devices(devices::counter which) override;
   void read(shard::disk_wants&& what) override;
   void propose_next(shard::command&& what) override;
   void not_kept(const message_ptr& message, shard::no_room why) override;

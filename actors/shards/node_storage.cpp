@@ -70,12 +70,11 @@ shard::clock_at_start read_clock(const storage::state_store& state,
                                  const storage_options& options,
                                  const environment& world) {
   std::int64_t greatest = 0;
-  state.scan(static_cast<std::uint8_t>(shard::row_family::applied), {},
-             [&](std::string_view key, std::string_view value) {
-               if (key.size() == sizeof(std::uint16_t)) // not a `start_key`
-                 greatest = std::max(greatest, shard::stored_time(value));
-               return true;
-             });
+  for (std::size_t i = 0; i < shards; ++i)
+    if (const auto applied =
+          state.get(static_cast<std::uint8_t>(shard::row_family::applied),
+                    shard::applied_key(static_cast<std::uint16_t>(i))))
+      greatest = std::max(greatest, shard::stored_time(*applied));
   if (world.make_log) // its entries are its own, and may be of other clocks
     return {world.wall_ms(), greatest, options.max_clock_jump};
   for (std::size_t i = 0; i < shards; ++i) {
@@ -257,6 +256,10 @@ void node_storage::read(std::uint16_t shard, shard::disk_wants&& what) {
 
 void node_storage::run_later(std::function<void()> what) {
   for_nodes_.post(std::move(what));
+}
+
+void node_storage::run_soon(std::uint16_t shard, std::function<void()> what) {
+  readers_[shard % (readers_.size() - 1)].post(std::move(what));
 }
 
 std::uint64_t node_storage::cache_bytes() const {

@@ -2,6 +2,7 @@
 
 #include "actors/queries/replica_queries.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "devices/row_keys.hpp"
 
 namespace troupe::actors {
 
@@ -16,6 +17,13 @@ shard_answer_ptr look_up(const disk_lookup& lookup, node_storage& disk,
   return std::make_shared<shard_answer>(query_failure{failure.what()});
 }
 
+bool is_device_lookup(const shard_query& query) {
+  const auto* values = std::get_if<device_values_query>(&query);
+  return values != nullptr && values->keys.size() == 1
+         && values->keys.front().starts_with(
+           static_cast<char>(devices::row_kind::device));
+}
+
 } // namespace
 
 void query_runner::run(const shard_query& query, query_callback done) {
@@ -26,17 +34,21 @@ void query_runner::run(const shard_query& query, query_callback done) {
                               query);
   if (auto* answer = std::get_if<shard_answer>(&progress))
     return done(std::make_shared<shard_answer>(std::move(*answer)));
-  disk->run_later([disk, on = &replica_.here(), index = replica_.number(),
-                   lookup = std::get<disk_lookup>(std::move(progress)),
-                   answered = std::weak_ptr{answered_},
-                   tell = std::move(done)] {
+  auto read = [disk, on = &replica_.here(), index = replica_.number(),
+               lookup = std::get<disk_lookup>(std::move(progress)),
+               answered = std::weak_ptr{answered_}, tell = std::move(done)] {
     on->post([answered, tell, found = look_up(lookup, *disk, index)] {
       const auto then = answered.lock();
       tell(then ? found : nullptr);
       if (then)
         (*then)();
     });
-  });
+  };
+  // A login must not wait behind a scan or a snapshot.
+  if (is_device_lookup(query))
+    disk->run_soon(replica_.number(), std::move(read));
+  else
+    disk->run_later(std::move(read));
 }
 
 void query_runner::run_after(shard::log_index index, shard_query&& query,

@@ -35,6 +35,12 @@ shard::shard_options options_of(reactor& at, std::uint16_t shard) {
   }
   options.exact_filters = &at.shared().index.exact_durable();
   options.wildcard_filters = &at.shared().index.wildcard_durable();
+  const auto& node = at.shared();
+  const auto& world = node.options.world;
+  options.times = node.times != nullptr
+                    ? *node.times
+                    : shard::time_base{world.now(), world.wall_ms()};
+  options.compile_schema = node.options.compile_schema;
   return options;
 }
 

@@ -59,6 +59,8 @@ private:
     made.shards = all_.count_;
     made.in_cluster = true;
     made.has_disk = true;
+    made.times = all_.disk_.times();
+    made.compile_schema = all_.compile_schema_;
     return made;
   }
 
@@ -71,18 +73,15 @@ private:
 
 offline_shards::offline_shards(const actors::node_options& options)
   : count_(static_cast<std::uint16_t>(options.actors.shards)),
+    compile_schema_(options.compile_schema),
     disk_(*options.storage, offline_environment(options.world), count_) {
   disk_.state().start([](std::uint16_t, std::uint64_t) {});
 }
 
 void offline_shards::scan(shard::row_family family, std::uint16_t number,
                           shard::row_target& target) {
-  disk_.state().scan(static_cast<std::uint8_t>(family), storage::key_of(number),
-                     [&](std::string_view key, std::string_view value) {
-                       load_row(family, key, value, number, disk_.times(),
-                                target);
-                       return true;
-                     });
+  shard::load_family(shard::stored_rows{disk_.state()}, family, number,
+                     disk_.times(), target);
 }
 
 bool offline_shards::read(shard::row_family family, std::uint16_t number,

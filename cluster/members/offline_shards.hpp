@@ -23,7 +23,7 @@ public:
   std::uint16_t count() const noexcept { return count_; }
   actors::node_storage& disk() noexcept { return disk_; }
 
-  /// Passes all rows of one family of a shard to `target`.
+  /// Passes all rows of one family of a shard to `target`, but no device rows.
   void scan(shard::row_family family, std::uint16_t number,
             shard::row_target& target);
   /// Passes one row to `target`. Returns false if the row does not exist.
@@ -44,6 +44,7 @@ private:
   class loaded_shard;
 
   std::uint16_t count_;
+  devices::schema_compiler compile_schema_;
   actors::node_storage disk_;
 };
 

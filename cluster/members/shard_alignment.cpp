@@ -96,6 +96,9 @@ private:
     all.reserve(shards_.count());
     for (std::uint16_t number = 0; number < shards_.count(); ++number)
       all.push_back(shards_.applied(number));
+    mirrors_holds_ = std::any_of(all.begin(), all.end(), [](const auto& one) {
+      return one.version >= base::features::devices.since;
+    });
     for (std::uint16_t from = 0; from < shards_.count(); ++from) {
       oldest_unconfirmed_.clear();
       shards_.scan(row_family::outbox, from, *this);
@@ -159,7 +162,7 @@ private:
   void require_holder(const std::string& client_id,
                       const shard::subscription_record& subscription) {
     const shard::filter_name name{subscription.share_name, subscription.filter};
-    shard::for_each_shard_of(name.filter, shards_.count(), [&](auto number) {
+    const auto require = [&](std::uint16_t number) {
       found_rows found;
       if (shards_.read(row_family::filter, number,
                        shard::filter_key(number, name), found)
@@ -172,7 +175,13 @@ private:
       ++report_.filters_added;
       repairs_[number].commands.emplace_back(
         shard::hold_command{client_id, subscription, true, {}, 0});
-    });
+    };
+    shard::for_each_shard_of(name.filter, shards_.count(), require);
+    // The filter's shard would not remove the copy before that version.
+    if (const auto answering =
+          shard::answering_shard_of(name.filter, shards_.count());
+        answering && mirrors_holds_)
+      require(*answering);
   }
 
   void load_filter(shard::filter_name&& name,
@@ -268,6 +277,7 @@ private:
   name_pairs sink_filters_;           ///< holder and filter
   std::vector<shard_repair> repairs_; ///< by shard
   alignment_report report_;
+  bool mirrors_holds_ = false;
   // Of the shard that is being scanned:
   std::uint16_t shard_ = 0;
   std::map<std::uint16_t, std::uint64_t> oldest_unconfirmed_; ///< by target

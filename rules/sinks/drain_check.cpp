@@ -9,7 +9,7 @@ drain_check::drain_check(definition before, const definition& after,
   before.sinks.resize(before.working_sinks());
   for (const auto& x : holds_between(before, after))
     if (!x.holds)
-      shard::for_each_shard_of(
+      shard::for_each_source_of(
         x.subscription.filter, shards,
         [&](std::uint16_t shard) { open_[x.client_id][shard]; });
 }

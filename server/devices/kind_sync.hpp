@@ -5,6 +5,8 @@
 #include "devices/device.hpp"
 #include "devices/schema_check.hpp"
 
+#include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -22,6 +24,16 @@ base::result<void> check_kind_schema(const actors::shared_state& node,
 /// Returns when all shards have the kind as this node's catalog has it. If that
 /// fails, `device_service` repeats it. It blocks.
 base::result<void> sync_kind(actors::shared_state& node, std::string_view name);
+
+/// Notices changed schemas, and finishes a `sync_kind` whose node has died.
+class kind_follower {
+public:
+  /// Copies the kinds that have changed since the last call. It blocks.
+  base::result<void> sync_changed(actors::shared_state& node);
+
+private:
+  std::map<std::string, std::uint64_t> revisions_; ///< that all shards have
+};
 
 /// A `devices::schema_compiler`. Its checks count steps instead of time, so all
 /// replicas give up at the same point.

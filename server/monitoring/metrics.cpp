@@ -2,6 +2,7 @@
 
 #include "base/version.hpp"
 #include "server/backup/backup_metrics.hpp"
+#include "server/devices/device_metrics.hpp"
 #include "server/membership/placement_checks.hpp"
 #include "server/monitoring/backend_monitoring.hpp"
 #include "server/monitoring/rule_metrics.hpp"
@@ -509,6 +510,7 @@ observation observe(actors::node& of) {
   x.draining = of.shared().drain.unready.load();
   x.drain_remaining = of.shared().drain.remaining.load();
   x.tenants = of.shared().tenants.all_stats();
+  observe_devices(of.shared(), x);
   observe_upgrade(of.shared(), x);
   return x;
 }
@@ -540,6 +542,7 @@ const std::vector<metric>& all_metrics() {
     add_rule_metrics(all.rows);
     add_backend_metrics(all.rows);
     add_tenant_metrics(all.rows);
+    add_device_metrics(all.rows);
     add_process(all);
     return std::move(all.rows);
   }();

@@ -3,6 +3,8 @@
 
 #include "actors/node.hpp"
 #include "cluster/members/cluster_view.hpp"
+#include "devices/counters.hpp"
+#include "devices/device.hpp"
 #include "server/backup/backup_stats.hpp"
 #include "server/monitoring/process_figures.hpp"
 
@@ -43,6 +45,9 @@ struct observation {
   std::shared_ptr<const std::vector<backend_report>>
     backends{}; ///< may be null
   std::vector<actors::tenant_stats> tenants{};
+  devices::device_counts device_totals{};
+  std::array<std::uint64_t, devices::counter_descriptions.size()>
+    device_counters{};
 };
 
 /// Asks the reactors and the system. Not on a reactor's thread: it waits.

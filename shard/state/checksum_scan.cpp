@@ -1,6 +1,7 @@
 #include "shard/state/checksum_scan.hpp"
 
 #include "protocol/hash.hpp"
+#include "shard/devices/device_codec.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state.capnp.h"
 #include "shard/wire_records.hpp"
@@ -106,6 +107,12 @@ void checksum_scan::add_row(std::string_view key, std::string_view value) {
   const bool is_applied = family == row_family::applied;
   if (is_applied && key == start_key(shard_))
     return; // It describes this replica's log.
+  if (is_applied && key.starts_with(device_row_key(shard_, {}))) {
+    auto& checksum = result_["device"];
+    checksum =
+      protocol::hash64(canonical_value(value), protocol::hash64(key, checksum));
+    return;
+  }
   if (family >= row_family::filter && family <= row_family::backlog)
     load_row(family, key, value, shard_, checksum_times, *this);
   if (family == row_family::backlog

@@ -1,7 +1,12 @@
 #pragma once
 // What follows from applied commands; only the leader of a shard acts on it.
 
+#include "devices/counters.hpp"
 #include "shard/state/row_reads.hpp"
+
+namespace troupe::devices {
+struct reply;
+} // namespace troupe::devices
 
 namespace troupe::shard {
 
@@ -149,6 +154,13 @@ public:
   /// @param revision  that it has now; 0: there is none.
   virtual void record_put(std::uint32_t token, bool done,
                           std::uint64_t revision) = 0;
+
+  /// To whoever waits for a `device_command`.
+  virtual void device_replied(client_ref who, devices::reply&& reply) = 0;
+  /// The login of a device's connection is no longer valid.
+  /// @param who  if it is nobody, the owner of `client_id` on a single node.
+  virtual void revoke(client_ref who, const std::string& client_id) = 0;
+  virtual void count_for_devices(devices::counter which) = 0;
 
   /// Asks the disk; `shard_state_machine::answer` gets what it has.
   virtual void read(disk_wants&& what) = 0;

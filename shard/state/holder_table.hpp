@@ -30,6 +30,13 @@ public:
   holder_rows* find(const std::string& client_id) {
     return rows_.find(client_id);
   }
+  /// Calls `f(client_id, holder_rows)` for the sessions that are in memory.
+  template <class F>
+  void for_each_resident(F&& f) const {
+    for (const auto& [client_id, entry] : rows_.rows())
+      if (entry.row)
+        f(client_id, *entry.row);
+  }
   /// Keeps the session's rows in memory until `unpin`.
   void pin(const std::string& client_id) { rows_.pin(client_id); }
   void unpin(const std::string& client_id) { rows_.unpin(client_id); }

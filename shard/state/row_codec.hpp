@@ -107,6 +107,7 @@ public:
               const forward_command* x) override;
   void inbound(const std::string& client_id, std::uint16_t identifier,
                const std::uint64_t* incarnation) override;
+  void device(const std::string& key, const std::string* value) override;
 
 private:
   template <class Row, class... Times>
@@ -138,6 +139,8 @@ public:
   virtual void load_exclusive(const std::string&, const std::string&) {}
   virtual void load_outbox(std::uint16_t, forward_command&&) {}
   virtual void load_inbound(const std::string&, std::uint16_t, std::uint64_t) {}
+  /// Gets a key of devices/row_keys.hpp, and a value that can be decoded.
+  virtual void load_device_row(std::string_view, std::string_view) {}
 
 protected:
   ~row_target() = default;
@@ -147,6 +150,12 @@ protected:
 /// @throws record_error  names the family, the key and the fault.
 void load_row(row_family family, std::string_view key, std::string_view value,
               std::uint16_t shard, const time_base& times, row_target& into);
+
+/// Passes the rows of one family to `into`, but no device rows, which may be
+/// millions. Blocks on the disk.
+/// @throws record_error, and what `from` throws
+void load_family(const row_source& from, row_family family, std::uint16_t shard,
+                 const time_base& times, row_target& into);
 
 /// Loads the rows that `into` always has in memory. A shard without rows is
 /// left as it is. Blocks on the disk.

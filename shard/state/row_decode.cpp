@@ -1,3 +1,4 @@
+#include "shard/devices/device_codec.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state.capnp.h"
 #include "shard/state/retained_scan.hpp"
@@ -339,7 +340,7 @@ timer_row read_timer_row(key_reader& in, std::string_view value,
   const auto kind = in.number<std::uint8_t>();
   if (due >= static_cast<std::uint64_t>(time_base::stored_never))
     throw record_error{"its due time is infinite"};
-  if (kind > static_cast<std::uint8_t>(timer_kind::claim))
+  if (kind > static_cast<std::uint8_t>(timer_kind::execution))
     throw record_error{"it is of kind " + std::to_string(kind)
                        + ", which this version does not know"};
   timer_row x{{times.from_stored(static_cast<std::int64_t>(due)),
@@ -401,6 +402,12 @@ void load_row(row_family family, std::string_view key, std::string_view value,
         auto name = read_record_key(in.rest());
         return into.load_record(std::move(name),
                                 read_shared_record(value, times));
+      }
+      if (key.starts_with(device_row_key(shard, {}))) {
+        in.take(1);
+        const auto name = in.rest();
+        check_device_row(name, value);
+        return into.load_device_row(name, value);
       }
       in.end();
       return into.load(read_applied(value, times));

@@ -1,3 +1,4 @@
+#include "shard/devices/device_codec.hpp"
 #include "shard/state.capnp.h"
 #include "shard/state/row_codec.hpp"
 #include "shard/wire_records.hpp"
@@ -464,6 +465,12 @@ void row_collector::inbound(const std::string& client_id,
     add(row_family::inbound, inbound_key(shard_, client_id, identifier));
   if (incarnation != nullptr)
     value = encode_inbound(*incarnation);
+}
+
+void row_collector::device(const std::string& key, const std::string* value) {
+  auto& stored = add(row_family::applied, device_row_key(shard_, key));
+  if (value != nullptr)
+    stored = *value;
 }
 
 } // namespace troupe::shard

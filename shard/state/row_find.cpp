@@ -1,5 +1,7 @@
 // What a shard asks its disk, answered out of the state database.
 
+#include "devices/row_keys.hpp"
+#include "shard/devices/device_codec.hpp"
 #include "shard/state/owner_index.hpp"
 #include "shard/state/retained_scan.hpp"
 #include "shard/state/shard_reader.hpp"
@@ -28,6 +30,8 @@ public:
 private:
   std::optional<holder_rows> holders_of(const std::string& client_id) const;
   retained_finds page_of(const retained_wants& what) const;
+  row_finds::rows<std::string>
+  device_values_of(std::vector<std::string> keys) const;
   /// Adds the keys of `range` behind `after`, until `keys` is a full page.
   void add_owners(const owner_range& range, const std::string& after,
                   std::vector<std::string>& keys) const;
@@ -79,6 +83,25 @@ retained_finds finder::page_of(const retained_wants& what) const {
   return found;
 }
 
+row_finds::rows<std::string>
+finder::device_values_of(std::vector<std::string> keys) const {
+  // The devices of one entry share their counts and jobs.
+  std::sort(keys.begin(), keys.end());
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  row_finds::rows<std::string> found;
+  found.reserve(keys.size());
+  for (auto& key : keys) {
+    const auto stored_key = device_row_key(shard(), key);
+    auto value = source().get(row_family::applied, stored_key);
+    if (value) { // A damaged row must not surface in the middle of a command.
+      last_row unused;
+      decode(row_family::applied, stored_key, *value, unused);
+    }
+    found.emplace_back(std::move(key), std::move(value));
+  }
+  return found;
+}
+
 void finder::add_owners(const owner_range& range, const std::string& after,
                         std::vector<std::string>& keys) const {
   const auto shard_size = storage::key_of(shard()).size();
@@ -123,6 +146,7 @@ disk_finds finder::operator()(const row_wants& what) const {
     found.delayed.emplace_back(key,
                                row.timer ? row.timer->second : message_ptr{});
   }
+  found.device_values = device_values_of(what.device_keys);
   if (what.timers) {
     found.timers_after = what.timers;
     const auto after = timer_row_key(shard(), *what.timers, times());
@@ -237,6 +261,9 @@ public:
                     std::uint64_t incarnation) override {
     to_.load_inbound(client_id, identifier, incarnation);
   }
+  void load_device_row(std::string_view, std::string_view value) override {
+    to_.load_device_totals(value); // No other row is always in memory.
+  }
 
 private:
   shard_state_machine& to_;
@@ -249,17 +276,33 @@ disk_finds find(const row_source& from, std::uint16_t shard,
   return std::visit(finder{from, shard, times}, what);
 }
 
+void load_family(const row_source& from, row_family family, std::uint16_t shard,
+                 const time_base& times, row_target& into) {
+  const auto prefix = storage::key_of(shard);
+  const auto device_prefix = device_row_key(shard, {});
+  const auto rows = from.open(family, prefix);
+  for (rows->seek(prefix); rows->valid();) {
+    if (family == row_family::applied
+        && rows->key().starts_with(device_prefix)) {
+      rows->seek(storage::end_of_prefix(device_prefix));
+      continue;
+    }
+    load_row(family, rows->key(), rows->value(), shard, times, into);
+    rows->next();
+  }
+}
+
 void load_shard(const row_source& from, std::uint16_t shard,
                 const time_base& times, shard_state_machine& into) {
   shard_target target{into};
-  const auto prefix = storage::key_of(shard);
   for (const auto family :
        {row_family::applied, row_family::filter, row_family::group,
-        row_family::exclusive, row_family::outbox, row_family::inbound}) {
-    const auto rows = from.open(family, prefix);
-    for (rows->seek(prefix); rows->valid(); rows->next())
-      load_row(family, rows->key(), rows->value(), shard, times, target);
-  }
+        row_family::exclusive, row_family::outbox, row_family::inbound})
+    load_family(from, family, shard, times, target);
+  const auto totals_key =
+    device_row_key(shard, devices::row_key(devices::row_kind::totals));
+  if (const auto totals = from.get(row_family::applied, totals_key))
+    load_row(row_family::applied, totals_key, *totals, shard, times, target);
 }
 
 } // namespace troupe::shard

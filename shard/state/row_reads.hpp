@@ -65,11 +65,12 @@ struct row_wants {
   std::vector<timer_key> delayed{};  ///< single `$delayed` messages
   /// Limits `owned` to the keys with this node or with none; 0: all keys.
   std::uint16_t owned_node = 0;
+  std::vector<std::string> device_keys{}; ///< of devices/row_keys.hpp
 
   bool empty() const noexcept {
     return sessions.empty() && holders.empty() && filters.empty()
            && retained.empty() && pages.empty() && !timers && !owned
-           && delayed.empty();
+           && delayed.empty() && device_keys.empty();
   }
 };
 struct row_finds {
@@ -89,6 +90,7 @@ struct row_finds {
   bool more_owned = false;
   std::vector<timer_row> delayed{}; ///< without a message: there is no row
   std::uint16_t owned_node = 0;     ///< as it was asked for
+  rows<std::string> device_values{};
 };
 
 /// Messages of some filters.

@@ -37,6 +37,8 @@ public:
                       const forward_command* x) = 0;
   virtual void inbound(const std::string& client_id, std::uint16_t identifier,
                        const std::uint64_t* incarnation) = 0;
+  /// @param key  see devices/row_keys.hpp.
+  virtual void device(const std::string& key, const std::string* value) = 0;
 
 protected:
   ~row_writer() = default;

@@ -18,7 +18,7 @@ namespace troupe::shard {
 
 /// Column families of the state database, in the order of `row_family_names`.
 enum class row_family : std::uint8_t {
-  applied,   ///< `applied_row`, one for each shard; `shared_record` by key
+  applied,   ///< `applied_row`; `shared_record` by key; the device rows
   session,   ///< `session_row` by Client Identifier
   owned,     ///< nothing by `owner_key`: the sessions that have an owner
   filter,    ///< `filter_row` by filter and Share Name
@@ -207,11 +207,13 @@ struct message_row {
 /// What a timer of a shard is for, in the order in which those of one time are
 /// due.
 enum class timer_kind : std::uint8_t {
-  delayed,  ///< a `$delayed` message: its number, big-endian
-  will,     ///< of a Client Identifier
-  session,  ///< expiry, of a Client Identifier
-  retained, ///< expiry, of a topic's `retained_key`
-  claim,    ///< a Client Identifier whose owner has to leave
+  delayed,   ///< a `$delayed` message: its number, big-endian
+  will,      ///< of a Client Identifier
+  session,   ///< expiry, of a Client Identifier
+  retained,  ///< expiry, of a topic's `retained_key`
+  claim,     ///< a Client Identifier whose owner has to leave
+  missing,   ///< the name of a device that is offline
+  execution, ///< a timeout: the device, U+0000 and the job
 };
 struct timer_key {
   time_point due;

@@ -1,6 +1,7 @@
 #pragma once
 // The options of a shard, and the state that all its parts share.
 
+#include "devices/schema_check.hpp"
 #include "shard/state/approximate_set.hpp"
 #include "shard/state/effects.hpp"
 #include "shard/state/timer_window.hpp"
@@ -45,6 +46,11 @@ struct shard_options {
   /// The highest cluster version that this node offers. Replicas differ in it,
   /// so no row may depend on it: see `rule::fields_wait_for_their_version`.
   base::cluster_version max_version = base::newest_cluster_version;
+  /// The one with which the shard's rows are written. Device rows and answers
+  /// have stored times.
+  time_base times{time_point{}, 0};
+  /// Empty: shadows are not checked. All replicas must have the same one.
+  devices::schema_compiler compile_schema{};
 };
 
 /// Each part of a `shard_state_machine` refers to its context. A part changes

@@ -10,13 +10,13 @@ std::size_t shard_state_machine::change_count() const noexcept {
          + holders_.change_count() + retained_.change_count()
          + context_.timers.change_count() + groups_.change_count()
          + outbox_.change_count() + inbound_.change_count()
-         + cleaner_.change_count();
+         + cleaner_.change_count() + devices_.rows().change_count();
 }
 
 std::size_t shard_state_machine::resident_count() const noexcept {
   return sessions_.resident_count() + filters_.resident_count()
          + holders_.resident_count() + retained_.resident_count()
-         + backlog_.resident_count();
+         + backlog_.resident_count() + devices_.rows().resident().size();
 }
 
 void shard_state_machine::take_changes(std::uint64_t index, row_writer& to) {
@@ -37,6 +37,7 @@ void shard_state_machine::take_changes(std::uint64_t index, row_writer& to) {
   cleaner_.take_changes(index, to);
   outbox_.take_changes(to);
   inbound_.take_changes(to);
+  devices_.rows().take_changes(index, to);
   context_.applied.index = index;
   to.applied(context_.applied);
   context_.written_sequence = context_.applied.sequence;
@@ -48,6 +49,7 @@ void shard_state_machine::stored(std::uint64_t index, time_point now) {
   owners_.evict(index);
   retained_.evict(index);
   exclusive_.evict(index);
+  devices_.evict(index);
   // A filter leaves memory after the cursors and messages that refer to it.
   holders_.evict(index);
   backlog_.evict(index);

@@ -52,7 +52,25 @@ template <class Command>
 void shard_state_machine::on(Command& x, time_point now) {
   apply_in_part(x, now, outbox_, nodes_, inbound_, retained_, sessions_,
                 owners_, cluster_groups_, group_delivery_, holders_, reader_,
-                publisher_, version_);
+                publisher_, version_, devices_);
+}
+
+void shard_state_machine::on(publish_command& x, time_point now) {
+  if (x.requester) [[unlikely]]
+    devices_.on_request(x, now);
+  else
+    publisher_.on(x, now);
+}
+
+void shard_state_machine::on(hold_command& x, time_point now) {
+  mirror_.mirror(x, false);
+  holders_.on(x, now);
+}
+
+void shard_state_machine::on(restart_command& x, time_point now) {
+  if (x.after.empty())
+    devices_.presence().restart();
+  owners_.on(x, now);
 }
 
 void shard_state_machine::apply(command& x, time_point now) {
@@ -131,6 +149,10 @@ void shard_state_machine::time_passed(const timer_row& due, time_point now) {
   case timer_kind::retained:
     retained_.expire(key.of, now);
     break;
+  case timer_kind::missing:
+  case timer_kind::execution:
+    devices_.time_passed(key, now);
+    break;
   }
 }
 
@@ -145,10 +167,14 @@ void shard_state_machine::on(forward_command& x, time_point now) {
     auto what = x.what->what; // the sender keeps it until it knows
     // Nobody could be told that a Will is refused: who has room gets it.
     if (const auto* will = std::get_if<publish_command>(&what);
-        will != nullptr && will->delay_seconds == 0)
+        will != nullptr && will->delay_seconds == 0) {
       publisher_.publish_now(will->message, now);
-    else
+    } else if (auto* hold = std::get_if<hold_command>(&what)) {
+      mirror_.mirror(*hold, true);
+      holders_.on(*hold, now);
+    } else {
       apply(what, now);
+    }
   }
   context_.effects.forwarded(x.from, x.sequence);
 }

@@ -1,6 +1,7 @@
 #pragma once
 // The applied state of one shard.
 
+#include "shard/devices/device_handler.hpp"
 #include "shard/state/backlog_reader.hpp"
 #include "shard/state/publish_handler.hpp"
 #include "shard/state/session_owners.hpp"
@@ -166,6 +167,9 @@ public:
                     std::uint64_t incarnation) {
     inbound_.load(client_id, identifier, incarnation);
   }
+  void load_device_totals(std::string_view value) {
+    devices_.rows().load_totals(value);
+  }
   /// Calls `f(to, forward_command)` for what other shards may not have yet.
   template <class F>
   void for_each_forward(F&& f) const {
@@ -173,6 +177,12 @@ public:
   }
   /// Of `shared_records::shard`; others have none.
   const shared_records& records() const noexcept { return records_; }
+  const device_handler& device_state() const noexcept { return devices_; }
+  /// See `hold_mirror::resident_holds`.
+  std::vector<devices::held_filter> resident_answer_holds() const {
+    return mirror_.resident_holds();
+  }
+  std::size_t shard_count() const noexcept { return context_.options.shards; }
   time_point last_time() const noexcept { return context_.applied.now; }
   /// Of the last message that was published here.
   std::uint64_t last_sequence() const noexcept {
@@ -282,6 +292,9 @@ private:
   /// Applies a command that one part handles.
   template <class Command>
   void on(Command& x, time_point now);
+  void on(publish_command& x, time_point now);
+  void on(hold_command& x, time_point now);
+  void on(restart_command& x, time_point now);
   void on(time_command& x, time_point now);
   void on(node_ended_command& x, time_point now);
   void on(put_record_command& x, time_point now);
@@ -315,6 +328,11 @@ private:
   backlog_reader reader_{context_, filters_, backlog_, holders_};
   publish_handler publisher_{context_,        filters_,  backlog_,
                              group_delivery_, retained_, inbound_};
+  hold_mirror mirror_{context_, outbox_, filters_, holders_};
+
+  // For the names of devices that hash to the shard:
+  device_handler devices_{context_,  filters_, publisher_, inbound_,
+                          sessions_, nodes_,   mirror_};
 };
 
 } // namespace troupe::shard

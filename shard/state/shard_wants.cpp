@@ -22,8 +22,21 @@ void shard_state_machine::want_time(time_point now, row_wants& to) {
       case timer_kind::retained:
         retained_.want(retained_topic(key.of), to);
         break;
+      case timer_kind::missing:
+      case timer_kind::execution:
+        break;
       }
     });
+  if (!context_.has(base::features::devices))
+    return;
+  // A session's timer may remove its other two, so later ones join the batch.
+  context_.timers.for_each_due(
+    now,
+    [&](const timer_key& key, const message_ptr&) {
+      if (key.kind == timer_kind::missing || key.kind == timer_kind::execution)
+        devices_.want(key, to);
+    },
+    3 * timer_window::batch);
 }
 
 void shard_state_machine::want(const command& x, time_point now,
@@ -35,8 +48,13 @@ void shard_state_machine::want(const command& x, time_point now,
     time_point now;
     row_wants& to;
     void operator()(const publish_command& c) const {
-      if (c.delay_seconds == 0)
+      if (c.requester)
+        of.devices_.want_request(c, to);
+      else if (c.delay_seconds == 0)
         of.publisher_.want(*c.message, to);
+    }
+    void operator()(const device_command& c) const {
+      of.devices_.want(*c.change, to);
     }
     void operator()(const claim_command& c) const { session(c.client_id); }
     void operator()(const release_command& c) const { session(c.client_id); }
@@ -117,6 +135,7 @@ void shard_state_machine::supply(row_finds&& found) {
   holders_.supply(found);
   filters_.supply(found);
   retained_.supply(found);
+  devices_.rows().supply(found);
   for (auto& [key, message] : found.delayed)
     context_.timers.supply_delayed(key, std::move(message));
   if (found.timers_after)

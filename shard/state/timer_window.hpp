@@ -48,10 +48,9 @@ public:
   /// The timers on the disk behind `after`; all of them, unless `more`.
   void supply(const timer_key& after, std::vector<timer_row>&& rows, bool more);
   /// Calls `f(const timer_key&, const message_ptr&)` for the timers that
-  /// `take_due` would give next, `batch` at most.
+  /// `take_due` would give next, `left` at most.
   template <class F>
-  void for_each_due(time_point now, F&& f) const {
-    std::size_t left = batch;
+  void for_each_due(time_point now, F&& f, std::size_t left = batch) const {
     for (const auto& [key, at] : rows_) {
       if (key.due > now || !in_window(key) || left-- == 0)
         return;

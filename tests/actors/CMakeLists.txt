@@ -9,6 +9,7 @@ troupe_suites(actors session_parts_test.cpp)
 troupe_suites(actors feed_codec_test.cpp feed_parts_test.cpp feed_protocol_test.cpp
   feed_unlogged_test.cpp)
 troupe_suites(actors early_claims_test.cpp tenants_test.cpp)
+troupe_suites(actors device_scan_test.cpp)
 
 if(TROUPE_WITHOUT_CAF)
   return()

@@ -24,7 +24,11 @@ feed_request request_with_queries() {
     users_query{{"a", "b"}},
     delayed_query{{11, 12}, 13, true, "t"},
     groups_query{{"g", "f/#"}, 14},
-    backlogs_query{}};
+    backlogs_query{},
+    device_values_query{{std::string{"key"}, std::string{}}},
+    device_scan_query{{"prefix"}, "after", 5'000},
+    device_status_query{},
+    answer_holds_query{"filter"}};
   feed_request request{.life = asker};
   request.reads.reserve(queries.size());
   for (const auto& query : queries)
@@ -58,7 +62,11 @@ feed_frame frame_with_answers() {
     delayed_page{{{{6, 7}, feed_message("later")}}, delayed_position{8, 9}, 10},
     group_page{{{{"g", "f"}, 11, true, 12, 13}}, shard::filter_name{"h", "f"}},
     largest_backlogs{{{14, 15, "atm", 16, 17, true}}},
-    query_failure{"the disk is gone"}};
+    query_failure{"the disk is gone"},
+    device_values{{"value", "", std::nullopt}},
+    device_row_page{{std::pair{"key", "value"}}, "next"},
+    device_status{{1, 2, 3, 4, 5}, {{6, 7}}, -8, 9},
+    answer_hold_page{{{"atm", "g", "f"}}, "next"}};
   feed_frame frame{.life = asker};
   frame.items.reserve(answers.size() + 1);
   for (const auto& answer : answers)
@@ -123,6 +131,11 @@ BOOST_AUTO_TEST_CASE(every_kind_of_query_survives_the_wire) {
               && delayed.limit == 13 && delayed.with_payloads
               && delayed.topic == "t"));
   BOOST_TEST(query_at<groups_query>(got, 5).first.filter == "f/#");
+  BOOST_TEST(query_at<device_values_query>(got, 7).keys.at(0) == "key");
+  const auto& scan = query_at<device_scan_query>(got, 8);
+  BOOST_TEST((scan.prefixes.at(0) == "prefix" && scan.after == "after"
+              && scan.limit == 5'000));
+  BOOST_TEST(query_at<answer_holds_query>(got, 10).after == "filter");
 }
 
 BOOST_AUTO_TEST_CASE(every_kind_of_answer_survives_the_wire) {
@@ -157,6 +170,15 @@ BOOST_AUTO_TEST_CASE(every_kind_of_answer_survives_the_wire) {
               && backlog.messages == 16 && backlog.bytes == 17
               && backlog.refused));
   BOOST_TEST(answer_at<query_failure>(got, 7).message == "the disk is gone");
+  BOOST_TEST((answer_at<device_values>(got, 8).values
+              == answer_at<device_values>(sent, 8).values));
+  const auto& page = answer_at<device_row_page>(got, 9);
+  BOOST_TEST((page.rows.at(0).second == "value" && page.next == "next"));
+  const auto& fleet = answer_at<device_status>(got, 10);
+  BOOST_TEST((fleet.counts.disabled == 5 && fleet.lost.at(0).life == 7
+              && fleet.clock_lead_ms == -8 && fleet.wall_ms == 9));
+  const auto& holds = answer_at<answer_hold_page>(got, 11);
+  BOOST_TEST((holds.rows.at(0).share_name == "g" && holds.next == "next"));
   BOOST_TEST((*std::get<shard_totals_ptr>(got.items.back())
               == *std::get<shard_totals_ptr>(sent.items.back())));
 }

@@ -178,7 +178,7 @@ public:
   }
 
   /// Kinds of commands that may be in the log.
-  static constexpr std::uint32_t kinds = 36;
+  static constexpr std::uint32_t kinds = 38;
   shard::command command(std::uint32_t kind) {
     using namespace shard;
     switch (kind) {
@@ -327,6 +327,19 @@ public:
       publish_command x;
       x.message = message();
       x.relayed_as = number() | 1U;
+      return x;
+    }
+    case 35:
+      return device_command{std::make_shared<const devices::change>(
+        devices::change{devices::queue_executions{
+          text(1, 9), 1, text(0, 9), text(0, 9), {client_id()}}})};
+    case 36: {
+      publish_command x;
+      x.message = message();
+      if (coin())
+        x.inbound = inbound();
+      x.requester = std::make_shared<const devices::requester>(
+        devices::requester{text(0, 9), text(0, 9), coin(), coin()});
       return x;
     }
     default:

@@ -2,6 +2,7 @@
 // Commands and rows as text, by which what was written and what was read are
 // compared.
 
+#include "devices/changes.hpp"
 #include "shard/state/rows.hpp"
 
 #include <concepts>
@@ -111,7 +112,14 @@ public:
   record_text& operator<<(const shard::publish_command& x) {
     *this << "publish" << x.message << x.publisher << x.token << x.delay_seconds
           << x.logged << x.relayed_as;
+    if (const auto& sender = x.requester)
+      *this << sender->device << sender->tenant << sender->has_rule
+            << sender->throttled;
     return x.inbound ? *this << *x.inbound : *this << "none";
+  }
+  /// devices_test.cpp compares the members of each kind of change.
+  record_text& operator<<(const shard::device_command& x) {
+    return *this << "device" << x.change->what.index() << x.who;
   }
   record_text& operator<<(const shard::claim_command& x) {
     return *this << "claim" << x.client_id << x.who << x.clean_start

@@ -77,6 +77,7 @@ public:
     forwards;
   std::map<std::pair<std::string, std::uint16_t>, std::uint64_t>
     inbound_publications;
+  std::map<std::string, std::string> device_values; ///< encoded, by key
 
   row_store() = default;
   row_store(const memory_rows& from, std::uint16_t shard) {
@@ -142,6 +143,10 @@ public:
   void load_inbound(const std::string& client_id, std::uint16_t identifier,
                     std::uint64_t incarnation) override {
     inbound_publications.emplace(std::pair{client_id, identifier}, incarnation);
+  }
+
+  void load_device_row(std::string_view key, std::string_view value) override {
+    device_values.emplace(key, value);
   }
 
   /// Up to where a holder is done.
@@ -245,6 +250,8 @@ public:
                           describe(x.what->what)));
     for (const auto& [key, x] : inbound_publications)
       made.push_back(text("inbound ", key.first, ' ', key.second, ' ', x));
+    for (const auto& [key, value] : device_values)
+      made.push_back(text("device row ", key, ' ', protocol::hash64(value)));
     return made;
   }
 

@@ -124,6 +124,7 @@ public:
   std::vector<std::string> granted_to; ///< the Client Identifier of each
   std::vector<shard::fetched_page> pages;
   std::vector<shard::retained_page> retained_pages;
+  std::vector<devices::reply> device_replies;
   int retained_count = 0;
   bool somebody_listens = false;      ///< what `route` answers
   std::set<std::string> live_groups;  ///< "share filter": have a live member
@@ -296,6 +297,13 @@ public:
                   std::uint64_t revision) override {
     write("put ", token, done ? " done " : " not done ", revision);
   }
+  void device_replied(shard::client_ref, devices::reply&& reply) override {
+    device_replies.push_back(std::move(reply));
+  }
+  void revoke(shard::client_ref who, const std::string& client_id) override {
+    write("revoke ", who ? std::to_string(who.slot) : client_id);
+  }
+  void count_for_devices(devices::counter) override {}
   void read(shard::disk_wants&& what) override { on_read(std::move(what)); }
   void propose_next(shard::command&& what) override {
     if (leads)

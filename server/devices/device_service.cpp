@@ -1,0 +1,121 @@
+#include "server/devices/device_service.hpp"
+
+#include "actors/devices/device_hub.hpp"
+#include "actors/devices/device_store.hpp"
+#include "actors/devices/file_store.hpp"
+#include "actors/devices/job_driver.hpp"
+#include "actors/operations/cluster_versions.hpp"
+#include "server/monitoring/log.hpp"
+
+#include <chrono>
+#include <exception>
+#include <memory>
+#include <utility>
+
+namespace troupe::server {
+
+device_service::device_service(actors::shared_state& node, log_writer& log)
+  : node_(node),
+    log_(log),
+    counts_(node.options.actors.shards) {
+  start_task([this] {
+    maintain_shards();
+    return false;
+  });
+  start_task([this, jobs = std::make_shared<actors::job_driver>(node)] {
+    return jobs->step(leads());
+  });
+  start_task([this] {
+    if (leads())
+      report("erasing unused files", actors::erase_unused_file_parts(node_));
+    return false;
+  });
+}
+
+void device_service::stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+  }
+  stop_requested_.notify_all();
+  for (auto& thread : std::exchange(threads_, {}))
+    thread.join();
+}
+
+void device_service::start_task(std::function<bool()> task) {
+  threads_.emplace_back([this, run = std::move(task)] {
+    std::unique_lock lock(mutex_);
+    while (!is_stopping_) {
+      lock.unlock();
+      const auto next =
+        std::chrono::steady_clock::now() + std::chrono::seconds{1};
+      bool has_more = false;
+      try {
+        has_more = actors::has_feature(node_, base::features::devices) && run();
+      } catch (const std::exception& failure) {
+        log_.error("devices", std::string{"a background task has failed, and "
+                                          "will be repeated: "}
+                                + failure.what());
+      }
+      lock.lock();
+      if (!has_more)
+        stop_requested_.wait_until(lock, next, [this] { return is_stopping_; });
+    }
+  });
+}
+
+bool device_service::leads() const {
+  return !node_.clustered()
+         || (!node_.cut_off.load()
+             && node_.locations.leader(0)
+                  == shard::node_of(node_.options.life));
+}
+
+void device_service::report(std::string_view task,
+                            const base::result<void>& outcome) {
+  // A shard without a leader has alarms of its own.
+  if (!outcome && outcome.error().kind != base::error_kind::unavailable)
+    log_.warning("devices", std::string{task}
+                              + " has failed, and will be repeated: "
+                              + outcome.error().message);
+}
+
+void device_service::maintain_shards() {
+  if (!node_.has_devices.load()) {
+    node_.devices->set_totals({});
+    return;
+  }
+  read_shard_status();
+  if (!leads())
+    return;
+  report("copying kinds to the shards", kinds_.sync_changed(node_));
+  report("releasing the devices of dead nodes",
+         actors::release_lost_devices(node_));
+}
+
+void device_service::read_shard_status() {
+  constexpr std::int64_t tolerance_ms = 1'000;
+  const auto& wall_ms = node_.options.world.wall_ms;
+  const actors::device_store store{
+    node_, {actors::freshness::recent, std::chrono::seconds{1}}};
+  const auto earliest = wall_ms();
+  const auto all = store.status();
+  const auto latest = wall_ms();
+  devices::device_counts totals;
+  for (std::size_t number = 0; number < all.size(); ++number) {
+    const auto& status = all[number];
+    if (status)
+      counts_[number] = status->counts;
+    totals += counts_[number];
+    if (status && leads()
+        && (status->wall_ms < earliest - tolerance_ms
+            || status->wall_ms > latest + tolerance_ms))
+      actors::propose_device_change(
+        node_, static_cast<std::uint16_t>(number),
+        {devices::set_clock_lead{status->clock_lead_ms + earliest
+                                 - status->wall_ms}});
+  }
+  node_.devices->set_totals(totals);
+}
+
+} // namespace troupe::server

@@ -1,0 +1,54 @@
+#pragma once
+// The background work of device management.
+
+#include "base/result.hpp"
+#include "devices/device.hpp"
+#include "server/devices/kind_sync.hpp"
+
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+#include <string_view>
+#include <thread>
+#include <vector>
+
+namespace troupe::server {
+
+class log_writer;
+
+/// Runs each of its tasks once a second. Jobs and files have their own threads,
+/// so that a large cleanup delays no abort. Apart from the gauges and alarms,
+/// only the leader of shard 0 has work.
+class device_service {
+public:
+  /// @param node  has started. It and `log` outlive this object.
+  device_service(actors::shared_state& node, log_writer& log);
+  ~device_service() { stop(); }
+  device_service(const device_service&) = delete;
+  device_service& operator=(const device_service&) = delete;
+
+  /// Call it after `no_more_questions` is set, and before the node stops.
+  void stop();
+
+private:
+  /// @param task  returns true if it should run again at once.
+  void start_task(std::function<bool()> task);
+  bool leads() const;
+  void maintain_shards();
+  /// Updates the gauges, and lets the leader correct the shards' wall clocks.
+  void read_shard_status();
+  void report(std::string_view task, const base::result<void>& outcome);
+
+  actors::shared_state& node_;
+  log_writer& log_;
+  // For the thread of `maintain_shards`:
+  kind_follower kinds_;
+  std::vector<devices::device_counts> counts_; ///< the last known, by shard
+
+  std::mutex mutex_;
+  std::condition_variable stop_requested_;
+  bool is_stopping_ = false; ///< guarded by `mutex_`
+  std::vector<std::thread> threads_;
+};
+
+} // namespace troupe::server

@@ -1,0 +1,129 @@
+#include "server/devices/kind_sync.hpp"
+
+#include "actors/devices/device_hub.hpp"
+#include "actors/devices/device_store.hpp"
+#include "actors/routing/shared_state.hpp"
+#include "rules/sinks/definitions/definition.hpp"
+#include "rules/sql/schemas/schema.hpp"
+#include "server/text/json_fields.hpp"
+#include "server/text/text.hpp"
+
+#include <algorithm>
+#include <exception>
+#include <utility>
+
+namespace troupe::server {
+
+namespace {
+
+/// A clock that advances with the work that the validator has counted. A check
+/// then gives up after some milliseconds, and at the same step on all replicas.
+class counted_context final : public rules::sql::system_context {
+public:
+  std::chrono::nanoseconds processor_time() override {
+    constexpr int readings_max = 64;
+    used_ += rules::sql::time_max / readings_max;
+    return used_;
+  }
+
+private:
+  std::chrono::nanoseconds used_{0};
+};
+
+bool conforms_to_schema(const rules::sql::schema& schema,
+                        std::string_view json) try {
+  counted_context context;
+  rules::sql::budget limits{context};
+  rules::sql::arena memory;
+  schema.decode(json, {}, {memory, limits});
+  return true;
+} catch (const std::bad_alloc&) {
+  throw; // Other replicas may have the memory.
+} catch (const std::exception&) {
+  return false;
+}
+
+std::optional<rules::sinks::definition>
+find_json_schema(const actors::shared_state& node, const std::string& name) {
+  auto found =
+    rules::sinks::find(node.records, rules::sinks::subject::schema, name);
+  if (found && text_in(found->settings, "type") != "json")
+    found.reset();
+  return found;
+}
+
+/// All records take their revisions from one counter, so the highest one rises
+/// with each change of the kind or of its schemas.
+devices::kind_policy policy_of_kind(const actors::shared_state& node,
+                                    const devices::device_kind& kind) {
+  devices::kind_policy policy{kind.name, kind.version, kind.missing_after_s};
+  const auto source_of = [&](const std::string& name) {
+    if (name.empty())
+      return std::string{};
+    const auto schema = find_json_schema(node, name);
+    if (!schema)
+      return std::string{};
+    policy.revision = std::max(policy.revision, schema->revision);
+    return std::string{text_in(schema->settings, "source")};
+  };
+  policy.reported_schema = source_of(kind.reported_schema);
+  policy.desired_schema = source_of(kind.desired_schema);
+  return policy;
+}
+
+base::result<void> put_kind_in_shards(actors::shared_state& node,
+                                      const devices::kind_policy& policy) {
+  const actors::device_store store{node};
+  std::vector<actors::shard_change> changes;
+  changes.reserve(store.shard_count());
+  for (std::size_t i = 0; i < store.shard_count(); ++i)
+    changes.emplace_back(static_cast<std::uint16_t>(i),
+                         devices::change{devices::put_kind{policy}});
+  for (const auto& reply : store.apply_all(std::move(changes)))
+    if (!reply)
+      return reply.error();
+  return {};
+}
+
+} // namespace
+
+base::result<void> check_kind_schema(const actors::shared_state& node,
+                                     const std::string& name) {
+  if (find_json_schema(node, name))
+    return {};
+  return base::error{base::error_kind::invalid,
+                     "the schema registry has no schema \""
+                       + printable(shortened(name, 64))
+                       + "\" of the type json: create it first"};
+}
+
+base::result<void> sync_kind(actors::shared_state& node,
+                             std::string_view name) {
+  const auto kind = node.devices->catalog.find_kind(name);
+  if (!kind)
+    return {};
+  return put_kind_in_shards(node, policy_of_kind(node, *kind));
+}
+
+base::result<void> kind_follower::sync_changed(actors::shared_state& node) {
+  for (const auto& kind : node.devices->catalog.kinds()) {
+    const auto policy = policy_of_kind(node, kind);
+    auto& synced = revisions_[kind.name];
+    if (synced == policy.revision)
+      continue;
+    if (auto done = put_kind_in_shards(node, policy); !done)
+      return done;
+    synced = policy.revision;
+  }
+  return {};
+}
+
+devices::schema_check compile_shadow_schema(const std::string& source) try {
+  return [schema = rules::sql::compile_schema("json", source)](
+           std::string_view json) { return conforms_to_schema(*schema, json); };
+} catch (const std::invalid_argument&) {
+  // The schema registry has compiled it before. If that changes, fail closed.
+  return [](std::string_view) { return false; };
+}
+
+} // namespace troupe::server

@@ -1,0 +1,49 @@
+#pragma once
+// Publishes what a shard says about its devices.
+
+#include "devices/events.hpp"
+#include "devices/topics.hpp"
+#include "protocol/origin.hpp"
+#include "shard/devices/device_rows.hpp"
+#include "shard/state/publish_handler.hpp"
+
+#include <string_view>
+#include <vector>
+
+namespace troupe::shard {
+
+/// Answers and events are messages of the command that causes them, so they are
+/// stored exactly once.
+class answer_publisher {
+public:
+  answer_publisher(shard_context& context, const device_rows& rows,
+                   filter_table& filters, publish_handler& publisher)
+    : context_(context),
+      rows_(rows),
+      filters_(filters),
+      publisher_(publisher) {}
+
+  /// Wants the filters of all answers that a request may have.
+  void want_answers(std::string_view request, row_wants& to);
+  void want_notifications(std::string_view device, row_wants& to);
+  /// @param request  the request's topic; empty for notifications alone.
+  void publish(const devices::device& subject, std::string_view request,
+               const std::vector<devices::answer>& answers, time_point now);
+
+  void want_event(devices::device_event event, row_wants& to);
+  /// Does nothing unless a rule wants the event.
+  void publish_event(devices::device_event event,
+                     const devices::device& subject, time_point now,
+                     std::string_view action = {});
+
+private:
+  void publish_message(std::string_view topic, std::string_view payload,
+                       protocol::origin from, time_point now);
+
+  shard_context& context_;
+  const device_rows& rows_;
+  filter_table& filters_;
+  publish_handler& publisher_;
+};
+
+} // namespace troupe::shard

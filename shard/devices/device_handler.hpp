@@ -1,0 +1,73 @@
+#pragma once
+// The part of a shard's state machine that manages devices.
+
+#include "shard/devices/device_registry.hpp"
+#include "shard/devices/hold_mirror.hpp"
+#include "shard/devices/presence_tracker.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace troupe::shard {
+
+/// Owns the other classes of this folder, and passes each request, change and
+/// timer to them.
+class device_handler {
+public:
+  device_handler(shard_context& context, filter_table& filters,
+                 publish_handler& publisher, inbound_table& inbound,
+                 session_store& sessions, const node_incarnations& nodes,
+                 hold_mirror& mirror)
+    : context_(context),
+      inbound_(inbound),
+      mirror_(mirror),
+      rows_(context),
+      publisher_(context, rows_, filters, publisher),
+      presence_(context, rows_, table_, kinds_, publisher_, nodes),
+      registry_(context, rows_, table_, kinds_, shadows_, executions_,
+                publisher_, sessions) {}
+
+  /// For a `publish_command` with a `requester`.
+  void want_request(const publish_command& request, row_wants& to);
+  void on_request(const publish_command& request, time_point now);
+
+  void want(const devices::change& change, row_wants& to);
+  void on(device_command& command, time_point now);
+
+  /// For the timers of the kinds `missing` and `execution`.
+  void want(const timer_key& due, row_wants& to);
+  void time_passed(const timer_key& due, time_point now);
+
+  device_rows& rows() noexcept { return rows_; }
+  const device_rows& rows() const noexcept { return rows_; }
+  presence_tracker& presence() noexcept { return presence_; }
+  const presence_tracker& presence() const noexcept { return presence_; }
+  void evict(std::uint64_t stored);
+
+private:
+  struct wanter;
+  struct change_applier;
+
+  /// @returns false if the sender may not make the request.
+  bool serve(const protocol::message& request, const devices::requester& sender,
+             time_point now);
+  devices::reply call_shadow(const devices::call_shadow& call, time_point now);
+  void count_answer(const std::vector<devices::answer>& answers);
+
+  shard_context& context_;
+  inbound_table& inbound_;
+  hold_mirror& mirror_;
+  // A part uses only those that are declared before it.
+  device_rows rows_;
+  device_table table_{rows_};
+  kind_table kinds_{context_, rows_};
+  answer_publisher publisher_;
+  presence_tracker presence_;
+  shadow_store shadows_{context_, rows_, table_, kinds_};
+  execution_table execution_rows_{context_, rows_};
+  execution_handler executions_{rows_, table_, execution_rows_, publisher_};
+  device_registry registry_;
+};
+
+} // namespace troupe::shard

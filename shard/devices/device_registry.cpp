@@ -1,0 +1,141 @@
+#include "shard/devices/device_registry.hpp"
+
+#include <algorithm>
+
+namespace troupe::shard {
+
+namespace {
+
+/// A further credential keeps logins valid, so that one can be replaced.
+bool invalidates_logins(const devices::device_settings& before,
+                        const devices::device_settings& after) {
+  const auto is_kept = [&after](const devices::credential& one) {
+    return std::find(after.credentials.begin(), after.credentials.end(), one)
+           != after.credentials.end();
+  };
+  return (before.enabled && !after.enabled) || before.kind != after.kind
+         || before.group != after.group || before.tenant != after.tenant
+         || !std::all_of(before.credentials.begin(), before.credentials.end(),
+                         is_kept);
+}
+
+} // namespace
+
+void device_registry::want(const devices::put_devices& change, row_wants& to) {
+  publisher_.want_event(devices::device_event::changed, to);
+  for (const auto& write : change.items) {
+    if (write.expected_id == 0)
+      table_.want(write.name, to);
+    else
+      want_existing(write.name, to);
+    table_.want_counts(write.settings, to);
+    // Later commands of the entry know only the device's earlier kind.
+    kinds_.want(write.settings.kind, to);
+  }
+}
+
+void device_registry::want(const devices::delete_devices& change,
+                           row_wants& to) {
+  publisher_.want_event(devices::device_event::changed, to);
+  for (const auto& deletion : change.items)
+    want_existing(deletion.name, to);
+}
+
+void device_registry::want_existing(const std::string& name, row_wants& to) {
+  if (context_.options.in_cluster)
+    sessions_.want(name, to);
+  const auto device = table_.want_and_peek(name, to);
+  if (!device)
+    return;
+  table_.want_counts(device->settings, to);
+  if (!device->open_jobs.empty())
+    executions_.want(name, {}, to);
+}
+
+devices::outcome device_registry::apply(const devices::device_write& write,
+                                        time_point now) {
+  using devices::outcome;
+  if (!devices::is_device_name(write.name)
+      || shard_of(write.name, context_.options.shards)
+           != context_.options.shard)
+    return outcome::conflict;
+  const auto before = table_.find(write.name);
+  if (write.expected_id == 0) {
+    if (before)
+      return outcome::exists;
+    create(write, now);
+    return outcome::done;
+  }
+  if (!before)
+    return outcome::not_found;
+  if (before->id != write.expected_id
+      || before->version != write.expected_version)
+    return outcome::conflict;
+  if (before->settings == write.settings)
+    return outcome::unchanged;
+  update(*before, write.settings, now);
+  return outcome::done;
+}
+
+void device_registry::create(const devices::device_write& write,
+                             time_point now) {
+  devices::device created;
+  created.name = write.name;
+  created.id = created.login_version = ++rows_.change_totals().last_number;
+  created.version = 1;
+  created.created_at_ms = created.updated_at_ms = rows_.wall_ms(now);
+  created.settings = write.settings;
+  table_.replace(nullptr, &created);
+  publisher_.publish_event(devices::device_event::changed, created, now,
+                           "created");
+}
+
+void device_registry::update(const devices::device& before,
+                             const devices::device_settings& settings,
+                             time_point now) {
+  auto after = before;
+  after.settings = settings;
+  after.updated_at_ms = rows_.wall_ms(now);
+  ++after.version;
+  if (invalidates_logins(before.settings, settings)) {
+    after.login_version = ++rows_.change_totals().last_number;
+    disconnect(after.name);
+  }
+  if (before.settings.tenant != settings.tenant) {
+    // The new tenant must not see the documents of the old one's jobs.
+    executions_.remove_all(after, now);
+    after.id = after.login_version;
+  }
+  table_.replace(&before, &after);
+  publisher_.publish_event(devices::device_event::changed, after, now,
+                           "updated");
+}
+
+devices::outcome
+device_registry::apply(const devices::device_deletion& deletion,
+                       time_point now) {
+  auto device = table_.find(deletion.name);
+  if (!device)
+    return devices::outcome::not_found;
+  if ((deletion.expected_id != 0 && device->id != deletion.expected_id)
+      || (deletion.expected_version != 0
+          && device->version != deletion.expected_version))
+    return devices::outcome::conflict;
+  disconnect(device->name);
+  executions_.remove_all(*device, now);
+  shadows_.erase_all(*device);
+  table_.replace(&*device, nullptr);
+  publisher_.publish_event(devices::device_event::changed, *device, now,
+                           "deleted");
+  return devices::outcome::done;
+}
+
+void device_registry::disconnect(const std::string& name) {
+  if (!context_.options.in_cluster)
+    context_.effects.revoke({}, name);
+  else if (const auto* session = sessions_.find(name);
+           session != nullptr && session->owner)
+    context_.effects.revoke(session->owner, {});
+}
+
+} // namespace troupe::shard

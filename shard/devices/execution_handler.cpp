@@ -1,0 +1,178 @@
+#include "shard/devices/execution_handler.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::shard {
+
+namespace {
+
+bool has_open_job(const devices::device& subject, std::string_view job) {
+  const auto& all = subject.open_jobs;
+  return std::find(all.begin(), all.end(), job) != all.end();
+}
+
+} // namespace
+
+std::string_view
+execution_handler::job_of(const devices::device_topic& topic) noexcept {
+  return devices::is_identifier(topic.subject) ? topic.subject
+                                               : std::string_view{};
+}
+
+void execution_handler::want(std::string_view device, std::string_view job,
+                             row_wants& to) {
+  const auto want_execution = [&](std::string_view id) {
+    executions_.want(device, id, to);
+    executions_.want_job(id, to);
+  };
+  publisher_.want_notifications(device, to);
+  if (!job.empty())
+    want_execution(job);
+  if (const auto subject = table_.want_and_peek(device, to))
+    for (const auto& id : subject->open_jobs)
+      want_execution(id);
+}
+
+std::vector<devices::answer> execution_handler::decide(devices::device& subject,
+                                                       std::string_view job,
+                                                       time_point now,
+                                                       const decision& policy) {
+  std::vector<devices::execution> before;
+  before.reserve(subject.open_jobs.size() + 1);
+  for (const auto& id : subject.open_jobs)
+    if (auto open = executions_.find(subject.name, id))
+      before.push_back(std::move(*open));
+  if (!job.empty() && !has_open_job(subject, job))
+    if (auto ended = executions_.find(subject.name, job);
+        ended && ended->device_id == subject.id)
+      before.push_back(std::move(*ended));
+
+  devices::device_executions working{
+    subject.name, rows_.wall_ms(now), before,
+    [this](std::string_view id) { return executions_.plan_of(id); }};
+  auto answers = policy(working);
+
+  std::vector<std::string> open_jobs;
+  for (auto& after : working.all) {
+    const auto known =
+      std::find_if(before.begin(), before.end(),
+                   [&](const auto& one) { return one.job == after.job; });
+    after.device = subject.name;
+    after.device_id = subject.id;
+    if (known == before.end())
+      executions_.store(nullptr, after);
+    else if (*known != after)
+      executions_.store(&*known, after);
+    if (devices::is_open(after.status))
+      open_jobs.push_back(after.job);
+  }
+  if (open_jobs != subject.open_jobs) {
+    subject.open_jobs = std::move(open_jobs);
+    table_.save(subject);
+  }
+  return answers;
+}
+
+void execution_handler::notify(devices::device& subject, time_point now,
+                               const decision& policy) {
+  const auto notifications = decide(subject, {}, now, policy);
+  publisher_.publish(subject, {}, notifications, now);
+}
+
+std::vector<devices::answer>
+execution_handler::handle(devices::device* subject,
+                          const devices::job_request& request, time_point now) {
+  const auto policy = [&request](devices::device_executions& working) {
+    return devices::handle_job_request(working, request);
+  };
+  if (subject != nullptr)
+    return decide(*subject, job_of(request.topic), now, policy);
+  devices::device_executions none{
+    request.topic.device,
+    rows_.wall_ms(now),
+    {},
+    [](std::string_view) -> const devices::job_plan* { return nullptr; }};
+  return policy(none);
+}
+
+devices::reply execution_handler::apply(const devices::queue_executions& change,
+                                        time_point now) {
+  const auto* plan = executions_.plan_of(change.job);
+  if (plan == nullptr || plan->state != devices::job_state::running
+      || change.stage >= devices::queue_executions::stages_max
+      || !executions_.move_cursor(change.job, change.expected_cursor,
+                                  change.next_cursor))
+    return {{devices::outcome::conflict}};
+  devices::reply reply{{devices::outcome::done}};
+  for (const auto& name : change.names) {
+    auto subject = table_.find(name);
+    if (!subject
+        || (!plan->tenant.empty() && subject->settings.tenant != plan->tenant)
+        || executions_.find(name, change.job))
+      continue;
+    notify(*subject, now, [&](devices::device_executions& working) {
+      return devices::queue_execution(working, *plan, change.stage);
+    });
+    ++reply.changed;
+  }
+  return reply;
+}
+
+devices::reply
+execution_handler::apply(const devices::update_executions& change,
+                         time_point now) {
+  devices::reply reply{{devices::outcome::done}};
+  for (const auto& name : change.names)
+    if (update(change, name, now))
+      ++reply.changed;
+  return reply;
+}
+
+bool execution_handler::update(const devices::update_executions& change,
+                               const std::string& name, time_point now) {
+  using devices::execution_action;
+  const auto before = executions_.find(name, change.job);
+  if (auto subject = table_.find(name);
+      subject && has_open_job(*subject, change.job))
+    notify(*subject, now, [&change](devices::device_executions& working) {
+      return change.action == execution_action::announce
+               ? devices::announce_execution(working, change.job)
+               : devices::cancel_execution(
+                 working, change.job,
+                 change.action != execution_action::cancel_queued);
+    });
+  const auto after = executions_.find(name, change.job);
+  if (!after || change.action != execution_action::erase)
+    return after != before;
+  executions_.erase(*after);
+  return true;
+}
+
+void execution_handler::time_passed(const timer_key& due, time_point now) {
+  const auto name = execution_of(due);
+  auto subject = table_.find(name.device);
+  const auto execution = executions_.find(name.device, name.job);
+  if (!subject || !execution
+      || execution->timer_at_ms != rows_.stored_ms(due.due))
+    return;
+  notify(*subject, now, [&](devices::device_executions& working) {
+    // The clock's lead may have shrunk since the timer was set.
+    working.now_ms = std::max(working.now_ms, execution->timeout_at_ms);
+    return devices::time_out_execution(working, name.job);
+  });
+}
+
+void execution_handler::remove_all(devices::device& subject, time_point now) {
+  for (const auto& job : std::exchange(subject.open_jobs, {}))
+    if (const auto before = executions_.find(subject.name, job)) {
+      auto after = *before;
+      after.status = devices::execution_status::removed;
+      after.updated_at_ms = rows_.wall_ms(now);
+      after.timeout_at_ms = 0;
+      ++after.version;
+      executions_.store(&*before, after);
+    }
+}
+
+} // namespace troupe::shard

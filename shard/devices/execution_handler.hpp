@@ -1,0 +1,65 @@
+#pragma once
+// Applies the requests, changes and timers that concern job executions.
+
+#include "devices/execution_policy.hpp"
+#include "shard/devices/answer_publisher.hpp"
+#include "shard/devices/device_table.hpp"
+#include "shard/devices/execution_table.hpp"
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::shard {
+
+/// Passes a device's executions to devices/execution_policy, stores what that
+/// changes, and publishes the notifications. It owns `device::open_jobs`.
+class execution_handler {
+public:
+  execution_handler(device_rows& rows, device_table& table,
+                    execution_table& executions, answer_publisher& publisher)
+    : rows_(rows),
+      table_(table),
+      executions_(executions),
+      publisher_(publisher) {}
+
+  /// Wants a device, its open executions, and that of `job` unless it is empty.
+  void want(std::string_view device, std::string_view job, row_wants& to);
+  /// Returns the job that a request names; empty: none.
+  static std::string_view job_of(const devices::device_topic& topic) noexcept;
+
+  /// Applies a request. The caller publishes the answers.
+  /// @param subject  null: the device does not exist.
+  std::vector<devices::answer> handle(devices::device* subject,
+                                      const devices::job_request& request,
+                                      time_point now);
+  devices::reply apply(const devices::queue_executions& change, time_point now);
+  devices::reply apply(const devices::update_executions& change,
+                       time_point now);
+  void time_passed(const timer_key& due, time_point now);
+  /// Ends the open executions of a device that is deleted or changes its
+  /// tenant. The caller stores `subject`.
+  void remove_all(devices::device& subject, time_point now);
+
+private:
+  using decision =
+    std::function<std::vector<devices::answer>(devices::device_executions&)>;
+
+  /// @param job  an execution of it is included even if it has ended.
+  std::vector<devices::answer> decide(devices::device& subject,
+                                      std::string_view job, time_point now,
+                                      const decision& policy);
+  /// Decides, and publishes the notifications.
+  void notify(devices::device& subject, time_point now, const decision& policy);
+  /// @returns whether the execution has changed.
+  bool update(const devices::update_executions& change, const std::string& name,
+              time_point now);
+
+  device_rows& rows_;
+  device_table& table_;
+  execution_table& executions_;
+  answer_publisher& publisher_;
+};
+
+} // namespace troupe::shard

@@ -1,0 +1,63 @@
+#pragma once
+// The rows of jobs and executions, with all that is derived from them.
+
+#include "devices/changes.hpp"
+#include "shard/devices/device_rows.hpp"
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace troupe::shard {
+
+/// Keeps the index, the job's counts and the timer in step with each
+/// execution's row. A job has a row of progress exactly while it has a plan.
+class execution_table {
+public:
+  execution_table(shard_context& context, device_rows& rows)
+    : context_(context),
+      rows_(rows) {}
+
+  /// Wants a job's plan and progress.
+  void want_job(std::string_view job, row_wants& to);
+  void want(std::string_view device, std::string_view job, row_wants& to);
+
+  /// Null if there is none. It is valid until the plan changes or `evict`.
+  const devices::job_plan* plan_of(std::string_view job);
+  devices::outcome put_plan(const devices::job_plan& plan);
+  devices::outcome erase_job(std::string_view job);
+  /// @returns false, and changes nothing, unless the job's cursor is `from`.
+  bool move_cursor(std::string_view job, const std::string& from,
+                   const std::string& to);
+
+  std::optional<devices::execution> find(std::string_view device,
+                                         std::string_view job) const;
+  /// Creates or changes an execution, and sets its `timer_at_ms`.
+  /// @param before  null: it is new.
+  void store(const devices::execution* before, devices::execution& after);
+  void erase(const devices::execution& ended);
+
+  /// Forgets the decoded plans.
+  void evict() { plans_.clear(); }
+
+private:
+  void update_derived_rows(const devices::execution* before,
+                           const devices::execution* after);
+  void count_outcome(const devices::execution* before,
+                     const devices::execution& after);
+  void forget_plan(std::string_view job);
+
+  shard_context& context_;
+  device_rows& rows_;
+  std::map<std::string, devices::job_plan, std::less<>> plans_;
+};
+
+/// The device and the job that a timer of the kind `execution` is for.
+struct execution_name {
+  std::string_view device;
+  std::string_view job;
+};
+execution_name execution_of(const timer_key& timer) noexcept;
+
+} // namespace troupe::shard

@@ -1,0 +1,136 @@
+#include "shard/devices/presence_tracker.hpp"
+
+#include <algorithm>
+
+namespace troupe::shard {
+
+void presence_tracker::want(const std::string& name, row_wants& to) {
+  if (const auto device = table_.want_and_peek(name, to)) {
+    table_.want_counts(device->settings, to);
+    kinds_.want(device->settings.kind, to);
+  }
+}
+
+void presence_tracker::want_events(row_wants& to) {
+  publisher_.want_event(devices::device_event::online, to);
+  publisher_.want_event(devices::device_event::offline, to);
+  publisher_.want_event(devices::device_event::missing, to);
+}
+
+bool presence_tracker::is_outdated(
+  const devices::presence_change& change,
+  const devices::device_presence& known) const {
+  // A single node reports in order, but its rows may come from a cluster.
+  if (context_.proposer == node_life::alone)
+    return false;
+  return change.online ? change.order <= known.order
+                       : change.order < known.order;
+}
+
+bool presence_tracker::report(const devices::presence_change& change,
+                              time_point now) {
+  const auto before = table_.find(change.name);
+  const bool is_current_login =
+    before && before->login_version == change.login_version;
+  if (change.online && !is_current_login) {
+    // The device was changed between the login and the claim of its session.
+    context_.effects.revoke(connection_at(change.connection, context_.proposer),
+                            {});
+    return false;
+  }
+  if (!before || is_outdated(change, before->presence))
+    return false;
+  if (change.online)
+    set_online(*before, change, now);
+  else if (is_current_login
+           || before->presence.status == devices::presence_status::online)
+    set_offline(*before, change, now);
+  else
+    return false;
+  return true;
+}
+
+bool presence_tracker::release_if_lost(const std::string& name,
+                                       time_point now) {
+  const auto before = table_.find(name);
+  if (!before || before->presence.status != devices::presence_status::online
+      || !is_lost(before->presence.node))
+    return false;
+  set_offline(*before, {.at_ms = rows_.wall_ms(now), .detail = "node_down"},
+              now);
+  return true;
+}
+
+void presence_tracker::set_online(const devices::device& before,
+                                  const devices::presence_change& change,
+                                  time_point now) {
+  auto after = before;
+  auto& presence = after.presence;
+  presence.status = devices::presence_status::online;
+  presence.missing = false;
+  presence.timer_at_ms = 0;
+  presence.connected_at_ms = change.at_ms;
+  presence.address = change.detail;
+  presence.order = std::max(presence.order, change.order);
+  presence.node = {rows_.totals().generation,
+                   static_cast<std::uint32_t>(context_.proposer)};
+  table_.replace(&before, &after);
+  context_.effects.count_for_devices(devices::counter::presence_changes);
+  publisher_.publish_event(devices::device_event::online, after, now);
+}
+
+void presence_tracker::set_offline(const devices::device& before,
+                                   const devices::presence_change& change,
+                                   time_point now) {
+  const std::int64_t missing_after_s =
+    kinds_.find(before.settings.kind).missing_after_s;
+  auto after = before;
+  auto& presence = after.presence;
+  presence.status = devices::presence_status::offline;
+  presence.missing = false;
+  presence.timer_at_ms =
+    missing_after_s == 0 ? 0 : rows_.stored_ms(now) + missing_after_s * 1'000;
+  presence.disconnected_at_ms = change.at_ms;
+  presence.disconnect_reason = change.detail;
+  presence.order = std::max(presence.order, change.order);
+  presence.node = {};
+  table_.replace(&before, &after);
+  if (before.presence.status == devices::presence_status::offline)
+    return;
+  context_.effects.count_for_devices(devices::counter::presence_changes);
+  publisher_.publish_event(devices::device_event::offline, after, now);
+}
+
+void presence_tracker::time_passed(const timer_key& due, time_point now) {
+  const auto before = table_.find(due.of);
+  if (!before || before->presence.timer_at_ms != rows_.stored_ms(due.due))
+    return;
+  auto after = *before;
+  after.presence.timer_at_ms = 0;
+  // The kind may have lost its limit since the timer was set.
+  after.presence.missing =
+    kinds_.find(after.settings.kind).missing_after_s != 0;
+  table_.replace(&*before, &after);
+  if (after.presence.missing)
+    publisher_.publish_event(devices::device_event::missing, after, now);
+}
+
+void presence_tracker::restart() {
+  if (!rows_.totals().nodes.empty())
+    ++rows_.change_totals().generation;
+}
+
+bool presence_tracker::is_lost(const devices::node_run& node) const {
+  return node.generation != rows_.totals().generation
+         || nodes_.is_over(node_life{node.life});
+}
+
+std::vector<devices::node_run> presence_tracker::lost_nodes() const {
+  std::vector<devices::node_run> lost;
+  for (const auto& one : rows_.totals().nodes)
+    if (is_lost(one.node))
+      lost.push_back(one.node);
+  return lost;
+}
+
+} // namespace troupe::shard

@@ -1,0 +1,632 @@
+// Devices, shadows and executions in a shard's state machine.
+
+#include "shard/log_codec.hpp"
+#include "tests/shard/device_support.hpp"
+#include "tests/shard/test_cluster.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+BOOST_AUTO_TEST_SUITE(devices_test)
+
+using namespace troupe::devices;
+using namespace troupe::test;
+namespace shard = troupe::shard;
+
+namespace {
+
+using lines = std::vector<std::string>;
+
+bool has_line(const lines& all, std::string_view start) {
+  return std::any_of(all.begin(), all.end(), [start](const std::string& line) {
+    return line.starts_with(start);
+  });
+}
+
+shard::command request_of(const requester& sender, const std::string& topic,
+                          std::string_view payload = "{}") {
+  shard::publish_command request;
+  request.message = make_message("$aws/things/" + topic, payload);
+  request.publisher = {7, 1, 0};
+  request.requester = std::make_shared<const requester>(sender);
+  return request;
+}
+
+constexpr std::string_view report = R"({"state":{"reported":{"cash":1}}})";
+
+presence_change presence_of(device_shard& in, const std::string& name,
+                            bool online, std::uint64_t order = 0) {
+  return {name,
+          online,
+          order,
+          in.find(name).value().login_version,
+          shard::connection_number({9, 1, 0}),
+          1'000,
+          online ? "192.0.2.1" : "normal"};
+}
+
+device_counts counts_in(device_shard& in, const std::string& group) {
+  return in.row<device_counts>(row_key(row_kind::group_counts, group))
+    .value_or(device_counts{});
+}
+
+job_plan plan_named(std::string id) {
+  job_plan plan;
+  plan.id = std::move(id);
+  plan.revision = 1;
+  plan.document = "{}";
+  plan.timeout_s = 60;
+  return plan;
+}
+
+execution_status status_of(device_shard& in, const std::string& name) {
+  return in.row<execution>(row_key(row_kind::execution, name, "fw"))
+    .value()
+    .status;
+}
+
+/// The entries of this node follow.
+void begin_entry_of(device_shard& in, shard::node_life life,
+                    std::uint64_t number) {
+  shard::log_entry entry;
+  entry.from = life;
+  entry.number = number;
+  BOOST_TEST_REQUIRE(in.replica->state.begin_entry(entry));
+}
+
+/// Derives the indexes and counts from the devices and executions.
+void check_derived_rows(const std::map<std::string, std::string>& rows) {
+  std::set<std::string> expected_keys;
+  std::set<std::string> index_keys;
+  std::map<std::string, device_counts> expected_counts;
+  std::map<std::string, device_counts> counts;
+  std::uint64_t executions = 0;
+  std::uint64_t counted_executions = 0;
+  for (const auto& [key, value] : rows) {
+    const auto kind = static_cast<row_kind>(key.front());
+    if (value.empty()) {
+      index_keys.insert(key);
+    } else if (kind == row_kind::device) {
+      const auto one = shard::decode_device_row<device>(value);
+      const auto& of = one.settings;
+      expected_keys.insert(row_key(row_kind::group_index, of.group, one.name));
+      expected_keys.insert(row_key(row_kind::kind_index, of.kind, one.name));
+      if (one.presence.status == presence_status::online)
+        expected_keys.insert(row_key(row_kind::online_index,
+                                     key_part(one.presence.node), one.name));
+      for (const auto& at : {row_key(row_kind::group_counts, of.group),
+                             row_key(row_kind::kind_counts, of.tenant, of.kind),
+                             row_key(row_kind::pair_counts, of.kind, of.group)})
+        expected_counts[at] += counts_of(one);
+    } else if (kind == row_kind::execution) {
+      const auto one = shard::decode_device_row<execution>(value);
+      expected_keys.insert(row_key(row_kind::execution_index, one.job,
+                                   key_part(one.status), one.device));
+      ++executions;
+    } else if (kind == row_kind::job_progress) {
+      for (const auto& stage :
+           shard::decode_device_row<job_progress>(value).stages)
+        for (const auto count : stage.by_status)
+          counted_executions += count;
+    } else if (kind == row_kind::group_counts || kind == row_kind::kind_counts
+               || kind == row_kind::pair_counts) {
+      counts[key] = shard::decode_device_row<device_counts>(value);
+    }
+  }
+  BOOST_TEST((index_keys == expected_keys));
+  BOOST_TEST((counts == expected_counts));
+  BOOST_TEST(counted_executions == executions);
+}
+
+/// Few names, so that the commands of one entry meet.
+shard::command random_device_command(std::minstd_rand& random,
+                                     device_shard& reference) {
+  const auto pick = [&random](std::string_view prefix, unsigned count) {
+    return text(prefix, random() % count);
+  };
+  const auto name = pick("d", 4);
+  const auto job = pick("j", 2);
+  const auto known = reference.find(name).value_or(device{});
+  switch (random() % 12) {
+  case 0:
+  case 1: {
+    auto settings = settings_in(pick("g", 3), pick("k", 2));
+    settings.tenant = random() % 8 == 0 ? "north" : "";
+    return device_change(
+      put_devices{{{name, known.id, known.version, settings}}});
+  }
+  case 2:
+    return device_change(delete_devices{{{random() % 3 == 0 ? name : "-"}}});
+  case 3:
+    return device_change(
+      put_kind{{pick("k", 2), random() % 100, 20, pick("cash", 2)}});
+  case 4:
+  case 5:
+    return device_change(report_presence{
+      {{name, random() % 2 == 0, 0, known.login_version, 1, 1'000, "why"}}});
+  case 6:
+    return request_of({name},
+                      name + pick("/shadow/name/s", 2)
+                        + (random() % 4 == 0 ? "/delete" : "/update"),
+                      report);
+  case 7:
+    return device_change(put_job{plan_named(job)});
+  case 8:
+    return device_change(queue_executions{job, 0, {}, {}, {name}});
+  case 9:
+    return device_change(update_executions{
+      job, static_cast<execution_action>(random() % 4), {name}});
+  case 10:
+    return request_of({name}, name + "/jobs/start-next");
+  default:
+    return request_of({name}, name + "/jobs/" + job + "/update",
+                      R"({"status":"FAILED"})");
+  }
+}
+
+} // namespace
+
+// ---- topics and stored forms ------------------------------------------------
+
+BOOST_AUTO_TEST_CASE(topics_are_classified) {
+  const std::vector<std::pair<std::string, topic_kind>> cases{
+    {"a", topic_kind::none},
+    {"a.b/shadow/get", topic_kind::none},
+    {"+/shadow/get", topic_kind::none},
+    {"a/telemetry", topic_kind::ordinary},
+    {"a/shadow/update", topic_kind::shadow_update},
+    {"a/shadow/name/accepted/get", topic_kind::shadow_get},
+    {"a/shadow/name/n/delete", topic_kind::shadow_delete},
+    {"a/shadow/name//get", topic_kind::reserved},
+    {"a/shadow/other", topic_kind::reserved},
+    {"a/shadow/name/n/update/delta", topic_kind::answer},
+    {"a/shadow/get/rejected", topic_kind::answer},
+    {"a/jobs/get", topic_kind::jobs_get},
+    {"a/jobs/start-next", topic_kind::jobs_start_next},
+    {"a/jobs/$next/get", topic_kind::job_get},
+    {"a/jobs/notify/update", topic_kind::job_update},
+    {"a/jobs/$next/update", topic_kind::job_invalid},
+    {"a/jobs/notify-next", topic_kind::answer},
+    {"a/jobs/" + std::string(600, 'x'), topic_kind::reserved}};
+  for (const auto& one : cases)
+    BOOST_TEST((parse_topic("$aws/things/" + one.first).kind == one.second),
+               one.first);
+  BOOST_TEST(answering_device("$aws/things/a/jobs/notify") == "a");
+  BOOST_TEST(answering_device("$aws/things/a/jobs/+/accepted").empty());
+}
+
+BOOST_AUTO_TEST_CASE(each_change_survives_the_log) {
+  const device_settings settings{
+    "atm",
+    "17",
+    "north",
+    false,
+    "gateway",
+    {{"floor", "2"}},
+    {{"id", credential_type::certificate, "ab", 3}}};
+  const job_plan plan{"fw",
+                      "north",
+                      4,
+                      job_state::paused,
+                      "{}",
+                      time_window{5, 6, -7},
+                      8,
+                      9,
+                      {{"name", "id", "key"}},
+                      "http://files",
+                      10};
+  const std::vector<change> changes{
+    {put_devices{{{"a", 1, 2, settings}}}},
+    {delete_devices{{{"a", 1, 2}}}},
+    {put_kind{{"atm", 1, 2, "reported", "desired"}}},
+    {report_presence{{{"a", false, 1, 2, 3, 4, "reason"}}}},
+    {release_lost{{std::string{"a"}, std::string{"b"}}}},
+    {call_shadow{"topic", "payload", "north", true}},
+    {put_job{plan}},
+    {queue_executions{"fw", 1, std::string(2, '\0'), "next", {"a"}}},
+    {update_executions{"fw", execution_action::announce, {"a"}}},
+    {erase_job{"fw"}},
+    {put_file_part{"file", 1, std::string{}}},
+    {put_file_part{"file", 1, std::nullopt}},
+    {mirror_holds{{{"client", "group", "filter"}}}},
+    {set_clock_lead{-1}}};
+  std::set<std::size_t> kinds;
+  for (const auto& one : changes) {
+    shard::log_entry entry;
+    entry.at = start_time;
+    entry.commands.emplace_back(
+      shard::device_command{std::make_shared<const change>(one)});
+    const auto bytes = shard::encode_entry(entry, test_times);
+    const auto decoded = shard::decode_entry(
+      {reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()},
+      test_times);
+    BOOST_TEST(
+      (*std::get<shard::device_command>(decoded.commands.at(0)).change == one),
+      "kind " << one.what.index());
+    kinds.insert(one.what.index());
+  }
+  BOOST_TEST(kinds.size() == std::variant_size_v<decltype(change::what)>);
+}
+
+BOOST_AUTO_TEST_CASE(rows_come_back_whole_and_damaged_ones_are_refused) {
+  const auto check = []<class Row>(const Row& row) {
+    const auto bytes = shard::encode_device_row(row);
+    BOOST_TEST((shard::decode_device_row<Row>(bytes) == row));
+    for (std::size_t i = 0; i < bytes.size(); ++i)
+      BOOST_CHECK_THROW(shard::decode_device_row<Row>(bytes.substr(0, i)),
+                        shard::record_error);
+  };
+  check(device{
+    "a",
+    1,
+    2,
+    3,
+    4,
+    5,
+    settings_in("17"),
+    {presence_status::offline, true, 6, 7, "reason", "address", 8, {9, 10}, 11},
+    {{"screen", 12}},
+    13,
+    {"fw"}});
+  check(execution{"fw",
+                  "a",
+                  1,
+                  2,
+                  execution_status::removed,
+                  3,
+                  4,
+                  5,
+                  6,
+                  7,
+                  8,
+                  9,
+                  {{"step", "1"}},
+                  {{execution_status::timed_out, 10, {{"step", "2"}}}}});
+  check(job_progress{1, "cursor", {{{1, 2, 3, 4, 5, 6, 7, 8}, 9, 10}}});
+  check(device_totals{{1, 2, 3, 4, 5}, {{{6, 7}, 8}}, 9, 10, -11});
+  check(shadow{1, "state", "metadata"});
+  BOOST_CHECK_THROW(shard::check_device_row("?", {}), shard::record_error);
+}
+
+// ---- the registry -----------------------------------------------------------
+
+BOOST_AUTO_TEST_CASE(nothing_is_stored_before_the_cluster_version) {
+  durable_shard old{device_shard_options()};
+  old(device_change(put_devices{{{"a", 0, 0, settings_in("1")}}}));
+  old(shard::restart_command{});
+  old.snapshot();
+  BOOST_TEST(old.rows.device_values.empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_write_needs_the_version_that_was_read) {
+  device_shard in;
+  BOOST_TEST((in.put("a", settings_in("1")) == outcome::done));
+  const auto read = in.find("a").value();
+  const auto reply =
+    in.apply(put_devices{{{"a", 0, 0, settings_in("1")},
+                          {"b", 1, 1, settings_in("1")},
+                          {"a", read.id, 1, settings_in("1")},
+                          {"a", read.id, 1, settings_in("2")},
+                          {"a", read.id, 1, settings_in("3")}}});
+  BOOST_TEST(
+    (reply.outcomes
+     == std::vector{outcome::exists, outcome::not_found, outcome::unchanged,
+                    outcome::done, outcome::conflict}));
+  BOOST_TEST(counts_in(in, "1").total == 0U);
+  BOOST_TEST(counts_in(in, "2").total == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(only_a_change_that_invalidates_logins_disconnects) {
+  device_shard in;
+  auto settings = settings_in("1");
+  const auto disconnects = [&] {
+    in.put("a", settings);
+    return has_line(in.lines, "revoke a");
+  };
+  BOOST_TEST(!disconnects());
+  settings.credentials.push_back({"first"});
+  settings.attributes["floor"] = "2";
+  BOOST_TEST(!disconnects());
+  settings.credentials.clear();
+  BOOST_TEST(disconnects());
+  settings.group = "2";
+  BOOST_TEST(disconnects());
+  settings.enabled = false;
+  BOOST_TEST(disconnects());
+  in.apply(delete_devices{{{"a"}}});
+  BOOST_TEST(has_line(in.lines, "revoke a"));
+}
+
+BOOST_AUTO_TEST_CASE(a_deleted_device_leaves_only_the_totals) {
+  device_shard in;
+  in.put("a", settings_in("1"));
+  in.apply(report_presence{{presence_of(in, "a", true)}});
+  in.entry({request_of({"a"}, "a/shadow/name/screen/update", report)});
+  in.evict();
+  in.apply(delete_devices{{{"a"}}});
+  const auto totals = in.row<device_totals>(row_key(row_kind::totals)).value();
+  BOOST_TEST((totals.counts == device_counts{} && totals.nodes.empty()));
+  BOOST_TEST(in.replica->rows.device_values.size() == 1U);
+}
+
+// ---- presence ---------------------------------------------------------------
+
+BOOST_AUTO_TEST_CASE(a_login_that_raced_with_a_change_is_disconnected) {
+  device_shard in;
+  in.put("a", settings_in("1"));
+  const auto late = presence_of(in, "a", true);
+  in.put("a", settings_in("2"));
+  in.apply(report_presence{{late}});
+  BOOST_TEST((in.lines == lines{"revoke 9"}));
+  BOOST_TEST(counts_in(in, "2").online == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_late_disconnect_does_not_undo_a_newer_connect) {
+  device_shard in{device_shard_options(true)};
+  in.put("a", settings_in("1"));
+  begin_entry_of(in, shard::life_of(2, 1), 1);
+  in.apply(report_presence{{presence_of(in, "a", true, 6)}});
+  begin_entry_of(in, shard::life_of(1, 1), 1);
+  in.apply(report_presence{
+    {presence_of(in, "a", true, 5), presence_of(in, "a", false, 5)}});
+  BOOST_TEST(counts_in(in, "1").online == 1U);
+
+  // Only the end of the node that has the connection releases the device.
+  begin_entry_of(in, shard::life_of(1, 2), 1);
+  BOOST_TEST(in.apply(release_lost{{"a"}}).changed == 0U);
+  begin_entry_of(in, shard::life_of(2, 2), 1);
+  BOOST_TEST(in.apply(release_lost{{"a"}}).changed == 1U);
+  BOOST_TEST(in.find("a").value().presence.disconnect_reason == "node_down");
+}
+
+BOOST_AUTO_TEST_CASE(the_restart_of_a_single_node_loses_its_connections) {
+  device_shard in;
+  in.put("a", settings_in("1"));
+  in.put("b", settings_in("1"));
+  in.apply(
+    report_presence{{presence_of(in, "a", true), presence_of(in, "b", true)}});
+  in.evict();
+  in.restart();
+  in.entry({shard::restart_command{}});
+  in.apply(report_presence{{presence_of(in, "b", true)}});
+  const auto& presence = in.replica->state.device_state().presence();
+  BOOST_TEST(presence.lost_nodes().size() == 1U);
+  in.apply(release_lost{{std::string{"a"}, std::string{"b"}}});
+  BOOST_TEST((counts_in(in, "1") == device_counts{2, 1, 1, 0, 0}));
+  BOOST_TEST(presence.lost_nodes().empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_device_goes_missing_and_a_rule_hears_of_it) {
+  device_shard in;
+  shard::hold_command rule;
+  rule.client_id = "rule";
+  rule.subscription.filter = event_filter(device_event::missing);
+  in.entry({rule});
+  in.apply(put_kind{{"atm", 1, 60}});
+  in.put("a", settings_in("1"));
+  in.apply(
+    report_presence{{presence_of(in, "a", true), presence_of(in, "a", false)}});
+  BOOST_TEST(in.lines.empty()); // No rule wants these events.
+  in.evict();
+  in.restart();
+  BOOST_TEST(in.replica->wait(59s).empty());
+  BOOST_TEST(has_line(in.replica->wait(1s),
+                      "route " + event_topic(device_event::missing)));
+  BOOST_TEST(counts_in(in, "1").missing == 1U);
+  in.apply(report_presence{{presence_of(in, "a", true)}});
+  BOOST_TEST(counts_in(in, "1").missing == 0U);
+}
+
+// ---- requests ---------------------------------------------------------------
+
+BOOST_AUTO_TEST_CASE(the_shard_checks_the_sender_of_a_request) {
+  device_shard in;
+  auto settings = settings_in("1");
+  settings.tenant = "north";
+  settings.gateway = "hub";
+  in.put("a", settings);
+  const auto is_served = [&in](const requester& sender) {
+    const auto effects =
+      in.entry({request_of(sender, "a/shadow/update", report)});
+    const bool served =
+      has_line(effects, "route $aws/things/a/shadow/update/accepted");
+    BOOST_TEST(effects.back() == (served ? "ack 7 0 0" : "ack 7 0 135"));
+    BOOST_TEST((served || effects.size() == 1));
+    return served;
+  };
+  BOOST_TEST(is_served({"a", "north"}));
+  BOOST_TEST(is_served({"hub", "north"}));
+  BOOST_TEST(is_served({"", "north", true}));
+  BOOST_TEST(is_served({"", "", true}));
+  BOOST_TEST(!is_served({"hub", "south"}));
+  BOOST_TEST(!is_served({"other", "north"}));
+  BOOST_TEST(!is_served({"", "south", true}));
+  BOOST_TEST(!is_served({"", "north"}));
+}
+
+BOOST_AUTO_TEST_CASE(a_repeated_qos_2_request_is_applied_once) {
+  device_shard in;
+  in.put("a", settings_in("1"));
+  auto request = request_of({"a"}, "a/shadow/update", report);
+  std::get<shard::publish_command>(request).inbound =
+    shard::inbound_identity{"a", 1, 2};
+  in.entry({request, request});
+  BOOST_TEST(in.row<shadow>(row_key(row_kind::shadow, "a", "")).value().version
+             == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(the_versions_of_deleted_shadows_never_repeat) {
+  device_shard in;
+  in.put("a", settings_in("1"));
+  const auto topic_of = [](std::size_t number, topic_kind kind) {
+    return shadow_topic("a", text('s', number), kind);
+  };
+  const auto update = [&](std::size_t number) {
+    return in
+      .apply(call_shadow{topic_of(number, topic_kind::shadow_update),
+                         std::string{report}})
+      .code;
+  };
+  for (std::size_t i = 0; i < 3 * named_shadows_max; ++i) {
+    BOOST_TEST(update(i) == 200);
+    in.apply(call_shadow{topic_of(i, topic_kind::shadow_delete)});
+  }
+  BOOST_TEST(in.find("a").value().shadows.size() == named_shadows_max);
+  for (std::size_t i = 0; i < named_shadows_max; ++i)
+    BOOST_TEST(update(i) == 200);
+  BOOST_TEST(update(named_shadows_max) != 200);
+  BOOST_TEST(
+    in.row<shadow>(row_key(row_kind::shadow, "a", "s0")).value().version > 1U);
+}
+
+BOOST_AUTO_TEST_CASE(only_a_newer_copy_of_a_kind_changes_its_schema) {
+  device_shard in;
+  in.put("a", settings_in("1"));
+  const call_shadow update{shadow_topic("a", {}, topic_kind::shadow_update),
+                           std::string{report}};
+  BOOST_TEST(in.apply(update).code == 200);
+  in.apply(put_kind{{"atm", 2, 0, "cash"}});
+  in.apply(put_kind{{"atm", 1}});
+  BOOST_TEST(in.apply(update).code == 400);
+}
+
+BOOST_AUTO_TEST_CASE(
+  a_timeout_keeps_its_length_when_the_wall_clock_is_corrected) {
+  device_shard in;
+  in.apply(set_clock_lead{86'400'000});
+  in.put("a", settings_in("1"));
+  BOOST_TEST(in.find("a").value().created_at_ms
+             == test_times.to_stored(start_time) + 86'400'000);
+  in.apply(put_job{plan_named("fw")});
+  in.apply(queue_executions{"fw", 0, "", "a", {"a"}});
+  in.entry({request_of({"a"}, "a/jobs/start-next")});
+  in.apply(set_clock_lead{0});
+  in.evict();
+  in.replica->wait(59s);
+  BOOST_TEST((status_of(in, "a") == execution_status::in_progress));
+  in.replica->wait(1s);
+  BOOST_TEST((status_of(in, "a") == execution_status::timed_out));
+}
+
+// ---- jobs -------------------------------------------------------------------
+
+BOOST_AUTO_TEST_CASE(an_execution_is_never_created_twice) {
+  device_shard in;
+  in.put("a", settings_in("1"));
+  in.apply(put_job{plan_named("fw")});
+  const queue_executions first{
+    "fw", 0, "", "a", {std::string{"a"}, std::string{"unknown"}}};
+  BOOST_TEST(in.apply(first).changed == 1U);
+  BOOST_TEST(has_line(in.lines, "route $aws/things/a/jobs/notify-next"));
+  in.restart();
+  BOOST_TEST((in.apply(first).outcomes.at(0) == outcome::conflict));
+  BOOST_TEST(in.apply(queue_executions{"fw", 1, "a", "b", {"a"}}).changed
+             == 0U);
+
+  in.apply(delete_devices{{{"a"}}});
+  BOOST_TEST((status_of(in, "a") == execution_status::removed));
+  in.put("a", settings_in("1"));
+  BOOST_TEST(in.apply(queue_executions{"fw", 1, "b", "c", {"a"}}).changed
+             == 0U);
+  BOOST_TEST(has_line(in.entry({request_of({"a"}, "a/jobs/fw/get")}),
+                      "route $aws/things/a/jobs/fw/get/rejected"));
+
+  BOOST_TEST((in.apply(erase_job{"fw"}).outcomes.at(0) == outcome::conflict));
+  in.apply(update_executions{"fw", execution_action::erase, {"a"}});
+  BOOST_TEST((in.apply(erase_job{"fw"}).outcomes.at(0) == outcome::done));
+}
+
+BOOST_AUTO_TEST_CASE(a_job_stays_within_its_tenant) {
+  device_shard in;
+  auto settings = settings_in("1");
+  in.put("outside", settings);
+  settings.tenant = "north";
+  in.put("a", settings);
+  auto plan = plan_named("fw");
+  plan.tenant = "north";
+  in.apply(put_job{plan});
+  BOOST_TEST(
+    in.apply(queue_executions{
+               "fw", 0, "", "", {std::string{"a"}, std::string{"outside"}}})
+      .changed
+    == 1U);
+  settings.tenant = "south";
+  in.put("a", settings);
+  BOOST_TEST((status_of(in, "a") == execution_status::removed));
+}
+
+// ---- subscriptions ----------------------------------------------------------
+
+BOOST_AUTO_TEST_CASE(holds_of_answer_topics_reach_the_shard_of_the_device) {
+  test_cluster shards;
+  std::string name;
+  std::string topic;
+  for (int i = 0; shards.shard_of(name) == shards.shard_of(topic); ++i) {
+    name = text("atm-", i);
+    topic = "$aws/things/" + name + "/shadow/update/delta";
+  }
+  const auto own = shards.shard_of(topic);
+  const auto answering = shards.shard_of(name);
+  const auto holders = [&] {
+    shards.settle();
+    shards[answering].snapshot();
+    return shards[answering].rows.holders.size();
+  };
+  shard::hold_command hold;
+  hold.client_id = "old";
+  hold.subscription.filter = topic;
+  hold.subscription.options.maximum_qos = qos::at_least_once;
+  shards.send(own, hold);
+  BOOST_TEST(holders() == 0U);
+
+  shards.send(own,
+              shard::version_command{troupe::base::features::devices.since});
+  shards.send(own, device_change(
+                     mirror_holds{{{"old", "", topic}, {"gone", "", topic}}}));
+  BOOST_TEST(holders() == 1U);
+
+  // SUBACK waits for the copy. The sender's confirmation is dropped.
+  hold.client_id = "new";
+  hold.who = {5, 1, 0};
+  shards[own].effects.on_forwarded = [](auto, auto) {};
+  BOOST_TEST(!has_line(
+    shards.send(own,
+                shard::forward_command{answering, 1,
+                                       std::make_shared<shard::boxed_command>(
+                                         shard::boxed_command{hold})}),
+    "held 5"));
+  BOOST_TEST(holders() == 2U);
+  BOOST_TEST(has_line(shards.history[answering], "held 5"));
+
+  hold.holds = false;
+  shards.send(own, hold);
+  BOOST_TEST(holders() == 1U);
+}
+
+// ---- determinism ------------------------------------------------------------
+
+BOOST_AUTO_TEST_CASE(replicas_agree_whatever_they_have_in_memory) {
+  const auto seed = test_seed();
+  BOOST_TEST_MESSAGE("TROUPE_TEST_SEED=" << seed);
+  std::minstd_rand random{seed};
+  device_shard evicting; // Each entry finds all its rows on the disk.
+  device_shard restarting;
+  for (int round = 0; round < 600; ++round) {
+    std::vector<shard::command> commands{shard::time_command{}};
+    for (auto left = 1 + random() % 6; left != 0; --left)
+      commands.push_back(random_device_command(random, evicting));
+    evicting.replica->now = restarting.replica->now += 5s;
+    BOOST_TEST_REQUIRE(
+      (evicting.entry(commands) == restarting.entry(commands)));
+    if (random() % 20 == 0)
+      restarting.evict();
+    else if (random() % 20 == 0)
+      restarting.restart();
+    evicting.evict();
+    check_derived_rows(evicting.replica->rows.device_values);
+  }
+  restarting.evict();
+  BOOST_TEST(
+    (evicting.replica->rows.dump() == restarting.replica->rows.dump()));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
