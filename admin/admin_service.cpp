@@ -2,6 +2,7 @@
 
 #include "admin/downloads/download_listener.hpp"
 #include "admin/http_service.hpp"
+#include "admin/operations/device_import_service.hpp"
 #include "admin/operations/drain_service.hpp"
 #include "admin/operations/verification_service.hpp"
 #include "admin/start_desk.hpp"
@@ -17,6 +18,7 @@ admin_service::admin_service(server::broker& broker,
     runner_(broker, control, services_),
     verification_(
       std::make_unique<verification_service>(runner_, broker, control)),
+    imports_(std::make_unique<device_import_service>()),
     answers_(runner_, control),
     http_(std::make_unique<http_service>(
       broker.settings(), broker, runner_, control,
@@ -36,6 +38,7 @@ admin_service::admin_service(server::broker& broker,
          }) {
   services_.runner = &runner_;
   services_.verification = verification_.get();
+  services_.imports = imports_.get();
   services_.addresses = [this] { return addresses(); };
 }
 
@@ -115,6 +118,7 @@ void admin_service::answer_peer(const std::string& request,
 void admin_service::join() {
   drain_->join();
   verification_->join();
+  imports_->join(); // HTTP handlers may be waiting for an import.
   http_->join();
   downloads_->join();
   answers_.join();

@@ -12,6 +12,7 @@
 
 namespace troupe::admin {
 
+class device_import_service;
 class download_listener;
 class drain_service;
 class http_service;
@@ -45,6 +46,7 @@ private:
   operation_runner runner_;
   std::unique_ptr<drain_service> drain_; ///< once the node has started
   std::unique_ptr<verification_service> verification_;
+  std::unique_ptr<device_import_service> imports_;
   ctl_answers answers_;
   std::vector<api_key> next_file_keys_; ///< read, and not in force yet
   login_policy next_login_policy_;

@@ -24,6 +24,7 @@ std::span<const api_subject> api_subjects() {
     {"Device kinds", device_kind_calls()},
     {"Device groups", device_group_calls()},
     {"Device registry", registry_calls()},
+    {"Device lists and imports", device_list_calls()},
     {"Rules", rule_engine_calls()},
     {"Connectors", connector_calls()},
     {"Actions", action_calls()},

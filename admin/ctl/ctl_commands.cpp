@@ -9,6 +9,7 @@
 #include "admin/ctl/ctl_clients.hpp"
 #include "admin/ctl/ctl_cluster.hpp"
 #include "admin/ctl/ctl_dead_letters.hpp"
+#include "admin/ctl/ctl_device_lists.hpp"
 #include "admin/ctl/ctl_drain.hpp"
 #include "admin/ctl/ctl_firmware.hpp"
 #include "admin/ctl/ctl_hops.hpp"
@@ -492,6 +493,20 @@ constexpr ctl_command commands[] = {
    ctl_registry::print_groups},
   {"device-group delete", "Delete an empty group", ctl_registry::group_place,
    runs<ops::delete_device_group>, ctl_registry::print_deleted},
+  {"device list", "List or search devices", ctl_device_lists::list_options,
+   runs<ops::list_devices>, ctl_device_lists::print_list, nullptr,
+   ctl_device_lists::list_page},
+  {"device counts", "Count devices by presence, kind and group",
+   ctl_device_lists::count_options, reads<&ctl_device_lists::read_count>,
+   ctl_device_lists::print_counts},
+  checks_file({"device import", "Create and change devices from a CSV file",
+               ctl_device_lists::import_places,
+               ctl_device_lists::import_handler, ctl_device_lists::print_import,
+               ctl_device_lists::prepare_import,
+               ctl_device_lists::import_to_end}),
+  {"device export", "Print devices as a CSV file",
+   ctl_device_lists::export_options, runs<ops::export_devices>, nullptr,
+   nullptr, ctl_device_lists::export_to_end},
   {"device create", "Register a device, and print its secret once",
    ctl_registry::new_device_places, runs<ops::create_device>,
    ctl_registry::print_fields},

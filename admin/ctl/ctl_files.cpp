@@ -13,9 +13,8 @@ namespace troupe::admin {
 
 namespace json = boost::json;
 
-std::optional<ctl_failure> read_file_into(json::object& with,
-                                          std::size_t limit) {
-  const auto name = server::text_in(with, "file");
+std::optional<ctl_failure>
+read_bytes_into(std::string& text, const std::string& name, std::size_t limit) {
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> in(
     std::fopen(name.c_str(), "rb"), std::fclose);
   std::error_code error;
@@ -23,7 +22,6 @@ std::optional<ctl_failure> read_file_into(json::object& with,
     return ctl_failure{server::exit_configuration,
                        name + " cannot be read: "
                          + (in ? "it is a directory" : std::strerror(errno))};
-  std::string text;
   char part[16'384];
   while (const auto size = std::fread(part, 1, sizeof part, in.get())) {
     text.append(part, size);
@@ -32,6 +30,15 @@ std::optional<ctl_failure> read_file_into(json::object& with,
                          name + " is larger than the limit of "
                            + std::to_string(limit >> 20) + " MB"};
   }
+  return std::nullopt;
+}
+
+std::optional<ctl_failure> read_file_into(json::object& with,
+                                          std::size_t limit) {
+  const auto name = server::text_in(with, "file");
+  std::string text;
+  if (auto failure = read_bytes_into(text, name, limit))
+    return failure;
   try {
     text = base::text_of_lines(std::move(text));
   } catch (const base::wrong_encoding& why) {

@@ -7,6 +7,10 @@
 
 namespace troupe::admin {
 
+/// Appends the bytes of a file or a pipe, whatever their encoding is.
+std::optional<ctl_failure>
+read_bytes_into(std::string& text, const std::string& name, std::size_t limit);
+
 /// Reads the file that the argument `file` names, a pipe as well, and puts its
 /// text beside it as `text`. In `troupe ctl`: the broker may not see the file.
 /// @param limit  bytes

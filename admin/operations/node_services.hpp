@@ -18,6 +18,7 @@
 
 namespace troupe::admin {
 
+class device_import_service;
 class drain_service;
 class operation_runner;
 class verification_service;
@@ -36,6 +37,7 @@ struct node_services {
   operation_runner* runner = nullptr;
   drain_service* drain = nullptr; ///< set once the node has started
   verification_service* verification = nullptr;
+  device_import_service* imports = nullptr;
   audit_log audit;
   troubles troubled_clients;
   current_login_policy logins;

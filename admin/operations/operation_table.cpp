@@ -9,7 +9,9 @@
 #include "admin/operations/configuration.hpp"
 #include "admin/operations/dead_letters.hpp"
 #include "admin/operations/device_groups.hpp"
+#include "admin/operations/device_imports.hpp"
 #include "admin/operations/device_kinds.hpp"
+#include "admin/operations/device_lists.hpp"
 #include "admin/operations/device_registry.hpp"
 #include "admin/operations/drain.hpp"
 #include "admin/operations/firmware_files.hpp"
@@ -151,6 +153,12 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::list_device_groups>,
   entry_of<ops::show_device_group>,
   entry_of<ops::delete_device_group>,
+  entry_of<ops::list_devices>,
+  entry_of<ops::count_devices>,
+  entry_of<ops::export_devices>,
+  entry_of<ops::import_devices>,
+  entry_of<ops::list_device_imports>,
+  entry_of<ops::cancel_device_import>,
   entry_of<ops::create_device>,
   entry_of<ops::change_device>,
   entry_of<ops::show_device>,

@@ -1,0 +1,68 @@
+#pragma once
+// Carries out one import of devices.
+
+#include "actors/devices/device_store.hpp"
+#include "admin/operations/device_import.hpp"
+#include "admin/operations/device_row_planner.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace troupe::admin {
+
+/// Reads, plans and writes the rows in batches. Each write expects the version
+/// that was read, so a batch can be repeated after any failure. It blocks.
+class device_importer {
+public:
+  /// Borrows `progress`, in which it reports, and the text of `table`.
+  device_importer(actors::shared_state& node, devices::device_table table,
+                  device_import& progress);
+
+  /// Returns early, and without an error, if the import is canceled. The rows
+  /// that were written before an error stay.
+  base::result<void> run();
+
+private:
+  struct open_row {
+    devices::table_row row;
+    device_row_plan planned{};
+    std::uint64_t expected_id = 0;
+    std::uint64_t expected_version = 0;
+    /// Whether a write without an answer would have created the device.
+    std::optional<bool> unanswered_creation{};
+    bool is_settled = false;
+  };
+  using batch = std::vector<open_row>;
+
+  base::result<void> index_names();
+  /// The line of the first row with this name; 0 if there is none.
+  std::size_t first_line_of(std::string_view name) const;
+
+  base::result<void> import_batch(batch& rows);
+  base::result<void> plan_rows(batch& rows);
+  void plan_row(open_row& open, const devices::device* existing);
+  base::result<void> check_gateways(batch& rows,
+                                    const std::vector<std::size_t>& positions);
+  base::result<void> create_groups(batch& rows);
+  base::result<void> write_rows(batch& rows);
+
+  void accept(open_row& open, bool is_new);
+  void refuse(open_row& open, std::string message);
+  void publish_progress();
+
+  actors::shared_state& node_;
+  const actors::device_store store_;
+  devices::device_table table_;
+  device_import& progress_;
+  device_row_planner planner_;
+  /// The hash and the line of each name, ascending. The names themselves would
+  /// take five times the memory.
+  std::vector<std::pair<std::uint64_t, std::size_t>> lines_;
+  /// What has happened since `publish_progress`.
+  device_import_report recent_;
+  std::uint64_t without_credential_ = 0;
+};
+
+} // namespace troupe::admin

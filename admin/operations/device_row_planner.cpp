@@ -1,0 +1,151 @@
+#include "admin/operations/device_row_planner.hpp"
+
+#include "actors/devices/device_authenticator.hpp"
+#include "actors/devices/device_hub.hpp"
+#include "actors/routing/shared_state.hpp"
+#include "admin/operations/errors.hpp"
+#include "admin/operations/tenants.hpp"
+#include "base/wall_time.hpp"
+#include "devices/credentials.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::admin {
+
+namespace {
+
+using credential_list = std::vector<devices::credential>;
+
+bool is_certificate_credential(const devices::credential& one) {
+  return one.type == devices::credential_type::certificate;
+}
+
+/// Replaces the device's secrets, unless it has this one.
+base::result<void> set_imported_secret(credential_list& credentials,
+                                       const std::string& secret,
+                                       const devices::device_kind& kind) {
+  const auto type = kind.signed_login && !devices::is_password_hash(secret)
+                      ? devices::credential_type::signing_secret
+                      : devices::credential_type::secret;
+  if (std::any_of(credentials.begin(), credentials.end(), [&](const auto& one) {
+        return one.type == type && devices::is_credential_of(one, secret);
+      }))
+    return {};
+  auto made = actors::make_secret_credential(kind, secret, base::wall_ms());
+  if (!made)
+    return made.error();
+  std::erase_if(credentials, [](const devices::credential& one) {
+    return !is_certificate_credential(one);
+  });
+  credentials.push_back(std::move(*made));
+  return {};
+}
+
+/// Replaces the device's certificates, unless it has this one.
+base::result<void> set_imported_certificate(credential_list& credentials,
+                                            const std::string& fingerprint) {
+  auto made = devices::certificate_credential(fingerprint, base::wall_ms());
+  if (!made)
+    return ops::invalid(made.error().message + ", or the word any");
+  if (std::any_of(credentials.begin(), credentials.end(), [&](const auto& one) {
+        return is_certificate_credential(one) && one.value == made->value;
+      }))
+    return {};
+  std::erase_if(credentials, is_certificate_credential);
+  credentials.push_back(std::move(*made));
+  return {};
+}
+
+} // namespace
+
+device_row_planner::device_row_planner(actors::shared_state& node,
+                                       std::string tenant)
+  : node_(node),
+    tenant_(std::move(tenant)),
+    groups_before_(node.devices->catalog.read_groups(
+      [](const devices::group_tree& tree) { return tree.all().size(); })) {}
+
+base::result<void> device_row_planner::place(const devices::table_row& row,
+                                             device_row_plan& planned) const {
+  if (!tenant_.empty() && !row.tenant.empty() && row.tenant != tenant_)
+    return ops::invalid("the namespace has to be empty or " + tenant_ + ", not "
+                        + devices::quoted_value(row.tenant));
+  const auto& tenant = tenant_.empty() ? row.tenant : tenant_;
+  auto& settings = planned.settings;
+  if (!row.group.empty()) {
+    const auto group =
+      node_.devices->catalog.read_groups([&](const devices::group_tree& tree) {
+        return tree.next_for_path(row.group, tenant);
+      });
+    if (!group)
+      return group.error();
+    planned.lacks_group = group->version == 0;
+    settings.group = planned.lacks_group ? std::string{} : group->id;
+    settings.tenant = group->tenant;
+  } else if (!tenant.empty() && settings.tenant != tenant) {
+    return ops::invalid(
+      "the group is missing, and a tenant's device needs one");
+  }
+  if (!settings.tenant.empty() && !node_.tenants.find(settings.tenant))
+    return ops::no_such_tenant(settings.tenant);
+  return {};
+}
+
+base::result<device_row_plan>
+device_row_planner::plan(const devices::table_row& row,
+                         const devices::device* existing) const {
+  device_row_plan planned;
+  auto& settings = planned.settings;
+  if (existing != nullptr) {
+    if (!tenant_.empty() && existing->settings.tenant != tenant_)
+      return ops::conflict("the name is taken; choose another one");
+    settings = existing->settings;
+  }
+  row.apply_to(settings);
+  if (settings.kind.empty())
+    return ops::invalid("the kind is missing, and a new device needs one");
+  const auto kind = node_.devices->catalog.find_compiled_kind(settings.kind);
+  if (!kind)
+    return ops::invalid("there is no kind "
+                        + devices::quoted_value(settings.kind)
+                        + "; correct it, or create the kind first");
+  auto valid = place(row, planned);
+  if (valid && existing != nullptr
+      && settings.tenant != existing->settings.tenant)
+    return ops::conflict("the group belongs to another tenant than the device; "
+                         "move it with PUT /devices/{name}");
+  if (valid && !row.secret.empty())
+    valid = set_imported_secret(settings.credentials, row.secret, kind->kind);
+  if (valid && row.fingerprint)
+    valid = set_imported_certificate(settings.credentials, *row.fingerprint);
+  if (valid)
+    valid = devices::check_device(row.name, settings);
+  if (!valid)
+    return valid.error();
+  return planned;
+}
+
+base::result<void>
+device_row_planner::note_missing_groups(const std::string& path) {
+  if (missing_paths_.contains(path))
+    return {};
+  std::vector<std::string> missing;
+  std::string above;
+  for (const auto name : devices::names_in_path(path)) {
+    above.append(above.empty() ? "" : "/").append(name);
+    if (!missing_paths_.contains(above)
+        && !node_.devices->catalog.find_path(above, {}))
+      missing.push_back(above);
+  }
+  if (groups_before_ + missing_paths_.size() + missing.size()
+      > devices::device_group::count_max)
+    return base::error{base::error_kind::exhausted,
+                       "there would be more than "
+                         + std::to_string(devices::device_group::count_max)
+                         + " groups, which is the limit"};
+  missing_paths_.insert(missing.begin(), missing.end());
+  return {};
+}
+
+} // namespace troupe::admin

@@ -1,0 +1,48 @@
+#pragma once
+// Decides what one row of an import makes of a device.
+
+#include "base/result.hpp"
+#include "devices/catalog.hpp"
+#include "devices/device_table.hpp"
+
+#include <cstddef>
+#include <set>
+#include <string>
+
+namespace troupe::actors {
+struct shared_state;
+} // namespace troupe::actors
+
+namespace troupe::admin {
+
+struct device_row_plan {
+  devices::device_settings settings{};
+  /// The group of the row does not exist yet, so `settings` lacks its ID.
+  bool lacks_group = false;
+};
+
+/// Checks rows against the kinds, groups and tenants, and writes nothing. A dry
+/// run and a real import therefore refuse the same rows.
+class device_row_planner {
+public:
+  /// @param tenant  owns all rows; empty: the rows and their groups decide.
+  device_row_planner(actors::shared_state& node, std::string tenant);
+
+  /// @param existing  the device with the row's name, of any tenant; or null.
+  base::result<device_row_plan> plan(const devices::table_row& row,
+                                     const devices::device* existing) const;
+  /// Notes the missing groups on a path, unless they would exceed the limit.
+  base::result<void> note_missing_groups(const std::string& path);
+  std::size_t missing_groups() const noexcept { return missing_paths_.size(); }
+
+private:
+  base::result<void> place(const devices::table_row& row,
+                           device_row_plan& planned) const;
+
+  actors::shared_state& node_;
+  const std::string tenant_;
+  const std::size_t groups_before_;
+  std::set<std::string> missing_paths_;
+};
+
+} // namespace troupe::admin

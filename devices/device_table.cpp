@@ -1,0 +1,305 @@
+#include "devices/device_table.hpp"
+
+#include "base/time_text.hpp"
+#include "devices/catalog.hpp"
+#include "devices/events.hpp"
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+namespace troupe::devices {
+
+namespace {
+
+struct column_title {
+  std::string_view title; ///< as `comparable_title` returns it
+  table_column column;
+};
+constexpr column_title column_titles[] = {
+  {"name", table_column::name},
+  {"device_name", table_column::name},
+  {"名称", table_column::name},
+  {"设备名称", table_column::name},
+  {"kind", table_column::kind},
+  {"类型", table_column::kind},
+  {"设备类型", table_column::kind},
+  {"group", table_column::group},
+  {"分组", table_column::group},
+  {"namespace", table_column::tenant},
+  {"secret", table_column::secret},
+  {"密钥", table_column::secret},
+  {"certificate", table_column::certificate},
+  {"enabled", table_column::enabled},
+  {"gateway", table_column::gateway},
+  {"status", table_column::presence},
+  {"connected_at", table_column::presence},
+  {"disconnected_at", table_column::presence},
+  {"", table_column::untitled}};
+
+/// Also removes no-break and ideographic spaces, which pasted text has.
+std::string_view without_blanks(std::string_view text) {
+  constexpr std::array<std::string_view, 4> blanks{" ", "\t", "\xC2\xA0",
+                                                   "\xE3\x80\x80"};
+  for (auto size = text.npos; size != text.size();) {
+    size = text.size();
+    for (const auto blank : blanks) {
+      if (text.starts_with(blank))
+        text.remove_prefix(blank.size());
+      if (text.ends_with(blank))
+        text.remove_suffix(blank.size());
+    }
+  }
+  return text;
+}
+
+/// `Device Name` becomes `device_name`.
+std::string comparable_title(std::string_view text) {
+  std::string title{without_blanks(text)};
+  for (auto& c : title)
+    if (c >= 'A' && c <= 'Z')
+      c = static_cast<char>(c - 'A' + 'a');
+    else if (c == ' ')
+      c = '_';
+  return title;
+}
+
+std::optional<bool> truth_of_cell(std::string_view cell) {
+  const auto word = comparable_title(cell);
+  if (word == "true" || word == "yes" || word == "1" || word == "是")
+    return true;
+  if (word == "false" || word == "no" || word == "0" || word == "否")
+    return false;
+  return std::nullopt;
+}
+
+/// `east / outlet-17` becomes `east/outlet-17`.
+std::string path_of_cell(std::string_view cell) {
+  std::string path;
+  for (const auto name : names_in_path(cell))
+    path.append(without_blanks(name)).append(1, '/');
+  path.pop_back();
+  return path;
+}
+
+base::error invalid_table(std::string message) {
+  return {base::error_kind::invalid, std::move(message)};
+}
+
+} // namespace
+
+void table_row::apply_to(device_settings& settings) const {
+  if (!kind.empty())
+    settings.kind = kind;
+  settings.enabled = enabled.value_or(settings.enabled);
+  if (gateway)
+    settings.gateway = *gateway;
+  for (const auto& [key, value] : attributes)
+    if (!value.empty())
+      settings.attributes.insert_or_assign(key, value);
+    // An export shows an empty value like a missing one, so that value stays.
+    else if (const auto found = settings.attributes.find(key);
+             found != settings.attributes.end() && !found->second.empty())
+      settings.attributes.erase(found);
+}
+
+// ---- the header ------------------------------------------------------------
+
+device_table::heading device_table::heading_of(const base::csv_cell& cell) {
+  const auto text = cell.trimmed();
+  const auto title = comparable_title(text);
+  if (title.starts_with("attr.") || title.starts_with("attributes."))
+    return {table_column::attribute, text.substr(text.find('.') + 1)};
+  for (const auto& known : column_titles)
+    if (known.title == title)
+      return {known.column, title};
+  return {table_column::unknown, text};
+}
+
+/// A title above the header may have one of its words, but hardly two.
+bool device_table::is_header(const std::vector<heading>& headings) {
+  const auto is_name = [](const heading& one) {
+    return one.column == table_column::name;
+  };
+  const auto is_known = [](const heading& one) {
+    return one.column != table_column::unknown
+           && one.column != table_column::untitled;
+  };
+  return std::any_of(headings.begin(), headings.end(), is_name)
+         && std::count_if(headings.begin(), headings.end(), is_known) >= 2;
+}
+
+base::result<void> device_table::check_header(std::size_t line) const {
+  std::set<std::pair<table_column, std::string_view>> seen;
+  for (const auto& one : headings_) {
+    if (one.column > table_column::attribute)
+      continue;
+    const auto key = one.column == table_column::attribute
+                       ? std::string_view{one.title}
+                       : std::string_view{};
+    if (!seen.emplace(one.column, key).second)
+      return invalid_table("line " + std::to_string(line) + ": the column "
+                           + quoted_value(one.title)
+                           + " appears twice; remove one of them");
+  }
+  return {};
+}
+
+base::result<device_table> device_table::open(std::string_view text) {
+  std::vector<base::csv_reader> readers;
+  readers.reserve(base::csv_separators.size());
+  for (const auto separator : base::csv_separators)
+    readers.emplace_back(text, separator);
+  for (std::size_t row = 0; row < title_rows_max; ++row)
+    for (auto& reader : readers) {
+      const auto record = reader.next();
+      if (!record || !record->cells)
+        continue;
+      std::vector<heading> headings;
+      headings.reserve(record->cells->size());
+      for (const auto& cell : *record->cells)
+        headings.push_back(heading_of(cell));
+      if (!is_header(headings))
+        continue;
+      device_table table{reader, std::move(headings)};
+      if (const auto valid = table.check_header(record->line); !valid)
+        return valid.error();
+      return table;
+    }
+  return invalid_table(
+    "the file has no header such as name,kind,group,secret within its first "
+    + std::to_string(title_rows_max)
+    + " rows; add one, with commas, semicolons or tabs between the columns");
+}
+
+std::vector<std::string> device_table::unknown_columns() const {
+  std::vector<std::string> titles;
+  for (const auto& one : headings_)
+    if (one.column == table_column::unknown)
+      titles.push_back(one.title);
+  return titles;
+}
+
+// ---- rows ------------------------------------------------------------------
+
+std::string device_table::take_cell(const heading& title,
+                                    const base::csv_cell& cell,
+                                    table_row& row) {
+  const auto plain = without_blanks(cell.text);
+  // Only in a secret and in an attribute can quotes make spaces count.
+  const auto exact = cell.quoted ? std::string_view{cell.text} : plain;
+  const auto word = base::without_text_mark(plain);
+  switch (title.column) {
+  case table_column::name:
+    row.name = word;
+    break;
+  case table_column::kind:
+    row.kind = word;
+    break;
+  case table_column::group:
+    row.group = path_of_cell(word);
+    break;
+  case table_column::tenant:
+    row.tenant = word;
+    break;
+  case table_column::secret:
+    row.secret = exact;
+    break;
+  case table_column::certificate:
+    if (comparable_title(word) == "any")
+      row.fingerprint.emplace();
+    else if (!word.empty())
+      row.fingerprint.emplace(word);
+    break;
+  case table_column::enabled:
+    row.enabled = truth_of_cell(word);
+    if (!row.enabled && !word.empty())
+      return "enabled has to be true or false, not " + quoted_value(word);
+    break;
+  case table_column::gateway:
+    row.gateway.emplace(word);
+    break;
+  case table_column::attribute:
+    row.attributes.emplace_back(title.title, base::without_text_mark(exact));
+    break;
+  case table_column::untitled:
+    if (!plain.empty())
+      return "the row has a value in a column without a title; put quotes "
+             "around a value that contains the separator";
+    break;
+  case table_column::presence:
+  case table_column::unknown:
+    return {};
+  }
+  if (base::has_lost_digits(plain))
+    return "a spreadsheet has rounded the number in the column "
+           + quoted_value(title.title)
+           + "; format the column as text, and enter the value again";
+  return {};
+}
+
+std::optional<table_row> device_table::next() {
+  const auto record = reader_.next();
+  if (!record)
+    return std::nullopt;
+  table_row row{.line = record->line};
+  if (!record->cells) {
+    row.problem = "a quote does not end its cell, or the row has more than "
+                  "64 KB; double each quote within a quoted cell";
+    return row;
+  }
+  const heading untitled;
+  for (std::size_t i = 0; i < record->cells->size(); ++i) {
+    auto problem = take_cell(i < headings_.size() ? headings_[i] : untitled,
+                             (*record->cells)[i], row);
+    if (row.problem.empty())
+      row.problem = std::move(problem);
+  }
+  if (row.problem.empty() && row.name.empty())
+    row.problem = "the name is missing";
+  return row;
+}
+
+// ---- export ----------------------------------------------------------------
+
+std::string table_header(const std::vector<std::string>& attributes) {
+  std::string header = "\xEF\xBB\xBF"
+                       "name,kind,group,secret,enabled,gateway,namespace,"
+                       "status,connected_at,disconnected_at";
+  for (const auto& key : attributes) {
+    header += ',';
+    base::append_text_cell(header, "attr." + key);
+  }
+  return header + "\r\n";
+}
+
+void append_table_row(std::string& table, const device& subject,
+                      std::string_view group_path,
+                      const std::vector<std::string>& attributes) {
+  const auto add = [&table](std::string_view text) {
+    table += ',';
+    base::append_text_cell(table, text);
+  };
+  const auto add_time = [&add](std::int64_t ms) {
+    add(ms == 0 ? std::string{} : base::print_time(ms));
+  };
+  const auto& settings = subject.settings;
+  base::append_text_cell(table, subject.name);
+  add(settings.kind);
+  add(group_path);
+  table += settings.enabled ? ",,true" : ",,false";
+  add(settings.gateway);
+  add(settings.tenant);
+  add(subject.presence.missing ? std::string_view{"missing"}
+                               : name_of(subject.presence.status));
+  add_time(subject.presence.connected_at_ms);
+  add_time(subject.presence.disconnected_at_ms);
+  for (const auto& key : attributes) {
+    const auto found = settings.attributes.find(key);
+    add(found == settings.attributes.end() ? std::string_view{}
+                                           : std::string_view{found->second});
+  }
+  table += "\r\n";
+}
+
+} // namespace troupe::devices
