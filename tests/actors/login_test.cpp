@@ -41,6 +41,7 @@ struct coming_in {
   std::optional<net::peer_certificate> certificate;
   bool stopping = false;
   bool cut_off = false;
+  bool has_devices = false;
   std::chrono::steady_clock::time_point now{1h};
   login its;
 
@@ -66,7 +67,8 @@ struct coming_in {
                          .cut_off = cut_off,
                          .now = now,
                          .stored_now = now,
-                         .wall_ms = 1'000});
+                         .wall_ms = 1'000,
+                         .has_devices = has_devices});
   }
   login::step take(const protocol::byte_buffer& bytes) {
     const auto frame =
@@ -403,6 +405,42 @@ BOOST_AUTO_TEST_CASE(
   x.verified(true);
   BOOST_TEST((coming_in::refused(x.admit())
               == reason_code::client_identifier_not_valid));
+}
+
+BOOST_AUTO_TEST_CASE(the_registry_is_asked_only_about_possible_devices) {
+  const auto asks_registry = [](bool has_devices, std::string_view client_id) {
+    coming_in x;
+    x.has_devices = has_devices;
+    return is<login::registry_inquiry>(x.connect(connect_as(client_id)));
+  };
+  BOOST_TEST(asks_registry(true, "atm-1"));
+  BOOST_TEST(asks_registry(true, "id|securemode=3|"));
+  BOOST_TEST(!asks_registry(false, "atm-1"));
+  BOOST_TEST(!asks_registry(true, "app.1"));
+  BOOST_TEST(!asks_registry(true, ""));
+}
+
+BOOST_AUTO_TEST_CASE(
+  enhanced_authentication_begins_after_the_registry_ignores) {
+  coming_in x;
+  x.has_devices = true;
+  x.access.methods = {std::make_shared<test::test_method>()};
+  auto packet = connect_as("c");
+  packet.authentication_method = "TROUPE-TEST";
+  const std::string_view begin = "begin";
+  packet.authentication_data = protocol::bytes_view{
+    reinterpret_cast<const std::uint8_t*>(begin.data()), begin.size()};
+  const auto asked = x.connect(packet);
+  BOOST_TEST_REQUIRE(is<login::registry_inquiry>(asked));
+  BOOST_TEST(x.its.waits());
+  const auth::chain_answer unknown{
+    auth::authentication_answer::ignored("unknown device"), nullptr};
+  const auto next = x.with([&](const auto& at) {
+    return x.its.registry_answered(std::get<login::registry_inquiry>(asked),
+                                   unknown, at);
+  });
+  BOOST_TEST(is<login::challenge>(next));
+  BOOST_TEST(!x.its.waits());
 }
 
 BOOST_AUTO_TEST_SUITE_END()

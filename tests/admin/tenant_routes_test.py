@@ -16,6 +16,7 @@ from tests.support.api import log_in
 from tests.support.api_access import api_with_key, response_of
 from tests.support.broker import Broker
 from tests.support.client import Client
+from tests.support.devices import Registry
 from tests.support.tenants import USERS, listeners_of
 from tests.support.waiting import wait_until
 
@@ -63,6 +64,13 @@ def calls_on(owner: str, delayed_id: str) -> dict[str, Call]:
         "GET /files/{name}": (f"/files/{owner}-file", None),
         "GET /files/{name}/download": (f"/files/{owner}-file/download", None),
         "DELETE /files/{name}": (f"/files/{owner}-file", None),
+        "GET /device_groups/{id}": (f"/device_groups/{owner}-group", None),
+        "PUT /device_groups/{id}": (f"/device_groups/{owner}-empty", {"parent": None}),
+        "DELETE /device_groups/{id}": (f"/device_groups/{owner}-empty", None),
+        "GET /devices/{name}": (f"/devices/{owner}-device", None),
+        "PUT /devices/{name}": (f"/devices/{owner}-spare", {"enabled": False}),
+        "GET /devices/{name}/credentials": (f"/devices/{owner}-device/credentials", None),
+        "DELETE /devices/{name}": (f"/devices/{owner}-spare", None),
         "GET /mt/ns/{ns}/config": (f"/mt/ns/{owner}/config", None),
         "GET /mt/ns/{ns}/client_count": (f"/mt/ns/{owner}/client_count", None),
         "GET /mt/ns/{ns}/metrics": (f"/mt/ns/{owner}/metrics", None),
@@ -78,6 +86,8 @@ LISTS = {
     "GET /topics": ("topic", ["$share/g/work", "t"]),
     "GET /mqtt/retainer/messages": ("topic", ["t"]),
     "GET /files": ("name", ["own-file"]),
+    "GET /device_kinds": ("name", ["atm"]),
+    "GET /device_groups": ("path", ["own-empty", "own-group"]),
     "GET /mqtt/delayed/messages": ("topic", ["t", "t"]),
     "GET /authentication/{id}/users": ("user_id", ["own-user"]),
 }
@@ -87,6 +97,9 @@ OTHERS = {"GET /api_key_scopes", "GET /whoami", "GET /mt/managed_ns_list",
           "GET /messages/stream", "POST /publish", "POST /publish/bulk",
           "POST /clients/kickout/bulk", "DELETE /mqtt/retainer/messages",
           "POST /authentication/{id}/users"}
+#: The routes that `test_devices_and_groups_stay_within_the_tenant` calls.
+OTHERS |= {"GET /device_kinds/{name}", "POST /device_groups", "POST /devices",
+           "POST /devices/{name}/credentials", "DELETE /devices/{name}/credentials/{id}"}
 
 
 class TenantRoutes(unittest.TestCase):
@@ -100,7 +113,17 @@ class TenantRoutes(unittest.TestCase):
         self.key = self.enterContext(
             api_with_key(self.broker, "own-key", "--role", "ns:own::administrator"))
 
+    def create_devices(self) -> None:
+        registry = Registry(self.root)
+        for owner in OWNERS:
+            for path in (f"{owner}-group", f"{owner}-empty"):
+                registry.group(path, namespace="" if owner == "office" else owner)
+            for name in (f"{owner}-device", f"{owner}-spare"):
+                registry.device(name, "atm", f"{owner}-group")
+        self.root.put("/device_kinds/atm", {"enroll": {"group": "rival-group"}})
+
     def create_objects(self) -> None:
+        self.create_devices()
         for owner in OWNERS:
             is_office = owner == "office"
             port = self.broker.port_of("tcp:default" if is_office else f"tcp:{owner}")
@@ -129,6 +152,8 @@ class TenantRoutes(unittest.TestCase):
         fields = {"/clients": ("clientid", "connected", "inflight_cnt"),
                   "/subscriptions": ("clientid", "topic"),
                   "/files": ("name", "namespace", "sha256"),
+                  "/device_groups": ("path", "version"),
+                  "/devices": ("name", "version"),
                   "/mqtt/retainer/messages": ("topic", "payload_size"),
                   "/mqtt/delayed/messages": ("topic", "msgid"),
                   USERS: ("user_id", "is_superuser", "namespace")}
@@ -198,6 +223,36 @@ class TenantRoutes(unittest.TestCase):
             self.assertIn(status, (200, 204), (route, answer))
             self.assert_shows_nothing_foreign(answer, route)
             self.assertNotIn('"topic": "own/', json.dumps(answer), route)
+        self.assertEqual(before, self.foreign_state())
+
+    def test_devices_and_groups_stay_within_the_tenant(self) -> None:
+        self.create_devices()
+        before = self.foreign_state()
+        self.assert_shows_nothing_foreign(self.key.get("/device_kinds/atm"), "a kind")
+        new = {"name": "own-new", "kind": "atm"}
+        for owner in FOREIGN:
+            path = f"/devices/{owner}-device"
+            device = self.root.get(path)
+            self.key.post(f"{path}/credentials", {}, 404)
+            self.key.delete(f"{path}/credentials/{device['credentials'][0]['id']}", 404)
+            self.key.get(f"/device_groups/{device['group_id']}", 404)
+            self.key.get(f"/device_groups?parent={owner}-group", 404)
+            self.key.post("/device_groups", {"path": f"{owner}-group/x"}, 409)
+            self.key.post("/device_groups", {"name": "x", "parent": device["group_id"]}, 400)
+            self.key.put("/device_groups/own-empty", {"parent": device["group_id"]}, 400)
+            self.key.post("/devices", {**new, "group": device["group_id"]}, 400)
+            self.key.post("/devices", {**new, "name": device["name"], "group": "own-group"}, 409)
+            for change in ({"group": device["group_id"]}, {"gateway": device["name"]}):
+                self.key.put("/devices/own-device", change, 400)
+        self.key.post("/device_groups", {"name": "x", "namespace": "rival"}, 403)
+        self.key.post("/devices", new, 400)  # Without a group, it would be the head office's.
+        self.key.put("/devices/own-device", {"group": None}, 400)
+
+        for path, body in (("/device_groups", {"name": "own-2"}),
+                           ("/devices", {**new, "group": "own-2"})):
+            self.assertEqual("own", self.key.post(path, body, 201)["namespace"])
+        added = self.key.post("/devices/own-new/credentials", {}, 201)
+        self.key.delete(f"/devices/own-new/credentials/{added['id']}")
         self.assertEqual(before, self.foreign_state())
 
     def test_other_open_routes_stay_within_the_tenant(self) -> None:
