@@ -70,6 +70,10 @@ def calls_on(owner: str, delayed_id: str) -> dict[str, Call]:
         "GET /devices/{name}": (f"/devices/{owner}-device", None),
         "PUT /devices/{name}": (f"/devices/{owner}-spare", {"enabled": False}),
         "GET /devices/{name}/credentials": (f"/devices/{owner}-device/credentials", None),
+        "POST /devices/{device}/shadow": (f"/devices/{owner}-device/shadow", {"state": {}}),
+        "GET /devices/{device}/shadow": (f"/devices/{owner}-device/shadow", None),
+        "GET /devices/{device}/shadows": (f"/devices/{owner}-device/shadows", None),
+        "DELETE /devices/{device}/shadow": (f"/devices/{owner}-device/shadow", None),
         "DELETE /devices/{name}": (f"/devices/{owner}-spare", None),
         "GET /mt/ns/{ns}/config": (f"/mt/ns/{owner}/config", None),
         "GET /mt/ns/{ns}/client_count": (f"/mt/ns/{owner}/client_count", None),
@@ -120,6 +124,8 @@ class TenantRoutes(unittest.TestCase):
                 registry.group(path, namespace="" if owner == "office" else owner)
             for name in (f"{owner}-device", f"{owner}-spare"):
                 registry.device(name, "atm", f"{owner}-group")
+            self.root.post(f"/devices/{owner}-device/shadow",
+                           {"state": {"reported": {"owner": owner}}})
         self.root.put("/device_kinds/atm", {"enroll": {"group": "rival-group"}})
 
     def create_objects(self) -> None:
