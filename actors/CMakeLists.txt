@@ -87,3 +87,5 @@ troupe_batch(troupe_actors devices/device_store.cpp devices/device_changes.cpp
 troupe_batch(troupe_actors devices/presence_log.cpp)
 troupe_batch(troupe_actors devices/device_catalog.cpp devices/device_authenticator.cpp
   clients/connection_registry.cpp)
+troupe_batch(troupe_actors devices/job_driver.cpp devices/job_queuer.cpp
+  devices/job_rollout.cpp devices/job_store.cpp devices/job_sweep.cpp)

@@ -87,3 +87,6 @@ troupe_batch(troupe_admin operations/device_condition.cpp operations/device_coun
   operations/device_importer.cpp operations/device_imports.cpp operations/device_lists.cpp
   operations/device_row_planner.cpp operations/device_search.cpp
   api/calls/calls_device_lists.cpp ctl/ctl_device_lists.cpp)
+troupe_batch(troupe_admin operations/jobs.cpp operations/job_definition.cpp
+  operations/job_executions.cpp operations/job_fields.cpp operations/job_references.cpp
+  operations/job_view.cpp api/calls/calls_jobs.cpp ctl/ctl_jobs.cpp)

@@ -21,8 +21,8 @@ inline const auto fields<devices> = field_list{
         "max_open_jobs",
         {1, 10'000, "jobs"},
         reload::cold,
-        "Maximum number of jobs that are running or paused. Further jobs are "
-        "refused."},
+        "Maximum number of running or paused jobs of each tenant, and of the "
+        "head office. Further jobs are refused."},
   field{&devices::job_retention,
         "job_retention",
         {1s, 87'600h},

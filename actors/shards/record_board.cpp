@@ -27,6 +27,16 @@ record_board::all(std::string_view prefix) const {
   return found;
 }
 
+std::vector<std::pair<std::string, std::uint64_t>>
+record_board::revisions(std::string_view prefix) const {
+  std::vector<std::pair<std::string, std::uint64_t>> found;
+  const std::lock_guard lock(mutex_);
+  for (auto at = all_.lower_bound(prefix);
+       at != all_.end() && at->first.starts_with(prefix); ++at)
+    found.emplace_back(at->first, at->second.revision);
+  return found;
+}
+
 void record_board::watch(std::string prefix, told f) {
   of_.reactors.front()->post(
     [this, prefix = std::move(prefix), f = std::move(f)] {
@@ -80,6 +90,11 @@ record_board::put_and_wait(std::string key, std::optional<std::string> value,
       at->there.notify_one();
     },
     std::move(holds));
+  if (const auto& drive = of_.options.world.drive) { // There are no threads.
+    while (!at->said && drive()) {
+    }
+    return at->said.value_or(answer{});
+  }
   // In steps, since the node may be about to end.
   const auto until =
     std::chrono::steady_clock::now() + patience + std::chrono::seconds{1};

@@ -46,6 +46,9 @@ public:
   /// Those whose keys begin with `prefix`, by key.
   std::vector<std::pair<std::string, record>>
   all(std::string_view prefix = {}) const;
+  /// The keys of `all(prefix)` with their revisions. It copies no value.
+  std::vector<std::pair<std::string, std::uint64_t>>
+  revisions(std::string_view prefix) const;
 
   /// Has `f` called for each record there is whose key begins with `prefix`,
   /// then for each change, until the node has ended: on the reactor of shard 0,

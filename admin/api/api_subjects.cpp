@@ -14,6 +14,7 @@ std::span<const api_subject> api_subjects() {
     {"Publish", publish_calls()},
     {"Requests to devices", device_calls()},
     {"Shadows", shadow_calls()},
+    {"Jobs", job_calls()},
     {"Firmware files", file_calls()},
     {"Consume", consumer_calls()},
     {"API keys", key_calls()},

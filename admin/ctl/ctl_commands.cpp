@@ -13,6 +13,7 @@
 #include "admin/ctl/ctl_drain.hpp"
 #include "admin/ctl/ctl_firmware.hpp"
 #include "admin/ctl/ctl_hops.hpp"
+#include "admin/ctl/ctl_jobs.hpp"
 #include "admin/ctl/ctl_leases.hpp"
 #include "admin/ctl/ctl_listeners.hpp"
 #include "admin/ctl/ctl_lists.hpp"
@@ -523,6 +524,8 @@ constexpr ctl_command commands[] = {
   {"device delete", "Delete a device with its shadows and its session",
    ctl_registry::device_place, runs<ops::delete_device>,
    ctl_registry::print_deleted},
+  {"device jobs", "List the job executions of a device", device_job_arguments,
+   runs<ops::list_device_executions>, print_executions},
   {"device add-credential", "Add a second credential to a device",
    ctl_registry::new_credential_places, runs<ops::add_device_credential>,
    ctl_registry::print_fields},
@@ -551,6 +554,26 @@ constexpr ctl_command commands[] = {
    runs<ops::delete_shadow>, print_shadow},
   {"shadow list", "List a device's named shadows", shadow_list_places,
    runs<ops::list_shadows>, print_shadow_names},
+  checks_file({"job create", "Create a job, which begins at once",
+               job_file_place, runs<ops::create_job>, print_job, prepare_job}),
+  {"job list", "List the jobs, the newest first", job_list_arguments,
+   runs<ops::list_jobs>, print_jobs},
+  {"job show", "Show a job with its progress by stage", job_place,
+   runs<ops::show_job>, print_job},
+  {"job executions", "List the executions of a job", job_execution_arguments,
+   runs<ops::list_job_executions>, print_executions},
+  {"job set", "Change the given settings of a running or paused job",
+   job_change_arguments, runs<ops::change_job>, print_job},
+  {"job pause", "Stop queueing and starting the executions of a job", job_place,
+   runs<ops::pause_job>, print_job},
+  {"job resume", "Continue a paused job", job_place, runs<ops::resume_job>,
+   print_job},
+  {"job advance", "Begin the next stage of a job", job_advance_arguments,
+   runs<ops::advance_job>, print_job},
+  {"job cancel", "Cancel a job, or clear the alarm of an aborted one",
+   job_cancel_arguments, runs<ops::cancel_job>, print_job},
+  {"job delete", "Delete an ended job with its executions", job_place,
+   runs<ops::delete_job>, print_deleted_job},
   {"file list",
    "List the firmware files",
    {},
@@ -596,6 +619,7 @@ constexpr ctl_group groups[] = {
   {"tenant", "Manage tenants, which have their own topics, users and limits"},
   {"backups", "Start, list and delete backups in storage.backup_dir"},
   {"shadow", "Read and change the shadows of devices"},
+  {"job", "Roll commands and firmware out to devices"},
   {"file", "List and delete firmware files, which the HTTP API uploads"},
   {"trace", "Record the events of clients, addresses and topics in files"},
 };

@@ -16,6 +16,7 @@
 #include "admin/operations/drain.hpp"
 #include "admin/operations/firmware_files.hpp"
 #include "admin/operations/groups.hpp"
+#include "admin/operations/jobs.hpp"
 #include "admin/operations/keys.hpp"
 #include "admin/operations/listeners.hpp"
 #include "admin/operations/maintenance.hpp"
@@ -165,6 +166,17 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::delete_device>,
   entry_of<ops::add_device_credential>,
   entry_of<ops::delete_device_credential>,
+  entry_of<ops::create_job>,
+  entry_of<ops::list_jobs>,
+  entry_of<ops::show_job>,
+  entry_of<ops::change_job>,
+  entry_of<ops::pause_job>,
+  entry_of<ops::resume_job>,
+  entry_of<ops::advance_job>,
+  entry_of<ops::cancel_job>,
+  entry_of<ops::delete_job>,
+  entry_of<ops::list_job_executions>,
+  entry_of<ops::list_device_executions>,
   entry_of<ops::create_tenant>,
   entry_of<ops::change_tenant>,
   entry_of<ops::list_tenants>,

@@ -1,6 +1,7 @@
 // Removes a tenant and everything that belongs to it.
 
 #include "actors/devices/file_store.hpp"
+#include "actors/devices/job_store.hpp"
 #include "actors/operations/delayed_messages.hpp"
 #include "actors/operations/operations.hpp"
 #include "admin/operations/api_keys.hpp"
@@ -109,6 +110,8 @@ base::result<void> remove_callers(actors::node& node,
 base::result<void> remove_belongings(const operation_context& context,
                                      const std::string& tenant) {
   auto& node = context.node;
+  if (auto removed = actors::delete_jobs_of(node.shared(), tenant); !removed)
+    return removed;
   if (auto removed = remove_devices_of(node, tenant); !removed)
     return removed;
   // Sessions precede messages, because their Wills may be retained or delayed.

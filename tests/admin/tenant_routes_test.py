@@ -75,6 +75,13 @@ def calls_on(owner: str, delayed_id: str) -> dict[str, Call]:
         "GET /devices/{device}/shadows": (f"/devices/{owner}-device/shadows", None),
         "DELETE /devices/{device}/shadow": (f"/devices/{owner}-device/shadow", None),
         "DELETE /devices/{name}": (f"/devices/{owner}-spare", None),
+        "GET /devices/{name}/jobs": (f"/devices/{owner}-device/jobs", None),
+        "GET /jobs/{id}": (f"/jobs/{owner}-job", None),
+        "GET /jobs/{id}/executions": (f"/jobs/{owner}-job/executions", None),
+        "PUT /jobs/{id}": (f"/jobs/{owner}-job", {"per_minute": 60}),
+        **{f"POST /jobs/{{id}}/{action}": (f"/jobs/{owner}-job/{action}", None)
+           for action in ("advance", "pause", "resume", "cancel")},
+        "DELETE /jobs/{id}": (f"/jobs/{owner}-job", None),
         "GET /mt/ns/{ns}/config": (f"/mt/ns/{owner}/config", None),
         "GET /mt/ns/{ns}/client_count": (f"/mt/ns/{owner}/client_count", None),
         "GET /mt/ns/{ns}/metrics": (f"/mt/ns/{owner}/metrics", None),
@@ -90,13 +97,14 @@ LISTS = {
     "GET /topics": ("topic", ["$share/g/work", "t"]),
     "GET /mqtt/retainer/messages": ("topic", ["t"]),
     "GET /files": ("name", ["own-file"]),
+    "GET /jobs": ("id", ["own-job"]),
     "GET /device_kinds": ("name", ["atm"]),
     "GET /device_groups": ("path", ["own-empty", "own-group"]),
     "GET /mqtt/delayed/messages": ("topic", ["t", "t"]),
     "GET /authentication/{id}/users": ("user_id", ["own-user"]),
 }
 #: The routes that `test_other_open_routes_stay_within_the_tenant` calls.
-OTHERS = {"GET /api_key_scopes", "GET /whoami", "GET /mt/managed_ns_list",
+OTHERS = {"POST /jobs", "GET /api_key_scopes", "GET /whoami", "GET /mt/managed_ns_list",
           "PUT /files/{name}",
           "GET /messages/stream", "POST /publish", "POST /publish/bulk",
           "POST /clients/kickout/bulk", "DELETE /mqtt/retainer/messages",
@@ -148,6 +156,10 @@ class TenantRoutes(unittest.TestCase):
                 live.publish_acked(f"$delayed/3600/{topic}", owner.encode())
             self.root.put(f"/files/{owner}-file?namespace={'' if is_office else owner}",
                           json.dumps(owner).encode(), 201)
+            self.root.post("/jobs", {
+                "id": f"{owner}-job", "namespace": "" if is_office else owner, "document": {},
+                "target": {"group": f"{owner}-group"}, "advance_percent": None,
+                "stages": [{"percent": 50}, {"percent": 100}]}, 201)
             self.root.post(USERS, {"user_id": f"{owner}-user", "password": "secret",
                                    "namespace": "" if is_office else owner}, 201)
         self.delayed = {x["topic"].removesuffix("/t"): x["msgid"]
@@ -160,6 +172,7 @@ class TenantRoutes(unittest.TestCase):
                   "/files": ("name", "namespace", "sha256"),
                   "/device_groups": ("path", "version"),
                   "/devices": ("name", "version"),
+                  "/jobs": ("id", "status", "stage", "version"),
                   "/mqtt/retainer/messages": ("topic", "payload_size"),
                   "/mqtt/delayed/messages": ("topic", "msgid"),
                   USERS: ("user_id", "is_superuser", "namespace")}
@@ -274,6 +287,16 @@ class TenantRoutes(unittest.TestCase):
         self.key.put("/files/own-new?namespace=rival", b"new", 404)
         for owner in FOREIGN:
             self.key.put(f"/files/{owner}-file?replace=true", b"new", 409)
+
+        job = {"id": "own-new", "target": {"kind": "atm"}, "document": {}}
+        for owner in FOREIGN:
+            for foreign in ({"target": {"group": f"{owner}-group"}},
+                            {"target": {"devices": [f"{owner}-device"]}},
+                            {"stages": [{"groups": [f"{owner}-group"]}]},
+                            {"document": {"url": f"${{file:{owner}-file}}"}}):
+                self.key.post("/jobs", {**job, **foreign}, 400)
+        self.key.post("/jobs", {**job, "namespace": "rival"}, 403)
+        self.assertEqual("own", self.key.post("/jobs", job, 201)["namespace"])
 
         for other in ("rival", ""):
             self.key.post(USERS, {**new_user, "namespace": other}, 403)

@@ -1,6 +1,7 @@
 troupe_test_program(devices TIER quick LABELS devices DEPENDS troupe::actor_logic)
 troupe_suites(devices shadow_test.cpp)
 troupe_suites(devices catalog_test.cpp)
+troupe_suites(devices jobs_test.cpp)
 
 if(TROUPE_WITHOUT_CAF)
   return()
@@ -10,3 +11,5 @@ set_tests_properties(devices_aws_sdk PROPERTIES SKIP_RETURN_CODE 77)
 also_with_four_reactors(devices_shadows devices_topic_access)
 troupe_scripts(devices TIER standard LABELS devices SCRIPTS registry login)
 also_with_long_cases(devices_login)
+troupe_scripts(devices TIER standard LABELS devices SCRIPTS job_rollout)
+also_with_long_cases(devices_job_rollout)

@@ -1,0 +1,143 @@
+#include "actors/devices/job_queuer.hpp"
+
+#include "actors/devices/device_hub.hpp"
+#include "actors/routing/shared_state.hpp"
+
+#include <limits>
+#include <map>
+
+namespace troupe::actors {
+
+job_queuer::job_queuer(shared_state& node, const device_store& store)
+  : node_(node),
+    store_(store),
+    rate_(base::token_rate{}, node.options.world.now()) {}
+
+void job_queuer::queue(const devices::job& subject,
+                       const std::vector<job_in_shard>& shards,
+                       job_step& step) {
+  const devices::subtree_lookup subtree_of = [this](const std::string& id) {
+    return node_.devices->catalog.subtree(id);
+  };
+  std::map<std::uint16_t, devices::stage_selection> selections;
+  std::vector<shard_change> changes;
+  std::vector<bool> moves_cursor;
+  for (const auto& [shard, progress] : shards) {
+    const auto cursor = devices::job_cursor::parse(progress.cursor);
+    const auto allowed = allowance(subject);
+    if (cursor.stage > subject.stage
+        || (allowed == 0 && waiting_.contains(shard)))
+      continue;
+    const auto& selection =
+      selections.try_emplace(cursor.stage, subject, cursor.stage, subtree_of)
+        .first->second;
+    auto found = read_candidates(subject, shard, cursor, selection);
+    if (!step.check(found))
+      continue;
+    // The cursor stays before a page until all its candidates are queued.
+    const bool takes_all = found->names.size() <= allowed;
+    if (takes_all) {
+      waiting_.erase(shard);
+    } else {
+      waiting_.insert(shard);
+      found->names.resize(allowed);
+      if (allowed == 0)
+        continue;
+    }
+    rate_.charge(found->names.size(), node_.options.world.now());
+    moves_cursor.push_back(takes_all);
+    changes.emplace_back(
+      shard, devices::change{devices::queue_executions{
+               .job = subject.id,
+               .stage = cursor.stage,
+               .expected_cursor = progress.cursor,
+               .next_cursor = takes_all ? found->next.text() : progress.cursor,
+               .names = std::move(found->names)}});
+  }
+  if (changes.empty())
+    return;
+  const auto replies = store_.apply_all(std::move(changes));
+  for (std::size_t i = 0; i < replies.size(); ++i)
+    if (step.is_applied(replies[i]) && moves_cursor[i])
+      step.has_more = true;
+}
+
+base::result<job_queuer::candidates>
+job_queuer::read_candidates(const devices::job& subject, std::uint16_t shard,
+                            const devices::job_cursor& cursor,
+                            const devices::stage_selection& selection) const {
+  auto found = cursor.listed < subject.target.names.size()
+                 ? read_listed(subject, shard, cursor, selection)
+                 : read_indexed(subject, shard, cursor, selection);
+  if (!found || found->names.empty())
+    return found;
+  // The shard would skip these devices too, but they must not use up the rate.
+  const auto existing = store_.find_executions(found->names, subject.id);
+  if (!existing)
+    return existing.error();
+  auto names = std::exchange(found->names, {});
+  for (std::size_t i = 0; i < names.size(); ++i)
+    if (!(*existing)[i])
+      found->names.push_back(std::move(names[i]));
+  return found;
+}
+
+base::result<job_queuer::candidates>
+job_queuer::read_listed(const devices::job& subject, std::uint16_t shard,
+                        const devices::job_cursor& cursor,
+                        const devices::stage_selection& selection) const {
+  const auto& listed = subject.target.names;
+  candidates found{.next = cursor};
+  auto& position = found.next.listed;
+  std::vector<std::string> names;
+  for (; position < listed.size() && names.size() < job_batch_size(subject);
+       ++position)
+    if (store_.shard_of(listed[position]) == shard)
+      names.push_back(listed[position]);
+  if (position == listed.size() && selection.prefixes().empty())
+    found.next = cursor.next_stage();
+  if (names.empty())
+    return found;
+  const auto rows = store_.find_all(names);
+  if (!rows)
+    return rows.error();
+  for (const auto& row : *rows)
+    if (row && selection.includes(*row, true))
+      found.names.push_back(row->name);
+  return found;
+}
+
+base::result<job_queuer::candidates>
+job_queuer::read_indexed(const devices::job& subject, std::uint16_t shard,
+                         const devices::job_cursor& cursor,
+                         const devices::stage_selection& selection) const {
+  candidates found{.next = cursor.next_stage()};
+  if (selection.prefixes().empty())
+    return found;
+  const auto page = store_.scan_devices({.prefixes = selection.prefixes(),
+                                         .after = cursor.after,
+                                         .limit = job_batch_size(subject),
+                                         .shard = shard});
+  if (!page)
+    return page.error();
+  if (!page->next.empty())
+    found.next = {cursor.stage, cursor.listed, page->next};
+  for (const auto& row : page->rows)
+    if (selection.includes(row, false))
+      found.names.push_back(row.name);
+  return found;
+}
+
+std::size_t job_queuer::allowance(const devices::job& subject) {
+  // The burst is two seconds' worth, because steps are a second apart or more.
+  const auto now = node_.options.world.now();
+  rate_.set_rate({.tokens = subject.per_minute,
+                  .per = std::chrono::minutes{1},
+                  .burst = subject.per_minute / 30 + std::uint64_t{1}},
+                 now);
+  if (subject.per_minute == 0)
+    return std::numeric_limits<std::size_t>::max();
+  return static_cast<std::size_t>(std::max<std::int64_t>(rate_.tokens(now), 0));
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,173 @@
+#include "actors/devices/job_rollout.hpp"
+
+#include "actors/devices/device_hub.hpp"
+#include "actors/devices/job_store.hpp"
+#include "actors/routing/shared_state.hpp"
+#include "devices/job_controller.hpp"
+
+namespace troupe::actors {
+
+namespace {
+/// A busy job makes the driver call all jobs in a loop.
+constexpr std::chrono::milliseconds job_idle_interval{500};
+/// A silent shard delays each step by this time.
+constexpr query_options job_queries{.timeout =
+                                      std::chrono::milliseconds{2'000}};
+} // namespace
+
+job_rollout::job_rollout(shared_state& node)
+  : node_(node),
+    store_(node, job_queries),
+    queuer_(node, store_),
+    sweep_(store_) {}
+
+bool job_rollout::step(const devices::job& subject) {
+  const auto now = node_.options.world.now();
+  if (std::exchange(revision_, subject.revision) != subject.revision)
+    sweep_.restart();
+  else if (now < idle_until_)
+    return false;
+  job_step result;
+  if (subject.is_deleted)
+    erase(subject, result);
+  else
+    run(subject, result);
+  if (result.failure && !has_logged_failure_ && !node_.no_more_questions.load())
+    log(subject, true, "is delayed: " + result.failure->message);
+  has_logged_failure_ = result.failure.has_value();
+  idle_until_ = result.has_more ? now : now + job_idle_interval;
+  return result.has_more;
+}
+
+void job_rollout::run(const devices::job& subject, job_step& result) {
+  devices::job_survey survey{subject};
+  std::vector<job_in_shard> current;
+  std::vector<shard_change> plans;
+  const auto answers = store_.progress(subject.id);
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    const auto shard = static_cast<std::uint16_t>(i);
+    if (!result.check(answers[i])) {
+      survey.add_silent_shard();
+      continue;
+    }
+    const auto& progress = *answers[i];
+    if (progress && progress->revision > subject.revision)
+      return; // This node does not have the latest record yet.
+    survey.add(progress);
+    if (progress && progress->revision == subject.revision)
+      current.emplace_back(shard, *progress);
+    else
+      plans.emplace_back(
+        shard, devices::change{devices::put_job{devices::to_plan(subject)}});
+  }
+
+  const auto now_ms = node_.options.world.wall_ms();
+  if (const auto next = devices::next_job_state(subject, survey, now_ms)) {
+    if (!store(*next, result))
+      return;
+    if (next->state != subject.state) {
+      const bool is_aborted = next->state == devices::job_state::aborted;
+      if (is_aborted)
+        node_.devices->count(devices::counter::jobs_aborted);
+      log(subject, is_aborted,
+          is_aborted ? "was aborted: " + next->reason : "has completed");
+    } else if (next->stage != subject.stage) {
+      log(subject, false, "begins stage " + std::to_string(next->stage + 1));
+    }
+    return;
+  }
+
+  if (!plans.empty())
+    for (const auto& reply : store_.apply_all(std::move(plans)))
+      if (result.is_applied(reply))
+        result.has_more = true;
+  if (subject.has_ended())
+    return cancel(subject, current, result);
+  if (!devices::is_rolling_out(subject, now_ms))
+    return;
+  // Queueing waits for the announcement, which would otherwise notify the new
+  // executions a second time.
+  if (subject.must_announce)
+    announce(subject, current, result);
+  else
+    queuer_.queue(subject, current, result);
+}
+
+void job_rollout::cancel(const devices::job& subject,
+                         const std::vector<job_in_shard>& shards,
+                         job_step& result) {
+  std::vector<std::uint16_t> affected;
+  for (const auto& [shard, progress] : shards)
+    if (const auto totals = devices::totals_of(progress.stages);
+        totals.of(devices::execution_status::queued) != 0
+        || (subject.cancels_running && totals.open() != 0))
+      affected.push_back(shard);
+  sweep_.advance(subject,
+                 subject.cancels_running
+                   ? devices::execution_action::cancel_open
+                   : devices::execution_action::cancel_queued,
+                 affected, result);
+}
+
+void job_rollout::announce(const devices::job& subject,
+                           const std::vector<job_in_shard>& shards,
+                           job_step& result) {
+  std::vector<std::uint16_t> unfinished;
+  for (const auto& entry : shards)
+    if (!sweep_.has_finished(entry.first))
+      unfinished.push_back(entry.first);
+  sweep_.advance(subject, devices::execution_action::announce, unfinished,
+                 result);
+  if (!sweep_.has_finished_all())
+    return;
+  auto next = subject;
+  next.must_announce = false;
+  store(std::move(next), result);
+}
+
+void job_rollout::erase(const devices::job& subject, job_step& result) {
+  const bool has_record = subject.revision != 0;
+  std::vector<std::uint16_t> with_plan;
+  const auto answers = store_.progress(subject.id);
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    if (!result.check(answers[i]) || !*answers[i])
+      continue;
+    if (has_record && (*answers[i])->revision > subject.revision)
+      return; // The plan belongs to a later job with this ID.
+    with_plan.push_back(static_cast<std::uint16_t>(i));
+  }
+  if (has_record && with_plan.empty() && !result.failure) {
+    result.has_more = node_.records
+                        .put_and_wait(devices::job_record_key(subject.id),
+                                      std::nullopt, subject.revision)
+                        .what
+                      == record_board::outcome::done;
+    return;
+  }
+  sweep_.advance(subject, devices::execution_action::erase, with_plan, result);
+  std::vector<shard_change> changes;
+  for (const auto shard : with_plan)
+    if (sweep_.has_finished(shard))
+      changes.emplace_back(shard,
+                           devices::change{devices::erase_job{subject.id}});
+  if (!changes.empty())
+    for (const auto& reply : store_.apply_all(std::move(changes)))
+      if (result.is_applied(reply))
+        result.has_more = true;
+}
+
+bool job_rollout::store(devices::job next, job_step& result) {
+  const auto stored = replace_job(node_, next);
+  const bool has_changed = result.check(stored) && *stored;
+  result.has_more = result.has_more || has_changed;
+  return has_changed;
+}
+
+void job_rollout::log(const devices::job& subject, bool is_warning,
+                      const std::string& text) const {
+  node_.log({.level = is_warning ? log_level::warning : log_level::info,
+             .cause = "jobs",
+             .text = "the job " + subject.id + ' ' + text});
+}
+
+} // namespace troupe::actors

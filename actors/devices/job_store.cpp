@@ -1,0 +1,205 @@
+#include "actors/devices/job_store.hpp"
+
+#include "actors/devices/device_store.hpp"
+#include "actors/devices/job_driver.hpp"
+#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/shared_state.hpp"
+#include "devices/catalog.hpp"
+#include "devices/job_controller.hpp"
+#include "protocol/safe_text.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+namespace troupe::actors {
+
+namespace {
+
+std::optional<devices::job> stored_job(const shared_state& node,
+                                       std::string_view id) {
+  const auto stored = node.records.find(devices::job_record_key(id));
+  return stored ? devices::job_from_record(stored->value, stored->revision)
+                : std::nullopt;
+}
+
+bool is_job_visible(const devices::job& subject, std::string_view tenant) {
+  return !subject.is_deleted && (tenant.empty() || subject.tenant == tenant);
+}
+
+base::result<void> check_job_limits(const shared_state& node,
+                                    const devices::job& added) {
+  auto bytes = devices::to_record(added).size();
+  if (bytes > job_record_bytes_max)
+    return base::error{
+      base::error_kind::invalid,
+      "the job takes " + std::to_string(bytes) + " bytes, and the limit is "
+        + std::to_string(job_record_bytes_max)
+        + "; target a group or a kind, or divide the list among several jobs"};
+  std::size_t open_jobs = 0;
+  for (const auto& entry : node.records.all(devices::job_records))
+    if (const auto other = devices::job_from_record(entry.second.value, 0);
+        other && other->tenant == added.tenant && !other->is_deleted) {
+      bytes += entry.second.value.size();
+      if (!other->has_ended())
+        ++open_jobs;
+    }
+  if (open_jobs >= node.options.device_limits.open_jobs_max)
+    return base::error{base::error_kind::exhausted,
+                       std::to_string(open_jobs)
+                         + " jobs are running or paused, which is the limit "
+                           "of devices.max_open_jobs; cancel one first"};
+  if (bytes > job_records_bytes_max)
+    return base::error{base::error_kind::exhausted,
+                       "the stored jobs would exceed the limit of "
+                         + std::to_string(job_records_bytes_max >> 20U)
+                         + " MB; delete jobs that have ended"};
+  return {};
+}
+
+/// `job_driver` repeats this for the shards that do not answer.
+void send_job_plan(shared_state& node, const devices::job& subject) {
+  const device_store store{node};
+  std::vector<shard_change> changes;
+  changes.reserve(store.shard_count());
+  for (std::size_t i = 0; i < store.shard_count(); ++i)
+    changes.emplace_back(
+      static_cast<std::uint16_t>(i),
+      devices::change{devices::put_job{devices::to_plan(subject)}});
+  store.apply_all(std::move(changes));
+}
+
+} // namespace
+
+base::result<devices::job> find_job(const shared_state& node,
+                                    std::string_view id,
+                                    std::string_view tenant) {
+  if (const auto usable = require_feature(node, base::features::devices);
+      !usable)
+    return usable.error();
+  auto found = stored_job(node, id);
+  if (!found || !is_job_visible(*found, tenant))
+    return base::error{base::error_kind::not_found,
+                       "there is no job \""
+                         + protocol::printable(protocol::shortened(id, 100))
+                         + '"'};
+  return std::move(*found);
+}
+
+std::vector<devices::job> list_jobs(const shared_state& node,
+                                    std::string_view tenant) {
+  std::vector<devices::job> jobs;
+  for (const auto& entry : node.records.all(devices::job_records))
+    if (auto found =
+          devices::job_from_record(entry.second.value, entry.second.revision);
+        found && is_job_visible(*found, tenant))
+      jobs.push_back(std::move(*found));
+  std::sort(jobs.begin(), jobs.end(),
+            [](const devices::job& left, const devices::job& right) {
+              return std::tie(left.created_at_ms, left.id)
+                     > std::tie(right.created_at_ms, right.id);
+            });
+  return jobs;
+}
+
+base::result<devices::job> create_job(shared_state& node,
+                                      devices::job subject) {
+  if (const auto usable = require_feature(node, base::features::devices);
+      !usable)
+    return usable.error();
+  subject.revision = 0;
+  subject.created_at_ms = node.options.world.wall_ms();
+  subject.url_lifetime_s =
+    static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::seconds>(
+                                 node.options.device_limits.url_lifetime)
+                                 .count());
+  if (!node.records.find(devices::job_record_key(subject.id))) {
+    if (const auto allowed = check_job_limits(node, subject); !allowed)
+      return allowed.error();
+    const auto stored = replace_job(node, subject);
+    if (!stored)
+      return stored.error();
+    if (*stored)
+      return subject;
+  }
+  const auto other = stored_job(node, subject.id);
+  return base::error{base::error_kind::conflict,
+                     other && other->is_deleted
+                       ? "the executions of the earlier job " + subject.id
+                           + " are still being deleted; try again later"
+                       : "the job " + subject.id + " exists already"};
+}
+
+base::result<devices::job> change_job(shared_state& node, std::string_view id,
+                                      std::string_view tenant,
+                                      const job_edit& edit) {
+  for (;;) {
+    auto subject = find_job(node, id, tenant);
+    if (!subject)
+      return subject;
+    if (const auto edited = edit(*subject); !edited)
+      return edited.error();
+    // An edit without effect is stored too, which proves that this node has
+    // read the current record.
+    const auto stored = replace_job(node, *subject);
+    if (!stored)
+      return stored.error();
+    if (!*stored)
+      continue;
+    if (!subject->is_deleted && !subject->final_counts)
+      send_job_plan(node, *subject);
+    return subject;
+  }
+}
+
+base::result<bool> replace_job(shared_state& node, devices::job& subject) {
+  auto record = devices::to_record(subject);
+  if (record.size() > shard::shared_records::value_max)
+    return base::error{base::error_kind::invalid,
+                       "the job " + subject.id + " is too large to be stored"};
+  const auto stored = node.records.put_and_wait(
+    devices::job_record_key(subject.id), std::move(record), subject.revision);
+  if (stored.what == record_board::outcome::no_majority)
+    return base::error{base::error_kind::unavailable,
+                       "no majority of the cluster's nodes answers; the change "
+                       "may take effect when there is one"};
+  if (stored.what == record_board::outcome::other_revision)
+    return false;
+  subject.revision = stored.revision;
+  return true;
+}
+
+base::result<void> delete_jobs_of(shared_state& node, std::string_view tenant) {
+  const auto now_ms = node.options.world.wall_ms();
+  const auto cancel_and_delete = [now_ms](devices::job& subject) {
+    auto canceled = subject.has_ended()
+                      ? base::result<void>{}
+                      : devices::cancel_job(subject, true, now_ms);
+    return canceled ? devices::delete_job(subject) : canceled;
+  };
+  for (const auto& subject : list_jobs(node, tenant))
+    if (const auto changed =
+          change_job(node, subject.id, tenant, cancel_and_delete);
+        !changed && changed.error().kind != base::error_kind::not_found)
+      return changed.error();
+  return {};
+}
+
+job_references references_of_open_jobs(const shared_state& node) {
+  job_references references;
+  for (const auto& subject : list_jobs(node, {})) {
+    if (!subject.final_counts)
+      for (const auto& file : subject.files)
+        references.file_ids.insert(file.id);
+    if (subject.has_ended())
+      continue;
+    if (!subject.target.kind.empty())
+      references.kinds.insert(subject.target.kind);
+    if (!subject.target.group.empty())
+      references.groups.insert(subject.target.group);
+    for (const auto& stage : subject.stages)
+      references.groups.insert(stage.groups.begin(), stage.groups.end());
+  }
+  return references;
+}
+
+} // namespace troupe::actors

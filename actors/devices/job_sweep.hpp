@@ -1,0 +1,38 @@
+#pragma once
+// Cancels, announces or erases the executions of one job, page by page.
+
+#include "actors/devices/job_commands.hpp"
+
+#include <string>
+#include <vector>
+
+namespace troupe::actors {
+
+/// Its positions are only in memory. A sweep on another node begins again,
+/// which at most repeats notifications. It blocks.
+class job_sweep {
+public:
+  explicit job_sweep(const device_store& store);
+
+  /// Applies the action to the next page of each of these shards. A shard that
+  /// has finished begins again.
+  void advance(const devices::job& subject, devices::execution_action action,
+               const std::vector<std::uint16_t>& shards, job_step& step);
+  /// Whether the last page of this shard was the end of its executions.
+  bool has_finished(std::uint16_t shard) const {
+    return positions_[shard].has_finished;
+  }
+  bool has_finished_all() const;
+  void restart();
+
+private:
+  struct position {
+    std::string after{};
+    bool has_finished = false;
+  };
+
+  const device_store& store_;
+  std::vector<position> positions_; ///< by shard
+};
+
+} // namespace troupe::actors

@@ -1,0 +1,396 @@
+// Jobs, which wait for devices and record the outcome on each of them.
+
+#include "admin/api/api_server.hpp"
+#include "admin/api/calls/calls.hpp"
+#include "admin/operations/jobs.hpp"
+
+#include <boost/json.hpp>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+namespace job_routes {
+
+api_result create(api_server& api, const api_request& request) {
+  auto result = to_api(
+    api.run(request, ops::create_job{.text = json::serialize(request.body),
+                                     .original = request.body_text,
+                                     .tenant = request.who.tenant}));
+  if (result.status == 200)
+    result.status = 201;
+  return result;
+}
+
+api_result list(api_server& api, const api_request& request) {
+  return to_api(
+    api.run(request, ops::list_jobs{.status = request.parameter("status"),
+                                    .tenant = request.who.tenant,
+                                    .page = request.page(),
+                                    .limit = request.limit()}));
+}
+
+api_result show(api_server& api, const api_request& request) {
+  return to_api(
+    api.run(request, ops::show_job{request.parameter("id"), request.who.tenant,
+                                   request.who.sees_payloads}));
+}
+
+api_result change(api_server& api, const api_request& request) {
+  return to_api(
+    api.run(request, ops::change_job{.id = request.parameter("id"),
+                                     .changes = json::serialize(request.body),
+                                     .tenant = request.who.tenant}));
+}
+
+api_result remove(api_server& api, const api_request& request) {
+  return no_content(api.run(
+    request, ops::delete_job{request.parameter("id"), request.who.tenant}));
+}
+
+api_result pause(api_server& api, const api_request& request) {
+  return to_api(api.run(
+    request, ops::pause_job{request.parameter("id"), request.who.tenant}));
+}
+
+api_result resume(api_server& api, const api_request& request) {
+  return to_api(api.run(
+    request, ops::resume_job{request.parameter("id"), request.who.tenant}));
+}
+
+api_result advance(api_server& api, const api_request& request) {
+  const auto stage = static_cast<std::uint16_t>(request.number("stage", 0));
+  return to_api(api.run(request, ops::advance_job{request.parameter("id"),
+                                                  request.who.tenant, stage}));
+}
+
+api_result cancel(api_server& api, const api_request& request) {
+  return to_api(api.run(
+    request, ops::cancel_job{request.parameter("id"), request.who.tenant,
+                             request.parameter("force") == "true"}));
+}
+
+api_result list_executions(api_server& api, const api_request& request) {
+  ops::list_job_executions query{.id = request.parameter("id"),
+                                 .tenant = request.who.tenant,
+                                 .cursor = request.parameter("cursor"),
+                                 .limit = request.limit(),
+                                 .with_details = request.who.sees_payloads};
+  for (const auto& status : request.all("status"))
+    query.status += status + ',';
+  return to_api(api.run(request, query));
+}
+
+api_result list_of_device(api_server& api, const api_request& request) {
+  return to_api(api.run(request, ops::list_device_executions{
+                                   .name = request.parameter("name"),
+                                   .tenant = request.who.tenant,
+                                   .cursor = request.parameter("cursor"),
+                                   .limit = request.limit(),
+                                   .with_details = request.who.sees_payloads}));
+}
+
+constexpr std::string_view job_statuses =
+  "running|paused|completed|aborted|canceled";
+constexpr std::string_view execution_statuses =
+  "QUEUED|IN_PROGRESS|SUCCEEDED|FAILED|REJECTED|TIMED_OUT|CANCELED|REMOVED";
+
+constexpr api_field cursor_parameter =
+  text("cursor", "The meta.cursor of the previous page");
+constexpr api_field list_parameters[] = {
+  text("status", "Only jobs with this status").one_of(job_statuses),
+  page_parameter, limit_parameter};
+constexpr api_field advance_parameters[] = {
+  integer("stage", "Fails unless this is the current stage, counted from 1")
+    .in(1, 100)};
+constexpr api_field cancel_parameters[] = {
+  boolean("force", "Also cancels the executions in progress")};
+constexpr api_field execution_parameters[] = {
+  text("status", "Only executions with these statuses")
+    .one_of(execution_statuses)
+    .many(),
+  cursor_parameter, limit_parameter};
+constexpr api_field device_parameters[] = {cursor_parameter, limit_parameter};
+
+// ---- fields of both requests and responses ---------------------------------
+
+constexpr api_field id_field =
+  text("id", "1 to 64 letters, digits and the characters : _ -").must();
+constexpr api_field description_field = text("description", "A note");
+constexpr api_field document_field =
+  any("document",
+      "An object of up to 32 KB for the devices. Each ${file:NAME} becomes a "
+      "signed URL. Viewers see it only with the scope payloads");
+constexpr api_field advance_field =
+  number(
+    "advance_percent",
+    "The next stage begins when this part of a stage has succeeded; 100 by "
+    "default. With null, stages begin only by hand")
+    .or_null();
+constexpr api_field rate_field =
+  integer("per_minute",
+          "The most executions queued in a minute; null: no limit")
+    .in(1, 100'000'000)
+    .or_null();
+constexpr api_field window_field =
+  text("window", "The time of day in which executions are queued and started, "
+                 "such as 22:00-05:00+08:00; null: always")
+    .or_null();
+constexpr api_field abort_fields[] = {
+  number("failed_percent",
+         "The part of the ended executions that have failed, were rejected or "
+         "timed out. A device that waits for its retry counts as failed")
+    .must(),
+  integer("min_ended", "The executions that must have ended; 1 by default")
+    .in(1, 100'000'000)};
+constexpr api_field abort_field =
+  object("abort", "When the job is aborted; null: never", abort_fields)
+    .or_null();
+constexpr api_field timeout_field =
+  text("timeout", "How long an execution may be in progress, such as 30m")
+    .or_null();
+constexpr api_field retries_field =
+  integer("retries", "How often a failed execution is repeated; 0 by default")
+    .in(0, 10);
+constexpr api_field group_field =
+  text("group", "The path or ID of a group; it includes the groups below it");
+constexpr api_field kind_field = text("kind", "Only devices of this kind");
+constexpr api_field devices_field =
+  text("devices", "Devices in addition to those of group and kind").many();
+constexpr api_field groups_field =
+  text("groups", "The IDs, paths or unique names of groups within the target")
+    .many()
+    .at_most(1'000);
+constexpr api_field percent_field =
+  number("percent", "The part of the target, including earlier percentages");
+
+// ---- requests --------------------------------------------------------------
+
+constexpr api_field target_fields[] = {group_field, kind_field, devices_field};
+constexpr api_field stage_fields[] = {groups_field, percent_field};
+constexpr api_field definition_fields[] = {
+  id_field,
+  text("namespace", "The tenant that owns the job; by default the caller's"),
+  description_field,
+  object("target", "The devices; a disabled one has to be listed",
+         target_fields)
+    .must(),
+  document_field.must(),
+  object("stages", "Each has groups or percent; by default one stage of 100 %",
+         stage_fields)
+    .many()
+    .at_most(100),
+  advance_field,
+  rate_field,
+  window_field,
+  abort_field,
+  timeout_field,
+  retries_field};
+constexpr api_field definition = object(definition_fields).with_text();
+
+constexpr api_field change_fields[] = {
+  integer("version", "Fails unless the job has this version"),
+  description_field.or_null(),
+  advance_field,
+  rate_field,
+  window_field,
+  abort_field};
+constexpr api_field changes = object(change_fields);
+
+// ---- responses -------------------------------------------------------------
+
+constexpr api_field count_fields[] = {
+  integer("total", "Devices that have an execution").must(),
+  integer("queued", "Executions that have not started").must(),
+  integer("in_progress", "Executions that have started").must(),
+  integer("succeeded", "Executions that have succeeded").must(),
+  integer("failed", "Executions that have failed").must(),
+  integer("rejected", "Executions that their devices have rejected").must(),
+  integer("timed_out", "Executions that have timed out").must(),
+  integer("canceled", "Executions that were canceled").must(),
+  integer("removed", "Executions whose devices were deleted").must(),
+  integer("retrying", "The retries among queued and in_progress").must()};
+constexpr api_field counts_field =
+  object("counts", "Devices by their latest execution", count_fields).must();
+constexpr api_field shown_target_fields[] = {
+  group_field, integer("group_id", "The ID of the group"), kind_field,
+  devices_field, integer("device_count", "In lists, in place of devices")};
+constexpr api_field shown_stage_fields[] = {groups_field, percent_field,
+                                            counts_field};
+constexpr api_field shown_job_fields[] = {
+  id_field,
+  text("namespace", "The tenant; empty for the head office").must(),
+  description_field.must(),
+  text("status", "The state of the job").one_of(job_statuses).must(),
+  text("reason", "Why the job was aborted").or_null(),
+  boolean("alarm", "Whether its alarm job_aborted:ID is active").must(),
+  integer("version", "Counts the changes by PUT, from 1").must(),
+  object("target", "The devices", shown_target_fields).must(),
+  document_field,
+  integer("stage", "The last stage that has begun, counted from 1").must(),
+  object("stages", "The stages", shown_stage_fields).many().must(),
+  counts_field,
+  boolean("counts_incomplete", "Present if a shard has not answered"),
+  advance_field,
+  rate_field,
+  window_field,
+  abort_field,
+  timeout_field,
+  retries_field,
+  text("created_at", "When the job was created").must(),
+  text("ended_at", "When it completed, or was aborted or canceled").or_null()};
+
+constexpr api_field details_field =
+  map("status_details",
+      "What the device has reported; viewers need the scope payloads");
+constexpr api_field attempt_fields[] = {
+  text("status", "FAILED, REJECTED or TIMED_OUT").must(), details_field,
+  text("ended_at", "When the attempt failed").must()};
+constexpr api_field execution_fields[] = {
+  text("job_id", "The ID of the job").must(),
+  text("device", "The name of the device").must(),
+  text("status", "The status").one_of(execution_statuses).must(),
+  integer("stage", "The stage that has queued it, counted from 1").must(),
+  integer("execution_number", "1, plus the retries so far").must(),
+  integer("version", "The versionNumber that the device sees").must(),
+  details_field,
+  text("queued_at", "When it was queued").must(),
+  text("started_at", "When the device first reported on it").or_null(),
+  text("updated_at", "When it last changed").must(),
+  object("failed_attempts", "The attempts that were retried", attempt_fields)
+    .many()
+    .must()};
+constexpr api_field meta_fields[] = {
+  integer("limit", "The most rows on a page").must(),
+  boolean("hasnext", "Whether more rows may follow").must(),
+  text("cursor", "The cursor of the next page")};
+constexpr api_field execution_page_fields[] = {
+  object("data", "The executions", execution_fields).many().must(),
+  object("meta", "The position in the list", meta_fields).must()};
+
+constexpr api_outcome job_shown{200, "The job", object(shown_job_fields)};
+constexpr api_outcome no_job{404, "The job does not exist"};
+constexpr api_outcome executions_shown{200, "A page of executions",
+                                       object(execution_page_fields)};
+constexpr api_outcome created[] = {
+  {201, "The job, which begins at once", object(shown_job_fields)},
+  {400, "The job is invalid, names something unknown, or exceeds a limit"},
+  {409, "The ID is taken, files have no URL, or the upgrade of the cluster is "
+        "not finalized"}};
+constexpr api_outcome listed[] = {
+  {200, "The jobs without their documents, the newest first",
+   page_of(shown_job_fields)}};
+constexpr api_outcome shown[] = {job_shown, no_job};
+constexpr api_outcome changed[] = {
+  job_shown, no_job, {409, "The job has ended, or has another version"}};
+constexpr api_outcome deleted[] = {
+  {204, "The job is gone, and its executions are being erased"},
+  no_job,
+  {409, "The job is running or paused"}};
+constexpr api_outcome controlled[] = {
+  job_shown, no_job, {409, "The job has ended"}};
+constexpr api_outcome advanced[] = {
+  job_shown,
+  no_job,
+  {409, "The job has ended, or is in its last stage or in another one"}};
+constexpr api_outcome canceled[] = {
+  job_shown, no_job, {409, "The job has completed"}};
+constexpr api_outcome executions_listed[] = {executions_shown, no_job};
+constexpr api_outcome device_listed[] = {executions_shown,
+                                         {404, "The device does not exist"}};
+
+constexpr api_call calls[] = {
+  {.method = api_method::get,
+   .path = "/jobs",
+   .summary = "List the jobs",
+   .access = api_access::read,
+   .answer = &list,
+   .parameters = list_parameters,
+   .outcomes = listed,
+   .tenants = api_tenancy::by_owner},
+  {.method = api_method::post,
+   .path = "/jobs",
+   .summary = "Create a job for a group, a kind or a list of devices",
+   .access = api_access::change,
+   .answer = &create,
+   .outcomes = created,
+   .body = &definition,
+   .tenants = api_tenancy::by_owner},
+  {.method = api_method::get,
+   .path = "/jobs/{id}",
+   .summary = "Show a job with its progress by stage",
+   .access = api_access::read,
+   .answer = &show,
+   .outcomes = shown,
+   .tenants = api_tenancy::by_owner},
+  {.method = api_method::put,
+   .path = "/jobs/{id}",
+   .summary = "Change the given settings of a running or paused job",
+   .access = api_access::change,
+   .answer = &change,
+   .outcomes = changed,
+   .body = &changes,
+   .tenants = api_tenancy::by_owner},
+  {.method = api_method::del,
+   .path = "/jobs/{id}",
+   .summary = "Delete an ended job with its executions",
+   .access = api_access::change,
+   .answer = &remove,
+   .outcomes = deleted,
+   .tenants = api_tenancy::by_owner},
+  {.method = api_method::post,
+   .path = "/jobs/{id}/pause",
+   .summary = "Stop queueing and starting the executions of a job",
+   .access = api_access::change,
+   .answer = &pause,
+   .outcomes = controlled,
+   .tenants = api_tenancy::by_owner},
+  {.method = api_method::post,
+   .path = "/jobs/{id}/resume",
+   .summary = "Continue a paused job",
+   .access = api_access::change,
+   .answer = &resume,
+   .outcomes = controlled,
+   .tenants = api_tenancy::by_owner},
+  {.method = api_method::post,
+   .path = "/jobs/{id}/advance",
+   .summary = "Begin the next stage of a job",
+   .access = api_access::change,
+   .answer = &advance,
+   .parameters = advance_parameters,
+   .outcomes = advanced,
+   .tenants = api_tenancy::by_owner},
+  {.method = api_method::post,
+   .path = "/jobs/{id}/cancel",
+   .summary =
+     "Cancel a job's queued executions, or clear an aborted job's alarm",
+   .access = api_access::change,
+   .answer = &cancel,
+   .parameters = cancel_parameters,
+   .outcomes = canceled,
+   .tenants = api_tenancy::by_owner},
+  {.method = api_method::get,
+   .path = "/jobs/{id}/executions",
+   .summary = "List the executions of a job, by status and device",
+   .access = api_access::read,
+   .answer = &list_executions,
+   .parameters = execution_parameters,
+   .outcomes = executions_listed,
+   .tenants = api_tenancy::by_owner},
+  {.method = api_method::get,
+   .path = "/devices/{name}/jobs",
+   .summary = "List the job executions of a device",
+   .access = api_access::read,
+   .answer = &list_of_device,
+   .parameters = device_parameters,
+   .outcomes = device_listed,
+   .tenants = api_tenancy::by_owner},
+};
+
+} // namespace job_routes
+} // namespace
+
+std::span<const api_call> job_calls() { return job_routes::calls; }
+
+} // namespace troupe::admin

@@ -1,0 +1,141 @@
+#include "admin/ctl/ctl_jobs.hpp"
+
+#include "admin/ctl/ctl_files.hpp"
+#include "server/text/json_fields.hpp"
+#include "server/text/text.hpp"
+
+#include <sstream>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+namespace job_text {
+
+using server::text_in;
+
+/// Boost.JSON would write 0.5 as 5E-1.
+std::string percent(const json::value& number) {
+  std::ostringstream text;
+  text << number.to_number<double>() << '%';
+  return text.str();
+}
+
+std::vector<std::string> with_count_names(std::vector<std::string> heading) {
+  heading.insert(heading.end(), {"devices", "queued", "in progress",
+                                 "succeeded", "failed", "canceled"});
+  return heading;
+}
+
+std::vector<std::string> with_counts(std::vector<std::string> cells,
+                                     const json::value& owner) {
+  const auto& counts = owner.at("counts").as_object();
+  const auto sum = [&](std::initializer_list<std::string_view> names) {
+    std::uint64_t total = 0;
+    for (const auto name : names)
+      total += server::number_in(counts, name);
+    return std::to_string(total);
+  };
+  cells.insert(cells.end(),
+               {sum({"total"}), sum({"queued"}), sum({"in_progress"}),
+                sum({"succeeded"}), sum({"failed", "rejected", "timed_out"}),
+                sum({"canceled", "removed"})});
+  return cells;
+}
+
+std::string stage_of(const json::object& subject) {
+  return text_in(subject, "stage") + " of "
+         + std::to_string(subject.at("stages").as_array().size());
+}
+
+std::string stage_table(const json::array& stages) {
+  server::table rows(with_count_names({"stage", "scope"}));
+  for (std::size_t i = 0; i < stages.size(); ++i) {
+    const auto& stage = stages[i].as_object();
+    rows.add(with_counts({std::to_string(i + 1),
+                          stage.contains("percent")
+                            ? percent(stage.at("percent"))
+                            : server::shortened(text_in(stage, "groups"), 60)},
+                         stages[i]));
+  }
+  return rows.text();
+}
+
+std::string warning_about(const json::object& subject) {
+  return subject.contains("counts_incomplete")
+           ? "the counts are incomplete, because a shard does not answer\n"
+           : "";
+}
+
+} // namespace job_text
+} // namespace
+
+std::optional<ctl_failure> prepare_job(json::object& with) {
+  return read_file_into(with, std::size_t{1} << 20);
+}
+
+std::string print_job(const json::value& answer) {
+  const auto& subject = answer.as_object();
+  std::string text;
+  const auto add_line = [&](std::string_view name, const std::string& value) {
+    if (!value.empty())
+      text.append(name)
+        .append(": ")
+        .append(server::printable(server::shortened(value, 1'024)))
+        .append("\n");
+  };
+  for (const auto* key : {"id", "namespace", "description", "status", "reason",
+                          "target", "document", "per_minute", "window",
+                          "timeout", "retries", "created_at", "ended_at"})
+    add_line(key, server::text_in(subject, key));
+  const auto& advance = subject.at("advance_percent");
+  add_line("advance", advance.is_null() ? "by hand"
+                                        : "when " + job_text::percent(advance)
+                                            + " of a stage have succeeded");
+  if (const auto* rule = subject.at("abort").if_object())
+    add_line("abort", "when " + job_text::percent(rule->at("failed_percent"))
+                        + " of at least " + server::text_in(*rule, "min_ended")
+                        + " ended executions have failed");
+  add_line("stage", job_text::stage_of(subject));
+  return text + '\n' + job_text::stage_table(subject.at("stages").as_array())
+         + job_text::warning_about(subject);
+}
+
+std::string print_jobs(const json::value& answer) {
+  server::table rows(
+    job_text::with_count_names({"id", "status", "created", "stage"}));
+  std::string warning;
+  for (const auto& row : answer.at("data").as_array()) {
+    const auto& subject = row.as_object();
+    rows.add(job_text::with_counts(
+      {server::text_in(subject, "id"), server::text_in(subject, "status"),
+       server::text_in(subject, "created_at"), job_text::stage_of(subject)},
+      row));
+    if (warning.empty())
+      warning = job_text::warning_about(subject);
+  }
+  return print_list(rows, answer) + warning;
+}
+
+std::string print_executions(const json::value& answer) {
+  server::table rows(
+    {"job", "device", "status", "stage", "attempt", "updated", "details"});
+  for (const auto& row : answer.at("data").as_array()) {
+    const auto cell = [&](std::string_view key) {
+      return server::text_in(row.as_object(), key);
+    };
+    const auto details = cell("status_details");
+    rows.add({cell("job_id"), cell("device"), cell("status"), cell("stage"),
+              cell("execution_number"), cell("updated_at"),
+              details == "{}" ? "" : server::shortened(details, 100)});
+  }
+  return print_list(rows, answer);
+}
+
+std::string print_deleted_job(const json::value& answer) {
+  return "the job " + server::text_in(answer.as_object(), "id")
+         + " is deleted, with its executions\n";
+}
+
+} // namespace troupe::admin

@@ -1,0 +1,52 @@
+#pragma once
+// `troupe ctl job`: its arguments and its output.
+
+#include "admin/ctl/ctl_lists.hpp"
+#include "admin/operations/jobs.hpp"
+
+namespace troupe::admin {
+
+inline constexpr ctl_argument job_id_argument{"ID", "id", "The ID of the job"};
+inline constexpr ctl_argument job_place[] = {job_id_argument};
+inline constexpr ctl_argument job_file_place[] = {
+  {"FILE", "file", "A JSON file with the job, as POST /jobs takes it"},
+};
+inline constexpr ctl_argument job_list_arguments[] = {
+  {"--status", "status",
+   "Only jobs that are running, paused, completed, aborted or canceled"},
+  limit_option,
+};
+inline constexpr ctl_argument job_change_arguments[] = {
+  job_id_argument,
+  {"JSON", "changes",
+   "An object with the new description, per_minute, window, advance_percent or "
+   "abort; null clears one"},
+};
+inline constexpr ctl_argument job_advance_arguments[] = {
+  job_id_argument,
+  {"--stage", "stage", "Fail unless this is the current stage, counted from 1"},
+};
+inline constexpr ctl_argument job_cancel_arguments[] = {
+  job_id_argument,
+  {"--force", "force", "Also cancel the executions in progress",
+   ctl_argument::kind::flag},
+};
+inline constexpr ctl_argument job_execution_arguments[] = {
+  job_id_argument,
+  {"--status", "status", "Only these statuses, such as FAILED,TIMED_OUT"},
+  {"--cursor", "cursor", "The meta.cursor that --json shows for the last page"},
+  limit_option,
+};
+inline constexpr ctl_argument device_job_arguments[] = {
+  {"NAME", "name", "The name of the device"},
+  limit_option,
+};
+
+std::optional<ctl_failure> prepare_job(boost::json::object& with);
+
+std::string print_job(const boost::json::value& answer);
+std::string print_jobs(const boost::json::value& answer);
+std::string print_executions(const boost::json::value& answer);
+std::string print_deleted_job(const boost::json::value& answer);
+
+} // namespace troupe::admin

@@ -1,0 +1,217 @@
+#include "admin/operations/job_view.hpp"
+
+#include "actors/devices/device_hub.hpp"
+#include "actors/devices/device_store.hpp"
+#include "actors/routing/shared_state.hpp"
+#include "admin/operations/device_view.hpp"
+#include "base/time_text.hpp"
+#include "config/text.hpp"
+#include "devices/job_controller.hpp"
+#include "devices/job_payload.hpp"
+#include "devices/job_window.hpp"
+#include "devices/shadow_node.hpp"
+#include "server/text/json_fields.hpp"
+
+#include <boost/json.hpp>
+
+#include <charconv>
+
+namespace troupe::admin {
+
+namespace json = boost::json;
+
+namespace {
+namespace job_output {
+
+constexpr std::string_view count_names[devices::execution_status_count] = {
+  "queued",   "in_progress", "succeeded", "failed",
+  "rejected", "timed_out",   "canceled",  "removed"};
+
+json::value moment(std::int64_t at_ms) {
+  return at_ms == 0 ? json::value(nullptr)
+                    : json::value(base::print_time(at_ms));
+}
+
+json::value percent(std::uint32_t share) {
+  return server::number_of(share / 100.0);
+}
+
+json::object counts(const devices::execution_totals& totals) {
+  json::object fields;
+  fields["total"] = totals.total();
+  for (std::size_t i = 0; i < devices::execution_status_count; ++i)
+    fields[count_names[i]] = totals.by_status[i];
+  fields["retrying"] = totals.retrying;
+  return fields;
+}
+
+json::object details(const devices::text_map& entries) {
+  json::object fields;
+  for (const auto& entry : entries)
+    fields[entry.first] = entry.second;
+  return fields;
+}
+
+/// Boost.JSON would read a number such as 0.3 as its neighbour.
+json::value exact_value(const devices::shadow_node& node) {
+  using kind = devices::shadow_node::kind;
+  if (node.type == kind::object) {
+    json::object members;
+    for (const auto& member : node.items)
+      members[member.key] = exact_value(member);
+    return json::value(std::move(members));
+  }
+  if (node.type == kind::array) {
+    json::array items;
+    items.reserve(node.items.size());
+    for (const auto& item : node.items)
+      items.push_back(exact_value(item));
+    return json::value(std::move(items));
+  }
+  if (node.type == kind::string)
+    return json::value(node.text);
+  auto scalar = node.is_null() ? json::value(nullptr) : json::parse(node.text);
+  if (auto* number = scalar.if_double())
+    std::from_chars(node.text.data(), node.text.data() + node.text.size(),
+                    *number);
+  return scalar;
+}
+
+/// A group that was deleted after the job has ended is shown by its ID.
+json::value group_path(const actors::device_catalog& catalog,
+                       const std::string& id) {
+  const auto path = catalog.path_of(id);
+  return json::value(path.empty() ? id : path);
+}
+
+json::object target(const actors::device_catalog& catalog,
+                    const devices::job_target& given, job_detail detail) {
+  json::object fields;
+  if (!given.group.empty()) {
+    fields["group"] = group_path(catalog, given.group);
+    fields["group_id"] = group_id_view(given.group);
+  }
+  if (!given.kind.empty())
+    fields["kind"] = given.kind;
+  if (given.names.empty())
+    return fields;
+  if (detail == job_detail::row)
+    fields["device_count"] = given.names.size();
+  else
+    fields["devices"] = json::value_from(given.names);
+  return fields;
+}
+
+json::array stages(const actors::device_catalog& catalog,
+                   const devices::job& subject,
+                   const devices::job_survey& survey) {
+  json::array items;
+  for (std::size_t i = 0; i < subject.stages.size(); ++i) {
+    const auto& stage = subject.stages[i];
+    json::object fields;
+    if (stage.groups.empty()) {
+      fields["percent"] = percent(stage.share);
+    } else {
+      auto& paths = fields["groups"].emplace_array();
+      for (const auto& id : stage.groups)
+        paths.push_back(group_path(catalog, id));
+    }
+    fields["counts"] = counts(survey.stages()[i]);
+    items.emplace_back(std::move(fields));
+  }
+  return items;
+}
+
+/// A setting that is not in use is `null`.
+void add_settings(json::object& fields, const devices::job& subject) {
+  for (const auto* name :
+       {"advance_percent", "per_minute", "window", "abort", "timeout"})
+    fields[name] = nullptr;
+  if (subject.advance_share)
+    fields["advance_percent"] = percent(*subject.advance_share);
+  if (subject.per_minute != 0)
+    fields["per_minute"] = subject.per_minute;
+  if (subject.window)
+    fields["window"] = devices::print_window(*subject.window);
+  if (subject.abort_at) {
+    auto& rule = fields["abort"].emplace_object();
+    rule["failed_percent"] = percent(subject.abort_at->failed_share);
+    rule["min_ended"] = subject.abort_at->min_ended;
+  }
+  if (subject.timeout_s != 0)
+    fields["timeout"] = config::print(
+      std::chrono::milliseconds{std::chrono::seconds{subject.timeout_s}});
+  fields["retries"] = subject.retries;
+}
+
+} // namespace job_output
+} // namespace
+
+json::object job_viewer::view(const devices::job& subject, job_detail detail) {
+  devices::job_survey survey{subject};
+  if (subject.final_counts)
+    survey.add(devices::job_progress{.stages = *subject.final_counts});
+  else if (!has_silent_shard_)
+    for (const auto& progress :
+         actors::device_store{node_}.progress(subject.id)) {
+      if (progress)
+        survey.add(*progress);
+      else
+        has_silent_shard_ = true;
+    }
+
+  const auto& catalog = node_.devices->catalog;
+  json::object fields;
+  fields["id"] = subject.id;
+  fields["namespace"] = subject.tenant;
+  fields["description"] = subject.description;
+  fields["status"] = devices::name_of(subject.state);
+  fields["reason"] = nullptr;
+  if (!subject.reason.empty())
+    fields["reason"] = subject.reason;
+  fields["alarm"] = subject.has_alarm;
+  fields["version"] = subject.version;
+  fields["target"] = job_output::target(catalog, subject.target, detail);
+  if (devices::shadow_node document;
+      detail == job_detail::whole
+      && devices::parse_shadow_json(subject.document, document)
+           == devices::parse_outcome::parsed)
+    fields["document"] = job_output::exact_value(document);
+  fields["stage"] = subject.stage + 1;
+  fields["stages"] = job_output::stages(catalog, subject, survey);
+  fields["counts"] = job_output::counts(survey.totals());
+  if (has_silent_shard_ && !subject.final_counts)
+    fields["counts_incomplete"] = true;
+  job_output::add_settings(fields, subject);
+  fields["created_at"] = job_output::moment(subject.created_at_ms);
+  fields["ended_at"] = job_output::moment(subject.ended_at_ms);
+  return fields;
+}
+
+json::object execution_view(const devices::execution& subject,
+                            bool with_details) {
+  json::object fields;
+  fields["job_id"] = subject.job;
+  fields["device"] = subject.device;
+  fields["status"] = devices::name_of(subject.status);
+  fields["stage"] = subject.stage + 1;
+  fields["execution_number"] = subject.number;
+  fields["version"] = subject.version;
+  if (with_details)
+    fields["status_details"] = job_output::details(subject.details);
+  fields["queued_at"] = job_output::moment(subject.queued_at_ms);
+  fields["started_at"] = job_output::moment(subject.started_at_ms);
+  fields["updated_at"] = job_output::moment(subject.updated_at_ms);
+  auto& attempts = fields["failed_attempts"].emplace_array();
+  for (const auto& earlier : subject.earlier) {
+    json::object attempt;
+    attempt["status"] = devices::name_of(earlier.status);
+    if (with_details)
+      attempt["status_details"] = job_output::details(earlier.details);
+    attempt["ended_at"] = job_output::moment(earlier.ended_at_ms);
+    attempts.emplace_back(std::move(attempt));
+  }
+  return fields;
+}
+
+} // namespace troupe::admin

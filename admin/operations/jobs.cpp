@@ -1,0 +1,169 @@
+#include "admin/operations/jobs.hpp"
+
+#include "actors/devices/job_store.hpp"
+#include "actors/node.hpp"
+#include "admin/operations/device_lookups.hpp"
+#include "admin/operations/errors.hpp"
+#include "admin/operations/job_definition.hpp"
+#include "admin/operations/job_references.hpp"
+#include "admin/operations/job_view.hpp"
+#include "admin/operations/tenant_roles.hpp"
+#include "devices/job_controller.hpp"
+
+#include <thread>
+
+namespace troupe::admin::ops {
+
+namespace json = boost::json;
+
+namespace {
+
+operation_result job_reply(const operation_context& context,
+                           const base::result<devices::job>& subject,
+                           job_detail detail = job_detail::whole) {
+  if (!subject)
+    return subject.error();
+  return json::value(job_viewer{context.node.shared()}.view(*subject, detail));
+}
+
+template <class Request>
+operation_result edit_job(const operation_context& context,
+                          const Request& request,
+                          const actors::job_edit& edit) {
+  auto& node = context.node.shared();
+  if (const auto refreshed = refresh_catalog(node); !refreshed)
+    return refreshed.error();
+  return job_reply(context,
+                   actors::change_job(node, request.id, request.tenant, edit));
+}
+
+base::result<void> set_job_owner(const actors::shared_state& node,
+                                 devices::job& subject,
+                                 const std::string& caller_tenant) {
+  if (subject.tenant.empty())
+    subject.tenant = caller_tenant;
+  if (!manages(caller_tenant, subject.tenant))
+    return base::error{base::error_kind::forbidden,
+                       "you can create jobs only for your own tenant"};
+  if (!tenant_exists(node.records, subject.tenant))
+    return invalid("there is no tenant "
+                   + in_quotes(server::shortened(subject.tenant, 64)));
+  return {};
+}
+
+} // namespace
+
+operation_result create_job::run(const operation_context& context) const {
+  auto& node = context.node.shared();
+  if (const auto refreshed = refresh_catalog(node); !refreshed)
+    return refreshed.error();
+  auto subject = read_job_definition(text, original.empty() ? text : original);
+  if (!subject)
+    return subject.error();
+  if (const auto owned = set_job_owner(node, *subject, tenant); !owned)
+    return owned.error();
+  if (const auto resolved = resolve_job(node, *subject); !resolved)
+    return resolved.error();
+  return job_reply(context, actors::create_job(node, std::move(*subject)));
+}
+
+operation_result list_jobs::run(const operation_context& context) const {
+  auto& node = context.node.shared();
+  if (const auto refreshed = refresh_catalog(node); !refreshed)
+    return refreshed.error();
+  auto jobs = actors::list_jobs(node, tenant);
+  if (!status.empty()) {
+    const auto state = devices::read_job_state(status);
+    if (!state)
+      return invalid("the status " + in_quotes(server::shortened(status, 64))
+                     + " has to be running, paused, completed, aborted or "
+                       "canceled");
+    std::erase_if(jobs,
+                  [&](const devices::job& one) { return one.state != *state; });
+  }
+  const auto first = std::min(jobs.size(), (page - 1) * limit);
+  const auto end = std::min(jobs.size(), first + limit);
+  job_viewer viewer{node};
+  json::object reply;
+  auto& rows = reply["data"].emplace_array();
+  for (auto i = first; i < end; ++i)
+    rows.emplace_back(viewer.view(jobs[i], job_detail::row));
+  auto& meta = reply["meta"].emplace_object();
+  meta["page"] = page;
+  meta["limit"] = limit;
+  meta["count"] = jobs.size();
+  meta["hasnext"] = end < jobs.size();
+  return json::value(std::move(reply));
+}
+
+operation_result show_job::run(const operation_context& context) const {
+  auto& node = context.node.shared();
+  if (const auto refreshed = refresh_catalog(node); !refreshed)
+    return refreshed.error();
+  return job_reply(context, actors::find_job(node, id, tenant),
+                   with_document ? job_detail::whole : job_detail::no_document);
+}
+
+operation_result change_job::run(const operation_context& context) const {
+  return edit_job(context, *this, [this](devices::job& subject) {
+    return apply_job_changes(subject, changes);
+  });
+}
+
+operation_result pause_job::run(const operation_context& context) const {
+  return edit_job(context, *this, &devices::pause_job);
+}
+
+operation_result resume_job::run(const operation_context& context) const {
+  return edit_job(context, *this, &devices::resume_job);
+}
+
+operation_result advance_job::run(const operation_context& context) const {
+  // If the job advances by itself meanwhile, this must not skip a stage.
+  std::optional<std::uint16_t> from;
+  if (stage != 0)
+    from = static_cast<std::uint16_t>(stage - 1);
+  return edit_job(context, *this, [&](devices::job& subject) {
+    from = from.value_or(subject.stage);
+    return devices::advance_job(subject, *from);
+  });
+}
+
+operation_result cancel_job::run(const operation_context& context) const {
+  const auto now_ms = context.node.shared().options.world.wall_ms();
+  return edit_job(context, *this, [&](devices::job& subject) {
+    return devices::cancel_job(subject, force, now_ms);
+  });
+}
+
+operation_result delete_job::run(const operation_context& context) const {
+  auto& node = context.node.shared();
+  if (const auto refreshed = refresh_catalog(node); !refreshed)
+    return refreshed.error();
+  const auto deleted =
+    actors::change_job(node, id, tenant, &devices::delete_job);
+  if (!deleted)
+    return deleted.error();
+  const auto key = devices::job_record_key(id);
+  const auto deadline =
+    std::chrono::steady_clock::now() + std::chrono::seconds{3};
+  while (node.records.find(key) && std::chrono::steady_clock::now() < deadline
+         && !node.no_more_questions.load())
+    std::this_thread::sleep_for(std::chrono::milliseconds{20});
+  json::object reply;
+  reply["id"] = id;
+  reply["deleted"] = true;
+  return json::value(std::move(reply));
+}
+
+std::string change_job::log_text() const { return log_word(id); }
+std::string pause_job::log_text() const { return log_word(id); }
+std::string resume_job::log_text() const { return log_word(id); }
+std::string advance_job::log_text() const { return log_word(id); }
+std::string delete_job::log_text() const { return log_word(id); }
+
+std::string cancel_job::log_text() const {
+  return log_word(id) + (force ? " --force" : "");
+}
+
+} // namespace troupe::admin::ops

@@ -1,0 +1,142 @@
+#pragma once
+// Operations on jobs and their executions.
+
+#include "admin/operations/operation.hpp"
+
+namespace troupe::admin::ops {
+
+// A `tenant` reaches only its own jobs and devices, and an empty one reaches
+// all. Unless said otherwise, the reply is the job as `job_viewer` shows it.
+
+struct create_job {
+  static constexpr operation_traits traits{.name = "job create",
+                                           .changes = true};
+  std::string text{}; ///< the definition as JSON
+  /// The caller's JSON, if `text` was converted. It has the exact `document`.
+  std::string original{};
+  std::string tenant{};
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(create_job, (), (text, original, tenant))
+
+/// Replies with `data` and `meta`.
+struct list_jobs {
+  static constexpr operation_traits traits{.name = "job list",
+                                           .scope = operation_scope::shared};
+  std::string status{}; ///< empty: any
+  std::string tenant{};
+  std::size_t page = 1;
+  std::size_t limit = 100;
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(list_jobs, (), (status, tenant, page, limit))
+
+struct show_job {
+  static constexpr operation_traits traits{
+    .name = "job show", .scope = operation_scope::shared, .replicated = true};
+  std::string id{};
+  std::string tenant{};
+  bool with_document = true;
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(show_job, (), (id, tenant, with_document))
+
+struct change_job {
+  static constexpr operation_traits traits{
+    .name = "job set", .changes = true, .replicated = true};
+  std::string id{};
+  std::string changes{}; ///< see `apply_job_changes`
+  std::string tenant{};
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(change_job, (), (id, changes, tenant))
+
+struct pause_job {
+  static constexpr operation_traits traits{
+    .name = "job pause", .changes = true, .replicated = true};
+  std::string id{};
+  std::string tenant{};
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(pause_job, (), (id, tenant))
+
+struct resume_job {
+  static constexpr operation_traits traits{
+    .name = "job resume", .changes = true, .replicated = true};
+  std::string id{};
+  std::string tenant{};
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(resume_job, (), (id, tenant))
+
+struct advance_job {
+  static constexpr operation_traits traits{
+    .name = "job advance", .changes = true, .replicated = true};
+  std::string id{};
+  std::string tenant{};
+  std::uint16_t stage = 0; ///< has to be the current one, from 1; 0: any
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(advance_job, (), (id, tenant, stage))
+
+struct cancel_job {
+  static constexpr operation_traits traits{
+    .name = "job cancel", .changes = true, .replicated = true};
+  std::string id{};
+  std::string tenant{};
+  bool force = false; ///< also cancels the executions in progress
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(cancel_job, (), (id, tenant, force))
+
+/// Waits a few seconds for the executions to be erased, so that the ID of a
+/// small job is free on return. Replies with `id` and `deleted`.
+struct delete_job {
+  static constexpr operation_traits traits{
+    .name = "job delete", .changes = true, .replicated = true};
+  std::string id{};
+  std::string tenant{};
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(delete_job, (), (id, tenant))
+
+// The lists of executions reply with `data`, and with a `meta` that has the
+// `cursor` of the next page.
+
+/// Lists by status, and then by device.
+struct list_job_executions {
+  static constexpr operation_traits traits{.name = "job executions",
+                                           .scope = operation_scope::shared,
+                                           .replicated = true};
+  std::string id{};
+  std::string tenant{};
+  std::string status{}; ///< separated by commas; empty: any
+  std::string cursor{};
+  std::size_t limit = 100;
+  bool with_details = true;
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(list_job_executions, (),
+                      (id, tenant, status, cursor, limit, with_details))
+
+/// Lists by the ID of the job.
+struct list_device_executions {
+  static constexpr operation_traits traits{.name = "device jobs",
+                                           .scope = operation_scope::shared};
+  std::string name{};
+  std::string tenant{};
+  std::string cursor{};
+  std::size_t limit = 100;
+  bool with_details = true;
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(list_device_executions, (),
+                      (name, tenant, cursor, limit, with_details))
+
+} // namespace troupe::admin::ops

@@ -1,0 +1,102 @@
+#pragma once
+// A job as the cluster metadata stores it.
+
+#include "devices/execution.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::devices {
+
+/// Shares count in hundredths of a percent.
+inline constexpr std::uint32_t whole_share = 10'000;
+
+/// The enabled devices that have both the group and the kind, if at least one
+/// of these is given, and in addition the listed devices.
+struct job_target {
+  std::string group{}; ///< an ID; it includes the groups below it
+  std::string kind{};
+  std::vector<std::string> names{};
+
+  friend bool operator==(const job_target&, const job_target&) = default;
+};
+
+/// The devices of the target that meet both conditions.
+struct job_stage {
+  std::vector<std::string> groups{}; ///< IDs; empty: any group
+  std::uint32_t share = whole_share; ///< It includes all smaller shares.
+
+  friend bool operator==(const job_stage&, const job_stage&) = default;
+};
+
+struct abort_threshold {
+  std::uint32_t failed_share = whole_share;
+  std::uint32_t min_ended = 1;
+
+  friend bool operator==(const abort_threshold&,
+                         const abort_threshold&) = default;
+};
+
+struct job {
+  static constexpr std::size_t document_bytes_max = std::size_t{32} << 10;
+
+  // What the operator has asked for:
+  std::string id{};
+  std::string tenant{}; ///< empty: the head office, which reaches all devices
+  std::string description{};
+  job_target target{};
+  std::string document = "{}";
+  std::vector<job_stage> stages = std::vector<job_stage>(1);
+  /// The share of a stage that has to succeed; nullopt: stages begin by hand.
+  std::optional<std::uint32_t> advance_share = whole_share;
+  std::uint32_t per_minute = 0; ///< 0: no limit
+  std::optional<time_window> window{};
+  std::optional<abort_threshold> abort_at{};
+  std::uint32_t timeout_s = 0; ///< 0: none
+  std::uint32_t retries = 0;
+  std::uint64_t version = 1; ///< counts the operator's changes of the above
+
+  // What shards need to sign the document's URLs:
+  std::vector<file_link> files{};
+  std::string file_url{};
+  std::uint32_t url_lifetime_s = 3'600;
+
+  // Its progress:
+  job_state state = job_state::running;
+  std::uint16_t stage = 0; ///< the last one that has begun
+  std::string reason{};    ///< why it was aborted
+  std::int64_t created_at_ms = 0;
+  std::int64_t ended_at_ms = 0;
+  /// Queued executions were hidden, so their devices have to be notified again.
+  bool must_announce = false;
+  bool cancels_running = false; ///< Executions in progress are canceled too.
+  bool has_alarm = false;
+  bool is_deleted = false; ///< The record stays until its rows are erased.
+  /// The counts by stage, once the job has ended and has no open execution.
+  std::optional<std::vector<stage_counts>> final_counts{};
+
+  std::uint64_t revision = 0; ///< of its record; it is not stored in the value
+
+  bool has_ended() const noexcept {
+    return state != job_state::running && state != job_state::paused;
+  }
+  friend bool operator==(const job&, const job&) = default;
+};
+
+/// The state as operators read it, such as `running`.
+std::string_view name_of(job_state state) noexcept;
+std::optional<job_state> read_job_state(std::string_view name) noexcept;
+
+std::string job_record_key(std::string_view id);
+std::string to_record(const job& subject);
+/// Returns nullopt if the record cannot be read.
+std::optional<job> job_from_record(std::string_view record,
+                                   std::uint64_t revision);
+
+job_plan to_plan(const job& subject);
+
+} // namespace troupe::devices

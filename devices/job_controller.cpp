@@ -1,0 +1,188 @@
+#include "devices/job_controller.hpp"
+
+#include "devices/job_selection.hpp"
+#include "devices/job_window.hpp"
+
+#include <algorithm>
+#include <numeric>
+
+namespace troupe::devices {
+
+namespace {
+
+constexpr std::int64_t window_margin_ms = 5'000;
+
+bool reaches_share(std::uint64_t part, std::uint64_t all, std::uint32_t share) {
+  return part * whole_share >= all * share;
+}
+
+/// The counts of some shards suffice, so a silent shard delays no abort.
+std::optional<std::string> abort_reason(const job& subject,
+                                        const execution_totals& totals) {
+  const auto failed = totals.failures();
+  const auto ended = failed + totals.of(execution_status::succeeded);
+  if (!subject.abort_at || failed == 0 || ended < subject.abort_at->min_ended
+      || !reaches_share(failed, ended, subject.abort_at->failed_share))
+    return std::nullopt;
+  return std::to_string(failed) + " of " + std::to_string(ended)
+         + " ended executions have failed";
+}
+
+bool has_stage_succeeded(const job& subject, const execution_totals& stage) {
+  const auto expected = stage.total() - stage.of(execution_status::removed)
+                        - stage.of(execution_status::canceled);
+  return subject.advance_share
+         && reaches_share(stage.of(execution_status::succeeded), expected,
+                          *subject.advance_share);
+}
+
+bool is_in_last_stage(const job& subject) {
+  return subject.stage + std::size_t{1} == subject.stages.size();
+}
+
+void end_job(job& subject, job_state state, std::int64_t now_ms) {
+  subject.state = state;
+  subject.ended_at_ms = now_ms;
+  subject.must_announce = false;
+}
+
+std::vector<stage_counts> counts_by_stage(const job_survey& survey) {
+  return {survey.stages().begin(), survey.stages().end()};
+}
+
+base::error job_conflict(const job& subject, std::string_view problem) {
+  return {base::error_kind::conflict,
+          "the job " + subject.id + ' ' + std::string{problem}};
+}
+
+base::error ended_job_conflict(const job& subject) {
+  return job_conflict(subject, "has ended with the status "
+                                 + std::string{name_of(subject.state)}
+                                 + "; create a new job instead");
+}
+
+} // namespace
+
+void execution_totals::add(const stage_counts& counts) noexcept {
+  for (std::size_t i = 0; i < execution_status_count; ++i)
+    by_status[i] += counts.by_status[i];
+  retries += counts.retries;
+  retrying += counts.retrying;
+}
+
+std::uint64_t execution_totals::total() const noexcept {
+  return std::accumulate(by_status.begin(), by_status.end(), std::uint64_t{0});
+}
+
+std::uint64_t execution_totals::failures() const noexcept {
+  return of(execution_status::failed) + of(execution_status::rejected)
+         + of(execution_status::timed_out) + retrying;
+}
+
+execution_totals totals_of(const std::vector<stage_counts>& stages) noexcept {
+  execution_totals totals{};
+  for (const auto& counts : stages)
+    totals.add(counts);
+  return totals;
+}
+
+job_survey::job_survey(const job& subject)
+  : revision_(subject.revision),
+    stages_(subject.stages.size()),
+    queued_stages_(subject.stages.size()) {}
+
+void job_survey::add(const std::optional<job_progress>& progress) {
+  is_current_ = is_current_ && progress && progress->revision >= revision_;
+  if (!progress)
+    return;
+  queued_stages_ = std::min<std::size_t>(
+    queued_stages_, job_cursor::parse(progress->cursor).stage);
+  const auto count = std::min(stages_.size(), progress->stages.size());
+  for (std::size_t i = 0; i < count; ++i) {
+    stages_[i].add(progress->stages[i]);
+    totals_.add(progress->stages[i]);
+  }
+}
+
+bool is_rolling_out(const job& subject, std::int64_t now_ms) noexcept {
+  return subject.state == job_state::running
+         && is_within(subject.window, now_ms)
+         && is_within(subject.window, now_ms - window_margin_ms);
+}
+
+std::optional<job> next_job_state(const job& subject, const job_survey& survey,
+                                  std::int64_t now_ms) {
+  std::optional<job> next;
+  const bool is_drained = survey.is_current() && survey.totals().open() == 0;
+  if (subject.has_ended()) {
+    if (is_drained && !subject.final_counts)
+      next.emplace(subject).final_counts = counts_by_stage(survey);
+    return next;
+  }
+  const bool is_stage_queued =
+    subject.state == job_state::running && survey.has_queued(subject.stage);
+  if (auto reason = abort_reason(subject, survey.totals())) {
+    end_job(next.emplace(subject), job_state::aborted, now_ms);
+    next->reason = std::move(*reason);
+    next->has_alarm = true;
+  } else if (is_stage_queued && is_in_last_stage(subject) && is_drained) {
+    end_job(next.emplace(subject), job_state::completed, now_ms);
+    next->final_counts = counts_by_stage(survey);
+  } else if (is_stage_queued && !is_in_last_stage(subject)
+             && has_stage_succeeded(subject, survey.stages()[subject.stage])) {
+    ++next.emplace(subject).stage;
+  } else if (!subject.must_announce && !is_rolling_out(subject, now_ms)) {
+    next.emplace(subject).must_announce = true;
+  }
+  return next;
+}
+
+base::result<void> pause_job(job& subject) {
+  if (subject.has_ended())
+    return ended_job_conflict(subject);
+  subject.state = job_state::paused;
+  subject.must_announce = true;
+  return {};
+}
+
+base::result<void> resume_job(job& subject) {
+  if (subject.has_ended())
+    return ended_job_conflict(subject);
+  subject.state = job_state::running;
+  return {};
+}
+
+base::result<void> advance_job(job& subject, std::uint16_t from) {
+  if (subject.has_ended())
+    return ended_job_conflict(subject);
+  if (subject.stage != from)
+    return job_conflict(subject,
+                        "is in stage " + std::to_string(subject.stage + 1)
+                          + ", and not in stage " + std::to_string(from + 1));
+  if (is_in_last_stage(subject))
+    return job_conflict(subject, "is in its last stage already");
+  ++subject.stage;
+  return {};
+}
+
+base::result<void> cancel_job(job& subject, bool also_running,
+                              std::int64_t now_ms) {
+  if (subject.state == job_state::completed)
+    return ended_job_conflict(subject);
+  if (!subject.has_ended())
+    end_job(subject, job_state::canceled, now_ms);
+  subject.cancels_running = subject.cancels_running || also_running;
+  subject.has_alarm = false;
+  return {};
+}
+
+base::result<void> delete_job(job& subject) {
+  if (!subject.has_ended())
+    return job_conflict(subject, "is " + std::string{name_of(subject.state)}
+                                   + "; cancel it before you delete it");
+  subject.is_deleted = true;
+  subject.has_alarm = false;
+  return {};
+}
+
+} // namespace troupe::devices

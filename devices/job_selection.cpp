@@ -1,0 +1,89 @@
+#include "devices/job_selection.hpp"
+
+#include "base/secrets.hpp"
+#include "devices/row_keys.hpp"
+#include "protocol/hash.hpp"
+
+#include <algorithm>
+
+namespace troupe::devices {
+
+namespace {
+
+std::vector<std::string> sorted_subtrees(const std::vector<std::string>& roots,
+                                         const subtree_lookup& subtree_of) {
+  std::vector<std::string> groups;
+  for (const auto& root : roots) {
+    const auto below = subtree_of(root);
+    groups.insert(groups.end(), below.begin(), below.end());
+  }
+  std::sort(groups.begin(), groups.end());
+  groups.erase(std::unique(groups.begin(), groups.end()), groups.end());
+  return groups;
+}
+
+bool has_group(const std::vector<std::string>& sorted, const std::string& id) {
+  return std::binary_search(sorted.begin(), sorted.end(), id);
+}
+
+} // namespace
+
+job_cursor job_cursor::parse(std::string_view text) {
+  const auto take_number = [&]() -> std::optional<std::uint32_t> {
+    const auto end = text.find(' ');
+    if (end == std::string_view::npos)
+      return std::nullopt;
+    const auto number = base::to_number(text.substr(0, end));
+    text.remove_prefix(end + 1);
+    return number;
+  };
+  const auto stage_number = take_number();
+  const auto names_done = take_number();
+  if (!stage_number || !names_done)
+    return {};
+  return {static_cast<std::uint16_t>(*stage_number), *names_done,
+          std::string{text}};
+}
+
+std::string job_cursor::text() const {
+  return std::to_string(stage) + ' ' + std::to_string(listed) + ' ' + after;
+}
+
+std::uint32_t rollout_rank(std::string_view job_id, std::string_view name) {
+  const auto key = std::string{job_id}.append(1, '/').append(name);
+  return static_cast<std::uint32_t>(protocol::hash64(key) % whole_share);
+}
+
+stage_selection::stage_selection(const job& subject, std::uint16_t stage,
+                                 const subtree_lookup& subtree_of)
+  : job_(subject),
+    stage_(subject.stages.at(stage)),
+    stage_groups_(sorted_subtrees(stage_.groups, subtree_of)) {
+  const auto& target = job_.target;
+  if (target.group.empty() && target.kind.empty())
+    return;
+  if (!target.group.empty())
+    target_groups_ = sorted_subtrees({target.group}, subtree_of);
+  if (target.group.empty() && stage_.groups.empty()) {
+    prefixes_.push_back(row_prefix(row_kind::kind_index, target.kind));
+    return;
+  }
+  for (const auto& id : stage_.groups.empty() ? target_groups_ : stage_groups_)
+    if (target.group.empty() || has_group(target_groups_, id))
+      prefixes_.push_back(row_prefix(row_kind::group_index, id));
+}
+
+bool stage_selection::includes(const device& candidate, bool is_listed) const {
+  const auto& settings = candidate.settings;
+  const auto& target = job_.target;
+  const bool is_targeted =
+    is_listed
+    || (settings.enabled
+        && (target.kind.empty() || settings.kind == target.kind)
+        && (target.group.empty() || has_group(target_groups_, settings.group)));
+  return is_targeted && (job_.tenant.empty() || settings.tenant == job_.tenant)
+         && (stage_.groups.empty() || has_group(stage_groups_, settings.group))
+         && rollout_rank(job_.id, candidate.name) < stage_.share;
+}
+
+} // namespace troupe::devices

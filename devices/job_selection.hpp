@@ -1,0 +1,62 @@
+#pragma once
+// Decides which devices belong to a stage of a job, and where a shard goes on.
+
+#include "devices/job.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::devices {
+
+/// How far one shard has queued a job. For each stage, it goes through the
+/// target's list of names, and then through an index.
+struct job_cursor {
+  std::uint16_t stage = 0;  ///< All earlier stages are completely queued.
+  std::uint32_t listed = 0; ///< the names of the list that are done
+  std::string after{};      ///< the position in the index
+
+  /// An empty or malformed text is the beginning.
+  static job_cursor parse(std::string_view text);
+  std::string text() const;
+  job_cursor next_stage() const {
+    return {static_cast<std::uint16_t>(stage + 1)};
+  }
+
+  friend bool operator==(const job_cursor&, const job_cursor&) = default;
+};
+
+/// A number below `whole_share`. A stage has the devices with a rank below its
+/// share, so the result must never change.
+std::uint32_t rollout_rank(std::string_view job_id, std::string_view name);
+
+/// Returns the IDs of a group and of all groups below it.
+using subtree_lookup =
+  std::function<std::vector<std::string>(const std::string& id)>;
+
+/// The devices of one stage. It borrows the job.
+class stage_selection {
+public:
+  stage_selection(const job& subject, std::uint16_t stage,
+                  const subtree_lookup& subtree_of);
+
+  /// The index ranges that have all devices of the stage besides the listed
+  /// ones. Empty means that there are no such devices.
+  const std::vector<std::string>& prefixes() const noexcept {
+    return prefixes_;
+  }
+  /// @param is_listed  the target names the device.
+  bool includes(const device& candidate, bool is_listed) const;
+
+private:
+  const job& job_;
+  const job_stage& stage_;
+  // Both are sorted.
+  std::vector<std::string> target_groups_;
+  std::vector<std::string> stage_groups_;
+  std::vector<std::string> prefixes_;
+};
+
+} // namespace troupe::devices

@@ -1,0 +1,312 @@
+#!/usr/bin/env python3
+"""Jobs on a running broker: the HTTP API, `troupe ctl`, and the topics of devices."""
+
+import json
+import signal
+import time
+import unittest
+from typing import Any
+
+from tests.support.api import Api, administrator
+from tests.support.api_access import api_with_key
+from tests.support.broker import Broker
+from tests.support.devices import Device, Document, Registry, thing_topic
+from tests.support.tiers import long_tier
+from tests.support.waiting import eventually
+
+SETTINGS = ("shards.count=2", "devices.request_rate=infinity")
+
+
+def window_from(start_hours: int, end_hours: int) -> str:
+    """A window whose ends are so many hours from now."""
+    start, end = (time.strftime("%H:%M", time.gmtime(time.time() + 3_600 * hours))
+                  for hours in (start_hours, end_hours))
+    return f"{start}-{end}+00:00"
+
+
+class Jobs(unittest.TestCase):
+    settings: tuple[str, ...] = ()
+
+    def setUp(self) -> None:
+        self.broker = self.enterContext(Broker(*SETTINGS, *self.settings, http=True))
+        self.key = administrator(self.broker)
+        self.api = self.enterContext(Api(self.broker, self.key))
+        self.registry = Registry(self.api)
+
+    def device(self, name: str, **fields: Any) -> Device:
+        self.registry.device(name, **fields)
+        return self.enterContext(self.registry.connect(self.broker.port, name))
+
+    def create(self, job_id: str = "fw", status: int = 201, **fields: Any) -> Document:
+        return self.api.post("/jobs", {"id": job_id, "target": {"kind": "atm"},
+                                       "document": {"operation": "install"}, **fields}, status)
+
+    def wait_for(self, job_id: str = "fw", **expected: Any) -> Document:
+        """Waits until the job's fields or counts have these values, and returns the job."""
+        def matching() -> Document | None:
+            job = self.api.get(f"/jobs/{job_id}")
+            return job if expected.items() <= {**job, **job["counts"]}.items() else None
+        return eventually(matching, lambda: self.api.get(f"/jobs/{job_id}"))
+
+    def statuses(self, query: str = "") -> dict[str, str]:
+        rows = self.api.get(f"/jobs/fw/executions{query}")["data"]
+        return {row["device"]: row["status"] for row in rows}
+
+    def alarms(self) -> list[str]:
+        return [alarm["name"] for alarm in self.api.get("/alarms?activated=true")["data"]]
+
+
+class Rollout(Jobs):
+    def test_a_job_goes_through_its_stages_and_reaches_only_its_target(self) -> None:
+        pilot = self.device("pilot", group="east/city/outlet-17")
+        self.registry.device("away", group="east/city/outlet-2")
+        self.registry.device("deleted", group="east/city/outlet-2")
+        self.registry.device("listed", group="west/outlet-17")
+        self.registry.device("western", group="west/outlet-17")
+        self.registry.device("screen", kind="screen", group="east/city/outlet-17")
+        self.registry.device("disabled", group="east/city/outlet-17", enabled=False)
+        document = {"operation": "install", "gain": 0.3, "serial": 2 ** 63 + 1, "none": None}
+        job = self.create(target={"group": "east", "kind": "atm", "devices": ["listed", "away"]},
+                          stages=[{"groups": ["outlet-17"]}, {"percent": 100}], document=document)
+        self.assertEqual(("running", 1, document), (job["status"], job["stage"], job["document"]))
+        self.assertEqual(["east/city/outlet-17"], job["stages"][0]["groups"])
+
+        self.assertEqual(document, pilot.next_on("jobs/notify-next")["execution"]["jobDocument"])
+        self.assertEqual("fw", pilot.next_on("jobs/notify")["jobs"]["QUEUED"][0]["jobId"])
+        self.assertEqual("IN_PROGRESS", pilot.accepted("jobs/start-next")["execution"]["status"])
+        self.assertEqual({"pilot": "IN_PROGRESS"}, self.statuses())
+        pilot.accepted("jobs/fw/update", {"status": "SUCCEEDED", "expectedVersion": 2})
+        self.assertEqual("InvalidStateTransition",
+                         pilot.rejected("jobs/fw/update", {"status": "FAILED"})["code"])
+
+        self.wait_for(stage=2, queued=3)
+        self.api.delete("/devices/deleted")
+        for name, status in (("away", "SUCCEEDED"), ("listed", "REJECTED")):
+            with self.registry.connect(self.broker.port, name) as device:
+                self.assertEqual("fw", device.accepted("jobs/$next/get")["execution"]["jobId"])
+                device.accepted("jobs/fw/update", {"status": status})
+        job = self.wait_for(status="completed", total=4, succeeded=2, rejected=1, removed=1)
+        self.assertEqual([1, 3], [stage["counts"]["total"] for stage in job["stages"]])
+        self.assertEqual({"listed": "REJECTED", "deleted": "REMOVED"},
+                         self.statuses("?status=REJECTED&status=REMOVED"))
+        first = self.api.get("/jobs/fw/executions?limit=3")
+        rest = self.api.get(f"/jobs/fw/executions?cursor={first['meta']['cursor']}")
+        self.assertEqual(["away", "pilot", "listed", "deleted"],
+                         [row["device"] for row in first["data"] + rest["data"]])
+        self.assertFalse(rest["meta"]["hasnext"])
+        row, = self.api.get("/devices/away/jobs")["data"]
+        self.assertEqual(("fw", 2, 1), (row["job_id"], row["stage"], row["execution_number"]))
+        self.api.post("/jobs/fw/cancel", status=409)
+
+    def test_failures_abort_a_job_and_raise_an_alarm(self) -> None:
+        failing, working, waiting = (self.device(name) for name in ("a", "b", "c"))
+        self.registry.device("later", group="east/outlet-2")
+        self.create(stages=[{"groups": ["east/outlet-1"]}, {"percent": 100}],
+                    abort={"failed_percent": 50, "min_ended": 1})
+        for device in (failing, working, waiting):
+            self.assertIn("execution", device.next_on("jobs/notify-next"))
+        working.accepted("jobs/start-next")
+        failing.accepted("jobs/fw/update", {"status": "FAILED", "statusDetails": {"why": "crc"}})
+
+        self.assertNotIn("execution", waiting.next_on("jobs/notify-next"))
+        job = self.wait_for(status="aborted", stage=1)
+        self.assertEqual("1 of 1 ended executions have failed", job["reason"])
+        self.assertEqual({"a": "FAILED", "b": "IN_PROGRESS", "c": "CANCELED"}, self.statuses())
+        working.accepted("jobs/fw/update", {"status": "SUCCEEDED"})
+        self.assertIn("job_aborted:fw", self.alarms())
+        self.assertEqual(1, self.broker.metric("troupe_devices_jobs_aborted(?:_total)?"))
+        self.assertIn("crc", self.broker.ctl("job", "executions", "fw", "--status=FAILED").stdout)
+
+        with api_with_key(self.broker, "viewer", "--role", "viewer") as viewer:
+            self.assertNotIn("document", viewer.get("/jobs/fw"))
+            for path in ("/jobs/fw/executions", "/devices/a/jobs"):
+                self.assertNotIn("crc", json.dumps(viewer.get(path)))
+
+        self.api.delete("/jobs/fw")
+        self.api.get("/jobs/fw", 404)
+        eventually(lambda: "job_aborted:fw" not in self.alarms())
+        eventually(lambda: not self.api.get("/devices/a/jobs")["data"])
+
+    def test_operators_pause_resume_advance_and_cancel_with_ctl(self) -> None:
+        device = self.device("pilot")
+        self.registry.device("later", group="east/outlet-2")
+        path = self.broker.directory / "job.json"
+        path.write_text(json.dumps({
+            "id": "fw", "target": {"group": "east"}, "document": {}, "advance_percent": None,
+            "stages": [{"groups": ["outlet-1"]}, {"percent": 100}]}))
+        self.assertIn("advance: by hand", self.broker.ctl("job", "create", path).stdout)
+        device.next_on("jobs/notify-next")
+        self.assertEqual("paused", self.broker.ask("job", "pause", "fw")["status"])
+        self.assertNotIn("execution", device.accepted("jobs/start-next"))
+        paused, = self.broker.ask("job", "list", "--status=paused")
+        self.assertEqual("fw", paused["id"])
+        self.assertEqual([], self.api.get("/jobs?status=running")["data"])
+        self.assertIn("cancel it", self.broker.ctl("job", "delete", "fw").stderr)
+
+        self.broker.ask("job", "resume", "fw")
+        self.assertEqual("fw", device.next_on("jobs/notify-next")["execution"]["jobId"])
+        device.accepted("jobs/start-next")
+        self.assertEqual(2, self.broker.ask("job", "advance", "fw", "--stage", "1")["stage"])
+        self.api.post("/jobs/fw/advance?stage=1", status=409)
+        self.wait_for(queued=1, in_progress=1)
+        self.broker.ask("job", "cancel", "fw", "--force")
+        self.assertNotIn("execution", device.next_on("jobs/notify-next"))
+        self.wait_for(status="canceled", canceled=2)
+        self.assertRegex(self.broker.ctl("job", "list").stdout, r"fw +canceled .* 2 of 2")
+
+
+class Input(Jobs):
+    settings = ("devices.max_open_jobs=1",)
+
+    def test_an_invalid_job_is_refused_with_the_reason(self) -> None:
+        self.registry.device("atm-1", group="east/outlet-1")
+        self.registry.group("west/outlet-1")
+        east = {"group": "east"}
+        for fields, words in (
+                ({"id": "a/b"}, "id has to be"),
+                ({"target": {}}, "target has to be"),
+                ({"target": {"kind": "unknown"}}, "unknown"),
+                ({"target": {"group": "north"}}, "north"),
+                ({"target": {"devices": ["atm-1", "atm-2"]}}, '"atm-2"'),
+                ({"target": {"devices": ["a b"]}}, '"a b"'),
+                ({"namespace": "nobody"}, "no tenant"),
+                ({"document": []}, "document has to be"),
+                ({"document": {"a": "x" * 32_768}}, "at most 32768 bytes"),
+                ({"document": {"url": "${file:missing}"}}, '"missing"'),
+                ({"stages": [{}]}, "stages[0] has to be"),
+                ({"stages": [{"percent": 50}, {"percent": 10}]}, "cumulative"),
+                ({"stages": [{"percent": 101}]}, "stages[0].percent"),
+                ({"stages": [{"groups": ["outlet-1"]}]}, "several groups"),
+                ({"target": east, "stages": [{"groups": ["west"]}]}, "outside"),
+                ({"window": "22:00-05:00"}, "offset from UTC"),
+                ({"abort": {"failed_percent": 0}}, "abort.failed_percent"),
+                ({"timeout": "soon"}, "timeout has to be")):
+            self.assertIn(words, self.create(status=400, **fields)["message"], fields)
+        path = self.broker.directory / "job.json"
+        for text, words in (("{", "not valid JSON"), ('{"stage":1}', "there is no field stage")):
+            path.write_text(text)
+            refused = self.broker.ctl("job", "create", path)
+            self.assertNotEqual(0, refused.returncode)
+            self.assertIn(words, refused.stderr)
+        self.assertEqual([], self.api.get("/jobs")["data"])
+
+        self.registry.kind("screen")
+        job = self.create(target={"kind": "screen", "group": "west", "devices": ["atm-1"]},
+                          per_minute="60", timeout="30m", retries=1, advance_percent=90.5)
+        self.assertEqual((60, "30m", 1, 1), tuple(
+            job[key] for key in ("per_minute", "timeout", "retries", "version")))
+        self.api.delete("/device_kinds/screen", 409)
+        self.assertIn("devices.max_open_jobs", self.create("second", 400)["message"])
+        self.create(status=409)
+        job = self.api.put("/jobs/fw", {"version": 1, "per_minute": None, "description": "new"})
+        self.assertEqual((None, "new", 90.5, 2), tuple(
+            job[key] for key in ("per_minute", "description", "advance_percent", "version")))
+        self.api.put("/jobs/fw", {"version": 1, "description": "stale"}, 409)
+        self.assertEqual(5, self.broker.ask("job", "set", "fw", '{"per_minute":5}')["per_minute"])
+        self.api.get("/jobs/fw/executions?cursor=x", 400)
+        self.api.get("/devices/unknown/jobs", 404)
+
+
+@long_tier
+class Timing(Jobs):
+    def test_a_timeout_is_retried_and_then_final(self) -> None:
+        device = self.device("slow")
+        self.create(timeout="1s", retries=1)
+        for number in (1, 2):
+            execution = device.next_on("jobs/notify-next")["execution"]
+            self.assertEqual(number, execution["executionNumber"])
+            device.accepted("jobs/start-next")
+        self.wait_for(status="completed", total=1, timed_out=1, retrying=0)
+        row, = self.api.get("/jobs/fw/executions")["data"]
+        self.assertEqual(["TIMED_OUT"], [x["status"] for x in row["failed_attempts"]])
+
+    def test_devices_that_never_return_from_a_timeout_abort_the_job(self) -> None:
+        device = self.device("broken")
+        self.create(timeout="1s", retries=1, abort={"failed_percent": 100})
+        device.next_on("jobs/notify-next")
+        device.accepted("jobs/start-next")
+        self.wait_for(status="aborted", canceled=1)
+        eventually(lambda: "job_aborted:fw" in self.alarms())
+        self.assertEqual("aborted", self.api.post("/jobs/fw/cancel")["status"])
+        eventually(lambda: "job_aborted:fw" not in self.alarms())
+
+    def test_executions_are_queued_and_started_only_within_the_window(self) -> None:
+        device = self.device("atm-1")
+        self.create(window=window_from(2, 3))
+        self.create("marker")  # The driver has seen the first job when it queues this one.
+        self.assertEqual("marker", device.next_on("jobs/notify-next")["execution"]["jobId"])
+        device.accepted("jobs/marker/update", {"status": "SUCCEEDED"})
+        self.assertNotIn("execution", device.next_on("jobs/notify-next"))
+        self.wait_for("marker", status="completed")
+        self.assertEqual({}, self.statuses())
+        for _ in range(2):  # It is first queued, and then announced again.
+            self.api.put("/jobs/fw", {"window": window_from(-1, 1)})
+            self.assertEqual("fw", device.next_on("jobs/notify-next")["execution"]["jobId"])
+            self.api.put("/jobs/fw", {"window": window_from(2, 3)})
+            self.assertNotIn("execution", device.accepted("jobs/start-next"))
+
+    def test_the_rate_holds_and_a_restart_queues_nothing_twice(self) -> None:
+        secret = self.registry.device("atm-0")
+        rows = "".join(f"atm-{i},atm,east/outlet-{i % 7}\n" for i in range(1, 2_500))
+        self.api.post("/devices/import", f"name,kind,group\n{rows}".encode())
+        with self.registry.connect(self.broker.port, "atm-0", clean=False, expiry=3_600):
+            pass
+        self.registry.wait_for_status("atm-0", "offline")
+        began = time.monotonic()
+        self.create(per_minute=1_200, stages=[{"percent": 10}, {"percent": 100}],
+                    advance_percent=0)
+        eventually(lambda: self.api.get("/jobs/fw")["counts"]["total"] >= 60)
+        total = self.api.get("/jobs/fw")["counts"]["total"]
+        self.assertLessEqual(total, 20 * (time.monotonic() - began) + 41)
+
+        self.broker.end(signal.SIGKILL)
+        self.broker = self.enterContext(Broker(*SETTINGS, data_dir=self.broker.data_dir, http=True))
+        self.api = self.enterContext(Api(self.broker, self.key))
+        self.api.put("/jobs/fw", {"per_minute": None})
+        job = self.wait_for(stage=2, total=2_500, queued=2_500)
+        self.assertAlmostEqual(250, job["stages"][0]["counts"]["total"], delta=75)
+        executions = self.api.get("/jobs/fw/executions?limit=10000")["data"]
+        self.assertEqual(2_500, len({row["device"] for row in executions}))
+        with Device(self.broker.port, "atm-0") as device:
+            device.log_in(secret, clean=False, expiry=3_600).accepted("jobs/get")
+            topics = [topic for topic, _ in device.inbox]
+            self.assertEqual(1, topics.count(thing_topic("atm-0", "jobs/notify-next")))
+
+        self.api.post("/jobs/fw/cancel")
+        self.wait_for(canceled=2_500)
+        self.api.delete("/jobs/fw")
+        again = {"id": "fw", "target": {"devices": ["atm-1"]}, "document": {}}
+        eventually(lambda: self.api.ask("POST", "/jobs", again)[0] == 201)
+        self.wait_for(total=1, queued=1)
+
+
+@long_tier
+class Deletion(Jobs):
+    settings = ("devices.job_retention=1s",)
+
+    def test_ended_jobs_are_deleted_after_the_retention(self) -> None:
+        self.registry.device("atm-1")
+        self.create("open")
+        self.create("ended")
+        self.wait_for("ended", queued=1)
+        self.api.post("/jobs/ended/cancel")
+        eventually(lambda: self.api.ask("GET", "/jobs/ended")[0] == 404)
+        eventually(lambda: ["open"] == [
+            row["job_id"] for row in self.api.get("/devices/atm-1/jobs")["data"]])
+
+    def test_a_tenants_job_reaches_only_its_devices_and_goes_with_the_tenant(self) -> None:
+        self.api.post("/mt/ns/north", status=204)
+        self.registry.group("north/outlet", namespace="north")
+        self.registry.device("northern", group="north/outlet")
+        self.registry.device("foreign")
+        self.create(namespace="north")
+        self.create("marker")
+        self.wait_for("marker", queued=2)
+        self.wait_for(queued=1)
+        self.assertEqual({"northern": "QUEUED"}, self.statuses())
+        self.api.delete("/mt/ns/north")
+        self.assertEqual(["marker"], [job["id"] for job in self.api.get("/jobs")["data"]])
+
+
+if __name__ == "__main__":
+    unittest.main()
