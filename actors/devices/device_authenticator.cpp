@@ -15,6 +15,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <stdexcept>
 
 namespace troupe::actors {
 
@@ -88,15 +89,7 @@ public:
     if (!devices::is_device_name(device))
       return check_certificate_name(login);
     find_device(node_, device, [this, login](const device_lookup& found) {
-      if (!found)
-        finish(login, login_answer::failed(found.error().message));
-      else if (*found)
-        verify(login, **found);
-      else if (enroll(*login.shown))
-        finish(login, login_answer::denied(
-                        "the device is enrolled, and has to be enabled"));
-      else
-        check_certificate_name(login);
+      decide(login, found);
     });
   }
 
@@ -112,6 +105,22 @@ private:
                              ? devices::counter::logins
                              : devices::counter::logins_refused);
     login.then(std::move(answer));
+  }
+
+  /// OpenSSL throws if it lacks an algorithm, and an exception on the shard's
+  /// reactor would end the process.
+  void decide(const attempt& login, const device_lookup& found) try {
+    if (!found)
+      finish(login, login_answer::failed(found.error().message));
+    else if (*found)
+      verify(login, **found);
+    else if (enroll(*login.shown))
+      finish(login, login_answer::denied(
+                      "the device is enrolled, and has to be enabled"));
+    else
+      check_certificate_name(login);
+  } catch (const std::runtime_error& failure) {
+    finish(login, login_answer::failed(failure.what()));
   }
 
   void verify(const attempt& login, const devices::device& known) {

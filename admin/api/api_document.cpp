@@ -169,6 +169,12 @@ json::array parameters_of(const api_call& x) {
   for (const auto& one : x.parameters) {
     if (one.old)
       continue;
+    if (const auto place = std::find(places.begin(), places.end(), one.name);
+        place != places.end()) {
+      made[static_cast<std::size_t>(place - places.begin())]
+        .as_object()["description"] = one.help;
+      continue;
+    }
     auto schema =
       schema_of(one.at_most(std::min(one.items_max, query_items_max)),
                 direction::request);

@@ -170,6 +170,19 @@ json::object view_after_write(actors::shared_state& node, devices::device row) {
   return device_view(node.devices->catalog, row);
 }
 
+/// A session never passes to another tenant, so it would lock the name.
+void discard_session(actors::node& node, const std::string& name,
+                     const std::string& tenant) {
+  if (actors::operations{node, tenant}.discard_session(name)
+      == actors::operations::outcome::late)
+    node.shared().log(
+      {.level = actors::log_level::warning,
+       .cause = "devices.session",
+       .text = "the session of this deleted or moved device may remain; end it "
+               "with troupe ctl clients disconnect --discard",
+       .client = name});
+}
+
 using editor = std::function<base::result<void>(device_settings&)>;
 
 /// Reads, edits and writes a device, again if another change comes between.
@@ -194,9 +207,8 @@ base::result<devices::device> edit(actors::node& node, const std::string& name,
     if (*written != devices::outcome::done
         && *written != devices::outcome::unchanged)
       continue;
-    // A session never passes to another tenant, and would lock the name.
     if (row->settings.tenant != old_tenant)
-      actors::operations{node, old_tenant}.discard_session(name);
+      discard_session(node, name, old_tenant);
     return row;
   }
   return overtaken(name);
@@ -286,8 +298,7 @@ operation_result delete_device::run(const operation_context& context) const {
       return deleted.error();
     if (*deleted != devices::outcome::done)
       continue;
-    actors::operations{context.node, row->settings.tenant}.discard_session(
-      name);
+    device_steps::discard_session(context.node, name, row->settings.tenant);
     return json::value{{"name", name}, {"deleted", true}};
   }
   return device_steps::overtaken(name);
