@@ -8,6 +8,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace troupe::shard {
@@ -160,6 +161,11 @@ struct session_user {
 };
 /// Null: not known; the session is of whoever resumes it first.
 using session_user_ptr = std::shared_ptr<const session_user>;
+/// @param tenant  empty: none, which includes a user that is not known.
+inline bool belongs_to(const session_user_ptr& user,
+                       std::string_view tenant) noexcept {
+  return user == nullptr ? tenant.empty() : user->tenant == tenant;
+}
 
 /// Time that has not come and never will.
 inline constexpr time_point never = time_point::max();

@@ -264,14 +264,17 @@ void effect_runner::device_replied(client_ref who, devices::reply&& reply) {
     answer(who, std::make_shared<devices::reply>(std::move(reply)));
 }
 
-void effect_runner::revoke(client_ref who, const std::string& client_id) {
-  if (!replica_.clustered() && replica_.is_replaying())
-    return; // The connections of an earlier run have other addresses now.
-  const auto owner = who ? who : claims_.owner_of(client_id);
-  if (!owner)
+void effect_runner::revoke(client_ref who) {
+  // The connections of an earlier run have other addresses now.
+  if (!who || (!replica_.clustered() && replica_.is_replaying()))
     return;
   count_for_devices(devices::counter::disconnected);
-  answer(owner, device_revoked);
+  answer(who, device_revoked);
+}
+
+void effect_runner::revoke_owner(const std::string& client_id,
+                                 const std::string& tenant) {
+  revoke(claims_.owner_in_tenant(client_id, tenant));
 }
 
 void effect_runner::count_for_devices(devices::counter which) {

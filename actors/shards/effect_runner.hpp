@@ -87,7 +87,9 @@ private:
   void record_put(std::uint32_t token, bool done,
                   std::uint64_t revision) override;
   void device_replied(client_ref who, devices::reply&& reply) override;
-  void revoke(client_ref who, const std::string& client_id) override;
+  void revoke(client_ref who) override;
+  void revoke_owner(const std::string& client_id,
+                    const std::string& tenant) override;
   void count_for_devices(devices::counter which) override;
   void read(shard::disk_wants&& what) override;
   void propose_next(shard::command&& what) override;

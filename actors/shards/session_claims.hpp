@@ -31,6 +31,11 @@ public:
 
   /// The client of this node that owns the session, or an empty reference.
   client_ref owner_of(const std::string& client_id) const;
+  /// Likewise on a single node, unless the owner belongs to another tenant.
+  client_ref owner_in_tenant(const std::string& client_id,
+                             const std::string& tenant) const {
+    return registry_.owner_in_tenant(client_id, tenant);
+  }
   /// Whether a claim waits for its row.
   bool has_waiting() const noexcept { return !awaiting_rows_.empty(); }
 

@@ -99,7 +99,7 @@ void device_registry::update(const devices::device& before,
   ++after.version;
   if (invalidates_logins(before.settings, settings)) {
     after.login_version = ++rows_.change_totals().last_number;
-    disconnect(after.name);
+    disconnect(before);
   }
   if (before.settings.tenant != settings.tenant) {
     // The new tenant must not see the documents of the old one's jobs.
@@ -121,7 +121,7 @@ device_registry::apply(const devices::device_deletion& deletion,
       || (deletion.expected_version != 0
           && device->version != deletion.expected_version))
     return devices::outcome::conflict;
-  disconnect(device->name);
+  disconnect(*device);
   executions_.remove_all(*device, now);
   shadows_.erase_all(*device);
   table_.replace(&*device, nullptr);
@@ -130,12 +130,15 @@ device_registry::apply(const devices::device_deletion& deletion,
   return devices::outcome::done;
 }
 
-void device_registry::disconnect(const std::string& name) {
+void device_registry::disconnect(const devices::device& subject) {
+  // A tenant can register the name of another tenant's connected client.
+  const auto& tenant = subject.settings.tenant;
   if (!context_.options.in_cluster)
-    context_.effects.revoke({}, name);
-  else if (const auto* session = sessions_.find(name);
-           session != nullptr && session->owner)
-    context_.effects.revoke(session->owner, {});
+    context_.effects.revoke_owner(subject.name, tenant);
+  else if (const auto* session = sessions_.find(subject.name);
+           session != nullptr && session->owner
+           && belongs_to(session->user, tenant))
+    context_.effects.revoke(session->owner);
 }
 
 } // namespace troupe::shard

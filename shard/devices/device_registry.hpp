@@ -38,7 +38,7 @@ private:
   void create(const devices::device_write& write, time_point now);
   void update(const devices::device& before,
               const devices::device_settings& settings, time_point now);
-  void disconnect(const std::string& name);
+  void disconnect(const devices::device& subject);
 
   shard_context& context_;
   device_rows& rows_;

@@ -34,8 +34,8 @@ bool presence_tracker::report(const devices::presence_change& change,
     before && before->login_version == change.login_version;
   if (change.online && !is_current_login) {
     // The device was changed between the login and the claim of its session.
-    context_.effects.revoke(connection_at(change.connection, context_.proposer),
-                            {});
+    context_.effects.revoke(
+      connection_at(change.connection, context_.proposer));
     return false;
   }
   if (!before || is_outdated(change, before->presence))

@@ -158,8 +158,11 @@ public:
   /// To whoever waits for a `device_command`.
   virtual void device_replied(client_ref who, devices::reply&& reply) = 0;
   /// The login of a device's connection is no longer valid.
-  /// @param who  if it is nobody, the owner of `client_id` on a single node.
-  virtual void revoke(client_ref who, const std::string& client_id) = 0;
+  virtual void revoke(client_ref who) = 0;
+  /// Likewise for the owner of a session on a single node, where the rows do
+  /// not name it. A client of another tenant is left alone.
+  virtual void revoke_owner(const std::string& client_id,
+                            const std::string& tenant) = 0;
   virtual void count_for_devices(devices::counter which) = 0;
 
   /// Asks the disk; `shard_state_machine::answer` gets what it has.

@@ -49,7 +49,8 @@ public:
   void record_changed(const std::string&, const shared_record*) override {}
   void record_put(std::uint32_t, bool, std::uint64_t) override {}
   void device_replied(client_ref, devices::reply&&) override {}
-  void revoke(client_ref, const std::string&) override {}
+  void revoke(client_ref) override {}
+  void revoke_owner(const std::string&, const std::string&) override {}
   void count_for_devices(devices::counter) override {}
   void read(disk_wants&&) override {}
   void propose_next(command&&) override {}

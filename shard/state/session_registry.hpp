@@ -55,6 +55,14 @@ public:
     const auto at = owners_.find(client_id);
     return at == owners_.end() ? client_ref{} : at->second.who;
   }
+  /// Likewise, but nobody if the owner belongs to another tenant.
+  client_ref owner_in_tenant(std::string_view client_id,
+                             std::string_view tenant) const {
+    const auto at = owners_.find(client_id);
+    return at != owners_.end() && belongs_to(at->second.user, tenant)
+             ? at->second.who
+             : client_ref{};
+  }
   std::size_t size() const noexcept { return owners_.size(); }
 
 private:

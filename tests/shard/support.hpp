@@ -300,8 +300,9 @@ public:
   void device_replied(shard::client_ref, devices::reply&& reply) override {
     device_replies.push_back(std::move(reply));
   }
-  void revoke(shard::client_ref who, const std::string& client_id) override {
-    write("revoke ", who ? std::to_string(who.slot) : client_id);
+  void revoke(shard::client_ref who) override { write("revoke ", who.slot); }
+  void revoke_owner(const std::string& client_id, const std::string&) override {
+    write("revoke ", client_id);
   }
   void count_for_devices(devices::counter) override {}
   void read(shard::disk_wants&& what) override { on_read(std::move(what)); }
