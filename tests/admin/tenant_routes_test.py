@@ -112,6 +112,9 @@ OTHERS = {"POST /jobs", "GET /api_key_scopes", "GET /whoami", "GET /mt/managed_n
 #: The routes that `test_devices_and_groups_stay_within_the_tenant` calls.
 OTHERS |= {"GET /device_kinds/{name}", "POST /device_groups", "POST /devices",
            "POST /devices/{name}/credentials", "DELETE /devices/{name}/credentials/{id}"}
+#: The routes that `test_lists_and_imports_of_devices_stay_within_the_tenant` calls.
+OTHERS |= {"GET /devices", "GET /device_counts", "GET /devices/export", "POST /devices/import",
+           "GET /device_imports", "GET /device_imports/{id}", "DELETE /device_imports/{id}"}
 
 
 class TenantRoutes(unittest.TestCase):
@@ -243,6 +246,25 @@ class TenantRoutes(unittest.TestCase):
             self.assert_shows_nothing_foreign(answer, route)
             self.assertNotIn('"topic": "own/', json.dumps(answer), route)
         self.assertEqual(before, self.foreign_state())
+
+    def test_lists_and_imports_of_devices_stay_within_the_tenant(self) -> None:
+        self.create_devices()
+        foreign = [self.root.post(f"/devices/import?namespace={owner}", b"name,kind\nrival,none")
+                   for owner in ("rival", "")]
+        before = self.foreign_state()
+        rows = "".join(f"{x}-device,atm,own-group\nown-{x},atm,{x}-group\n" for x in FOREIGN)
+        own = self.key.post("/devices/import", f"name,kind,group\n{rows}".encode())
+        self.assertEqual((4, 4), (own["rows"], own["failed"]))
+        self.assertEqual(before, self.foreign_state())
+        for path in ("/devices", "/devices/export", "/device_counts", "/device_imports"):
+            with response_of(self.key, "GET", path) as response:
+                text = response.read().decode()
+            self.assertIn("own", text, path)
+            self.assert_shows_nothing_foreign(text, path)
+        for method, status in (("GET", 200), ("DELETE", 204)):
+            self.key.expect(status, method, f"/device_imports/{own['id']}")
+            for report in foreign:
+                self.key.expect(404, method, f"/device_imports/{report['id']}")
 
     def test_devices_and_groups_stay_within_the_tenant(self) -> None:
         self.create_devices()

@@ -1,0 +1,351 @@
+#!/usr/bin/env python3
+"""Imports, exports, lists, searches and counts of devices, over the API and with `troupe ctl`."""
+
+import base64
+import csv
+import hashlib
+import io
+import json
+import unittest
+import urllib.parse
+from typing import Any
+
+from tests.support.api import Api, administrator
+from tests.support.api_access import api_with_key, response_of
+from tests.support.broker import Broker
+from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
+from tests.support.devices import Device, Registry
+from tests.support.tiers import long_tier
+from tests.support.waiting import eventually, wait_until
+
+OUTCOMES = ("created", "updated", "unchanged", "failed", "groups_created")
+BAD_PASSWORD = 0x86
+
+
+def fleet(size: int) -> str:
+    """ATMs and screens in two branches with three outlets each."""
+    return "name,kind,group,secret,attr.floor\n" + "".join(
+        f"d{i:06},{'screen' if i % 5 == 0 else 'atm'},{'west' if i % 2 else 'east'}/o{i % 3},"
+        f"secret-{i},{i % 10}\n" for i in range(size))
+
+
+def outcomes_of(report: dict[str, Any]) -> dict[str, int]:
+    return {key: report[key] for key in OUTCOMES if report[key]}
+
+
+class Inventory(unittest.TestCase):
+    def start(self, node: Any) -> None:
+        self.node = node
+        self.key = administrator(node)
+        self.api = self.enterContext(Api(node, self.key))
+        self.registry = Registry(self.api)
+        self.registry.kind("atm")
+        self.registry.kind("screen")
+
+    def start_broker(self, *settings: str) -> None:
+        self.start(self.enterContext(Broker("shards.count=4", *settings, http=True)))
+
+    def load(self, file: str | bytes, query: str = "", api: Any = None) -> Any:
+        body = file.encode() if isinstance(file, str) else file
+        report = (api or self.api).post(f"/devices/import?{query}", body)
+        self.assertEqual(("done", 100), (report["state"], report["percent"]), report)
+        return report
+
+    def export(self, query: str = "", api: Any = None) -> bytes:
+        with response_of(api or self.api, "GET", f"/devices/export?{query}") as response:
+            self.assertEqual((200, "text/csv; charset=utf-8"),
+                             (response.status, response.headers["Content-Type"]))
+            return response.read()
+
+    def exported_rows(self, query: str = "", api: Any = None) -> list[dict[str, str]]:
+        text = self.export(query, api).decode("utf-8-sig")
+        return list(csv.DictReader(io.StringIO(text, newline="")))
+
+    def names(self, api: Any = None, **query: Any) -> list[str]:
+        """Follows the cursors, and returns the sorted names of all pages."""
+        found: list[str] = []
+        while True:
+            page = (api or self.api).get("/devices?" + urllib.parse.urlencode(query))
+            self.assertLessEqual(len(page["data"]), query.get("limit", 100))
+            found += [device["name"] for device in page["data"]]
+            if not page["meta"]["hasnext"]:
+                return sorted(found)
+            query["cursor"] = page["meta"]["cursor"]
+
+    def log_in(self, name: str, secret: str, code: int = 0) -> Any:
+        return self.enterContext(
+            Device(self.node.port, name).log_in(secret, subscribe=False, code=code))
+
+
+class Import(Inventory):
+    def test_a_file_from_a_spreadsheet_is_checked_imported_and_repeated(self) -> None:
+        self.start_broker()
+        salt = b"salt"
+        hashed = "$sha256$prefix$" + "$".join(
+            base64.b64encode(x).decode() for x in (salt, hashlib.sha256(salt + b"two").digest()))
+        file = ("设备清单;;;;;;\r\n;;;;;;\r\n"
+                "Name;Kind;Group;Secret;Gateway;attr.地址;备注\r\n"
+                'atm-1;atm;华东/网点-17;one;hub;"南京路; 1 号";\r\n'
+                ";;;;;;\r\n"
+                f"atm-2;atm;华东/网点-17;{hashed};;;\r\n"
+                "atm 3;atm;north;;;;\r\n"
+                "atm-4;ATM;north;;;;\r\n"
+                "atm-1;atm;north;;;;\r\n"
+                "atm-5;atm;a/b/c/d/e/f/g/h;;;;\r\n"
+                "atm-6;atm;north;;nobody;;\r\n"
+                "hub;screen;华东;;;;\r\n").encode("gb18030")
+        expected = {"created": 3, "failed": 5, "groups_created": 2}
+        trial = self.load(file, "dry_run=true")
+        self.assertEqual((expected, "gb18030", 8),
+                         (outcomes_of(trial), trial["encoding"], trial["rows"]))
+        self.assertEqual([7, 8, 9, 10, 11], [error["line"] for error in trial["errors"]])
+        for error, cause in zip(trial["errors"], ("letters, digits", 'no kind "ATM"', "line 4 has",
+                                                  "below level 7", 'no gateway "nobody"')):
+            self.assertIn(cause, error["message"])
+        self.assertIn("备注", trial["warnings"][0])
+        self.assertIn("or a gateway: 1.", trial["warnings"][1])
+        self.assertEqual(([], []), (self.names(), self.api.get("/device_groups")["data"]))
+
+        report = self.load(file)
+        self.assertEqual((expected, trial["errors"]), (outcomes_of(report), report["errors"]))
+        device = self.registry.show("atm-1")
+        self.assertEqual(("华东/网点-17", "hub", {"地址": "南京路; 1 号"}),
+                         (device["group"], device["gateway"], device["attributes"]))
+        connection = self.log_in("atm-1", "one")
+        self.log_in("atm-2", "two")
+
+        self.assertEqual({"unchanged": 3, "failed": 5}, outcomes_of(self.load(file)))
+        self.assertEqual(1, self.registry.show("atm-1")["version"])
+        connection.ping()
+        changes = f"name,secret,attr.地址,certificate\natm-1,new,,\natm-2,,,{'ab' * 32}\n"
+        self.assertEqual({"updated": 2}, outcomes_of(self.load(changes)))
+        self.assertEqual({"unchanged": 2}, outcomes_of(self.load(changes)))
+        self.assertEqual({}, self.registry.show("atm-1")["attributes"])
+        self.assertEqual(["secret", "certificate"],
+                         [x["type"] for x in self.registry.show("atm-2")["credentials"]])
+        self.log_in("atm-1", "one", BAD_PASSWORD)
+        self.log_in("atm-1", "new")
+        self.assertNotIn(hashed, json.dumps(self.api.get("/audit")) + self.node.log())
+
+    def test_a_file_that_cannot_be_read_is_refused_as_a_whole(self) -> None:
+        self.start_broker("devices.import_max_size=1MB")
+        western = "name,kind,group\natm-1,atm,Zürich\n".encode("cp1252")
+        for body, cause in ((b"", "no header"), (b"atm-1,atm,east\n", "no header"),
+                            (b"name,kind\n", "no rows"), (b"PK\3\4...", "workbook"),
+                            (western, "line 2 is not UTF-8"),
+                            (fleet(40_000).encode(), "devices.import_max_size")):
+            with Api(self.node, self.key) as api:  # A refusal may close the connection.
+                self.assertIn(cause, api.post("/devices/import", body, 400)["message"])
+        self.assertEqual([], self.api.get("/device_imports")["data"])
+        self.load(western, "encoding=windows-1252")
+        self.assertEqual("Zürich", self.registry.show("atm-1")["group"])
+
+    def test_a_large_import_shows_its_progress_and_is_exported_whole(self) -> None:
+        self.start_broker()
+        size = 9_000  # This takes several batches, and several steps of the export.
+        started = self.api.post("/devices/import?wait=false", fleet(size).encode(), 202)
+        path = f"/device_imports/{started['id']}"
+        wait_until(lambda: self.api.get(path)["state"] != "running", interval=0.05)
+        self.assertEqual({"created": size, "groups_created": 8}, outcomes_of(self.api.get(path)))
+        self.assertEqual([started["id"]],
+                         [x["id"] for x in self.api.get("/device_imports")["data"]])
+        self.api.get("/device_imports/unknown", 404)
+        # The header has an attribute that only the last device has.
+        self.api.put(f"/devices/d{size - 1:06}", {"attributes": {"late": "x"}})
+        rows = self.exported_rows()
+        self.assertEqual([f"d{i:06}" for i in range(size)], [row["name"] for row in rows])
+        self.assertEqual(("", "x"), (rows[0]["attr.late"], rows[-1]["attr.late"]))
+
+    def test_exported_cells_stay_text_and_come_back_unchanged(self) -> None:
+        self.start_broker()
+        attributes = {"formula": '=HYPERLINK("x")', "sim": "89860012345678901234", "code": "007",
+                      "note": 'a, "b"\n上海', "plain": "X200"}
+        secret = self.registry.device("-atm", group="@east/01", attributes=attributes)
+        self.registry.device("screen-1", "screen", enabled=False)
+        file = self.export()
+        self.assertTrue(file.startswith(b"\xef\xbb\xbfname,kind,group,secret,"), file)
+        self.assertNotIn(secret.encode(), file)
+        self.assertNotIn(b"$sha256$", file)
+        row, = self.exported_rows("kind=atm")
+        self.assertEqual(("'-atm", "'@east/01", ""), (row["name"], row["group"], row["secret"]))
+        for key, value in attributes.items():
+            self.assertEqual(value if key in ("note", "plain") else "'" + value, row[f"attr.{key}"])
+        self.assertEqual({"unchanged": 2}, outcomes_of(self.load(file)))
+        self.log_in("-atm", secret)
+        self.api.delete("/devices/-atm")
+        self.assertEqual({"created": 1, "unchanged": 1}, outcomes_of(self.load(file)))
+        self.assertEqual(attributes, self.registry.show("-atm")["attributes"])
+        self.api.get("/devices/export?group=nowhere", 400)
+
+    def test_ctl_imports_lists_counts_and_exports(self) -> None:
+        self.start_broker()
+        file = self.node.directory / "devices.csv"
+        file.write_bytes((fleet(30) + "bad name,atm,,,\n").encode("utf-16"))
+        trial = self.node.ctl("device", "import", file, "--dry-run")
+        self.assertEqual(1, trial.returncode, trial.stderr)
+        self.assertIn("line 32: bad name: the name has to have", trial.stdout)
+        self.assertIn("31 rows in utf-16: 30 created, 0 updated", trial.stdout)
+        self.assertEqual([], self.names())
+        file.write_text(fleet(30))
+        self.assertEqual(30, self.node.ask("device", "import", file)["created"])
+        self.assertNotIn("secret-1", json.dumps(self.api.get("/audit")) + self.node.log())
+
+        found = self.node.ask("device", "list", "--group", "east", "--where",
+                              "attributes.floor = '4'")
+        self.assertEqual(["d000004", "d000014", "d000024"], sorted(x["name"] for x in found))
+        self.assertIn("--cursor", self.node.ctl("device", "list", "--limit", "5").stdout)
+        self.assertRegex(self.node.ctl("device", "counts").stdout, r"group east +15 +0 +0 +0 +15")
+        exported = self.node.ctl("device", "export", "--kind", "screen")
+        self.assertEqual((0, 7), (exported.returncode, len(exported.stdout.splitlines())))
+        self.assertEqual(2, self.node.ctl("device", "list", "--status", "away").returncode)
+
+
+class Search(Inventory):
+    SIZE = 1_200
+
+    def setUp(self) -> None:
+        self.start_broker()
+        self.load(fleet(self.SIZE))
+
+    def test_filters_find_each_device_once_at_any_page_size(self) -> None:
+        self.log_in("d000006", "secret-6")
+        self.log_in("d000012", "secret-12").socket.close()
+        self.registry.wait_for_status("d000006", "online")
+        self.registry.wait_for_status("d000012", "offline")
+        self.api.put("/devices/d000007", {"enabled": False})
+        everything = range(self.SIZE)
+        for query, numbers in (
+                ({}, everything),
+                ({"group": "west"}, everything[1::2]),
+                ({"group": self.registry.group("east/o0"), "limit": 7}, everything[::6]),
+                ({"kind": "screen", "limit": 1_000}, everything[::5]),
+                ({"group": "east", "kind": "screen", "limit": 11}, everything[::10]),
+                ({"name": "d00011"}, everything[110:120]),
+                ({"name": "d00011", "group": "west"}, everything[111:120:2]),
+                ({"name": "d 1"}, []),
+                ({"group": "east/o0", "kind": "atm", "status": "offline"}, [12]),
+                ({"status": "online"}, [6]),
+                ({"status": "missing"}, []),
+                ({"enabled": "false"}, [7]),
+                ({"where": "attributes.floor > 7 AND kind = 'atm' AND group = 'west/o0'",
+                  "limit": 9}, everything[9::30])):
+            self.assertEqual([f"d{i:06}" for i in numbers], self.names(**query), query)
+        for query in ("group=north", "kind=box", "cursor=xyz", "status=away"):
+            self.api.get(f"/devices?{query}", 400)
+
+    def test_a_condition_reads_shadows_only_for_those_who_may(self) -> None:
+        for name, version in (("d000001", "2.3"), ("d001100", "2.4"), ("d000003", [1])):
+            self.api.post(f"/devices/{name}/shadow", {"state": {
+                "reported": {"firmware": {"version": version}}, "desired": {"version": "2.4"}}})
+        self.assertEqual(["d001100"],
+                         self.names(where="reported.firmware.version = desired.version AND "
+                                          "is_not_null(desired.version)"))
+        # The function fails for an array and for a missing value, which is no match.
+        self.assertEqual(["d000001", "d001100"],
+                         self.names(where="regex_match(reported.firmware.version, '^2')"))
+        viewer = self.enterContext(api_with_key(self.node, "viewer", "--role", "viewer"))
+        self.assertEqual(["d000002"], self.names(viewer, where="name = 'd000002'"))
+        for path in ("/devices", "/devices/export"):
+            viewer.get(f"{path}?where=is_null(reported.firmware)", 403)
+        for condition, cause in (("floor = '1'", 'no column "floor"'),
+                                 ("kind = ", "line 1, column"),
+                                 ("kind = 'atm' FROM x", "join conditions"),
+                                 ("jq('.', '1') = 1", "jq is only for rules")):
+            refusal = self.api.get("/devices?" + urllib.parse.urlencode({"where": condition}), 400)
+            self.assertIn(cause, refusal["message"])
+
+    def test_counts_add_up_along_the_tree(self) -> None:
+        self.load("name,kind,group\nloose,atm,\nbranch-screen,screen,east\n")
+        self.registry.group("north")
+        self.log_in("d000000", "secret-0")
+        self.registry.wait_for_status("d000000", "online")
+
+        def totals(query: str) -> Any:
+            tree = self.api.get(f"/device_counts?{query}")
+            return [(row.get("path", row.get("name")), row["counts"]["total"],
+                     row["counts"]["online"]) for row in (tree, *tree["kinds"], *tree["groups"])]
+
+        self.assertEqual([(None, 1_202, 1), ("atm", 961, 0), ("screen", 241, 1), ("east", 601, 1),
+                          ("north", 0, 0), ("west", 600, 0)], totals("depth=1"))
+        self.assertEqual([(None, 121, 1), ("screen", 121, 1), ("east/o0", 40, 1),
+                          ("east/o1", 40, 0), ("east/o2", 40, 0)], totals("group=east&kind=screen"))
+        self.assertEqual([(None, 200, 0), ("atm", 160, 0), ("screen", 40, 0)],
+                         totals("group=west/o1"))
+        groups = self.api.get("/device_counts?kinds=false")["groups"]
+        self.assertEqual((9, 3, groups[0]["id"]),
+                         (len(groups), groups[0]["children"], groups[1]["parent"]))
+        self.api.put("/devices/d000000", {"group": "north"})
+        self.assertEqual([("east", 600), ("north", 1)], [x[:2] for x in totals("depth=1")[3:5]])
+
+
+class Tenants(Inventory):
+    def test_a_tenant_imports_and_finds_only_its_own_devices(self) -> None:
+        self.start_broker()
+        for name in ("own", "rival"):
+            self.api.post(f"/mt/ns/{name}", status=204)
+        own = self.enterContext(api_with_key(self.node, "key", "--role", "ns:own::administrator"))
+        self.assertEqual(([], []), (self.names(own), self.exported_rows(api=own)))
+        foreign = self.load("name,kind,group,namespace,attr.rival\n"
+                            "rival-1,atm,rival/a,rival,x\noffice-1,atm,office,,\n")
+        report = self.load("name,kind,group,namespace,gateway\n"
+                           "own-1,atm,own/a,,\n"
+                           "rival-1,atm,own/a,,\n"
+                           "own-2,atm,rival/b,,\n"
+                           "own-3,atm,office/b,,\n"
+                           "own-4,atm,,,\n"
+                           "own-5,atm,own/a,rival,\n"
+                           "own-6,atm,own/a,,rival-1\n", api=own)
+        self.assertEqual({"created": 1, "failed": 6, "groups_created": 2}, outcomes_of(report))
+        self.assertEqual(["own", "rival", ""], [
+            self.registry.show(f"{x}-1")["namespace"] for x in ("own", "rival", "office")])
+        moved, = self.load("name,group\nown-1,rival/a\n")["errors"]
+        self.assertIn("another tenant", moved["message"])
+
+        for query in ({}, {"kind": "atm"}, {"where": "enabled"}, {"cursor": b"a".hex()}):
+            self.assertEqual(["own-1"], self.names(own, **query), query)
+        self.assertEqual(["rival-1"], self.names(namespace="rival"))
+        counts = own.get("/device_counts")
+        self.assertEqual((1, 1), (counts["counts"]["total"], counts["kinds"][0]["counts"]["total"]))
+        seen = json.dumps([counts, own.get("/device_imports"), self.exported_rows(api=own)])
+        self.assertNotRegex(seen, f"rival|office|{foreign['id']}")
+        for path in ("/devices", "/devices/export", "/device_counts"):
+            own.get(f"{path}?group=rival", 400)
+            own.get(f"{path}?namespace=rival", 404)
+        own.get(f"/device_imports/{foreign['id']}", 404)
+        own.delete(f"/device_imports/{foreign['id']}", 404)
+        self.assertEqual(report, own.get(f"/device_imports/{report['id']}"))
+        own.post("/devices/import?namespace=rival", b"name,kind,group\nx,atm,rival\n", 404)
+
+
+@long_tier
+class InCluster(Inventory):
+    def test_an_import_outlasts_a_dead_node_and_any_node_can_cancel_it(self) -> None:
+        size = 100_000
+        cluster = self.enterContext(Cluster("shards.count=4", TOLERATE_SLOW_DISKS, TOLERATE_STALLS,
+                                            nodes=3, edges=1, http=True))
+        self.start(cluster.edges[0])
+        other = self.enterContext(api_with_key(cluster.storing[0], "other"))
+        file = fleet(size).encode()
+
+        def report_of(started: Any, is_ready: Any) -> Any:
+            def ready_report() -> Any:
+                status, report, _ = other.ask("GET", f"/device_imports/{started['id']}")
+                return report if status == 200 and is_ready(report) else None
+            return eventually(ready_report)
+
+        started = self.api.post("/devices/import?wait=false", file, 202)
+        other.delete(f"/device_imports/{started['id']}")
+        canceled = report_of(started, lambda x: x["state"] != "running")
+        self.assertEqual("canceled", canceled["state"])
+
+        started = self.api.post("/devices/import?wait=false", file, 202)
+        report_of(started, lambda x: x["created"] > 0)
+        cluster.storing[1].kill()
+        report = report_of(started, lambda x: x["state"] != "running")
+        self.assertEqual(("done", size - canceled["created"], canceled["created"]),
+                         (report["state"], report["created"], report["unchanged"]), report)
+        self.assertEqual(size, other.get("/device_counts")["counts"]["total"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,190 @@
+// CSV files of devices as spreadsheets save them, and as an export writes them.
+
+#include "base/table_text.hpp"
+#include "devices/device_table.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+BOOST_AUTO_TEST_SUITE(table_test)
+
+using namespace troupe;
+using namespace std::string_literals;
+
+namespace {
+
+/// The encoding and the text, or the error.
+std::string decoded(const std::string& bytes, std::string_view encoding = {}) {
+  const auto table = base::decode_table(bytes, encoding);
+  return table ? table->encoding + ": " + table->text : table.error().message;
+}
+
+std::vector<devices::table_row> rows_of(const std::string& text) {
+  auto table = devices::device_table::open(text);
+  BOOST_TEST_REQUIRE(static_cast<bool>(table), text);
+  std::vector<devices::table_row> rows;
+  while (auto row = table->next())
+    rows.push_back(std::move(*row));
+  return rows;
+}
+
+/// The rows without their line numbers, each as `name|kind|group|key=value;`.
+std::string summary_of(const std::string& text) {
+  std::string summary;
+  for (const auto& row : rows_of(text)) {
+    summary += row.problem + row.name + '|' + row.kind + '|' + row.group;
+    for (const auto& attribute : row.attributes)
+      summary += '|' + attribute.first + '=' + attribute.second;
+    summary += ';';
+  }
+  return summary;
+}
+
+std::string header_error(const std::string& text) {
+  const auto table = devices::device_table::open(text);
+  return table ? "it was accepted" : table.error().message;
+}
+
+bool mentions(const std::string& text, std::string_view part) {
+  return text.find(part) != std::string::npos;
+}
+
+std::string cell_of(std::string_view text) {
+  std::string cell;
+  base::append_text_cell(cell, text);
+  return cell;
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(the_encodings_of_spreadsheets_are_recognized) {
+  BOOST_TEST(decoded("a,上海") == "utf-8: a,上海");
+  BOOST_TEST(decoded("\xEF\xBB\xBFx,上海") == "utf-8: x,上海");
+  BOOST_TEST(decoded("a,\xC9\xCF\xBA\xA3") == "gb18030: a,上海");
+  BOOST_TEST(decoded("\x84\x31\x95\x33x,\xC9\xCF") == "gb18030: x,上");
+  BOOST_TEST(decoded("\xFF\xFEx\0\t\0\x0A\x4E"s) == "utf-16: x\t上");
+  BOOST_TEST(decoded("\xEF\xBB\xBFx,上", "gb18030") == "utf-8: x,上");
+}
+
+BOOST_AUTO_TEST_CASE(a_text_longer_than_one_conversion_is_converted_whole) {
+  std::string bytes;
+  std::string expected = "gb18030: ";
+  for (int i = 0; i < 20'000; ++i) {
+    bytes += "x\xC9\xCF";
+    expected += "x上";
+  }
+  BOOST_TEST((decoded(bytes) == expected));
+}
+
+BOOST_AUTO_TEST_CASE(an_ambiguous_or_damaged_file_is_refused_with_its_line) {
+  const auto western = "name\nZ\xFCrich"s; // It is valid GB18030 too.
+  BOOST_TEST(mentions(decoded(western), "line 2 is not UTF-8"));
+  BOOST_TEST(decoded(western, "windows-1252") == "windows-1252: name\nZürich");
+  BOOST_TEST(mentions(decoded("a\n\xC9\xCF\n\xC9"), "line 3 is not valid gb"));
+  BOOST_TEST(mentions(decoded("上海市浦东新区世纪大道一号\n\xC9\xCF"),
+                      "line 2 is not valid utf-8"));
+  BOOST_TEST(mentions(decoded("PK\x03\x04..."), "save its sheet as CSV"));
+  BOOST_TEST(mentions(decoded("a", "utf-7"), "has to be one of"));
+}
+
+BOOST_AUTO_TEST_CASE(each_way_to_save_a_table_gives_the_same_rows) {
+  for (const auto* text : {
+         "name,kind,group,attr.Floor\na,atm,e/1,2\nb,box,w,\n",
+         "name;kind;group;attr.Floor\r\na;atm;e/1;2\r\nb;box;w;",
+         "name\tkind\tgroup\tattr.Floor\ra\tatm\te/1\t2\rb\tbox\tw\t\r",
+         "sep=;\nName ;KIND;Group;ATTR.Floor;\na; atm ;e / 1;2;\nb;box;w;;\n",
+         "Devices, by name,,\n,,,\n# \"open\nname,kind,group,attr.Floor\n\n"
+         "a,atm,e/1,2\n  \nb,box,w,\n,,,\n\"\",\"\"\n",
+         "\"name\", \"kind\", \"group\", \"attr.Floor\"\n\"a\", \"atm\", "
+         "\"e/1\", \"2\"\n\"b\", \"box\", \"w\", \"\"\n",
+         "attr.Floor,Remarks,group,kind,name\n2,ok,e/1,atm,a\n,,w,box,b\n",
+         "设备名称,类型,分组,attr.Floor\na\u00A0,\u3000atm,e/1,2\nb,box,w,\n",
+       })
+    BOOST_TEST(summary_of(text) == "a|atm|e/1|Floor=2;b|box|w|Floor=;", text);
+}
+
+BOOST_AUTO_TEST_CASE(a_missing_or_ambiguous_header_is_refused) {
+  BOOST_TEST(mentions(header_error(""), "no header"));
+  BOOST_TEST(mentions(header_error("a,atm,east\n"), "no header"));
+  BOOST_TEST(mentions(header_error("\nname,kind,Device Name\n"),
+                      "line 2: the column \"device_name\" appears twice"));
+  BOOST_TEST(header_error("name,attr.a,attr.A,x,x") == "it was accepted");
+  const auto table = devices::device_table::open("name,kind,Secert,status,");
+  BOOST_TEST((table->unknown_columns() == std::vector{"Secert"s}));
+}
+
+BOOST_AUTO_TEST_CASE(a_bad_row_names_its_line_and_hides_no_other_row) {
+  const auto rows = rows_of("name,enabled,attr.note\r\n"
+                            "a,YES,\"two\r\nlines, \"\"quoted\"\"\"\r\n"
+                            "b,,\"open\r\n"
+                            "c,0,\"closed\"\r\n"
+                            "d,maybe,\r\n"
+                            "e,,one,two\r\n"
+                            ",true,\r\n"
+                            "f,,8.98601E+19\r\n"
+                            "g,,"
+                            + std::string(70'000, 'x') + "\r\nh");
+  const std::vector<std::pair<std::size_t, std::string>> expected{
+    {2, ""},
+    {4, "a quote does not end"},
+    {5, ""},
+    {6, "true or false"},
+    {7, "without a title"},
+    {8, "name is missing"},
+    {9, "has rounded"},
+    {10, "64 KB"},
+    {11, ""}};
+  BOOST_TEST_REQUIRE(rows.size() == expected.size());
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    BOOST_TEST(rows[i].line == expected[i].first);
+    BOOST_TEST(rows[i].problem.empty() == expected[i].second.empty());
+    BOOST_TEST(mentions(rows[i].problem, expected[i].second), rows[i].problem);
+  }
+  BOOST_TEST(rows[0].attributes.at(0).second == "two\r\nlines, \"quoted\"");
+  BOOST_TEST((rows[0].enabled == true && rows[2].enabled == false));
+}
+
+BOOST_AUTO_TEST_CASE(an_empty_cell_removes_an_attribute_and_a_missing_one_not) {
+  devices::device_settings settings{
+    .kind = "atm",
+    .gateway = "hub",
+    .attributes = {{"a", "1"}, {"b", "2"}, {"c", "3"}, {"d", "4"}}};
+  rows_of("name,kind,gateway,attr.a,attr.b,attr.c\nx,,,5,")
+    .at(0)
+    .apply_to(settings);
+  const devices::device_settings expected{
+    .kind = "atm", .attributes = {{"a", "5"}, {"c", "3"}, {"d", "4"}}};
+  BOOST_TEST((settings == expected));
+}
+
+BOOST_AUTO_TEST_CASE(exported_cells_stay_text_in_a_spreadsheet) {
+  for (const std::string text :
+       {"=1+1", "+86 21", "-x", "@a", "\tx", " =1", "＝1", "007",
+        "123456789012", "1-2", "1.10", "1e5", "TRUE", "'=1"})
+    BOOST_TEST(cell_of(text) == "\"'" + text + '"');
+  for (const std::string text : {"atm-7", "17", "0", "'tis", "a=b", "2nd"})
+    BOOST_TEST(cell_of(text) == '"' + text + '"');
+}
+
+BOOST_AUTO_TEST_CASE(importing_an_exported_row_changes_nothing) {
+  for (const auto* value : {"", "=SUM(A1)", "'=x", "''", "'tis", "007", " a ",
+                            "a,b;\"c\"\r\nd", "1.5E+15", "上海", "false"}) {
+    devices::device device{.name = "-007"};
+    device.settings = {.kind = "1e5",
+                       .enabled = false,
+                       .gateway = "0012",
+                       .attributes = {{"a,\"b\"", value}}};
+    const std::vector<std::string> columns{"a,\"b\"", "other"};
+    auto file = devices::table_header(columns);
+    devices::append_table_row(file, device, "=east/01", columns);
+    const auto text = base::decode_table(file, {})->text;
+    const auto row = rows_of(text).at(0);
+    BOOST_TEST(row.problem + row.name + row.group == "-007=east/01");
+    auto settings = device.settings;
+    row.apply_to(settings);
+    BOOST_TEST((settings == device.settings), value);
+    BOOST_TEST(row.attributes.at(0).second == value);
+    BOOST_TEST(devices::device_table::open(text)->unknown_columns().empty());
+  }
+}
+
+BOOST_AUTO_TEST_SUITE_END()
