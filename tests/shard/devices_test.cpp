@@ -14,8 +14,6 @@ namespace shard = troupe::shard;
 
 namespace {
 
-using lines = std::vector<std::string>;
-
 bool has_line(const lines& all, std::string_view start) {
   return std::any_of(all.begin(), all.end(), [start](const std::string& line) {
     return line.starts_with(start);
