@@ -42,15 +42,23 @@ export function withQuery(to: string, query: Query): string {
   return `${asked}` === "" ? to : `${to}${to.includes("?") ? "&" : "?"}${asked}`;
 }
 
-async function send(method: string, to: string, body?: unknown, signal?: AbortSignal,
-  proof = session.get()?.proof) {
-  const headers: Record<string, string> = { "X-Requested-With": "dashboard" };
-  if (proof) headers.Authorization = proof;
+export function requestHeaders(proof: string | undefined): Record<string, string> {
+  return { "X-Requested-With": "dashboard", ...(proof ? { Authorization: proof } : {}) };
+}
+
+export async function send(method: string, to: string, body?: unknown, signal?: AbortSignal,
+  proof = session.get()?.proof): Promise<Response> {
+  const headers = requestHeaders(proof);
   if (body !== undefined) headers["Content-Type"] = "application/json";
-  const response = await fetch(`api/v5/${to}`, {
+  return checked(await fetch(`api/v5/${to}`, {
     method, headers, signal, cache: "no-store", credentials: "omit",
     body: body === undefined ? undefined : JSON.stringify(body),
-  });
+  }), proof);
+}
+
+/** @param proof  with which the request was sent.
+ * @throws CallError unless the response is a success. */
+export async function checked(response: Response, proof: string | undefined): Promise<Response> {
   if (response.ok) return response;
   const text = await response.text();
   let code = "", message = text.slice(0, 500), details = {};

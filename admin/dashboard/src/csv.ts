@@ -26,11 +26,19 @@ export async function save(of: string, asked: Query, name: string): Promise<void
     rows.push(...got.data);
     more = got.meta.hasnext === true && got.data.length > 0;
   }
+  saveRows(rows, name);
+}
+
+export function saveRows(rows: Record<string, unknown>[], name: string): void {
   // With the mark by which spreadsheets know UTF-8.
-  const file = URL.createObjectURL(new Blob(["\ufeff", csv(rows)], { type: "text/csv" }));
+  saveAs(new Blob(["\ufeff", csv(rows)], { type: "text/csv" }), `${name}.csv`);
+}
+
+export function saveAs(content: Blob, name: string): void {
+  const file = URL.createObjectURL(content);
   const link = document.createElement("a");
   link.href = file;
-  link.download = `${name}.csv`;
+  link.download = name;
   link.click();
   setTimeout(() => URL.revokeObjectURL(file), 10_000);
 }

@@ -32,6 +32,7 @@ import { t, type TextKey } from "./texts";
 const dataPages = () => import("./data/pages");
 const tenantPages = () => import("./pages/Tenants");
 const clusterPages = () => import("./cluster/pages");
+const devicePages = () => import("./devices/pages");
 
 const pages: Record<string, [() => JSX.Element | null, TextKey]> = {
   "": [Troubles, "troubles.title"],
@@ -44,6 +45,13 @@ const pages: Record<string, [() => JSX.Element | null, TextKey]> = {
   retained: [Retained, "retained.title"],
   groups: [Groups, "groups.title"],
   tool: [Tool, "tool.title"],
+  devices: [lazy(devicePages, "Devices"), "devices.title"],
+  device: [lazy(devicePages, "DevicePage"), "device.title"],
+  "device-import": [lazy(devicePages, "ImportPage"), "import.start"],
+  "device-kinds": [lazy(devicePages, "Kinds"), "kinds.title"],
+  jobs: [lazy(devicePages, "Jobs"), "jobs.title"],
+  job: [lazy(devicePages, "JobPage"), "job.title"],
+  files: [lazy(devicePages, "Files"), "files.title"],
   "data-rules": [lazy(dataPages, "DataRules"), "data_rules.title"],
   "data-rule": [lazy(dataPages, "DataRulePage"), "data_rule.add"],
   connectors: [lazy(dataPages, "Connectors"), "connectors.title"],

@@ -94,7 +94,8 @@ export function mayOpen(page: string): boolean {
   if (session.get()?.role === "publisher") return page === "tool";
   if (page === "keys") return mayChange() && isUser();
   if (page === "tool") return seesPayloads();
-  return ["tenant", "clients", "client", "topics", "retained", "users"].includes(page);
+  return ["tenant", "clients", "client", "topics", "retained", "users",
+    "devices", "device", "device-import", "device-kinds", "jobs", "job", "files"].includes(page);
 }
 
 /** The page that an address names. A tenant begins at another page than the head office. */

@@ -13,8 +13,9 @@ export interface Answer<T> {
 }
 
 /** @param to     path and query; undefined: nothing is asked.
- *  @param every  milliseconds between an answer and the next question; 0: once. */
-export function useAnswer<T>(to: string | undefined, every = 0): Answer<T> {
+ *  @param every  milliseconds between an answer and the next question; 0: once.
+ *  @param load   replaces the plain GET of `to`. */
+export function useAnswer<T>(to: string | undefined, every = 0, load?: (signal: AbortSignal) => Promise<T>): Answer<T> {
   const [got, setGot] = useState<{ to?: string; value?: T; error?: Error }>({});
   const [turn, setTurn] = useState(0);
   const latest = useRef(got);
@@ -29,7 +30,7 @@ export function useAnswer<T>(to: string | undefined, every = 0): Answer<T> {
       // Nobody sees a page in the background: it repeats its question when it is shown again.
       if (!document.hidden || every === 0) {
         try {
-          const value = await call<T>("GET", to, undefined, stop.signal);
+          const value = await (load?.(stop.signal) ?? call<T>("GET", to, undefined, stop.signal));
           setGot({ to, value });
         } catch (error) {
           if (stop.signal.aborted) return;

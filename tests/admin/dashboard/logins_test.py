@@ -192,7 +192,9 @@ class Tenants(LoginPages):
         client.subscribe("cash/#")
         reading = {"tenant": ("overview.title", "north"), "clients": ("clients.title", "atm-1"),
                    "topics": ("topics.title", "cash/#"), "retained": ("retained.title", ""),
-                   "users": ("users.title", "atm")}
+                   "users": ("users.title", "atm"), "devices": ("devices.title", ""),
+                   "device-kinds": ("kinds.title", ""), "jobs": ("jobs.title", ""),
+                   "files": ("files.title", "")}
         tool = {"tool": ("tool.title", "")}
         for role, language, pages in (
                 ("administrator", "zh", {**reading, **tool, "keys": ("keys.title", "north")}),

@@ -71,7 +71,8 @@ function example(schema: Schema): unknown {
 
 function curl(method: string, path: string, operation: Operation): string {
   const json = operation.requestBody?.content["application/json"]?.schema;
-  const body = json ? ` -d '${JSON.stringify(example(json))}'` : operation.requestBody ? " -F filename=@FILE" : "";
+  const file = operation.requestBody?.content["application/octet-stream"] ? " -T FILE" : " -F filename=@FILE";
+  const body = json ? ` -d '${JSON.stringify(example(json))}'` : operation.requestBody ? file : "";
   const key = operation.security?.length === 0 ? "" : ' -u "$key"';
   return `curl -X ${method}${key} '${base}${path}'${body}`;
 }

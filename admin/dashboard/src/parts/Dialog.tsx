@@ -20,6 +20,10 @@ export interface Field {
   help?: Words;
   optional?: boolean;
   placeholder?: string;
+  /** The height of an area. */
+  rows?: number;
+  /** A number may have a fraction. */
+  step?: "any";
 }
 
 /** What was entered: checks as booleans, the rest as text. */
@@ -38,9 +42,9 @@ export function FieldInput({ field }: { field: Field }) {
   else if (kind === "check")
     input = <input type="checkbox" name={name} defaultChecked={value === true} />;
   else if (kind === "area")
-    input = <textarea {...common} rows={4} spellcheck={false} placeholder={field.placeholder}>{`${value ?? ""}`}</textarea>;
+    input = <textarea {...common} rows={field.rows ?? 4} spellcheck={false} placeholder={field.placeholder}>{`${value ?? ""}`}</textarea>;
   else
-    input = <input {...common} type={kind} defaultValue={`${value ?? ""}`} spellcheck={false}
+    input = <input {...common} type={kind} step={field.step} defaultValue={`${value ?? ""}`} spellcheck={false}
       placeholder={field.placeholder} autocomplete={kind === "password" ? "new-password" : "off"} />;
   return (
     <label class={kind === "check" ? "check" : "field"}>

@@ -20,6 +20,9 @@ const menu: [TextKey, [page: string, title: TextKey, key: string][]][] = [
     ["clients", "clients.title", "c"], ["topics", "topics.title", "t"],
     ["retained", "retained.title", "r"], ["groups", "groups.title", "g"],
     ["tool", "tool.title", "p"]]],
+  ["menu.devices", [
+    ["devices", "devices.title", "D"], ["device-kinds", "kinds.title", "K"],
+    ["jobs", "jobs.title", "J"], ["files", "files.title", "F"]]],
   ["menu.data", [
     ["data-rules", "data_rules.title", "q"], ["actions", "actions.title", "x"],
     ["sources", "sources.title", "f"], ["connectors", "connectors.title", "e"],
@@ -40,7 +43,8 @@ function ownMenu(): typeof menu {
 }
 
 /** Pages about one thing, which write their own heading, and the list that each belongs to. */
-export const listOf: Record<string, string> = { client: "clients", "data-rule": "data-rules", node: "nodes" };
+export const listOf: Record<string, string> = {
+  client: "clients", "data-rule": "data-rules", node: "nodes", device: "devices", "device-import": "devices", job: "jobs" };
 
 function Figure({ name, value, tone }: { name: TextKey; value?: number; tone?: string }) {
   return (
@@ -114,7 +118,7 @@ function useKeys(help: () => void) {
   useLayoutEffect(() => {
     let before = "";
     const press = (event: KeyboardEvent) => {
-      if (typing(event.target) || event.ctrlKey || event.metaKey || event.altKey) return;
+      if (typing(event.target) || event.ctrlKey || event.metaKey || event.altKey || event.key === "Shift") return;
       if (before === "g") {
         const found = ownMenu().flatMap(([, pages]) => pages).find(([, , key]) => key === event.key);
         if (found) go(link(found[0]));

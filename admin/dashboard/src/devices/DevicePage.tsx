@@ -1,0 +1,80 @@
+// One device: its presence, shadows, jobs and credentials.
+
+import { call, CallError, path } from "../api";
+import { Act } from "../parts/Dialog";
+import { Empty, Failure } from "../parts/Notice";
+import { Facts } from "../parts/Table";
+import { go, link, refine, route } from "../route";
+import { seesPayloads } from "../session";
+import { t } from "../texts";
+import { useAnswer } from "../useAnswer";
+import { Credentials } from "./Credentials";
+import { DeviceDialog } from "./DeviceDialog";
+import { Executions } from "./Executions";
+import { JobDialog } from "./JobDialog";
+import { DialogButton, Heading, pairsText, Presence, Tabs, timeText } from "./parts";
+import { Shadow } from "./Shadow";
+import type { Device } from "./types";
+
+function DeviceFacts({ of: x }: { of: Device }) {
+  const offline = x.status === "offline";
+  return (
+    <Facts of={[
+      ["device.kind", x.kind],
+      ["device.group", x.group && <a href={link("devices", "", { group: `${x.group_id}` })}>{x.group}</a>],
+      ["tenant.name", x.namespace],
+      ["client.connected_at", timeText(x.connected_at)],
+      ["client.disconnected_at", offline ? timeText(x.disconnected_at) : undefined],
+      ["node.reason", offline ? x.disconnect_reason : undefined],
+      ["client.address", x.address],
+      ["client.title", x.status === "never" ? undefined : <a href={link("client", x.name)}>{t("device.session")}</a>],
+      ["device.gateway", x.gateway && <a href={link("device", x.gateway)}>{x.gateway}</a>],
+      ["client.attributes", pairsText(x.attributes)],
+      ["device.created", timeText(x.created_at)],
+    ]} />
+  );
+}
+
+function DeviceButtons({ of: x, done }: { of: Device; done: () => void }) {
+  const at = path`devices/${x.name}`;
+  return (
+    <>
+      <DialogButton label="act.edit" dialog={(close) => <DeviceDialog of={x} done={done} close={close} />} />
+      <DialogButton label="job.add" dialog={(close) => <JobDialog target={{ devices: [x.name] }} close={close} />} />
+      <Act key={`${x.enabled}`} label={x.enabled ? "act.disable" : "act.enable"} title={x.name} text={x.enabled && t("device.disable_help")}
+        act={() => call("PUT", at, { enabled: !x.enabled })} done={done} />
+      <Act label="act.delete" danger title={t("people.delete_ask", { name: x.name })} text={t("device.delete_help")}
+        act={() => call("DELETE", at)} done={() => go(link("devices"))} />
+    </>
+  );
+}
+
+export function DevicePage() {
+  const { subject: name, query } = route.use();
+  const { value, error, again } = useAnswer<Device>(path`devices/${name}`, 2_000);
+  const unknown = error instanceof CallError && error.status === 404;
+  const device = unknown ? undefined : value;
+  const tab = query.tab === "jobs" || query.tab === "credentials" ? query.tab : "";
+  return (
+    <>
+      <Heading list="devices" name={name} state={device && <Presence of={device} />}>
+        {device && <DeviceButtons of={device} done={again} />}
+      </Heading>
+      {unknown && <Empty>{t("device.unknown")}</Empty>}
+      {error && !unknown && <Failure error={error} again={again} />}
+      {!value && !error && <Empty>{t("wait")}</Empty>}
+      {device && (
+        <>
+          <DeviceFacts of={device} />
+          <Tabs current={tab} choose={(next) => refine({ tab: next })}
+            of={[["", t("shadow.title")], ["jobs", t("jobs.title")], ["credentials", t("credentials.title")]]} />
+          <div role="tabpanel">
+            {tab === "" && (seesPayloads() ? <Shadow device={name} /> : <Empty>{t("shadow.hidden")}</Empty>)}
+            {tab === "jobs" && <Executions of={path`devices/${name}/jobs`} by="job" />}
+            {tab === "credentials" && <Credentials of={device} done={again} />}
+          </div>
+        </>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,98 @@
+// The forms that create a job and that change the settings of a running one.
+
+import { useState } from "preact/hooks";
+import { call, path, type Page } from "../api";
+import { Choice, Dialog, FieldInput, read, type Entered, type Field } from "../parts/Dialog";
+import { go, link } from "../route";
+import { t } from "../texts";
+import { useAnswer } from "../useAnswer";
+import { parseField } from "./json";
+import { kindOptions, useKinds } from "./parts";
+import type { Job, StoredFile } from "./types";
+
+const numberOf = (entered: unknown) => (entered === "" ? null : Number(entered));
+
+/** A group's name may have spaces and commas, so only a line break separates two. */
+const linesOf = (entered: unknown) => `${entered}`.split("\n").map((x) => x.trim()).filter(Boolean);
+const wordsOf = (entered: unknown) => `${entered}`.match(/[^\s,，;%]+/g) ?? [];
+
+type Rollout = Partial<Pick<Job, "advance_percent" | "per_minute" | "window" | "abort">>;
+
+/** The settings that can be changed while a job runs. */
+function rolloutFields(of: Rollout): Field[] {
+  const number = (value?: number | null) => ({ kind: "number", optional: true, value: `${value ?? ""}` } as const);
+  return [
+    { name: "advance_percent", label: "job.advance_percent", ...number(of.advance_percent), step: "any", help: "job.advance_help" },
+    { name: "per_minute", label: "job.per_minute", ...number(of.per_minute), help: "tenant.limit_help" },
+    { name: "failed_percent", label: "job.failed_percent", ...number(of.abort?.failed_percent), step: "any", help: "job.failed_percent_help" },
+    { name: "min_ended", label: "job.min_ended", ...number(of.abort?.min_ended) },
+    { name: "window", label: "job.window", optional: true, value: of.window ?? "", placeholder: "22:00-05:00+08:00" },
+  ];
+}
+
+/** An empty field becomes null, which switches its setting off. */
+function rolloutOf(entered: Entered): object {
+  return {
+    advance_percent: numberOf(entered.advance_percent),
+    per_minute: numberOf(entered.per_minute),
+    window: entered.window || null,
+    abort: entered.failed_percent === "" ? null
+      : { failed_percent: numberOf(entered.failed_percent), min_ended: numberOf(entered.min_ended) },
+  };
+}
+
+function stagesOf(entered: Entered): object[] {
+  const groups = linesOf(entered.first_groups);
+  const percentages = wordsOf(entered.percentages).map(Number);
+  if (percentages.some(Number.isNaN)) throw new Error(t("job.percentages_help"));
+  return [...(groups.length > 0 ? [{ groups }] : []), ...percentages.map((percent) => ({ percent }))];
+}
+
+const documentFor = (file: string) => JSON.stringify(
+  file ? { operation: "install", url: `\${file:${file}}` } : { operation: "" }, null, 2);
+
+export function JobDialog({ target = {}, file = "", close }: { target?: Job["target"]; file?: string; close: () => void }) {
+  const kinds = useKinds().value;
+  const files = useAnswer<Page<StoredFile>>("files?limit=1000").value?.data.map((x) => x.name) ?? [];
+  const [chosen, choose] = useState(file);
+  // The preset kind is an option from the start. Otherwise a quick save would target all kinds.
+  const kindNames = [...new Set(["", target.kind ?? "", ...kindOptions(kinds).map(([name]) => name)])];
+  const fields: Field[] = [
+    { name: "id", label: "key.name", placeholder: "fw-2-4" },
+    { name: "description", label: "key.description", optional: true },
+    { name: "group", label: "device.group", optional: true, value: target.group ?? "", placeholder: "east" },
+    { name: "kind", label: "device.kind", optional: true, value: target.kind ?? "", options: kindNames.map((x) => [x, x || t("filter.all")]) },
+    { name: "devices", label: "job.devices", optional: true, value: target.devices?.join(" "), help: "job.devices_help" },
+    { name: "percentages", label: "job.percentages", value: target.devices ? "100" : "10, 100", help: "job.percentages_help" },
+    { name: "first_groups", label: "job.first_groups", kind: "area", rows: 2, optional: true, help: "form.lines" },
+    ...rolloutFields({ advance_percent: 90, abort: { failed_percent: 5, min_ended: 20 } }),
+    { name: "timeout", label: "job.timeout", optional: true, placeholder: "30m" },
+    { name: "retries", label: "job.retries", kind: "number", optional: true },
+  ];
+  const documentField: Field = { name: "document", label: "job.document", kind: "area", value: documentFor(chosen), help: "job.document_help" };
+  const create = async (_: Entered, form: HTMLFormElement) => {
+    const entered = read(form, [...fields, documentField]);
+    const devices = wordsOf(entered.devices);
+    const made = await call<Job>("POST", "jobs", {
+      id: entered.id, description: entered.description, document: parseField("job.document", `${entered.document}`),
+      target: { group: entered.group || undefined, kind: entered.kind || undefined, devices: devices.length > 0 ? devices : undefined },
+      stages: stagesOf(entered), ...rolloutOf(entered), timeout: entered.timeout || undefined, retries: numberOf(entered.retries),
+    });
+    go(link("job", made.id));
+  };
+  return (
+    <Dialog title={t("job.add")} wide button={t("act.start")} close={close} act={create}>
+      <div class="pairs">{fields.map((field) => <FieldInput field={field} />)}</div>
+      <Choice label="job.file" value={chosen} choose={choose}
+        options={[...new Set(["", file, ...files])].map((x) => [x, x || t("job.no_file")])} />
+      <FieldInput key={chosen} field={documentField} />
+    </Dialog>
+  );
+}
+
+export function RolloutDialog({ of, done, close }: { of: Job; done: () => void; close: () => void }) {
+  return (
+    <Dialog title={of.id} button={t("act.keep")} close={close} fields={rolloutFields(of)}
+      act={(entered) => call("PUT", path`jobs/${of.id}`, { ...rolloutOf(entered), version: of.version }).then(done)} />
+  );
+}

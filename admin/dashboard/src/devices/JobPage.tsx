@@ -1,0 +1,130 @@
+// One job: its progress by stage, and the executions with each status.
+
+import { call, path, withQuery } from "../api";
+import { Act } from "../parts/Dialog";
+import { Amount, Empty, Failure } from "../parts/Notice";
+import { Facts, Table } from "../parts/Table";
+import { go, link, refine, route } from "../route";
+import { count, t } from "../texts";
+import { useAnswer } from "../useAnswer";
+import { Executions, failedIn, failures, JobState, ProgressBar } from "./Executions";
+import { RolloutDialog } from "./JobDialog";
+import { DialogButton, Heading, Tabs, timeText } from "./parts";
+import { executionStatuses, type Job } from "./types";
+
+const isOpen = (job: Job) => job.status === "running" || job.status === "paused";
+
+function JobButtons({ of: x, done }: { of: Job; done: () => void }) {
+  const at = path`jobs/${x.id}`;
+  // The keys close a question when the job changes, so that it never turns into another one.
+  if (!isOpen(x))
+    return (
+      <>
+        {x.alarm && <Act key="alarm" label="job.clear_alarm" act={() => call("POST", `${at}/cancel`)} done={done} />}
+        {x.counts.in_progress > 0 && (
+          <Act key="force" label="job.force" danger act={() => call("POST", `${at}/cancel?force=true`)} done={done} />
+        )}
+        <Act key="delete" label="act.delete" danger title={t("people.delete_ask", { name: x.id })} text={t("job.delete_help")}
+          act={() => call("DELETE", at)} done={() => go(link("jobs"))} />
+      </>
+    );
+  return (
+    <>
+      {x.status === "running"
+        ? <Act key="pause" label="act.pause" title={x.id} text={t("job.pause_help")} act={() => call("POST", `${at}/pause`)} done={done} />
+        : <Act key="resume" label="act.go_on" title={x.id} act={() => call("POST", `${at}/resume`)} done={done} />}
+      {x.stage < x.stages.length && (
+        <Act key={`advance ${x.stage}`} label="job.advance" title={t("job.advance_ask", { n: x.stage + 1 })}
+          act={() => call("POST", `${at}/advance?stage=${x.stage}`)} done={done} />
+      )}
+      <DialogButton key="edit" label="act.edit" dialog={(close) => <RolloutDialog of={x} done={done} close={close} />} />
+      <Act key="cancel" label="job.cancel" danger title={x.id} text={t("job.cancel_help")}
+        fields={[{ name: "force", label: "job.force", kind: "check" }]}
+        act={({ force }) => call("POST", withQuery(`${at}/cancel`, { force }))} done={done} />
+    </>
+  );
+}
+
+function Stages({ of: job }: { of: Job }) {
+  const rows = job.stages.map((stage, index) => ({ ...stage, number: index + 1 }));
+  return (
+    <Table id={(x) => `${x.number}`} label="job.stage" rows={rows}
+      tone={(x) => (x.number === job.stage && job.status === "aborted" ? "bad" : undefined)} columns={[
+        { title: "job.stage", kind: "wide", cell: (x) => (
+          <><b>{x.number}</b> <span class="name">{x.groups?.join(", ") ?? t("job.up_to", { n: x.percent ?? 100 })}</span></>) },
+        { title: "drain.progress", cell: (x) => (x.number > job.stage ? <span class="zero">{t("job.not_started")}</span> : <ProgressBar of={x.counts} />) },
+        { title: "devices.title", kind: "number", cell: (x) => count(x.counts.total) },
+        { title: "counter.queuing", kind: "number", cell: (x) => count(x.counts.queued) },
+        { title: "job.in_progress", kind: "number", cell: (x) => count(x.counts.in_progress) },
+        { title: "job.succeeded", kind: "number", cell: (x) => count(x.counts.succeeded) },
+        { title: "counter.failed", kind: "number", cell: (x) => <Amount of={failedIn(x.counts)} tone="bad" /> },
+        { title: "job.canceled", kind: "number", cell: (x) => count(x.counts.canceled + x.counts.removed) },
+      ]} />
+  );
+}
+
+function JobFacts({ of: x }: { of: Job }) {
+  const listed = x.target.devices?.length;
+  return (
+    <Facts of={[
+      ["key.description", x.description],
+      ["tenant.name", x.namespace],
+      ["device.group", x.target.group],
+      ["device.kind", x.target.kind],
+      ["job.devices", listed ? count(listed) : undefined],
+      ["job.advance_percent", x.advance_percent ?? t("job.by_hand")],
+      ["job.per_minute", x.per_minute ? count(x.per_minute) : undefined],
+      ["job.failed_percent", x.abort?.failed_percent],
+      ["job.min_ended", x.abort?.min_ended],
+      ["job.window", x.window],
+      ["job.timeout", x.timeout],
+      ["job.retries", x.retries],
+      ["device.created", timeText(x.created_at)],
+      ["job.ended", timeText(x.ended_at)],
+    ]} />
+  );
+}
+
+/** It shows the failures first, if there are any. */
+function JobExecutions({ of: { id, counts } }: { of: Job }) {
+  const { query } = route.use();
+  const current = query.status ?? failures.find((status) => counts[status] > 0) ?? "all";
+  const tabs = executionStatuses.filter((status) => counts[status] > 0 || status === current)
+    .map((status): [string, string] => [status, `${t(`state.${status}`)} ${count(counts[status])}`]);
+  return (
+    <>
+      <Tabs of={[["all", `${t("filter.all")} ${count(counts.total)}`], ...tabs]} current={current} choose={(status) => refine({ status })} />
+      <div role="tabpanel">
+        <Executions by="device" of={withQuery(path`jobs/${id}/executions`, { status: current === "all" ? undefined : current.toUpperCase() })} />
+      </div>
+    </>
+  );
+}
+
+export function JobPage() {
+  const { subject: id } = route.use();
+  const { value: job, error, again } = useAnswer<Job>(path`jobs/${id}`, 2_000);
+  return (
+    <>
+      <Heading list="jobs" name={id} state={job && <JobState of={job} />}>{job && <JobButtons of={job} done={again} />}</Heading>
+      {error && <Failure error={error} again={again} />}
+      {!job && !error && <Empty>{t("wait")}</Empty>}
+      {job && (
+        <>
+          {job.status === "aborted" && <p class="notice bad" role="status">{t("job.aborted")} {job.reason && `(${job.reason})`}</p>}
+          {job.counts_incomplete && <p class="notice" role="status">{t("job.counts_incomplete")}</p>}
+          <JobFacts of={job} />
+          <Stages of={job} />
+          {job.document != null && (
+            <details class="below">
+              <summary>{t("job.document")}</summary>
+              <code class="payload">{JSON.stringify(job.document, null, 2)}</code>
+            </details>
+          )}
+          <h2>{t("executions.title")}</h2>
+          <JobExecutions of={job} />
+        </>
+      )}
+    </>
+  );
+}

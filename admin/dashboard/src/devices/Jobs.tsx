@@ -1,0 +1,35 @@
+// All jobs with their progress.
+
+import { List } from "../parts/List";
+import { Amount } from "../parts/Notice";
+import { link } from "../route";
+import { count, t } from "../texts";
+import { failedIn, JobState, ProgressBar } from "./Executions";
+import { JobDialog } from "./JobDialog";
+import { DialogButton, timeText } from "./parts";
+import type { Job } from "./types";
+
+export function Jobs() {
+  return (
+    <>
+      <div class="head">
+        <span class="lead">{t("jobs.lead")}</span>
+        <span class="actions"><DialogButton label="job.add" dialog={(close) => <JobDialog close={close} />} /></span>
+      </div>
+      <List<Job> id={(x) => x.id} of="jobs" label="jobs.title" none="jobs.none"
+        filters={[{ name: "status", label: "client.state", options: (["running", "paused", "completed", "aborted", "canceled"] as const)
+          .map((status) => [status, `state.${status}`]) }]}
+        columns={[
+          { title: "job.title", kind: "wide", cell: (x) => (
+            <><a class="name" href={link("job", x.id)}>{x.id}</a><small class="why">{x.description}</small></>) },
+          { title: "client.state", cell: (x) => <JobState of={x} /> },
+          { title: "job.stage", kind: "number", cell: (x) => t("node.part", { n: x.stage, total: x.stages.length }) },
+          { title: "drain.progress", cell: (x) => (
+            <><ProgressBar of={x.counts} />{x.counts_incomplete && <small class="why">{t("job.counts_incomplete")}</small>}</>) },
+          { title: "job.succeeded", kind: "number", cell: (x) => `${count(x.counts.succeeded)} / ${count(x.counts.total)}` },
+          { title: "counter.failed", kind: "number", cell: (x) => <Amount of={failedIn(x.counts)} tone="bad" /> },
+          { title: "device.created", kind: "number", minor: true, cell: (x) => timeText(x.created_at) },
+        ]} />
+    </>
+  );
+}
