@@ -5,7 +5,7 @@ troupe_test(admin_dashboard_texts TIER quick LABELS dashboard TIMEOUT 60 COMMAND
   Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/texts_test.py ${PROJECT_SOURCE_DIR})
 
 # In a browser, with real brokers.
-set(scripts served pages changes data)
+set(scripts served pages changes data devices)
 if(TROUPE_RAFT)
   list(APPEND scripts nodes)
 endif()
@@ -29,6 +29,9 @@ endfunction()
 if(TROUPE_RAFT)
   cluster_pages_test(cluster standard HealthyCluster)
   cluster_pages_test(failing_node long FailingNode)
+  troupe_scripts(admin_dashboard TIER long LABELS dashboard TIMEOUT 900
+    ENVIRONMENT TROUPE_DASHBOARD_FOLDER=${CMAKE_BINARY_DIR}/dashboard SCRIPTS bank_story)
+  set_tests_properties(admin_dashboard_bank_story PROPERTIES SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
 endif()
 also_with_long_cases(admin_dashboard_data admin_dashboard_served)
 # It measures the time to the first paint.

@@ -216,6 +216,13 @@ class Browser:
                       " && (list.value = value, list.dispatchEvent(new Event('change')), true))"
                       f"(document.querySelector({json.dumps(selector)}), {json.dumps(value)})")
 
+    def choose_file(self, selector: str, file: pathlib.Path) -> None:
+        """Waits for a file field, and chooses the file in it."""
+        field = f"document.querySelector({json.dumps(selector)})"
+        self.wait_for(f"!!{field}")
+        found = self.send("Runtime.evaluate", expression=field)["result"]["objectId"]
+        self.send("DOM.setFileInputFiles", objectId=found, files=[str(file)])
+
     def press(self, key: str) -> None:
         codes = {"Enter": 13, "Escape": 27, "Tab": 9}
         more: Message = {"windowsVirtualKeyCode": codes.get(key, ord(key[0]))}
