@@ -12,7 +12,7 @@
 namespace troupe::devices {
 
 /// The prefix of the keys in the cluster metadata. The file's name follows.
-inline constexpr std::string_view file_records = "file/";
+inline constexpr std::string_view file_records = "devices/file/";
 
 struct firmware_file {
   file_link link{};
