@@ -178,7 +178,7 @@ BOOST_AUTO_TEST_CASE(importing_an_exported_row_changes_nothing) {
     devices::append_table_row(file, device, "=east/01", columns);
     const auto text = base::decode_table(file, {})->text;
     const auto row = rows_of(text).at(0);
-    BOOST_TEST(row.problem + row.name + row.group == "-007=east/01");
+    BOOST_TEST((row.problem + row.name + row.group) == "-007=east/01");
     auto settings = device.settings;
     row.apply_to(settings);
     BOOST_TEST((settings == device.settings), value);
