@@ -35,6 +35,12 @@ enum class rule : std::uint8_t {
   behind_is_logged,           ///< before a leader stops waiting for a node
   /// A client publishes nothing before its early claim is committed.
   publishes_wait_for_claims,
+  shadow_changes_are_stored,  ///< and not only announced
+  versions_outlive_shadows,   ///< a shadow goes on counting after its deletion
+  executions_are_queued_once, ///< also if a command names a device again
+  presence_keeps_order, ///< a late disconnect does not undo a newer connect
+  dead_nodes_have_no_devices, ///< their devices become offline
+  holds_are_mirrored, ///< to the shard that publishes a device's answers
 };
 
 // Whoever releases a program defines NDEBUG: nothing is left of it there.

@@ -1,5 +1,7 @@
 #include "shard/devices/execution_handler.hpp"
 
+#include "shard/rules.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -109,7 +111,8 @@ devices::reply execution_handler::apply(const devices::queue_executions& change,
     auto subject = table_.find(name);
     if (!subject
         || (!plan->tenant.empty() && subject->settings.tenant != plan->tenant)
-        || executions_.find(name, change.job))
+        || (executions_.find(name, change.job)
+            && holds(rule::executions_are_queued_once)))
       continue;
     notify(*subject, now, [&](devices::device_executions& working) {
       return devices::queue_execution(working, *plan, change.stage);

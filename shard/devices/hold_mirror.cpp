@@ -1,6 +1,7 @@
 #include "shard/devices/hold_mirror.hpp"
 
 #include "devices/topics.hpp"
+#include "shard/rules.hpp"
 
 #include <utility>
 
@@ -27,7 +28,8 @@ std::optional<std::uint16_t> mirror_shard_of(std::string_view filter,
 void hold_mirror::mirror(hold_command& hold, bool hands_over) {
   const auto to = mirror_shard_of(
     hold.subscription.filter, context_.options.shard, context_.options.shards);
-  if (!to || !context_.has(base::features::devices))
+  if (!to || !context_.has(base::features::devices)
+      || !holds(rule::holds_are_mirrored))
     return;
   auto copy = hold;
   auto& unanswered = hands_over ? hold : copy;

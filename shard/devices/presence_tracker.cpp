@@ -1,5 +1,7 @@
 #include "shard/devices/presence_tracker.hpp"
 
+#include "shard/rules.hpp"
+
 #include <algorithm>
 
 namespace troupe::shard {
@@ -21,7 +23,8 @@ bool presence_tracker::is_outdated(
   const devices::presence_change& change,
   const devices::device_presence& known) const {
   // A single node reports in order, but its rows may come from a cluster.
-  if (context_.proposer == node_life::alone)
+  if (context_.proposer == node_life::alone
+      || !holds(rule::presence_keeps_order))
     return false;
   return change.online ? change.order <= known.order
                        : change.order < known.order;
@@ -122,7 +125,8 @@ void presence_tracker::restart() {
 
 bool presence_tracker::is_lost(const devices::node_run& node) const {
   return node.generation != rows_.totals().generation
-         || nodes_.is_over(node_life{node.life});
+         || (nodes_.is_over(node_life{node.life})
+             && holds(rule::dead_nodes_have_no_devices));
 }
 
 std::vector<devices::node_run> presence_tracker::lost_nodes() const {

@@ -1,5 +1,7 @@
 #include "shard/devices/shadow_store.hpp"
 
+#include "shard/rules.hpp"
+
 #include <algorithm>
 
 namespace troupe::shard {
@@ -77,7 +79,8 @@ devices::shadow_result shadow_store::handle(devices::device* subject,
   if (current) {
     request.current = &*current;
   } else {
-    request.last_version = last_shadow_version(*subject, topic.subject);
+    if (holds(rule::versions_outlive_shadows))
+      request.last_version = last_shadow_version(*subject, topic.subject);
     request.has_room =
       topic.subject.empty() || !has_shadows_max(*subject, is_named_and_present);
   }
@@ -89,6 +92,8 @@ devices::shadow_result shadow_store::handle(devices::device* subject,
 
   auto result = devices::handle_shadow_request(request);
   if (result.updated) {
+    if (!holds(rule::shadow_changes_are_stored))
+      result.updated = devices::shadow{result.updated->version, "{}", "{}"};
     rows_.put(key, *result.updated);
     context_.effects.count_for_devices(devices::counter::shadow_updates);
     if (!current) {

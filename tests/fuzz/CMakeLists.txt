@@ -20,6 +20,11 @@ troupe_fuzzer(fuzz_link DEPENDS troupe::links LABELS links codec)
 troupe_fuzzer(fuzz_peer_message DEPENDS troupe::peer_codecs troupe::actor_logic
   LABELS members codec)
 troupe_fuzzer(fuzz_sql DEPENDS troupe::sql LABELS sql rules)
+foreach(target requests texts)
+  troupe_fuzzer(fuzz_device_${target} DEPENDS troupe::devices LABELS devices)
+endforeach()
+# The library that has this source needs CAF, which the fuzzers are built without.
+target_sources(fuzz_device_texts PRIVATE ${PROJECT_SOURCE_DIR}/admin/http/byte_range.cpp)
 
 # `<program> tests/fuzz/corpus` writes the seeds that are in the repository: those of
 # MQTT packets, of stored records, of what comes before MQTT, of links between nodes,

@@ -46,6 +46,9 @@ judged_counts& judged_counts::operator+=(const judged_counts& other) {
   wills += other.wills;
   retained += other.retained;
   shared += other.shared;
+  shadow_answers += other.shadow_answers;
+  executions += other.executions;
+  presence += other.presence;
   return *this;
 }
 

@@ -113,6 +113,9 @@ struct judged_counts {
   std::uint64_t wills = 0;        ///< Wills that arrived (I7)
   std::uint64_t retained = 0;     ///< retained messages that were read (I8)
   std::uint64_t shared = 0;       ///< messages owed to shared groups (I9)
+  std::uint64_t shadow_answers = 0; ///< versions of shadows (D1, D2)
+  std::uint64_t executions = 0;     ///< states of job executions (D3)
+  std::uint64_t presence = 0; ///< devices that were online or offline (D4)
 
   judged_counts& operator+=(const judged_counts& other);
 };

@@ -2,6 +2,7 @@ troupe_test_program(simulator_cluster TIER quick LABELS simulator DEPENDS
   troupe::simulator troupe::raft_harness troupe::members)
 troupe_batch(simulator_cluster_test network.cpp nodes.cpp nodes_membership.cpp run.cpp
   run_quiet.cpp stage.cpp stories.cpp voter_watch.cpp)
+troupe_batch(simulator_cluster_test device_record.cpp fleet.cpp model_device.cpp)
 troupe_suites(simulator_cluster breaks_test.cpp cluster_test.cpp stories_test.cpp)
 troupe_suites(simulator_cluster placed_test.cpp unlogged_test.cpp)
 troupe_test(simulator_cluster_changes TIER long TIMEOUT 900 LABELS simulator

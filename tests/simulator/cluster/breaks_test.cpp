@@ -48,14 +48,17 @@ void finds(cluster_options how, std::initializer_list<const char*> expected,
 }
 
 void finds(rule what, std::initializer_list<const char*> expected,
-           std::uint32_t first = 1) {
+           std::uint32_t first = 1, const cluster_options& how = {}) {
   if (!troupe::shard::rules_can_break) {
     std::cout << "a program without assertions has no rules to break\n";
     return;
   }
   const broken one{what};
-  finds(cluster_options{}, expected, first);
+  finds(how, expected, first);
 }
+
+const cluster_options with_a_fleet{.has_devices = true,
+                                   .nodes = {.is_finalized = true}};
 
 } // namespace
 
@@ -122,6 +125,30 @@ BOOST_AUTO_TEST_CASE(a_new_field_before_its_version_is_noticed) {
 BOOST_AUTO_TEST_CASE(the_time_of_a_new_leaders_clock_is_noticed) {
   finds(cluster_options{.nodes = {.agree_on_time = false}},
         {"I", "session", "live"});
+}
+
+BOOST_AUTO_TEST_CASE(a_lost_change_of_a_shadow_is_noticed) {
+  finds(rule::shadow_changes_are_stored, {"D1"}, 1, with_a_fleet);
+}
+
+BOOST_AUTO_TEST_CASE(a_version_that_repeats_after_a_deletion_is_noticed) {
+  finds(rule::versions_outlive_shadows, {"D2"}, 1, with_a_fleet);
+}
+
+BOOST_AUTO_TEST_CASE(an_execution_that_is_queued_twice_is_noticed) {
+  finds(rule::executions_are_queued_once, {"D3"}, 1, with_a_fleet);
+}
+
+BOOST_AUTO_TEST_CASE(a_late_disconnect_that_undoes_a_connect_is_noticed) {
+  finds(rule::presence_keeps_order, {"D4"}, 1, with_a_fleet);
+}
+
+BOOST_AUTO_TEST_CASE(a_device_that_stays_online_on_a_dead_node_is_noticed) {
+  finds(rule::dead_nodes_have_no_devices, {"D4"}, 1, with_a_fleet);
+}
+
+BOOST_AUTO_TEST_CASE(an_answer_that_misses_a_durable_subscription_is_noticed) {
+  finds(rule::holds_are_mirrored, {"I1"}, 1, with_a_fleet);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -87,6 +87,16 @@ cluster_options upgraded_in_the_run() {
                     .cluster = test::cluster_shape{.storing = 4, .edges = 1}}};
 }
 
+cluster_options with_devices(cluster_options how) {
+  how.has_devices = true;
+  return how;
+}
+
+bool has_judged_devices(const cluster_result& all) {
+  return all.judged.shadow_answers > 100 && all.judged.executions > 20
+         && all.judged.presence > 0;
+}
+
 /// Runs seeds until the sums show that the paths of interest were taken, so
 /// that a change of the code, which gives each seed another run, fails no test.
 void find_nothing_until(
@@ -146,14 +156,26 @@ BOOST_AUTO_TEST_CASE(promises_are_kept_on_the_path_without_a_log) {
   });
 }
 
+BOOST_AUTO_TEST_CASE(shadows_jobs_and_presence_survive_all_faults) {
+  auto how = with_devices(newest_version);
+  how.is_busy = false;
+  find_nothing_until(how, [](cluster_result& all) {
+    return has_judged_devices(all) && all.crashes > 0;
+  });
+  how.events = 300;
+  BOOST_TEST(simulate(how).hash == simulate(how).hash);
+}
+
 /// Only by name, as `./dev chaos` does.
 BOOST_AUTO_TEST_CASE(chaos, *boost::unit_test::disabled()) {
   const auto seed = test::test_seed();
   std::cout << "from " << test::say_seed(seed) << " on\n";
   for (const auto& how :
        {cluster_options{}, with_all_faults, newest_version, placed_shards(true),
-        placed_shards(false), upgraded_in_the_run()})
-    find_nothing(how, seed, test::chaos_time() / 6);
+        placed_shards(false), upgraded_in_the_run(),
+        with_devices(newest_version), with_devices(placed_shards(false)),
+        with_devices(upgraded_in_the_run())})
+    find_nothing(how, seed, test::chaos_time() / 9);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
@@ -162,8 +184,10 @@ BOOST_AUTO_TEST_SUITE_END()
 BOOST_AUTO_TEST_SUITE(changes_test)
 
 using cluster_test::find_nothing_until;
+using cluster_test::has_judged_devices;
 using cluster_test::placed_shards;
 using cluster_test::upgraded_in_the_run;
+using cluster_test::with_devices;
 using troupe::simulator::cluster_result;
 
 BOOST_AUTO_TEST_CASE(a_seed_has_the_same_moves_again) {
@@ -183,6 +207,14 @@ BOOST_AUTO_TEST_CASE(promises_are_kept_while_nodes_come_and_go) {
 BOOST_AUTO_TEST_CASE(promises_are_kept_when_a_node_never_returns) {
   find_nothing_until(placed_shards(false),
                      [](cluster_result& all) { return all.abandoned > 0; });
+}
+
+BOOST_AUTO_TEST_CASE(devices_survive_while_their_shards_move) {
+  auto how = with_devices(placed_shards(true));
+  how.is_busy = false;
+  find_nothing_until(how, [](cluster_result& all) {
+    return has_judged_devices(all) && all.voters.removed > 0;
+  });
 }
 
 BOOST_AUTO_TEST_CASE(promises_are_kept_during_an_upgrade) {

@@ -83,6 +83,10 @@ machine_shape nodes::member::shape() {
 void nodes::member::configure(actors::node_options& made) {
   made.on_given_up = [this] { given_up = true; };
   made.is_edge = all.is_edge(number);
+  made.device_limits.request_count = 0; // Requests take no simulated time.
+  made.world.drive = [this, own = std::move(made.world.drive)] {
+    return all.meanwhile_ != nullptr ? (*all.meanwhile_)() : own();
+  };
   if (!all.shape_.settings_differ)
     return;
   made.storage->sweep_interval = 1s;
@@ -378,6 +382,18 @@ bool nodes::work() {
       worked |= step(x->number, which);
   }
   return worked;
+}
+
+void nodes::run_blocking(const std::function<void()>& call,
+                         const std::function<bool()>& meanwhile) {
+  meanwhile_ = &meanwhile;
+  try {
+    call();
+  } catch (...) {
+    meanwhile_ = nullptr;
+    throw;
+  }
+  meanwhile_ = nullptr;
 }
 
 void nodes::pass(std::chrono::milliseconds most) {

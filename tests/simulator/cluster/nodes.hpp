@@ -9,6 +9,7 @@
 #include "tests/simulator/machine.hpp"
 
 #include <array>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -158,6 +159,11 @@ public:
   bool step(std::uint32_t node, actors::node_storage::work which);
   /// Everybody does what there is to do. @returns whether there was anything.
   bool work();
+  /// Runs a call that blocks a thread of some node. While the call waits, it
+  /// repeats `meanwhile`, and it times out when that returns false. Neither may
+  /// start or end a node.
+  void run_blocking(const std::function<void()>& call,
+                    const std::function<bool()>& meanwhile);
   /// Lets time pass, but not beyond the next timer of any of them.
   void pass(std::chrono::milliseconds most);
   std::chrono::milliseconds elapsed() const noexcept { return elapsed_; }
@@ -269,6 +275,7 @@ private:
   voter_watch voters_{shards};
   std::size_t kept_bytes_; ///< of logs
   std::chrono::milliseconds elapsed_{0};
+  const std::function<bool()>* meanwhile_ = nullptr; ///< see `run_blocking`
   std::string wrong_;
   test::agreement agreed_;
   log_situations situations_;

@@ -16,7 +16,11 @@ cluster_run::cluster_run(const cluster_options& options)
     crowd_(random_, seen_, notes_,
            {.groups = true, .large = true, .transient = options.is_busy},
            [this](const client& x) { return attach(x); }),
-    is_upgraded_(options.nodes.is_finalized) {}
+    is_upgraded_(options.nodes.is_finalized) {
+  if (options.has_devices)
+    fleet_.emplace(random_, seen_, notes_, nodes_,
+                   [this] { return work_once(); });
+}
 
 void cluster_run::note(std::string text) {
   notes_.note(std::to_string(seen_.now) + " at "
@@ -108,6 +112,8 @@ void cluster_run::event() {
     return maintain();
   if (options_.changes_cluster && one_of(200) == 0)
     return change_cluster();
+  if (fleet_ && chance(15))
+    return fleet_->act();
   const auto what = one_of(1'000);
   if (what < 250) {
     crowd_.act();
@@ -297,6 +303,8 @@ void cluster_run::cut_clients(std::uint32_t node,
   for (auto& x : crowd_.all())
     if (x->open() && at_[x.get()] == node)
       x->cut(0, chance(percent_reading));
+  if (fleet_)
+    fleet_->cut(node);
 }
 
 void cluster_run::stop(std::uint32_t node) {

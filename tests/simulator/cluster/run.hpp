@@ -2,6 +2,7 @@
 // One run: the nodes of a cluster, clients on all of them, and what happens to
 // them.
 
+#include "tests/simulator/cluster/fleet.hpp"
 #include "tests/simulator/cluster/nodes.hpp"
 #include "tests/simulator/crowd.hpp"
 
@@ -34,6 +35,8 @@ struct cluster_options {
   /// Otherwise a storing node that stays broken never returns, if three are
   /// left without it.
   bool heals = true;
+  /// Registered devices use shadows and jobs, once the version allows that.
+  bool has_devices = false;
   nodes_shape nodes{};
 };
 
@@ -104,6 +107,8 @@ private:
   void follow_member_list();
 
   // ---- until nothing happens any more --------------------------------------
+  /// @returns whether a node or a client had something to do.
+  bool work_once();
   void settle();
   void advance(std::chrono::milliseconds time);
   void everybody_comes();
@@ -128,6 +133,7 @@ private:
   trace notes_;
   nodes nodes_;
   crowd crowd_;
+  std::optional<fleet> fleet_;
   std::map<const client*, std::uint32_t> at_; ///< the node it has dialed last
   std::set<std::uint32_t> lost_;              ///< no client goes there
   std::set<std::uint32_t>

@@ -8,13 +8,20 @@
 
 namespace troupe::simulator {
 
+bool cluster_run::work_once() {
+  bool worked = nodes_.work();
+  if (worked)
+    notice_ends();
+  for (auto& x : crowd_.all())
+    worked |= x->pump();
+  if (fleet_)
+    worked |= fleet_->pump();
+  return worked;
+}
+
 void cluster_run::settle() {
   for (int idle = 0, rounds = 0; idle < 3 && seen_.sound(); ++rounds) {
-    bool worked = nodes_.work();
-    if (worked)
-      notice_ends();
-    for (auto& x : crowd_.all())
-      worked |= x->pump();
+    const bool worked = work_once();
     idle = worked ? 0 : idle + 1;
     if (rounds == 0 && !worked) // only time has passed
       break;
@@ -203,6 +210,8 @@ void cluster_run::quiet() {
   // The clients of a node that is gone have ended when it is declared dead.
   if (result_.removals + result_.abandoned != 0)
     advance(options_.nodes.node_timeout);
+  if (fleet_)
+    fleet_->check_quiet([this](milliseconds time) { advance(time); });
   for (int round = 0; round < 4; ++round) {
     everybody_comes();
     advance(2s);
@@ -230,6 +239,8 @@ void cluster_run::quiet() {
 void cluster_run::notice_ends() {
   for (auto& x : crowd_.all())
     x->notice_close();
+  if (fleet_)
+    fleet_->pump();
   // Its Keep Alive tells a client that its node has been paused for too long.
   for (std::uint32_t i = 0; i < nodes_.size(); ++i)
     if (paused_[i] && nodes_.is_declared_dead(i))
