@@ -15,7 +15,6 @@ namespace troupe::devices {
 inline constexpr std::string_view kind_records = "devices/kind/";
 inline constexpr std::string_view group_records = "devices/group/";
 inline constexpr std::string_view job_records = "devices/job/";
-inline constexpr std::string_view file_records = "devices/file/";
 
 enum class secret_hash : std::uint8_t { sha256, sm3 };
 std::string_view name_of(secret_hash hash) noexcept;
