@@ -1,5 +1,7 @@
 #include "devices/events.hpp"
 
+#include "base/secrets.hpp"
+
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
@@ -20,7 +22,9 @@ std::string event_columns(device_event event, const device& subject,
   columns["clientid"] = subject.name;
   columns["name"] = subject.name;
   columns["kind"] = settings.kind;
-  columns["group_id"] = text_or_null(settings.group);
+  columns["group_id"] = nullptr;
+  if (const auto id = base::to_number(settings.group))
+    columns["group_id"] = *id;
   columns["namespace"] = settings.tenant;
   columns["enabled"] = settings.enabled;
   columns["version"] = subject.version;

@@ -73,7 +73,8 @@ base::result<void> device_importer::run() {
     recent_.warnings.push_back(
       "New devices without a secret, a certificate or a gateway: "
       + std::to_string(without_credential_)
-      + ". They cannot log in until they get a credential.");
+      + ". To let them log in, import them again with a secret.");
+  warn_of_skipped_gateways();
   publish_progress();
   return outcome;
 }
@@ -214,6 +215,8 @@ device_importer::check_gateways(batch& rows,
                 : first_line_of(names[i]) == 0)
       refuse(open, "there is no gateway " + devices::quoted_value(names[i])
                      + " in the device's namespace; add a row for it");
+    else if (!gateway)
+      gateway_lines_.insert(first_line_of(names[i]));
   }
   return {};
 }
@@ -304,9 +307,20 @@ void device_importer::accept(open_row& open, bool is_new) {
 void device_importer::refuse(open_row& open, std::string message) {
   open.is_settled = true;
   ++recent_.failed;
+  skipped_lines_.push_back(open.row.line);
   recent_.errors.push_back(
     {open.row.line, server::printable(server::shortened(open.row.name, 128)),
      std::move(message)});
+}
+
+void device_importer::warn_of_skipped_gateways() {
+  const auto skipped = std::find_if(
+    skipped_lines_.begin(), skipped_lines_.end(),
+    [this](std::size_t line) { return gateway_lines_.contains(line); });
+  if (skipped != skipped_lines_.end())
+    recent_.warnings.push_back(
+      "Line " + std::to_string(*skipped)
+      + " was skipped, but other rows name its device as their gateway.");
 }
 
 void device_importer::publish_progress() {

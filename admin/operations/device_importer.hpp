@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -50,6 +51,7 @@ private:
 
   void accept(open_row& open, bool is_new);
   void refuse(open_row& open, std::string message);
+  void warn_of_skipped_gateways();
   void publish_progress();
 
   actors::shared_state& node_;
@@ -63,6 +65,9 @@ private:
   /// What has happened since `publish_progress`.
   device_import_report recent_;
   std::uint64_t without_credential_ = 0;
+  std::vector<std::size_t> skipped_lines_;
+  /// The lines of gateways that were not registered when a row named them.
+  std::set<std::size_t> gateway_lines_;
 };
 
 } // namespace troupe::admin

@@ -47,6 +47,10 @@ base::result<device_search> device_search::open(actors::shared_state& node,
     auto parsed = parse_device_condition(filter.where);
     if (!parsed)
       return parsed.error();
+    // This finds most wrong columns even if no device reaches the condition.
+    device_condition trial{*parsed, node.devices->catalog, filter.sees_shadows};
+    if (const auto valid = trial.matches({}, nullptr); !valid)
+      return valid.error();
     search.condition_ = std::move(*parsed);
   }
   if (const auto chosen = search.choose_index(); !chosen)

@@ -125,6 +125,8 @@ class Import(Inventory):
                          [x["type"] for x in self.registry.show("atm-2")["credentials"]])
         self.log_in("atm-1", "one", BAD_PASSWORD)
         self.log_in("atm-1", "new")
+        report = self.load("name,kind,gateway\natm-7,atm,hub-2\nhub-2,none,\n")
+        self.assertIn("Line 3 was skipped", report["warnings"][0])
         self.assertNotIn(hashed, json.dumps(self.api.get("/audit")) + self.node.log())
 
     def test_a_file_that_cannot_be_read_is_refused_as_a_whole(self) -> None:
@@ -251,7 +253,8 @@ class Search(Inventory):
                                  ("kind = ", "line 1, column"),
                                  ("kind = 'atm' FROM x", "join conditions"),
                                  ("jq('.', '1') = 1", "jq is only for rules")):
-            refusal = self.api.get("/devices?" + urllib.parse.urlencode({"where": condition}), 400)
+            query = urllib.parse.urlencode({"where": condition, "name": "nobody"})
+            refusal = self.api.get(f"/devices?{query}", 400)
             self.assertIn(cause, refusal["message"])
 
     def test_counts_add_up_along_the_tree(self) -> None:

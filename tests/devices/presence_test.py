@@ -98,7 +98,7 @@ class Presence(unittest.TestCase):
             found: dict[str, Any] = json.loads(reader.take(1)[0][1])
             wanted = {"event": f"device.{event}", "clientid": "atm-1", "name": "atm-1",
                       "kind": "atm", "group": "east/outlet-1", "attributes": {"floor": "2"},
-                      **columns}
+                      "group_id": self.registry.group("east/outlet-1"), **columns}
             self.assertEqual(wanted, {key: found[key] for key in wanted})
             return found
 

@@ -84,9 +84,10 @@ value message_columns::get(std::string_view name, sql::arena& memory) const {
 /// A shard knows only the ID of a group, so this is its path as of now.
 value message_columns::group_of_device(sql::arena& memory) const {
   const auto id = facts_.find("group_id");
-  const auto path = node_ != nullptr && id.is_text()
-                      ? node_->device_group_path(id.as_text())
-                      : std::string{};
+  const auto path =
+    node_ != nullptr && id.is_integer()
+      ? node_->device_group_path(std::to_string(id.as_integer()))
+      : std::string{};
   return path.empty() ? value::null() : make_text(memory, path);
 }
 

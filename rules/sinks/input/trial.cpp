@@ -39,7 +39,7 @@ const json::object& other_samples() {
     "proto_name": "MQTT", "proto_ver": 5, "keepalive": 60, "clean_start": true,
     "expiry_interval": 0, "is_bridge": false, "is_superuser": false,
     "is_anonymous": false, "authz_source": "file", "client_attrs": {},
-    "group_id": "17", "namespace": "", "enabled": true, "version": 1,
+    "group_id": 170000017, "namespace": "", "enabled": true, "version": 1,
     "attributes": {"model": "X200"}, "address": "192.0.2.7",
     "details": {}, "metadata": {"rule_id": "test"}})");
   return all.get_object();
