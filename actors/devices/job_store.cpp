@@ -170,17 +170,17 @@ base::result<bool> replace_job(shared_state& node, devices::job& subject) {
 
 base::result<void> delete_jobs_of(shared_state& node, std::string_view tenant) {
   const auto now_ms = node.options.world.wall_ms();
-  const auto cancel_and_delete = [now_ms](devices::job& subject) {
-    auto canceled = subject.has_ended()
-                      ? base::result<void>{}
-                      : devices::cancel_job(subject, true, now_ms);
-    return canceled ? devices::delete_job(subject) : canceled;
+  const job_edit cancel = [now_ms](devices::job& subject) {
+    return subject.state == devices::job_state::completed
+             ? base::result<void>{}
+             : devices::cancel_job(subject, true, now_ms);
   };
+  // Shards learn of a cancellation at once, and of a deletion only later.
   for (const auto& subject : list_jobs(node, tenant))
-    if (const auto changed =
-          change_job(node, subject.id, tenant, cancel_and_delete);
-        !changed && changed.error().kind != base::error_kind::not_found)
-      return changed.error();
+    for (const auto& edit : {cancel, job_edit{&devices::delete_job}})
+      if (const auto changed = change_job(node, subject.id, tenant, edit);
+          !changed && changed.error().kind != base::error_kind::not_found)
+        return changed.error();
   return {};
 }
 

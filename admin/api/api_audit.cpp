@@ -59,6 +59,7 @@ api_result run_audited(api_server& api, const api_router& router,
       found != nullptr
       && found->call->path != "/dead_letters/{queue}" // a page of payloads
       && found->call->path != "/device_imports/{id}"  // thousands of errors
+      && found->call->path != "/jobs/{id}"            // thousands of names
       && !found->call->path.ends_with("/shadow")      // a payload
       && (!found->places.empty() || request.call->method == api_method::put)) {
     auto asked = request;

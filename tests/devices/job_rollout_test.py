@@ -113,7 +113,7 @@ class Rollout(Jobs):
         self.assertEqual("1 of 1 ended executions have failed", job["reason"])
         self.assertEqual({"a": "FAILED", "b": "IN_PROGRESS", "c": "CANCELED"}, self.statuses())
         working.accepted("jobs/fw/update", {"status": "SUCCEEDED"})
-        self.assertIn("job_aborted:fw", self.alarms())
+        eventually(lambda: "job_aborted:fw" in self.alarms())
         self.assertEqual(1, self.broker.metric("troupe_devices_jobs_aborted(?:_total)?"))
         self.assertIn("crc", self.broker.ctl("job", "executions", "fw", "--status=FAILED").stdout)
 
@@ -202,6 +202,10 @@ class Input(Jobs):
         self.assertEqual((None, "new", 90.5, 2), tuple(
             job[key] for key in ("per_minute", "description", "advance_percent", "version")))
         self.api.put("/jobs/fw", {"version": 1, "description": "stale"}, 409)
+        audited = [x["after"] for x in self.api.get("/audit?kind=change&limit=1000")["data"]
+                   if x["path"].startswith("/jobs") and x["after"]]
+        self.assertEqual([False, True], sorted("document" in x for x in audited))
+        self.assertNotIn("atm-1", json.dumps(audited))
         self.assertEqual(5, self.broker.ask("job", "set", "fw", '{"per_minute":5}')["per_minute"])
         self.api.get("/jobs/fw/executions?cursor=x", 400)
         self.api.get("/devices/unknown/jobs", 404)

@@ -13,14 +13,25 @@ namespace json = boost::json;
 namespace {
 namespace job_routes {
 
+/// The audit log gets no list of devices, and the document only once.
+api_result to_changed(operation_result&& reply, bool is_new = false) {
+  if (!reply)
+    return to_api(reply.error());
+  auto audited = reply->as_object();
+  if (!is_new)
+    audited.erase("document");
+  audited["target"].as_object().erase("devices");
+  api_result result{is_new ? 201U : 200U, std::move(*reply)};
+  result.audited = json::value(std::move(audited));
+  return result;
+}
+
 api_result create(api_server& api, const api_request& request) {
-  auto result = to_api(
+  return to_changed(
     api.run(request, ops::create_job{.text = json::serialize(request.body),
                                      .original = request.body_text,
-                                     .tenant = request.who.tenant}));
-  if (result.status == 200)
-    result.status = 201;
-  return result;
+                                     .tenant = request.who.tenant}),
+    true);
 }
 
 api_result list(api_server& api, const api_request& request) {
@@ -38,7 +49,7 @@ api_result show(api_server& api, const api_request& request) {
 }
 
 api_result change(api_server& api, const api_request& request) {
-  return to_api(
+  return to_changed(
     api.run(request, ops::change_job{.id = request.parameter("id"),
                                      .changes = json::serialize(request.body),
                                      .tenant = request.who.tenant}));
@@ -50,23 +61,24 @@ api_result remove(api_server& api, const api_request& request) {
 }
 
 api_result pause(api_server& api, const api_request& request) {
-  return to_api(api.run(
+  return to_changed(api.run(
     request, ops::pause_job{request.parameter("id"), request.who.tenant}));
 }
 
 api_result resume(api_server& api, const api_request& request) {
-  return to_api(api.run(
+  return to_changed(api.run(
     request, ops::resume_job{request.parameter("id"), request.who.tenant}));
 }
 
 api_result advance(api_server& api, const api_request& request) {
   const auto stage = static_cast<std::uint16_t>(request.number("stage", 0));
-  return to_api(api.run(request, ops::advance_job{request.parameter("id"),
-                                                  request.who.tenant, stage}));
+  return to_changed(
+    api.run(request, ops::advance_job{request.parameter("id"),
+                                      request.who.tenant, stage}));
 }
 
 api_result cancel(api_server& api, const api_request& request) {
-  return to_api(api.run(
+  return to_changed(api.run(
     request, ops::cancel_job{request.parameter("id"), request.who.tenant,
                              request.parameter("force") == "true"}));
 }
