@@ -29,11 +29,9 @@ shadow_refusal nested_too_deeply() {
   return {400, "JSON contains too many levels of nesting; maximum is 8"};
 }
 
-shadow_refusal too_large(std::string_view what, std::size_t bytes,
-                         std::size_t bytes_max) {
+shadow_refusal too_large(std::string detail) {
   return {413, "The payload exceeds the maximum size allowed",
-          std::string{what} + ' ' + std::to_string(bytes)
-            + " bytes, and the limit is " + std::to_string(bytes_max)};
+          std::move(detail)};
 }
 
 shadow_check check_values(const shadow_node& node, std::size_t level,
@@ -131,14 +129,14 @@ private:
     if (payload.empty())
       return std::nullopt;
     if (payload.size() > shadow_request_bytes_max)
-      return too_large("the request has", payload.size(),
-                       shadow_request_bytes_max);
+      return too_large("the request has more than "
+                       + std::to_string(shadow_request_bytes_max) + " bytes");
     const auto parsed = parse_shadow_json(payload, body_);
     if (parsed == parse_outcome::too_deep)
       return nested_too_deeply();
     if (parsed != parse_outcome::parsed || !body_.is_object())
       return shadow_refusal{400, "Invalid JSON"};
-    const auto* token = body_.find("clientToken");
+    const auto* token = find_optional("clientToken");
     if (token != nullptr
         && (token->type != shadow_node::kind::string
             || token->text.size() > shadow_token_bytes_max))
@@ -147,13 +145,19 @@ private:
     return std::nullopt;
   }
 
+  /// Serializers write null for a field that is not set.
+  const shadow_node* find_optional(std::string_view key) const {
+    const auto* member = body_.find(key);
+    return member != nullptr && !member->is_null() ? member : nullptr;
+  }
+
   std::uint64_t present_version() const {
     return request_.current != nullptr ? request_.current->version
                                        : request_.last_version;
   }
 
   shadow_check check_version() const {
-    const auto* given = body_.find("version");
+    const auto* given = find_optional("version");
     if (given == nullptr)
       return std::nullopt;
     std::uint64_t version = 0;
@@ -202,8 +206,9 @@ private:
     shadow updated{present_version() + 1};
     append_json(updated.state, state);
     if (updated.state.size() > shadow_state_bytes_max)
-      return too_large("the state would have", updated.state.size(),
-                       shadow_state_bytes_max);
+      return too_large(
+        "the state would have " + std::to_string(updated.state.size())
+        + " bytes, and the limit is " + std::to_string(shadow_state_bytes_max));
     if (auto refusal = check_schemas(state, change))
       return refusal;
     append_metadata(updated.metadata, state);

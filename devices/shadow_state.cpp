@@ -55,7 +55,9 @@ shadow_node difference_of(const shadow_node& desired,
   for (const auto& wanted : desired.items) {
     const auto* actual =
       reported != nullptr ? reported->find(wanted.key) : nullptr;
-    if (actual != nullptr && actual->is_object() && wanted.is_object()) {
+    if (wanted.is_object()) { // Only its leaves count, and it may have none.
+      if (actual != nullptr && !actual->is_object())
+        actual = nullptr;
       if (auto inner = difference_of(wanted, actual); !inner.items.empty())
         delta.items.push_back(std::move(inner));
     } else if (actual == nullptr || !have_equal_values(wanted, *actual)) {

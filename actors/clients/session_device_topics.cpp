@@ -5,8 +5,11 @@
 #include "actors/clients/session.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "devices/changes.hpp"
+#include "devices/job_payload.hpp"
+#include "devices/shadow.hpp"
 #include "devices/topics.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::actors {
@@ -41,7 +44,11 @@ session::publish_request(const protocol::publish_packet& in,
 
   protocol::message_options made;
   made.topic = answer.topic;
-  made.payload = in.payload;
+  // The shard refuses a larger request unread, so the log need not hold it all.
+  static_assert(devices::job_payload_bytes_max
+                <= devices::shadow_request_bytes_max);
+  made.payload = in.payload.first(
+    std::min(in.payload.size(), devices::shadow_request_bytes_max + 1));
   made.qos = in.qos;
   made.received_at = here().received_now().at;
   made.publisher = hash_;

@@ -70,10 +70,8 @@ base::result<answer> change(actors::shared_state& node,
   if (!devices::is_device_name(topic.device))
     return thing_not_found(node);
   // The shard refuses it unread, so the log need not hold more than that.
-  if (payload.size() > devices::shadow_request_bytes_max) {
-    auto result = devices::handle_shadow_request({topic, payload});
-    return answer{result.code, std::move(result.answers.front().payload)};
-  }
+  if (payload.size() > devices::shadow_request_bytes_max)
+    payload.resize(devices::shadow_request_bytes_max + 1);
   devices::call_shadow call;
   call.topic = devices::shadow_topic(topic.device, topic.subject, topic.kind);
   call.payload = std::move(payload);

@@ -167,6 +167,19 @@ BOOST_AUTO_TEST_CASE(the_delta_has_the_leaves_that_differ) {
     == R"({"a":9007199254740993})");
 }
 
+BOOST_AUTO_TEST_CASE(the_delta_has_no_empty_objects) {
+  BOOST_TEST(
+    delta_between(R"({"a":{"b":null},"c":{"d":{}}})", R"({"c":1})").empty());
+  BOOST_TEST(delta_between(R"({"a":{"b":{},"c":[]}})", "null")
+             == R"({"a":{"c":[]}})");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_null_version_or_token_counts_as_missing,
+                        stored_shadow) {
+  BOOST_TEST(update(R"({"state":{},"version":null,"clientToken":null})")
+             == R"({"state":{},"metadata":{},"version":1,"timestamp":100})");
+}
+
 BOOST_FIXTURE_TEST_CASE(get_leaves_empty_sections_out, stored_shadow) {
   const auto state = [this] {
     send(topic_kind::shadow_get, R"({"version":99})");

@@ -22,7 +22,7 @@ no_match = "allow"
 
 [[rule]]
 permission = "allow"
-user = ["ruled"]
+user = ["ruled", "ruled-hub"]
 topics = ["$aws/things/#"]
 
 [[rule]]
@@ -178,6 +178,12 @@ class WithAcl(WithRegistry):
             self.assertEqual([], topics_before_marker(client))
             client.subscribe(thing_topic("atm-1", "#"), 1, code=NOT_AUTHORIZED)
             self.assertEqual(NOT_AUTHORIZED, client.send_request("shadow/get", thing="atm-1"))
+
+    def test_a_device_with_a_rule_learns_that_a_name_is_unknown(self):
+        hub = self.device("ruled-hub")
+        hub.subscribe(thing_topic("nobody", "#"), 1)
+        refusal = hub.rejected("shadow/update", UPDATE, thing="nobody")
+        self.assertEqual((404, "Thing not found"), (refusal["code"], refusal["message"]))
 
     def test_a_device_needs_no_rule_also_when_its_session_resumes(self):
         self.registry.device("confined")
