@@ -332,6 +332,11 @@ void checker::file_listener() {
         about(key, "is missing, and devices.files.bind names no single "
                    "address: set the URL under which devices reach the "
                    "listener, such as http://firmware.example:18080"));
+    else if (files.enable && s_.cluster.enable)
+      warnings_.push_back(
+        about(key, "is missing, so the URLs of files name a single node, and "
+                   "stop working when that node fails: set the URL of a load "
+                   "balancer"));
     return;
   }
   // The URL is put into job documents as it is, with a path appended.

@@ -100,7 +100,8 @@ base::result<void> check_file_is_unused(const shared_state& node,
   if (references_of_open_jobs(node).file_ids.contains(file.link.id))
     return base::error{base::error_kind::conflict,
                        "a job refers to the file " + file.link.name
-                         + "; wait until the job has ended, or cancel it"};
+                         + "; wait until the job and its executions have "
+                           "ended, or cancel it with force=true"};
   return {};
 }
 

@@ -36,8 +36,8 @@ public:
   base::result<void> write_part(std::string_view bytes);
   /// Makes the file exist.
   base::result<devices::firmware_file> finish();
-  /// Has the written parts erased. If that cannot be recorded, the upload is
-  /// later found to be abandoned.
+  /// Marks the written parts as unused. If that fails, the leader of shard 0
+  /// later discards the upload as abandoned.
   void discard();
 
 private:

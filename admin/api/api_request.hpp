@@ -72,7 +72,7 @@ struct api_result {
   /// block.
   using part_source = std::function<base::result<std::string>()>;
   part_source next_part{};                   ///< see `stream`
-  std::optional<std::uint64_t> parts_size{}; ///< likewise
+  std::optional<std::uint64_t> parts_size{}; ///< see `stream`
 
   api_result(boost::json::value x) : body(std::move(x)) {} // NOLINT: an answer
   api_result(unsigned code, std::optional<boost::json::value> x)

@@ -12,7 +12,7 @@ class api_workers {
 public:
   /// Runs the task in the route's pool, at a lower priority than MQTT.
   base::result<void> submit(const api_call& route, std::function<void()> task);
-  /// Likewise for a task that makes one part of a streamed response.
+  /// Runs a task that makes one part of a streamed response.
   base::result<void> submit_download(std::function<void()> task);
   /// Waits for the accepted tasks, and refuses further ones.
   void join();

@@ -3,12 +3,14 @@
 #include "actors/devices/file_store.hpp"
 #include "actors/devices/file_writer.hpp"
 #include "actors/node.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "admin/operations/tenants.hpp"
 #include "base/time_text.hpp"
+
+#include <boost/scope_exit.hpp>
 
 #include <thread>
 
@@ -29,27 +31,24 @@ boost::json::value firmware_row(const devices::firmware_file& file) {
   return row;
 }
 
-base::result<void> require_files(actors::node& node) {
-  return actors::require_feature(node.shared(), base::features::devices);
-}
-
-base::result<void> await_upload_turn(actors::shared_state& node,
-                                     upload_pacer& pacer, std::size_t bytes) {
+base::result<void> wait_for_upload_rate(actors::shared_state& node,
+                                        upload_limits& limits,
+                                        std::size_t bytes) {
   using clock = std::chrono::steady_clock;
-  const auto turn = pacer.reserve(
+  const auto start = limits.schedule(
     bytes, node.options.device_limits.upload_bytes_per_s, clock::now());
   // It waits in steps, because the node may be about to stop.
-  while (clock::now() < turn) {
+  while (clock::now() < start) {
     if (node.no_more_questions.load())
       return unavailable("the broker is stopping");
     std::this_thread::sleep_until(std::min<clock::time_point>(
-      turn, clock::now() + std::chrono::milliseconds{100}));
+      start, clock::now() + std::chrono::milliseconds{100}));
   }
   return {};
 }
 
 base::result<devices::firmware_file> copy_upload(actors::shared_state& node,
-                                                 upload_pacer& pacer,
+                                                 upload_limits& limits,
                                                  actors::file_writer& writer,
                                                  const byte_source& read) {
   std::string pending;
@@ -63,7 +62,7 @@ base::result<devices::firmware_file> copy_upload(actors::shared_state& node,
            || (has_ended && !pending.empty())) {
       const auto part =
         std::string_view{pending}.substr(0, devices::file_part_bytes);
-      auto written = await_upload_turn(node, pacer, part.size());
+      auto written = wait_for_upload_rate(node, limits, part.size());
       if (written)
         written = writer.write_part(part);
       if (!written)
@@ -78,8 +77,8 @@ base::result<devices::firmware_file> copy_upload(actors::shared_state& node,
 
 operation_result
 list_firmware_files::run(const operation_context& context) const {
-  if (const auto usable = require_files(context.node); !usable)
-    return usable.error();
+  if (const auto refreshed = refresh_catalog(context.node.shared()); !refreshed)
+    return refreshed.error();
   boost::json::array rows;
   for (const auto& file : actors::list_files(context.node.shared(), tenant))
     rows.push_back(firmware_row(file));
@@ -88,8 +87,8 @@ list_firmware_files::run(const operation_context& context) const {
 
 operation_result
 show_firmware_file::run(const operation_context& context) const {
-  if (const auto usable = require_files(context.node); !usable)
-    return usable.error();
+  if (const auto refreshed = refresh_catalog(context.node.shared()); !refreshed)
+    return refreshed.error();
   const auto file = actors::find_file(context.node.shared(), name, tenant);
   if (!file)
     return actors::no_such_file(name);
@@ -112,16 +111,26 @@ std::string delete_firmware_file::log_text() const { return log_word(name); }
 
 operation_result upload_firmware_file(actors::node& node,
                                       node_services& services,
+                                      const std::string& caller_tenant,
                                       const actors::file_upload& upload,
                                       const byte_source& read) {
   auto& shared = node.shared();
+  if (const auto refreshed = refresh_catalog(shared); !refreshed)
+    return refreshed.error();
   if (!tenant_exists(shared.records, upload.tenant))
     return no_such_tenant(upload.tenant);
+  auto& limits = services.firmware_uploads;
+  if (!limits.begin(caller_tenant))
+    return unavailable("a tenant can upload "
+                       + std::to_string(upload_limits::of_one_tenant_max)
+                       + " files to a node at once, and all tenants together "
+                       + std::to_string(upload_limits::of_all_tenants_max)
+                       + "; try again when an upload has ended");
+  BOOST_SCOPE_EXIT_ALL(&) { limits.end(caller_tenant); };
   actors::file_writer writer{shared, upload};
   if (const auto begun = writer.begin(); !begun)
     return begun.error();
-  const auto file =
-    copy_upload(shared, services.firmware_uploads, writer, read);
+  const auto file = copy_upload(shared, limits, writer, read);
   if (!file) {
     writer.discard();
     return file.error();

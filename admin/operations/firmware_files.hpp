@@ -48,6 +48,7 @@ using byte_source = std::function<base::result<std::string>()>;
 /// `operation`, because its content cannot be sent to another node.
 operation_result upload_firmware_file(actors::node& node,
                                       node_services& services,
+                                      const std::string& caller_tenant,
                                       const actors::file_upload& upload,
                                       const byte_source& read);
 

@@ -7,7 +7,7 @@
 #include "admin/operations/login_policy.hpp"
 #include "admin/operations/monitor.hpp"
 #include "admin/operations/troubles.hpp"
-#include "admin/operations/upload_pacer.hpp"
+#include "admin/operations/upload_limits.hpp"
 #include "server/operator_interfaces.hpp"
 
 #include <filesystem>
@@ -41,7 +41,7 @@ struct node_services {
   audit_log audit;
   troubles troubled_clients;
   current_login_policy logins;
-  upload_pacer firmware_uploads;
+  upload_limits firmware_uploads;
   /// Empty on a node that does not serve HTTP.
   std::optional<monitor> history;
   cluster_history totals; ///< empty on a node that is in no cluster

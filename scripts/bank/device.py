@@ -7,6 +7,7 @@ import hashlib
 import http.client
 import json
 import random
+import re
 from typing import Any
 
 from scripts.bank.fleet import PREFIX, Fault, Plan
@@ -21,6 +22,7 @@ MQTT_5 = 5
 KEEP_ALIVE_S = 90
 READING_INTERVAL_S = (20, 40)
 INSTALLATION_S = (1, 4)
+SIGNED_URL = re.compile(r"https?://\S+/files/[\w.-]+\?device=[\w:-]+&expires=\d+&signature=\w+")
 SUBSCRIPTIONS = ("shadow/get/accepted", "shadow/update/delta", "jobs/notify-next",
                  "jobs/start-next/accepted")
 
@@ -41,9 +43,9 @@ class Statistics:
 
 
 def download_problem(document: Document) -> str:
-    """Downloads the document's file. It calls no URL but those that the broker has signed."""
+    """Downloads the document's file, if its URL has the form that the broker gives it."""
     url = str(document.get("url"))
-    if not url.startswith(("http://", "https://")) or "&signature=" not in url:
+    if not SIGNED_URL.fullmatch(url):
         return ""
     digest = hashlib.sha256()
     try:

@@ -179,8 +179,10 @@ class OneNode(unittest.TestCase):
         with begun_upload(self.api, "partial", length) as connection:
             connection.sendall(IMAGE[:-1])
             self.api.get("/files/partial", 404)
-            self.api.post("/jobs", {"id": "early", "target": {"devices": ["atm-0"]},
-                                    "document": {"url": "${file:partial}"}}, 400)
+            Registry(self.api).device("early")
+            refusal = self.api.post("/jobs", {"id": "early", "target": {"devices": ["early"]},
+                                              "document": {"url": "${file:partial}"}}, 400)
+            self.assertIn('"partial"', refusal["message"])
         # The connection is cut, and a later upload supersedes one that has stalled.
         with begun_upload(self.api, "partial", length) as stalled:
             self.api.put("/files/partial", b"the later one", 201)
@@ -264,6 +266,11 @@ class OneNode(unittest.TestCase):
         for file, status in (("of-the-office", 400), ("of-north", 201)):
             north.post("/jobs", {"id": file, "target": {"devices": ["north-1"]},
                                  "document": {"url": f"${{file:{file}}}"}}, status)
+        with begun_upload(north, "one", "Content-Length: 9999"), \
+                begun_upload(north, "two", "Content-Length: 9999"):
+            self.assertIn("at once", north.put("/files/three", b"north", 503)["message"])
+            self.api.put("/files/three", b"office", 201)
+        eventually(lambda: north.ask("PUT", "/files/four", b"north")[0] == 201)
         self.api.delete("/mt/ns/north")
         self.assertEqual([], self.api.get("/files?namespace=north")["data"])
         self.assertEqual(b"office", content_of(self.api, "of-the-office"))

@@ -1,7 +1,7 @@
 // The logic of firmware files, without sockets, shards and clocks.
 #include "admin/downloads/file_part_cache.hpp"
 #include "admin/http/byte_range.hpp"
-#include "admin/operations/upload_pacer.hpp"
+#include "admin/operations/upload_limits.hpp"
 #include "devices/file_digest.hpp"
 #include "devices/file_record.hpp"
 
@@ -156,12 +156,27 @@ BOOST_AUTO_TEST_CASE(the_cache_drops_the_least_recently_used_and_idle_parts) {
 }
 
 BOOST_AUTO_TEST_CASE(uploads_share_one_rate_and_save_up_no_burst) {
-  admin::upload_pacer pacer;
-  BOOST_TEST((pacer.reserve(500, 1'000, origin) == origin));
-  BOOST_TEST((pacer.reserve(500, 1'000, origin) == origin + 500ms));
-  BOOST_TEST((pacer.reserve(500, 1'000, origin + 600ms) == origin + 1s));
-  BOOST_TEST((pacer.reserve(500, 1'000, origin + 1h) == origin + 1h));
-  BOOST_TEST((pacer.reserve(1, 1'000, origin + 1h) == origin + 1h + 500ms));
+  admin::upload_limits limits;
+  BOOST_TEST((limits.schedule(500, 1'000, origin) == origin));
+  BOOST_TEST((limits.schedule(500, 1'000, origin) == origin + 500ms));
+  BOOST_TEST((limits.schedule(500, 1'000, origin + 600ms) == origin + 1s));
+  BOOST_TEST((limits.schedule(500, 1'000, origin + 1h) == origin + 1h));
+  BOOST_TEST((limits.schedule(1, 1'000, origin + 1h) == origin + 1h + 500ms));
+}
+
+BOOST_AUTO_TEST_CASE(tenants_leave_uploads_to_each_other_and_the_head_office) {
+  admin::upload_limits limits;
+  for (const auto* tenant : {"a", "b", "c", "d"}) {
+    BOOST_TEST(limits.begin(tenant));
+    BOOST_TEST(limits.begin(tenant));
+    BOOST_TEST(!limits.begin(tenant));
+  }
+  BOOST_TEST(!limits.begin("e"));
+  BOOST_TEST(limits.begin(""));
+  limits.end("");
+  BOOST_TEST(!limits.begin("e"));
+  limits.end("a");
+  BOOST_TEST(limits.begin("e"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -53,7 +53,7 @@ api_result upload(api_server& api, const api_request& request) {
   if (!digest)
     return to_api(ops::invalid("sha256 has to be 64 hexadecimal digits"));
   auto row = ops::upload_firmware_file(
-    api.node(), api.runner().services(),
+    api.node(), api.runner().services(), request.who.tenant,
     {.name = request.parameter("name"),
      .tenant = *tenant,
      .size = request.upload->size(),
