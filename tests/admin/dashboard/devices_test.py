@@ -145,16 +145,20 @@ class DeviceManagement(DevicePages):
         self.submit(acl='[{"permission": "allow", "action": "publish", "topic": "sales/#"}]')
         self.expect_row("till", "15m")
         self.click("act.edit", row="till")
-        self.submit(missing_after="")
+        self.submit(missing_after="", secret_hash="sm3")
         kind = self.api.get("/device_kinds/till")
+        self.assertEqual(("sm3", None), (kind["secret_hash"], kind["enroll"]))
         self.assertEqual((None, "sales/#"), (kind["missing_after"], kind["acl"][0]["topic"]))
 
         self.see("devices", "devices.title")
         self.click("device_group.add")
         self.submit(path="west/outlet-9")
         self.open_group("west/outlet-9")
-        self.click("device_group.rename")
-        self.submit(name="outlet-10")
+        self.click("device_group.change")
+        self.submit(name="outlet-10", parent="")
+        self.expect(".split h2", ["outlet-10"])
+        self.click("device_group.change")
+        self.submit(parent="west")
         self.expect(".split h2", ["west/outlet-10"])
         self.click("device.add")
         self.expect_refusal("no equals sign", name="till-1", kind="till", attributes="floor")
@@ -206,6 +210,14 @@ class DeviceManagement(DevicePages):
         self.do("act.remove")
         self.assertEqual(1, len(self.registry.show("rekeyed")["credentials"]))
         self.enterContext(Device(self.broker.port, "rekeyed").log_in(secret))
+
+    def test_a_new_secret_suits_a_kind_with_signed_logins(self) -> None:
+        self.registry.kind("meter", signed_login=True)
+        self.see("devices", "devices.title")
+        self.click("device.add")
+        self.submit(name="meter-1", kind="meter")
+        self.assertEqual(["signed"],
+                         [x["type"] for x in self.registry.show("meter-1")["credentials"]])
 
     def test_only_the_changed_keys_of_the_desired_state_are_sent(self) -> None:
         self.registry.device("shadowed", "screen", "shadows")

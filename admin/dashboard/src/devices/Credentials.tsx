@@ -11,14 +11,18 @@ import type { Credential, Device } from "./types";
 
 const CREDENTIALS_MAX = 2;
 
-export const credentialField = (): Field => ({ name: "type", label: "credential.label", options: (
-  ["secret", "certificate", "signed"] as const).map((type) => [type, t(`credential.type.${type}`)]) });
+/** Without a type, the broker makes the secret that suits the device's kind. */
+export function credentialField(mayBeNone: boolean): Field {
+  const options: [string, string][] = [["", t("credential.type.secret")], ["certificate", t("credential.type.certificate")]];
+  if (mayBeNone) options.push(["none", t("credential.type.none")]);
+  return { name: "type", label: "credential.label", optional: true, options };
+}
 
 export function Credentials({ of: { name, credentials }, done }: { of: Device; done: () => void }) {
   const [secret, showSecret] = useState<NewSecret>();
   const at = path`devices/${name}/credentials`;
   const add = async ({ type, fingerprint }: Entered) => {
-    const made = await call<{ secret?: string }>("POST", at, { type, fingerprint: fingerprint || undefined });
+    const made = await call<{ secret?: string }>("POST", at, { type: type || undefined, fingerprint: fingerprint || undefined });
     showSecret({ name, secret: made.secret });
   };
   return (
@@ -36,7 +40,7 @@ export function Credentials({ of: { name, credentials }, done }: { of: Device; d
       )}
       {credentials.length < CREDENTIALS_MAX && (
         <div class="below">
-          <Act label="credential.add" act={add} done={done} fields={[credentialField(),
+          <Act label="credential.add" act={add} done={done} fields={[credentialField(false),
             { name: "fingerprint", label: "credential.fingerprint", optional: true, help: "credential.fingerprint_help" }]} />
         </div>
       )}

@@ -43,11 +43,12 @@ export function DeviceDialog({ of, group, done, close }: {
   const save = async ({ name, type, attributes, ...entered }: Entered) => {
     const body = { ...entered, attributes: parseAttributes(`${attributes}`) };
     done(await (of ? call<NewSecret>("PUT", path`devices/${of.name}`, { ...body, version: of.version })
-      : call<NewSecret>("POST", "devices", { ...body, name, credential: { type } })));
+      : call<NewSecret>("POST", "devices", { ...body, name, credential: { type: type || undefined } })));
   };
   return (
     <Dialog title={of?.name ?? t("device.add")} button={t("act.keep")} close={close} act={save}
-      fields={of ? settings : [{ name: "name", label: "key.name", help: "device.name_help" }, ...settings, credentialField()]}>
+      fields={of ? settings : [{ name: "name", label: "key.name", help: "device.name_help" }, ...settings, credentialField(true)]}>
+      {of && <p>{t("device.edit_help")}</p>}
       {kinds.error && <Failure error={kinds.error} again={kinds.again} />}
     </Dialog>
   );

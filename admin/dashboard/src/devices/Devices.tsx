@@ -9,13 +9,13 @@ import { useTenantField } from "../parts/tenantField";
 import { go, link, refine, route } from "../route";
 import { mayChange } from "../session";
 import { count, t } from "../texts";
-import { useAnswer } from "../useAnswer";
+import { useAnswer, type Answer } from "../useAnswer";
 import { CursorList } from "./CursorList";
 import { DeviceDialog } from "./DeviceDialog";
 import { GroupTree, useLevel } from "./GroupTree";
 import { JobDialog } from "./JobDialog";
 import { DialogButton, DownloadButton, kindOptions, pairsText, Presence, SecretNotice, timeText, useKinds, type NewSecret } from "./parts";
-import type { Device, Group } from "./types";
+import type { Device, Group, TreeLevel } from "./types";
 
 const columns: Column<Device>[] = [
   { title: "key.name", kind: "wide", cell: (x) => <a class="name" href={link("device", x.name)}>{x.name}</a> },
@@ -29,9 +29,10 @@ const columns: Column<Device>[] = [
 const filterBy = (name: string, value: string) => refine({ ...route.get().query, [name]: value });
 
 /** The counts of the selected group and kind. Each is also the filter for its status. */
-function Summary() {
+function Summary({ roots }: { roots: Answer<TreeLevel> }) {
   const { query } = route.use();
-  const { value, error } = useLevel(query.group, query.kind);
+  const ofGroup = useLevel(query.group || undefined);
+  const { value, error } = query.group ? ofGroup : roots;
   const counts = error ? undefined : value?.counts;
   return (
     <div class="summary">
@@ -97,8 +98,10 @@ function GroupButtons({ of, done }: { of: Group; done: () => void }) {
   const at = path`device_groups/${`${of.id}`}`;
   return (
     <>
-      <Act label="device_group.rename" quiet fields={[{ name: "name", label: "key.name", value: of.name }]}
-        act={({ name }) => call("PUT", at, { name })} done={() => {
+      <Act label="device_group.change" quiet fields={[
+        { name: "name", label: "key.name", value: of.name },
+        { name: "parent", label: "device_group.parent", optional: true, value: of.path.split("/").slice(0, -1).join("/") },
+      ]} act={(entered) => call("PUT", at, { ...entered, version: of.version })} done={() => {
           // The address may name the group by its old path.
           filterBy("group", `${of.id}`);
           done();
@@ -119,16 +122,18 @@ export function Devices() {
   const group = asked && !answer.error ? answer.value : undefined;
   // Until the selected group is loaded, `group` is still the previous one.
   const current = group && (`${group.id}` === asked || group.path === asked) ? group : undefined;
+  const roots = useLevel("");
   const [secret, showSecret] = useState<NewSecret>();
   const [changes, countChange] = useState(0);
   const changed = () => {
     countChange((n) => n + 1);
     answer.again();
+    roots.again();
   };
   const filters = { group: asked, kind, status, enabled, name, where };
   return (
     <div class="split">
-      <GroupTree key={changes} selected={group?.path ?? ""} />
+      <GroupTree key={changes} roots={roots.value} selected={group?.path ?? ""} />
       <div>
         <div class="head">
           <h2>{asked ? current?.path : t("devices.all")}</h2>
@@ -146,7 +151,7 @@ export function Devices() {
           </span>
         </div>
         <SecretNotice of={secret} close={() => showSecret(undefined)} />
-        <Summary key={`summary ${changes}`} />
+        <Summary key={`summary ${changes}`} roots={roots} />
         <Search />
         <CursorList<Device> key={`list ${changes}`} of={withQuery("devices", filters)} id={(x) => x.name} columns={columns} label="devices.title"
           none={Object.values(filters).some(Boolean) ? "filter.none" : "devices.none"} every={where ? 0 : 10_000} />

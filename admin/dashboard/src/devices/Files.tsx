@@ -48,7 +48,7 @@ export function Files() {
       <List<StoredFile> id={(x) => `${x.namespace} ${x.name}`} of="files" label="files.title" none="files.none" turn={turn} columns={[
         { title: "key.name", kind: "wide", cell: (x) => <><span class="name">{x.name}</span><small class="why">{x.namespace}</small></> },
         { title: "message.size", kind: "number", cell: (x) => bytes(x.size) },
-        { title: "file.checksums", minor: true, cell: (x) => <small><code>SHA-256 {x.sha256}<br />SM3 {x.sm3}</code></small> },
+        { title: "file.checksums", minor: true, cell: (x) => <small><code>SHA-256 {x.sha256}{x.sm3 && <><br />SM3 {x.sm3}</>}</code></small> },
         { title: "device.created", kind: "number", cell: (x) => timeText(x.created_at) },
         { title: "", kind: "act", cell: (x) => (
           <>

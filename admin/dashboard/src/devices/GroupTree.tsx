@@ -12,9 +12,11 @@ import type { DeviceCounts, TreeLevel } from "./types";
 const SHOWN_MAX = 100;
 const SEARCH_FROM = 20;
 
-/** @param group  an ID or a path; undefined: the roots */
-export function useLevel(group: string | undefined, kind: string | undefined): Answer<TreeLevel> {
-  return useAnswer(withQuery("device_counts", { group, kind, depth: 1, kinds: false }), 10_000);
+/** Counts the devices of the kind that the address names.
+ * @param group  an ID or a path; empty: the roots; undefined: nothing is loaded */
+export function useLevel(group: string | undefined): Answer<TreeLevel> {
+  const { kind } = route.use().query;
+  return useAnswer(group === undefined ? undefined : withQuery("device_counts", { group, kind, depth: 1, kinds: false }), 10_000);
 }
 
 function Row({ id, counts, selected, expanded, children }: {
@@ -60,12 +62,11 @@ function Groups({ of = [], selected }: { of?: TreeLevel["groups"]; selected: str
 }
 
 function Subgroups({ id, selected }: { id: string; selected: string }) {
-  return <Groups of={useLevel(id, route.use().query.kind).value?.groups} selected={selected} />;
+  return <Groups of={useLevel(id).value?.groups} selected={selected} />;
 }
 
 /** @param selected  the path of the selected group; empty: all devices */
-export function GroupTree({ selected }: { selected: string }) {
-  const roots = useLevel(undefined, route.use().query.kind).value;
+export function GroupTree({ roots, selected }: { roots?: TreeLevel; selected: string }) {
   return (
     <nav class="tree" aria-label={t("tree.label")}>
       <Row id="" counts={roots?.counts} selected={selected === ""}>{t("devices.all")}</Row>

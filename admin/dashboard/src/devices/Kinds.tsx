@@ -13,9 +13,9 @@ import { DialogButton, useKinds } from "./parts";
 import type { DeviceCounts, Kind, TreeLevel } from "./types";
 
 function KindDialog({ of, done, close }: { of?: Kind; done: () => void; close: () => void }) {
-  const save = async ({ name, reported, desired, acl, enroll, ...entered }: Entered) => {
+  const save = async ({ name, reported, desired, acl, enroll, group, organizational_unit, ...entered }: Entered) => {
     const body = { ...entered, schemas: { reported, desired }, acl: parseField("rules.title", `${acl || "[]"}`),
-      enroll: enroll && (of?.enroll ?? true) };
+      enroll: enroll && { group, organizational_unit } };
     await (of ? call("PUT", path`device_kinds/${of.name}`, { ...body, version: of.version }) : call("POST", "device_kinds", { ...body, name }));
     done();
   };
@@ -28,8 +28,11 @@ function KindDialog({ of, done, close }: { of?: Kind; done: () => void; close: (
       { name: "reported", label: "kind.reported_schema", optional: true, value: of?.schemas.reported ?? "" },
       { name: "acl", label: "rules.title", kind: "area", optional: true, value: of?.acl.length ? JSON.stringify(of.acl, null, 2) : "",
         placeholder: '[{"permission": "allow", "action": "publish", "topic": "readings/${clientid}"}]' },
+      { name: "secret_hash", label: "kind.secret_hash", value: of?.secret_hash ?? "sha256", options: [["sha256", "SHA-256"], ["sm3", "SM3"]] },
       { name: "signed_login", label: "kind.signed_login", kind: "check", value: of?.signed_login, help: "kind.signed_help" },
       { name: "enroll", label: "kind.enroll", kind: "check", value: Boolean(of?.enroll), help: "kind.enroll_help" },
+      { name: "group", label: "kind.enroll_group", optional: true, value: of?.enroll?.group ?? "" },
+      { name: "organizational_unit", label: "kind.enroll_unit", optional: true, value: of?.enroll?.organizational_unit ?? "" },
     ]} />
   );
 }

@@ -7,7 +7,8 @@ export interface Kind {
   schemas: { reported?: string | null; desired?: string | null };
   missing_after: string | null;
   signed_login: boolean;
-  enroll: object | null;
+  enroll: { group: string | null; organizational_unit: string | null } | null;
+  secret_hash: string;
   version: number;
 }
 
@@ -122,7 +123,7 @@ export interface StoredFile {
   name: string;
   size: number;
   sha256: string;
-  sm3: string;
+  sm3: string | null;
   created_at: string;
   namespace?: string | null;
 }
