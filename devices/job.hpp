@@ -68,7 +68,7 @@ struct job {
   // Its progress:
   job_state state = job_state::running;
   std::uint16_t stage = 0; ///< the last one that has begun
-  std::string reason{};    ///< why it was aborted
+  std::string reason{};    ///< why it was aborted, or why it waits
   std::int64_t created_at_ms = 0;
   std::int64_t ended_at_ms = 0;
   /// Queued executions were hidden, so their devices have to be notified again.

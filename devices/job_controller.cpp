@@ -28,12 +28,23 @@ std::optional<std::string> abort_reason(const job& subject,
          + " ended executions have failed";
 }
 
+/// The devices of a stage whose result counts.
+std::uint64_t expected_results(const execution_totals& stage) {
+  return stage.total() - stage.of(execution_status::removed)
+         - stage.of(execution_status::canceled);
+}
+
 bool has_stage_succeeded(const job& subject, const execution_totals& stage) {
-  const auto expected = stage.total() - stage.of(execution_status::removed)
-                        - stage.of(execution_status::canceled);
   return subject.advance_share
-         && reaches_share(stage.of(execution_status::succeeded), expected,
-                          *subject.advance_share);
+         && reaches_share(stage.of(execution_status::succeeded),
+                          expected_results(stage), *subject.advance_share);
+}
+
+/// The operator has chosen groups to try the job on, and no device has got it.
+/// A percentage, in contrast, may be empty by chance.
+bool lacks_pilot_devices(const job& subject, const job_survey& survey) {
+  return !subject.stages[subject.stage].groups.empty()
+         && expected_results(survey.totals()) == 0;
 }
 
 bool is_in_last_stage(const job& subject) {
@@ -44,6 +55,7 @@ void end_job(job& subject, job_state state, std::int64_t now_ms) {
   subject.state = state;
   subject.ended_at_ms = now_ms;
   subject.must_announce = false;
+  subject.reason.clear();
 }
 
 std::vector<stage_counts> counts_by_stage(const job_survey& survey) {
@@ -128,6 +140,11 @@ std::optional<job> next_job_state(const job& subject, const job_survey& survey,
   } else if (is_stage_queued && is_in_last_stage(subject) && is_drained) {
     end_job(next.emplace(subject), job_state::completed, now_ms);
     next->final_counts = counts_by_stage(survey);
+  } else if (is_stage_queued && lacks_pilot_devices(subject, survey)) {
+    if (subject.reason.empty())
+      next.emplace(subject).reason =
+        "the groups of stage " + std::to_string(subject.stage + 1)
+        + " have no device of the target; advance or cancel the job";
   } else if (is_stage_queued && !is_in_last_stage(subject)
              && has_stage_succeeded(subject, survey.stages()[subject.stage])) {
     ++next.emplace(subject).stage;
@@ -162,6 +179,7 @@ base::result<void> advance_job(job& subject, std::uint16_t from) {
   if (is_in_last_stage(subject))
     return job_conflict(subject, "is in its last stage already");
   ++subject.stage;
+  subject.reason.clear();
   return {};
 }
 

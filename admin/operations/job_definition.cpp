@@ -135,7 +135,7 @@ std::string read_document(const job_fields& fields, std::string_view text) {
       : nullptr;
   std::string document;
   if (node == nullptr || !node->is_object())
-    fields.refuse("document", "a JSON object");
+    fields.refuse("document", "a JSON object whose numbers fit into a double");
   else
     devices::append_json(document, *node);
   if (document.size() > devices::job::document_bytes_max)

@@ -122,9 +122,13 @@ base::result<void> link_job_files(actors::shared_state& node,
   for (const auto name : names) {
     auto link = actors::find_file_link(node, name, subject.tenant);
     if (!link)
-      return ops::invalid("the document refers to the file "
-                          + ops::in_quotes(server::shortened(name, 128))
-                          + ", which does not exist; upload it first");
+      return ops::invalid(
+        "the document refers to the file "
+        + ops::in_quotes(server::shortened(name, 128))
+        + (subject.tenant.empty()
+             ? ", which does not exist; upload it first"
+             : ", which the tenant " + subject.tenant
+                 + " does not have; upload it to that namespace first"));
     if (std::count(subject.files.begin(), subject.files.end(), *link) == 0)
       subject.files.push_back(std::move(*link));
   }

@@ -534,6 +534,19 @@ BOOST_AUTO_TEST_CASE(a_stage_advances_when_enough_of_it_has_succeeded) {
   BOOST_TEST(with(1, enough) == "same");
 }
 
+BOOST_AUTO_TEST_CASE(a_pilot_stage_without_devices_waits_for_the_operator) {
+  auto subject = staged_job();
+  subject.stages[0].groups.emplace_back("2");
+  subject =
+    next_job_state(subject, survey_of(subject, 1, {}), midnight_ms).value();
+  BOOST_TEST(subject.stage == 0);
+  BOOST_TEST(
+    subject.reason.starts_with("the groups of stage 1 have no device"));
+  BOOST_TEST(decision(subject, survey_of(subject, 1, {})) == "same");
+  BOOST_REQUIRE(!!advance_job(subject, 0));
+  BOOST_TEST(subject.reason.empty());
+}
+
 BOOST_AUTO_TEST_CASE(a_job_is_aborted_at_its_threshold) {
   const auto subject = staged_job();
   const auto with = [&](const stage_counts& first) {

@@ -235,7 +235,7 @@ constexpr api_field shown_job_fields[] = {
   text("namespace", "The tenant; empty for the head office").must(),
   description_field.must(),
   text("status", "The state of the job").one_of(job_statuses).must(),
-  text("reason", "Why the job was aborted").or_null(),
+  text("reason", "Why the job was aborted, or why it waits for you").or_null(),
   boolean("alarm", "Whether its alarm job_aborted:ID is active").must(),
   integer("version", "Counts the changes by PUT, from 1").must(),
   object("target", "The devices", shown_target_fields).must(),
