@@ -245,7 +245,8 @@ void session::keep_subscription(const shard::subscription_record& what,
   const bool holds = subscribes && what.held();
   const bool forgets = held_before && !holds && what.share_name.empty();
   request.forgets |= forgets;
-  // A shard that copies the hold to a device's shard lets that one answer.
+  // Each of these shards sends one confirmation. If it copies the subscription
+  // to a device's shard, that shard sends it instead.
   if (holds || held_before)
     here().for_each_shard_of(what.filter, [&](std::uint16_t) {
       request.waiting += shard::holds(shard::rule::subacks_wait) ? 1 : 0;

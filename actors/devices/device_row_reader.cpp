@@ -104,7 +104,9 @@ base::result<device_row_page> device_row_reader::scan(row_scan range) const {
     std::move(answer->rows.begin(), answer->rows.end(),
               std::back_inserter(page.rows));
   }
-  if (!page.next.empty()) // Beyond it, some shard may have further rows.
+  // After `page.next`, the rows of some shard are missing, so the page ends
+  // there.
+  if (!page.next.empty())
     std::erase_if(page.rows,
                   [&page](const auto& row) { return row.first > page.next; });
   std::sort(page.rows.begin(), page.rows.end());

@@ -96,7 +96,7 @@ public:
   /// The devices that are directly in each group; "" has those without a group.
   /// @param kind  empty: all kinds.
   base::result<counts_by_name> count_groups(std::string_view kind) const;
-  /// Likewise for these groups only. Empty groups are left out.
+  /// The devices that are directly in these groups. Empty groups are left out.
   base::result<counts_by_name>
   count_groups(std::string_view kind,
                const std::vector<std::string>& groups) const;

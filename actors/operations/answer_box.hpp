@@ -29,7 +29,8 @@ public:
   /// The answers that have not come in time have their default value.
   std::vector<Answer> wait(const shared_state& node,
                            std::chrono::milliseconds timeout) {
-    if (const auto& drive = node.options.world.drive) { // There are no threads.
+    // A simulated node has no threads, so this one does its work.
+    if (const auto& drive = node.options.world.drive) {
       while (missing_ != 0 && drive()) {
       }
       return answers_;

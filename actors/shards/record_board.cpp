@@ -90,7 +90,8 @@ record_board::put_and_wait(std::string key, std::optional<std::string> value,
       at->there.notify_one();
     },
     std::move(holds));
-  if (const auto& drive = of_.options.world.drive) { // There are no threads.
+  // A simulated node has no threads, so this one does its work.
+  if (const auto& drive = of_.options.world.drive) {
     while (!at->said && drive()) {
     }
     return at->said.value_or(answer{});

@@ -31,7 +31,7 @@ public:
 
   /// The client of this node that owns the session, or an empty reference.
   client_ref owner_of(const std::string& client_id) const;
-  /// Likewise on a single node, unless the owner belongs to another tenant.
+  /// On a single node, the session's owner if it belongs to the tenant.
   client_ref owner_in_tenant(const std::string& client_id,
                              const std::string& tenant) const {
     return registry_.owner_in_tenant(client_id, tenant);

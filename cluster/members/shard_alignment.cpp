@@ -177,7 +177,7 @@ private:
         shard::hold_command{client_id, subscription, true, {}, 0});
     };
     shard::for_each_shard_of(name.filter, shards_.count(), require);
-    // The filter's shard would not remove the copy before that version.
+    // Without the feature `devices`, an UNSUBSCRIBE would not remove the copy.
     if (const auto answering =
           shard::answering_shard_of(name.filter, shards_.count());
         answering && mirrors_holds_)

@@ -54,7 +54,8 @@ devices::execution_status read_execution_status(std::uint8_t stored) {
   return read_enumerator(stored, devices::execution_status::removed);
 }
 
-// The overloads below would hide these.
+// Without these declarations, the overloads in this unnamed namespace would
+// hide those of device_wire.hpp.
 using shard::device_words;
 using shard::read_device_part;
 using shard::write_device_part;

@@ -160,7 +160,7 @@ void execution_handler::time_passed(const timer_key& due, time_point now) {
       || execution->timer_at_ms != rows_.stored_ms(due.due))
     return;
   notify(*subject, now, [&](devices::device_executions& working) {
-    // The clock's lead may have shrunk since the timer was set.
+    // The wall clock's offset may have shrunk since the timer was set.
     working.now_ms = std::max(working.now_ms, execution->timeout_at_ms);
     return devices::time_out_execution(working, name.job);
   });

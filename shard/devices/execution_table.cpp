@@ -121,7 +121,7 @@ execution_table::find(std::string_view device, std::string_view job) const {
 
 void execution_table::store(const devices::execution* before,
                             devices::execution& after) {
-  // A later change of the clock's lead must not move or lose the timer.
+  // A later change of the wall clock's offset must not move or lose the timer.
   if (after.timeout_at_ms == 0 || !devices::is_open(after.status))
     after.timer_at_ms = 0;
   else if (before != nullptr && before->timeout_at_ms == after.timeout_at_ms)

@@ -20,7 +20,7 @@ bool is_named_and_deleted(const devices::shadow_entry& entry) {
   return !entry.name.empty() && entry.deleted_version != 0;
 }
 
-/// Whether `named_shadows_max` entries are of one sort.
+/// Whether at least `named_shadows_max` entries satisfy `is_counted`.
 bool has_shadows_max(const devices::device& subject,
                      bool (*is_counted)(const devices::shadow_entry&)) {
   const auto& all = subject.shadows;

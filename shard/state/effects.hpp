@@ -159,8 +159,8 @@ public:
   virtual void device_replied(client_ref who, devices::reply&& reply) = 0;
   /// The login of a device's connection is no longer valid.
   virtual void revoke(client_ref who) = 0;
-  /// Likewise for the owner of a session on a single node, where the rows do
-  /// not name it. A client of another tenant is left alone.
+  /// Revokes the login of a session's owner on a single node, whose rows do not
+  /// name owners. A client of another tenant stays connected.
   virtual void revoke_owner(const std::string& client_id,
                             const std::string& tenant) = 0;
   virtual void count_for_devices(devices::counter which) = 0;

@@ -262,7 +262,7 @@ public:
     to_.load_inbound(client_id, identifier, incarnation);
   }
   void load_device_row(std::string_view, std::string_view value) override {
-    to_.load_device_totals(value); // No other row is always in memory.
+    to_.load_device_totals(value); // Startup reads only the totals.
   }
 
 private:

@@ -55,7 +55,7 @@ public:
     const auto at = owners_.find(client_id);
     return at == owners_.end() ? client_ref{} : at->second.who;
   }
-  /// Likewise, but nobody if the owner belongs to another tenant.
+  /// Returns the owner if it belongs to the tenant, and otherwise nobody.
   client_ref owner_in_tenant(std::string_view client_id,
                              std::string_view tenant) const {
     const auto at = owners_.find(client_id);
