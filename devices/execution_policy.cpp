@@ -26,7 +26,7 @@ bool may_start(const device_executions& executions, const execution& subject) {
 
 /// The executions that the device is told of. A queued one is hidden while it
 /// may not start, because devices begin to work without asking first.
-/// @param known_job  counts as not hidden.
+/// @param known_job  a job whose execution is listed even if it is hidden.
 pending_executions pending_of(const device_executions& executions,
                               std::string_view known_job = {}) {
   pending_executions pending;

@@ -15,8 +15,8 @@ std::vector<std::string_view> referenced_files(std::string_view document) {
     if (start == std::string_view::npos)
       return names;
     document.remove_prefix(start + file_reference_start.size());
-    // A reference that its string leaves unclosed gets a name with `"`, which
-    // no file has.
+    // Without a closing brace, the name includes the quotation mark at the end
+    // of the JSON string, so it matches no file.
     const auto name = document.substr(0, document.find('}'));
     names.push_back(name);
     document.remove_prefix(name.size());

@@ -37,7 +37,8 @@ bool job_driver::step(bool leads) {
   }
   if (node_.options.world.now() >= next_search_)
     find_orphaned_plans();
-  // An orphan whose erasure stalls is found again by the next search.
+  // If a plan without a record is not erased now, a later search finds it
+  // again.
   if (orphan_.rollout
       && (node_.records.find(devices::job_record_key(orphan_.job.id))
           || !orphan_.rollout->step(orphan_.job)))
@@ -103,7 +104,8 @@ bool job_driver::lead(known_job& known) {
     known.rollout.reset();
     return false;
   }
-  // The URL may be that of a node's own listener, and the leader is alive.
+  // Without a public URL, the job names one node's listener. That node may be
+  // dead, so the leader puts its own URL in.
   if (!subject.files.empty() && !subject.is_deleted)
     if (const auto url = node_.devices->file_url();
         !url.empty() && url != subject.file_url

@@ -10,7 +10,8 @@
 namespace troupe::actors {
 
 /// Every step begins with the job's record and the shards' progress, so two
-/// nodes that both believe to lead only repeat each other's work. It blocks.
+/// nodes that both believe that they lead only repeat each other's work. It
+/// blocks.
 class job_rollout {
 public:
   explicit job_rollout(shared_state& node);

@@ -135,10 +135,9 @@ constexpr api_field document_field =
       "An object of up to 32 KB for the devices. Each ${file:NAME} becomes a "
       "signed URL. Viewers see it only with the scope payloads");
 constexpr api_field advance_field =
-  number(
-    "advance_percent",
-    "The next stage begins when this part of a stage has succeeded; 100 by "
-    "default. With null, stages begin only by hand")
+  number("advance_percent", "The next stage begins when this percentage of a "
+                            "stage has succeeded; 100 by "
+                            "default. With null, stages begin only by hand")
     .or_null();
 constexpr api_field rate_field =
   integer("per_minute",
