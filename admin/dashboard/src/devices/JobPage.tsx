@@ -112,6 +112,7 @@ export function JobPage() {
       {job && (
         <>
           {job.status === "aborted" && <p class="notice bad" role="status">{t("job.aborted")} {job.reason && `(${job.reason})`}</p>}
+          {job.status !== "aborted" && job.reason && <p class="notice" role="status">{job.reason}</p>}
           {job.counts_incomplete && <p class="notice" role="status">{t("job.counts_incomplete")}</p>}
           <JobFacts of={job} />
           <Stages of={job} />
