@@ -116,7 +116,8 @@ device_table::heading device_table::heading_of(const base::csv_cell& cell) {
   return {table_column::unknown, text};
 }
 
-/// A title above the header may have one of its words, but hardly two.
+/// A header has `name` and another known column, so that a title that only
+/// says "Name" is not mistaken for it.
 bool device_table::is_header(const std::vector<heading>& headings) {
   const auto is_name = [](const heading& one) {
     return one.column == table_column::name;

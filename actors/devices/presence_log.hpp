@@ -20,7 +20,8 @@ public:
   /// Called on the connection's reactor. The end of a connection is reported
   /// before its session is released.
   void report(reactor& on, devices::presence_change&& change);
-  /// Has the gathered changes proposed now. For any thread; it does not wait.
+  /// Asks the first reactor to propose the gathered changes now. Any thread may
+  /// call it, and it does not wait.
   void propose_soon(shared_state& node);
 
 private:

@@ -28,7 +28,7 @@ struct list_device_imports {
 };
 BOOST_DESCRIBE_STRUCT(list_device_imports, (), (tenant, id))
 
-/// Replies the row of the import, or no row if this node does not have it.
+/// Returns the row of the import, or no row if this node does not have it.
 struct cancel_device_import {
   static constexpr operation_traits traits{.name = "device import cancel",
                                            .scope = operation_scope::rows,

@@ -6,7 +6,7 @@
 
 namespace troupe::admin::ops {
 
-/// Replies `data`, and `meta` with `limit`, `hasnext` and the next `cursor`. A
+/// Returns `data`, and `meta` with `limit`, `hasnext` and the next `cursor`. A
 /// page may be short or empty although more devices follow.
 struct list_devices : device_filter {
   static constexpr operation_traits traits{.name = "device list"};
@@ -18,7 +18,7 @@ BOOST_DESCRIBE_STRUCT(list_devices, (),
                       (tenant, group, kind, status, enabled, name, where,
                        sees_shadows, cursor, limit))
 
-/// One step of an export. It replies the next text of the file as `csv`, and a
+/// One step of an export. It returns the next text of the file as `csv`, and a
 /// `cursor` unless the file is complete. The header needs the names of all
 /// attributes, so the first steps only collect those, and their `csv` is empty.
 struct export_devices : device_filter {
@@ -30,7 +30,7 @@ BOOST_DESCRIBE_STRUCT(export_devices, (),
                       (tenant, group, kind, status, enabled, name, where,
                        sees_shadows, cursor))
 
-/// Replies the `counts` of a group or of all devices, and the same for its
+/// Returns the `counts` of a group or of all devices, and the same for its
 /// `kinds` and for the `groups` below it.
 struct count_devices {
   static constexpr operation_traits traits{.name = "device counts"};
