@@ -173,6 +173,13 @@ base::parsed<password_hash> password_hash::make(hash_algorithm with,
   return made;
 }
 
+bool password_hash::has_moderate_cost() const noexcept {
+  if (algorithm_ == hash_algorithm::argon2id)
+    return memory_kib_ <= 262'144
+           && std::uint64_t{memory_kib_} * rounds_ <= 1'048'576;
+  return rounds_ <= (algorithm_ == hash_algorithm::bcrypt ? 14U : 1'000'000U);
+}
+
 password_hash password_hash::decoy() const {
   auto made = *this;
   // The salt of crypt(3) has the parameters in it; nobody knows the hash.

@@ -65,8 +65,8 @@ public:
   bool verify(std::string_view password) const;
 
   hash_algorithm algorithm() const noexcept { return algorithm_; }
-  /// The memory that argon2id needs; 0 for the other algorithms.
-  std::uint32_t memory_kib() const noexcept { return memory_kib_; }
+  /// Whether `verify` takes at most 256 MB and about a second.
+  bool has_moderate_cost() const noexcept;
   /// `parse` reads it to the same.
   std::string text() const;
   /// Do both cost the same to compute?

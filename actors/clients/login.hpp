@@ -257,8 +257,8 @@ private:
                      const login_surroundings& at) const;
   step ask_registry(const protocol::connect_packet& in,
                     const login_surroundings& at);
-  /// After a signed login, the session is the device's.
-  void take_device_name(const std::string& name);
+  /// The device's name replaces both names of the CONNECT.
+  void take_device_name(const std::string& name, const login_surroundings& at);
   step ask_authenticators(const protocol::connect_packet& in,
                           const login_surroundings& at);
   /// Takes over what an authenticator or a method says about the client.

@@ -46,15 +46,22 @@ login::step login::registry_answered(const registry_inquiry& asked,
                    cause, std::nullopt, answer.link};
   }
   if (answer.allowed())
-    take_device_name(answer.said.who.user_name);
+    take_device_name(answer.said.who.user_name, at);
   return verified(answer, at);
 }
 
-void login::take_device_name(const std::string& name) {
-  if (said_.client_id == name)
-    return;
+void login::take_device_name(const std::string& name,
+                             const login_surroundings& at) {
+  const bool has_other_id = said_.client_id != name;
   said_.client_id = name;
-  if (!said_.will)
+  account_->user_name = name;
+  // The device has chosen the names in its CONNECT freely.
+  if (at.access.initial_attributes) {
+    account_->attributes = {};
+    account_->attributes =
+      at.access.initial_attributes(identity(at), said_.user_properties);
+  }
+  if (!has_other_id || !said_.will)
     return;
   auto parts = said_.will->message->parts();
   parts.publisher = protocol::hash64(name);

@@ -254,9 +254,6 @@ private:
   std::optional<auth::verified_cache> cache_;
 };
 
-/// A tenant can import hashes, and must not exhaust the broker's memory.
-constexpr std::uint32_t imported_hash_kib_max = 262'144;
-
 } // namespace
 
 std::shared_ptr<auth::authenticator>
@@ -275,10 +272,12 @@ make_secret_credential(const devices::device_kind& kind,
                          "the secret begins like a password hash, but is not a "
                          "valid one: "
                            + hash.error()};
-    if (hash.value().memory_kib() > imported_hash_kib_max)
-      return base::error{base::error_kind::invalid,
-                         "the password hash needs more than 256 MB for each "
-                         "login; give the device a new secret"};
+    // A tenant can import hashes, and all logins share the hashing threads.
+    if (!hash.value().has_moderate_cost())
+      return base::error{
+        base::error_kind::invalid,
+        "the password hash needs more than 256 MB or about a second for each "
+        "login; give the device a new secret"};
   }
   return devices::secret_credential(secret, kind.signed_login, now_ms,
                                     kind.hash);

@@ -43,8 +43,7 @@ base::result<device_group> current(actors::shared_state& node,
 base::result<void> check_unused(actors::shared_state& node,
                                 const device_group& group) {
   const auto& catalog = node.devices->catalog;
-  const auto title =
-    "the group " + devices::quoted_value(catalog.path_of(group.id));
+  const auto title = "the group " + devices::quoted_value(group.name);
   if (!catalog.children(group.id, {}).empty())
     return conflict(title + " has groups below it; delete or move them first");
   auto counts = actors::device_store{node}.count_groups(
@@ -213,8 +212,15 @@ delete_device_group::run(const operation_context& context) const {
                                        std::nullopt, found->version);
     if (!erased)
       return erased.error();
-    if (*erased)
+    if (!*erased)
+      continue;
+    // A device or a group may have been created in it since the first check.
+    const auto unused = group_steps::check_unused(node, *found);
+    if (unused)
       return json::value{{"name", found->name}, {"deleted", true}};
+    const auto restored =
+      replace_record(node, devices::group_key(found->id), to_record(*found), 0);
+    return restored ? unused.error() : restored.error();
   }
 }
 

@@ -163,6 +163,21 @@ base::result<device_kind> before(actors::shared_state& node,
   return device_kind{.name = request.name};
 }
 
+base::result<void> check_unused(actors::shared_state& node,
+                                const std::string& name) {
+  auto counts = actors::device_store{node}.count_kinds({});
+  if (!counts)
+    return counts.error();
+  if (const auto total = (*counts)[name].total; total != 0)
+    return conflict("the device kind " + name + " still has devices ("
+                    + std::to_string(total)
+                    + "); delete them, or give them another kind");
+  if (actors::references_of_open_jobs(node).kinds.contains(name))
+    return conflict("a job for the device kind " + name
+                    + " has not ended; cancel it first");
+  return {};
+}
+
 } // namespace kind_fields
 } // namespace
 
@@ -227,22 +242,21 @@ delete_device_kind::run(const operation_context& context) const {
       return as_missing(kind.error());
     if (const auto same = check_version(version, kind->version); !same)
       return same.error();
-    auto counts = actors::device_store{node}.count_kinds({});
-    if (!counts)
-      return counts.error();
-    if (const auto total = (*counts)[name].total; total != 0)
-      return conflict("the device kind " + name + " still has devices ("
-                      + std::to_string(total)
-                      + "); delete them, or give them another kind");
-    if (actors::references_of_open_jobs(node).kinds.contains(name))
-      return conflict("a job for the device kind " + name
-                      + " has not ended; cancel it first");
+    if (const auto unused = kind_fields::check_unused(node, name); !unused)
+      return unused.error();
     const auto erased = replace_record(node, devices::kind_key(name),
                                        std::nullopt, kind->version);
     if (!erased)
       return erased.error();
-    if (*erased)
+    if (!*erased)
+      continue;
+    // A device may have been created since the first check.
+    const auto unused = kind_fields::check_unused(node, name);
+    if (unused)
       return json::value{{"name", name}, {"deleted", true}};
+    const auto restored =
+      replace_record(node, devices::kind_key(name), to_record(*kind), 0);
+    return restored ? unused.error() : restored.error();
   }
 }
 

@@ -443,4 +443,30 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(!x.its.waits());
 }
 
+BOOST_AUTO_TEST_CASE(the_initial_attributes_of_a_device_come_from_its_name) {
+  coming_in x;
+  x.has_devices = true;
+  x.access.initial_attributes = [](const auth::identity& who,
+                                   protocol::bytes_view) {
+    auth::client_attributes made;
+    made.set("id", who.client_id);
+    made.set("user", who.user_name.value_or(""));
+    return made;
+  };
+  auto packet = connect_as("atm-2|securemode=3|");
+  packet.user_name = "atm-1&atm";
+  const auto asked = x.connect(packet);
+  BOOST_TEST_REQUIRE(is<login::registry_inquiry>(asked));
+  const auth::chain_answer known{auth::authentication_answer::allowed(
+                                   {.user_name = "atm-1", .device_login = 1}),
+                                 std::make_shared<known_accounts>()};
+  x.with([&](const auto& at) {
+    return x.its.registry_answered(std::get<login::registry_inquiry>(asked),
+                                   known, at);
+  });
+  BOOST_TEST(x.its.said().client_id == "atm-1");
+  BOOST_TEST(x.its.account().attributes.value_of("id") == "atm-1");
+  BOOST_TEST(x.its.account().attributes.value_of("user") == "atm-1");
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -161,6 +161,7 @@ class Routes(Case):
                                ({"credential": {"fingerprint": "abc"}}, "64 hexadecimal"),
                                ({"credential": {"secret": ""}}, "1 to 1024"),
                                ({"credential": {"secret": "$2b$10$cut"}}, "password hash"),
+                               ({"credential": {"secret": "$2b$16$" + "a" * 53}}, "a second"),
                                ({"credential": {"secret": huge_hash}}, "256 MB")):
             refusal = self.api.post("/devices", {"name": "wrong-1", "kind": "atm", **fields}, 400)
             self.assertIn(reason, refusal["message"])
