@@ -5,7 +5,7 @@ troupe_test(admin_dashboard_texts TIER quick LABELS dashboard TIMEOUT 60 COMMAND
   Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/texts_test.py ${PROJECT_SOURCE_DIR})
 
 # In a browser, with real brokers.
-set(scripts served pages changes data devices)
+set(scripts served pages changes data)
 if(TROUPE_RAFT)
   list(APPEND scripts nodes)
 endif()
@@ -20,18 +20,19 @@ foreach(script ${scripts})
     ENVIRONMENT TROUPE_DASHBOARD_FOLDER=${CMAKE_BINARY_DIR}/dashboard SCRIPTS ${script})
   set_tests_properties(admin_dashboard_${script} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
-function(cluster_pages_test name tier class)
+function(pages_test name tier script class)
   troupe_test(admin_dashboard_${name} TIER ${tier} LABELS dashboard TIMEOUT 600
     ENVIRONMENT TROUPE_DASHBOARD_FOLDER=${CMAKE_BINARY_DIR}/dashboard
-    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/cluster_test.py ${class})
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py ${class})
   set_tests_properties(admin_dashboard_${name} PROPERTIES SKIP_RETURN_CODE 77)
 endfunction()
+pages_test(devices standard devices DailyWork)
+pages_test(device_forms long devices FormsAndRoles)
 if(TROUPE_RAFT)
-  cluster_pages_test(cluster standard HealthyCluster)
-  cluster_pages_test(failing_node long FailingNode)
-  troupe_scripts(admin_dashboard TIER long LABELS dashboard TIMEOUT 900
-    ENVIRONMENT TROUPE_DASHBOARD_FOLDER=${CMAKE_BINARY_DIR}/dashboard SCRIPTS bank_story)
-  set_tests_properties(admin_dashboard_bank_story PROPERTIES SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
+  pages_test(cluster standard cluster HealthyCluster)
+  pages_test(failing_node long cluster FailingNode)
+  pages_test(bank_story long bank_story FirstDay)
+  set_tests_properties(admin_dashboard_bank_story PROPERTIES RUN_SERIAL TRUE)
 endif()
 also_with_long_cases(admin_dashboard_data admin_dashboard_served)
 # It measures the time to the first paint.

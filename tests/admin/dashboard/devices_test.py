@@ -83,6 +83,8 @@ class DeviceManagement(DevicePages):
     def refusals(self) -> list[str]:
         return [x for x in self.browser.complaints if "status of 403" in x]
 
+
+class DailyWork(DeviceManagement):
     def test_each_page_is_shown_in_english(self) -> None:
         for page, title, some in PAGES:
             self.see(page, title, some)
@@ -91,14 +93,6 @@ class DeviceManagement(DevicePages):
         self.browser.send("Input.dispatchKeyEvent", type="keyDown", key="Shift")
         self.browser.press("J")
         self.expect("h1", [self.texts["jobs.title"]])
-
-    def test_each_page_fits_a_phone_in_chinese(self) -> None:
-        self.use_language("zh")
-        self.addCleanup(self.browser.resize, 1280, 800)
-        self.browser.resize(360, 740, phone=True)
-        for page, title, some in PAGES:
-            self.see(page, title, some)
-            self.assertEqual(360, self.browser.run("document.documentElement.scrollWidth"), page)
 
     def test_the_tree_and_the_filters_find_the_offline_atms_of_an_outlet(self) -> None:
         self.see("devices", "devices.title")
@@ -115,6 +109,121 @@ class DeviceManagement(DevicePages):
         self.expect(DEVICE_LINKS, ["atm-2"])
         _header, row = self.saved_by("act.save").splitlines()
         self.assertIn("atm-2", row)
+        self.click("job.add")
+        self.read("dialog", self.texts["job.ignores_filters"])
+
+    def test_only_the_changed_keys_of_the_desired_state_are_sent(self) -> None:
+        self.registry.device("shadowed", "screen", "shadows")
+        device = self.connect("shadowed")
+        device.accepted("shadow/update", {"state": {
+            "desired": {"light": {"level": 3, "old": 1}, "constructor": 1},
+            "reported": {"light": {"level": 3}, "sim": SERIAL}}})
+        device.accepted("shadow/name/audio/update", {"state": {"reported": {"volume": 11}}})
+        self.see("device/shadowed", "devices.title", str(SERIAL))
+        self.expect("tr.warn td.wide", ["light.old", "constructor"])
+        self.click("shadow.edit")
+        self.expect_refusal(self.texts["shadow.no_object"], desired="[]")
+        device.accepted("shadow/update", {"state": {"desired": {"meanwhile": True}}})
+        self.submit(desired=json.dumps({"light": {"level": 7}, "sim": SERIAL}))
+        self.expect("tr.warn td.wide", ["light.level", "meanwhile"])
+        self.assertEqual({"light": {"level": 7}, "sim": SERIAL, "meanwhile": True},
+                         device.accepted("shadow/get")["state"]["desired"])
+
+        self.choose("main .beside select", "audio")
+        self.expect_row("volume", "11")
+        self.do("shadow.delete")
+        self.browser.wait_for_text(self.texts["shadow.none"])
+        self.assertEqual(404, device.rejected("shadow/name/audio/get")["code"])
+
+    def test_an_import_is_tried_first_names_its_bad_lines_and_is_listed_in_pages(self) -> None:
+        names = [f"bulk-{n:03}" for n in range(60)]
+        rows = [f"{name},atm,bulk/outlet-{n}" for n, name in enumerate(names)]
+        self.see("devices", "devices.title")
+        self.click("import.start")
+        self.choose_file("devices.csv", "\n".join(
+            ["name,kind,group", "=1+1,atm,bulk", "bulk-x,toaster,bulk", *rows]).encode())
+        self.run_import(dry_run=True)
+        self.expect_facts({"import.created": "60", "import.failed": "2"})
+        self.expect(".report td:first-child", ["2", "3"])
+        self.expect_row("bulk-x", "toaster")
+        self.assertIn('"\'=1+1"', self.saved_by("act.save"))
+        self.api.get("/devices/bulk-000", 404)
+        self.run_import(dry_run=False)
+
+        self.see("devices?group=bulk", "devices.title", "bulk-0")
+        links = f"[...document.querySelectorAll('{DEVICE_LINKS}')].map(x => x.innerText)"
+        first = self.browser.run(links)
+        self.assertEqual(50, len(first))
+        self.click("page.next")
+        self.expect(DEVICE_LINKS, sorted(set(names) - set(first)))
+        self.click("page.before")
+        self.expect(DEVICE_LINKS, first)
+        self.browser.fill(".tree input", "let-59")
+        self.expect(".tree li li a", ["outlet-59 0 / 1"])
+
+    def test_a_file_is_uploaded_checked_downloaded_and_deleted(self) -> None:
+        content = "0123456789" * 60_000
+        digest = hashlib.sha256(content.encode()).hexdigest()
+        self.see("files", "files.title")
+        self.click("file.upload")
+        self.choose_file("screen 3.bin", content.encode())
+        self.browser.wait_for(f"{self.element('dialog [name=name]')}.value === 'screen-3.bin'")
+        self.expect_refusal(digest, sha256="0" * 64)
+        self.submit(sha256=digest.upper())
+        self.expect_row("screen-3.bin", "586 KB", digest)
+        self.click("file.upload")
+        self.choose_file("screen-3.bin", b"another file")
+        self.expect_refusal(self.texts["file.exists"], name="screen-3.bin")
+        self.browser.press("Escape")
+        self.done()
+        self.assertEqual(content, self.saved_by("file.download", "screen-3.bin"))
+        self.do("act.delete", "screen-3.bin")
+        self.gone("screen-3.bin")
+
+    def test_a_job_is_started_paused_advanced_changed_canceled_and_deleted(self) -> None:
+        def job() -> Any:
+            return self.api.get("/jobs/update")
+
+        self.registry.device("pilot", group="rollout/first")
+        self.registry.device("later", group="rollout/second")
+        self.registry.device("other-kind", "screen", "rollout/first")
+        pilot = self.connect("pilot")
+        self.see("devices?group=rollout&kind=atm", "devices.title", "pilot")
+        self.click("job.add")
+        self.choose("dialog select:not([name])", "atm-1.0")
+        self.submit(id="update", first_groups="rollout/first", percentages="100",
+                    advance_percent="", per_minute=6000)
+        document = pilot.next_on("jobs/notify-next")["execution"]["jobDocument"]
+        self.assertIn("/files/atm-1.0?", document["url"])
+        pilot.accepted("jobs/update/update", {"status": "FAILED", "statusDetails": {"why": MARKUP}})
+        self.read("[role=tab][aria-selected=true]", "failed 1")
+        self.expect_row("pilot", f"why = {MARKUP}")
+        self.expect_row("100%", self.texts["job.not_started"])
+
+        self.do("act.pause")
+        self.expect_state("paused")
+        self.do("act.go_on")
+        self.do("job.advance")
+        wait_until(lambda: job()["counts"]["total"] == 2, job)
+        self.click("act.edit")
+        self.submit(per_minute="", failed_percent=80)
+        self.assertEqual((None, 80, None), (job()["per_minute"], job()["abort"]["failed_percent"],
+                                            job()["advance_percent"]))
+        self.do("job.cancel")
+        self.expect_state("canceled")
+        self.do("act.delete")
+        self.expect("h1", [self.texts["jobs.title"]])
+        self.api.get("/jobs/update", 404)
+
+
+class FormsAndRoles(DeviceManagement):
+    def test_each_page_fits_a_phone_in_chinese(self) -> None:
+        self.use_language("zh")
+        self.addCleanup(self.browser.resize, 1280, 800)
+        self.browser.resize(360, 740, phone=True)
+        for page, title, some in PAGES:
+            self.see(page, title, some)
+            self.assertEqual(360, self.browser.run("document.documentElement.scrollWidth"), page)
 
     def test_devices_are_searched_by_name_and_by_a_condition(self) -> None:
         self.see("devices?group=华东", "devices.title", "atm-3")
@@ -218,104 +327,6 @@ class DeviceManagement(DevicePages):
         self.submit(name="meter-1", kind="meter")
         self.assertEqual(["signed"],
                          [x["type"] for x in self.registry.show("meter-1")["credentials"]])
-
-    def test_only_the_changed_keys_of_the_desired_state_are_sent(self) -> None:
-        self.registry.device("shadowed", "screen", "shadows")
-        device = self.connect("shadowed")
-        device.accepted("shadow/update", {"state": {
-            "desired": {"light": {"level": 3, "old": 1}, "constructor": 1},
-            "reported": {"light": {"level": 3}, "sim": SERIAL}}})
-        device.accepted("shadow/name/audio/update", {"state": {"reported": {"volume": 11}}})
-        self.see("device/shadowed", "devices.title", str(SERIAL))
-        self.expect("tr.warn td.wide", ["light.old", "constructor"])
-        self.click("shadow.edit")
-        self.expect_refusal(self.texts["shadow.no_object"], desired="[]")
-        device.accepted("shadow/update", {"state": {"desired": {"meanwhile": True}}})
-        self.submit(desired=json.dumps({"light": {"level": 7}, "sim": SERIAL}))
-        self.expect("tr.warn td.wide", ["light.level", "meanwhile"])
-        self.assertEqual({"light": {"level": 7}, "sim": SERIAL, "meanwhile": True},
-                         device.accepted("shadow/get")["state"]["desired"])
-
-        self.choose("main .beside select", "audio")
-        self.expect_row("volume", "11")
-        self.do("shadow.delete")
-        self.browser.wait_for_text(self.texts["shadow.none"])
-        self.assertEqual(404, device.rejected("shadow/name/audio/get")["code"])
-
-    def test_an_import_is_tried_first_names_its_bad_lines_and_is_listed_in_pages(self) -> None:
-        names = [f"bulk-{n:03}" for n in range(60)]
-        rows = [f"{name},atm,bulk/outlet-{n}" for n, name in enumerate(names)]
-        self.see("devices", "devices.title")
-        self.click("import.start")
-        self.choose_file("devices.csv", "\n".join(
-            ["name,kind,group", "=1+1,atm,bulk", "bulk-x,toaster,bulk", *rows]).encode())
-        self.run_import(dry_run=True)
-        self.expect_facts({"import.created": "60", "import.failed": "2"})
-        self.expect(".report td:first-child", ["2", "3"])
-        self.expect_row("bulk-x", "toaster")
-        self.assertIn('"\'=1+1"', self.saved_by("act.save"))
-        self.api.get("/devices/bulk-000", 404)
-        self.run_import(dry_run=False)
-
-        self.see("devices?group=bulk", "devices.title", "bulk-0")
-        links = f"[...document.querySelectorAll('{DEVICE_LINKS}')].map(x => x.innerText)"
-        first = self.browser.run(links)
-        self.assertEqual(50, len(first))
-        self.click("page.next")
-        self.expect(DEVICE_LINKS, sorted(set(names) - set(first)))
-        self.click("page.before")
-        self.expect(DEVICE_LINKS, first)
-        self.browser.fill(".tree input", "let-59")
-        self.expect(".tree li li a", ["outlet-59 0 / 1"])
-
-    def test_a_file_is_uploaded_checked_downloaded_and_deleted(self) -> None:
-        content = "0123456789" * 60_000
-        digest = hashlib.sha256(content.encode()).hexdigest()
-        self.see("files", "files.title")
-        self.click("file.upload")
-        self.choose_file("screen 3.bin", content.encode())
-        self.browser.wait_for(f"{self.element('dialog [name=name]')}.value === 'screen-3.bin'")
-        self.expect_refusal(digest, sha256="0" * 64)
-        self.submit(sha256=digest.upper())
-        self.expect_row("screen-3.bin", "586 KB", digest)
-        self.assertEqual(content, self.saved_by("file.download", "screen-3.bin"))
-        self.do("act.delete", "screen-3.bin")
-        self.gone("screen-3.bin")
-
-    def test_a_job_is_started_paused_advanced_changed_canceled_and_deleted(self) -> None:
-        def job() -> Any:
-            return self.api.get("/jobs/update")
-
-        self.registry.device("pilot", group="rollout/first")
-        self.registry.device("later", group="rollout/second")
-        self.registry.device("other-kind", "screen", "rollout/first")
-        pilot = self.connect("pilot")
-        self.see("devices?group=rollout&kind=atm", "devices.title", "pilot")
-        self.click("job.add")
-        self.choose("dialog select:not([name])", "atm-1.0")
-        self.submit(id="update", first_groups="rollout/first", percentages="100",
-                    advance_percent="", per_minute=6000)
-        document = pilot.next_on("jobs/notify-next")["execution"]["jobDocument"]
-        self.assertIn("/files/atm-1.0?", document["url"])
-        pilot.accepted("jobs/update/update", {"status": "FAILED", "statusDetails": {"why": MARKUP}})
-        self.read("[role=tab][aria-selected=true]", "failed 1")
-        self.expect_row("pilot", f"why = {MARKUP}")
-        self.expect_row("100%", self.texts["job.not_started"])
-
-        self.do("act.pause")
-        self.expect_state("paused")
-        self.do("act.go_on")
-        self.do("job.advance")
-        wait_until(lambda: job()["counts"]["total"] == 2, job)
-        self.click("act.edit")
-        self.submit(per_minute="", failed_percent=80)
-        self.assertEqual((None, 80, None), (job()["per_minute"], job()["abort"]["failed_percent"],
-                                            job()["advance_percent"]))
-        self.do("job.cancel")
-        self.expect_state("canceled")
-        self.do("act.delete")
-        self.expect("h1", [self.texts["jobs.title"]])
-        self.api.get("/jobs/update", 404)
 
     def test_a_viewer_sees_no_shadow_and_can_change_nothing(self) -> None:
         self.log_in_with_role("vera", "viewer")

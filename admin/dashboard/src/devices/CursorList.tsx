@@ -1,6 +1,6 @@
 // A list whose pages the server continues with a cursor.
 
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { call, withQuery } from "../api";
 import { Empty, Failure } from "../parts/Notice";
 import { Table, type Column } from "../parts/Table";
@@ -10,6 +10,8 @@ import { useAnswer } from "../useAnswer";
 interface CursorPage<Row> {
   data: Row[];
   meta: { hasnext?: boolean; cursor?: string };
+  /** The server has searched for several seconds, so polling would keep it busy. */
+  isCostly?: boolean;
 }
 
 interface Props<Row> {
@@ -31,11 +33,11 @@ const FILL_MS = 3_000;
 async function loadPage<Row>(of: string, start: string | undefined, signal: AbortSignal): Promise<CursorPage<Row>> {
   const deadline = Date.now() + FILL_MS;
   const data: Row[] = [];
-  for (let cursor = start; ;) {
+  for (let cursor = start, requests = 1; ; requests++) {
     const part: CursorPage<Row> = await call("GET", withQuery(of, { cursor, limit: PAGE_SIZE - data.length }), undefined, signal);
     data.push(...part.data);
     if (!part.meta.hasnext || data.length >= PAGE_SIZE || (data.length > 0 && Date.now() > deadline))
-      return { data, meta: part.meta };
+      return { data, meta: part.meta, isCostly: requests > 2 };
     cursor = part.meta.cursor;
   }
 }
@@ -45,7 +47,10 @@ function OnePage<Row>({ of, id, columns, label, none, every, cursors, turnTo }: 
   cursors: string[];
   turnTo: (cursors: string[]) => void;
 }) {
-  const { value, error, again } = useAnswer(of, every, (signal) => loadPage<Row>(of, cursors[cursors.length - 1], signal));
+  const last = useRef<CursorPage<Row>>();
+  const { value, error, again } = useAnswer(of, every, async (signal): Promise<CursorPage<Row>> => (
+    last.current?.isCostly ? last.current : loadPage<Row>(of, cursors[cursors.length - 1], signal)));
+  last.current = value;
   const next = value?.meta.hasnext ? value.meta.cursor : undefined;
   return (
     <>

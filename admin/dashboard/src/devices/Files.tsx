@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { call, path, withQuery } from "../api";
 import { Act, Dialog, type Entered } from "../parts/Dialog";
 import { List } from "../parts/List";
+import { useTenantField } from "../parts/tenantField";
 import { seesPayloads } from "../session";
 import { bytes, t } from "../texts";
 import { JobDialog } from "./JobDialog";
@@ -11,21 +12,30 @@ import { DialogButton, DownloadButton, timeText, useRemoval } from "./parts";
 import { upload } from "./transfer";
 import type { StoredFile } from "./types";
 
+const FILE_BYTES_MAX = 256 * 1024 * 1024;
+
 /** Closing the dialog cancels the upload. */
 function UploadDialog({ done, close }: { done: () => void; close: () => void }) {
   const [file, choose] = useState<File>();
   const [percent, setPercent] = useState<number>();
   const removal = useRemoval();
-  const start = async ({ name, sha256 }: Entered) => {
+  const tenantField = useTenantField();
+  const start = async ({ name, sha256, replace, namespace }: Entered) => {
     if (!file) return;
-    const to = withQuery(path`files/${`${name}`}`, { sha256: `${sha256}`.trim().toLowerCase() });
+    const at = path`files/${`${name}`}`;
+    // A browser reads a refusal only after it has sent the whole file.
+    if (file.size > FILE_BYTES_MAX) throw new Error(t("file.too_large", { size: bytes(FILE_BYTES_MAX) }));
+    if (!replace && await call("GET", at).then(() => true, () => false)) throw new Error(t("file.exists"));
+    const to = withQuery(at, { sha256: `${sha256}`.trim().toLowerCase(), replace, namespace });
     await upload("PUT", to, file, setPercent, removal).finally(() => setPercent(undefined));
     done();
   };
   return (
     <Dialog title={t("file.upload")} button={t("file.upload")} close={close} act={start} fields={[
-      { name: "name", label: "key.name", value: file?.name.replace(/[^\w.-]+/g, "-"), help: "file.name_help" },
+      { name: "name", label: "key.name", value: file?.name.replace(/[^\w.-]+/g, "-").replace(/^\.+/, ""), help: "file.name_help" },
       { name: "sha256", label: <>SHA-256</>, optional: true, help: "file.sha256_help" },
+      { name: "replace", label: "file.replace", kind: "check" },
+      ...tenantField,
     ]}>
       <label class="field">
         <span>{t("file.label")}</span>

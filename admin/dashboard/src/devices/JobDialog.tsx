@@ -51,7 +51,10 @@ function stagesOf(entered: Entered): object[] {
 const documentFor = (file: string) => JSON.stringify(
   file ? { operation: "install", url: `\${file:${file}}` } : { operation: "" }, null, 2);
 
-export function JobDialog({ target = {}, file = "", close }: { target?: Job["target"]; file?: string; close: () => void }) {
+/** @param filtered  the page shows fewer devices than the target has */
+export function JobDialog({ target = {}, file = "", filtered, close }: {
+  target?: Job["target"]; file?: string; filtered?: boolean; close: () => void;
+}) {
   const kinds = useKinds().value;
   const files = useAnswer<Page<StoredFile>>("files?limit=1000").value?.data.map((x) => x.name) ?? [];
   const [chosen, choose] = useState(file);
@@ -82,6 +85,7 @@ export function JobDialog({ target = {}, file = "", close }: { target?: Job["tar
   };
   return (
     <Dialog title={t("job.add")} wide button={t("act.start")} close={close} act={create}>
+      {filtered && <p class="notice">{t("job.ignores_filters")}</p>}
       <div class="pairs">{fields.map((field) => <FieldInput field={field} />)}</div>
       <Choice label="job.file" value={chosen} choose={choose}
         options={[...new Set(["", file, ...files])].map((x) => [x, x || t("job.no_file")])} />
