@@ -4,6 +4,7 @@
 #include "admin/http/byte_range.hpp"
 #include "base/csv_file.hpp"
 #include "base/table_text.hpp"
+#include "devices/device_table.hpp"
 #include "devices/file_link.hpp"
 #include "devices/job_window.hpp"
 #include "devices/login_proof.hpp"
@@ -24,10 +25,23 @@ void require(bool holds, std::string_view property) {
   std::abort();
 }
 
+void read_as_devices(std::string_view text) {
+  auto table = devices::device_table::open(text);
+  if (!table)
+    return;
+  while (const auto row = table->next()) {
+    require(!row->name.empty() || !row->problem.empty(),
+            "a row has a name or a problem");
+    devices::device_settings settings;
+    row->apply_to(settings);
+  }
+}
+
 void read_as_spreadsheet(std::string_view input) {
   const auto table = base::decode_table(std::string{input}, {});
   if (!table)
     return;
+  read_as_devices(table->text);
   for (const auto separator : base::csv_separators) {
     base::csv_reader reader{table->text, separator};
     std::size_t line = 0;

@@ -25,7 +25,7 @@ FIRMWARE = b"".join(hashlib.sha256(b"%d" % i).digest() for i in range(30_000))  
 
 
 class DeviceCluster(unittest.TestCase):
-    def start(self, *settings: str, nodes: int = 3) -> None:
+    def start(self, *settings: str, nodes: int = 3, **kind: Any) -> None:
         self.cluster = self.enterContext(Cluster(
             "shards.count=4", TOLERATE_SLOW_DISKS, *settings, nodes=nodes, edges=1, http=True))
         self.edge, = self.cluster.edges
@@ -33,6 +33,7 @@ class DeviceCluster(unittest.TestCase):
         self.key = administrator(self.edge)
         self.api = self.api_of(self.edge)
         self.registry = Registry(self.api)
+        self.registry.kind("atm", **kind)
         for i, name in enumerate(NAMES):
             self.registry.device(name, group=f"east/outlet-{i % 2}")
         for node in self.cluster.storing:  # A node that has a later key has the groups too.
@@ -55,8 +56,9 @@ class DeviceCluster(unittest.TestCase):
             return {x: answer["counts"][x] for x in wanted} if status == 200 else answer
         eventually(lambda: counts() == wanted, counts)
 
-    def start_job(self) -> None:
-        self.api.post("/jobs", {"id": "fw", "target": {"kind": "atm"}, "document": {"n": 1}}, 201)
+    def start_job(self, **fields: Any) -> None:
+        self.api.post("/jobs", {"id": "fw", "target": {"kind": "atm"}, "document": {"n": 1},
+                                **fields}, 201)
         self.wait_for("/jobs/fw", total=len(NAMES), queued=len(NAMES))
 
     def finish_job(self, device: Device) -> None:
@@ -81,6 +83,7 @@ class PlacedShards(DeviceCluster):
             for suffix in ("shadow/update/accepted", "shadow/update/delta", "jobs/notify-next",
                            "jobs/start-next/accepted", "jobs/fw/update/accepted"):
                 device.subscribe(thing_topic(device.thing, suffix), 1)
+            device.subscribe("$share/g/" + thing_topic(device.thing, "shadow/get/accepted"), 1)
         self.start_job()
         for device in devices:
             self.assertEqual("fw", device.next_on("jobs/notify-next")["execution"]["jobId"])
@@ -95,16 +98,20 @@ class PlacedShards(DeviceCluster):
             answer = device.accepted("shadow/update", {"state": {"desired": {"n": 2}}})
             self.assertEqual(2, answer["version"])
             self.assertEqual({"n": 2}, device.next_on("shadow/update/delta")["state"])
+            self.assertEqual(2, device.accepted("shadow/get")["version"])
             self.finish_job(device)
         self.wait_for("/jobs/fw", total=len(NAMES), succeeded=len(NAMES))
         eventually(lambda: self.api.get("/jobs/fw")["status"] == "completed")
 
         other = self.api_of(self.cluster.running_member())
         other.put(f"/devices/{NAMES[0]}", {"enabled": False})
-        while (last := devices[0].receive()) and last[0] != DISCONNECT:
-            pass
-        self.assertEqual(NOT_AUTHORIZED, last and last[2][0])
-        self.wait_for("/device_counts", online=len(NAMES) - 1, offline=1)
+        other.put(f"/devices/{NAMES[1]}", {"group": "east/outlet-0"})
+        other.delete(f"/devices/{NAMES[2]}")
+        for device in devices[:3]:
+            while (last := device.receive()) and last[0] != DISCONNECT:
+                pass
+            self.assertEqual(NOT_AUTHORIZED, last and last[2][0], device.thing)
+        self.wait_for("/device_counts", total=len(NAMES) - 1, online=len(NAMES) - 3, offline=2)
         dead.restart()
         self.verify()
 
@@ -128,6 +135,22 @@ class LostNodes(DeviceCluster):
         self.wait_for("/device_counts", online=4, offline=len(NAMES) - 4)
         self.assertEqual(NAMES[:4], sorted(
             x["name"] for x in self.api.get("/devices?status=online")["data"]))
+
+    def test_timeouts_and_missing_devices_are_noticed_after_all_nodes_were_killed(self) -> None:
+        self.start(TOLERATE_STALLS, missing_after="10s")
+        self.start_job(timeout="10s")
+        for name in NAMES:
+            device = self.connect(self.edge, name)
+            device.accepted("jobs/start-next")
+            device.socket.close()
+        self.wait_for("/device_counts", offline=len(NAMES))
+        for node in self.cluster.storing:
+            node.kill()
+        self.cluster.start(*self.cluster.storing)
+        self.api = self.api_of(self.cluster.storing[0])
+        self.wait_for("/jobs/fw", total=len(NAMES), timed_out=len(NAMES))
+        self.wait_for("/device_counts", offline=len(NAMES), missing=len(NAMES))
+        self.verify()
 
     def test_a_restored_backup_has_devices_shadows_jobs_and_files(self) -> None:
         self.start(TOLERATE_STALLS)
