@@ -237,11 +237,11 @@ void device_handler::want(const devices::change& change, row_wants& to) {
   std::visit(wanter{*this, to}, change.what);
 }
 
-void device_handler::on(device_command& command, time_point now) {
+void device_handler::on(device_command& given, time_point now) {
   auto reply = context_.has(base::features::devices)
-                 ? std::visit(change_applier{*this, now}, command.change->what)
+                 ? std::visit(change_applier{*this, now}, given.change->what)
                  : reply_of(devices::outcome::conflict);
-  context_.effects.device_replied(command.who, std::move(reply));
+  context_.effects.device_replied(given.who, std::move(reply));
 }
 
 devices::reply device_handler::call_shadow(const devices::call_shadow& call,
