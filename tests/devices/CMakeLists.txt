@@ -1,7 +1,7 @@
 troupe_test_program(devices TIER quick LABELS devices DEPENDS troupe::actor_logic)
 troupe_suites(devices shadow_test.cpp)
 troupe_suites(devices catalog_test.cpp)
-troupe_suites(devices jobs_test.cpp)
+troupe_suites(devices job_topics_test.cpp job_controller_test.cpp)
 troupe_suites(devices table_test.cpp)
 
 if(TROUPE_WITHOUT_CAF)
