@@ -40,6 +40,14 @@ bool has_stage_succeeded(const job& subject, const execution_totals& stage) {
                           expected_results(stage), *subject.advance_share);
 }
 
+/// Whether the stage would miss its share even if all its open executions
+/// succeeded.
+bool has_stage_failed(const job& subject, const execution_totals& stage) {
+  return subject.advance_share
+         && !reaches_share(stage.of(execution_status::succeeded) + stage.open(),
+                           expected_results(stage), *subject.advance_share);
+}
+
 /// The operator has chosen groups to try the job on, and no device has got it.
 /// A percentage, in contrast, may be empty by chance.
 bool lacks_pilot_devices(const job& subject, const job_survey& survey) {
@@ -49,6 +57,22 @@ bool lacks_pilot_devices(const job& subject, const job_survey& survey) {
 
 bool is_in_last_stage(const job& subject) {
   return subject.stage + std::size_t{1} == subject.stages.size();
+}
+
+/// Explains why the next stage cannot begin without the operator; empty: it
+/// can. The text has no counts, because each change of it is stored.
+std::string reason_to_wait(const job& subject, const job_survey& survey) {
+  if (is_in_last_stage(subject))
+    return {};
+  const auto stage = "stage " + std::to_string(subject.stage + 1);
+  if (lacks_pilot_devices(subject, survey))
+    return "the groups of " + stage
+           + " have no device of the target; advance or cancel the job";
+  if (has_stage_failed(subject, survey.stages()[subject.stage]))
+    return "too many executions of " + stage
+           + " have failed to reach advance_percent; lower it, or advance or "
+             "cancel the job";
+  return {};
 }
 
 void end_job(job& subject, job_state state, std::int64_t now_ms) {
@@ -133,6 +157,7 @@ std::optional<job> next_job_state(const job& subject, const job_survey& survey,
   }
   const bool is_stage_queued =
     subject.state == job_state::running && survey.has_queued(subject.stage);
+  const auto obstacle = reason_to_wait(subject, survey);
   if (auto reason = abort_reason(subject, survey.totals())) {
     end_job(next.emplace(subject), job_state::aborted, now_ms);
     next->reason = std::move(*reason);
@@ -140,12 +165,9 @@ std::optional<job> next_job_state(const job& subject, const job_survey& survey,
   } else if (is_stage_queued && is_in_last_stage(subject) && is_drained) {
     end_job(next.emplace(subject), job_state::completed, now_ms);
     next->final_counts = counts_by_stage(survey);
-  } else if (is_stage_queued && lacks_pilot_devices(subject, survey)) {
-    if (subject.reason.empty())
-      next.emplace(subject).reason =
-        "the groups of stage " + std::to_string(subject.stage + 1)
-        + " have no device of the target; advance or cancel the job";
-  } else if (is_stage_queued && !is_in_last_stage(subject)
+  } else if (is_stage_queued && obstacle != subject.reason) {
+    next.emplace(subject).reason = obstacle;
+  } else if (is_stage_queued && obstacle.empty() && !is_in_last_stage(subject)
              && has_stage_succeeded(subject, survey.stages()[subject.stage])) {
     ++next.emplace(subject).stage;
   } else if (!subject.must_announce && !is_rolling_out(subject, now_ms)) {

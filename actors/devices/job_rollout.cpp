@@ -73,7 +73,7 @@ void job_rollout::run(const devices::job& subject, job_step& result) {
           is_aborted ? "was aborted: " + next->reason : "has completed");
     } else if (next->stage != subject.stage) {
       log(subject, false, "begins stage " + std::to_string(next->stage + 1));
-    } else if (next->reason != subject.reason) {
+    } else if (next->reason != subject.reason && !next->reason.empty()) {
       log(subject, true, "waits: " + next->reason);
     }
     return;

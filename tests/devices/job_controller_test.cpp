@@ -191,7 +191,7 @@ BOOST_AUTO_TEST_CASE(a_stage_advances_when_enough_of_it_has_succeeded) {
   const auto enough = counts_of({{succeeded, 9}, {queued, 1}});
   BOOST_TEST(with(1, enough) == "running 1");
   BOOST_TEST(with(0, enough) == "same");
-  BOOST_TEST(with(1, counts_of({{succeeded, 8}, {failed, 1}})) == "same");
+  BOOST_TEST(with(1, counts_of({{succeeded, 8}, {queued, 1}})) == "same");
   BOOST_TEST(
     with(1, counts_of({{succeeded, 1}, {execution_status::removed, 5}}))
     == "running 1");
@@ -222,6 +222,24 @@ BOOST_AUTO_TEST_CASE(a_pilot_stage_without_devices_waits_for_the_operator) {
   BOOST_TEST(decision(subject, survey_of(subject, 1, {})) == "same");
   BOOST_REQUIRE(!!advance_job(subject, 0));
   BOOST_TEST(subject.reason.empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_stage_that_cannot_succeed_any_more_says_so) {
+  auto subject = staged_job();
+  const auto with = [&](const stage_counts& first) {
+    return next_job_state(subject, survey_of(subject, 1, {first}), midnight_ms);
+  };
+  BOOST_TEST(!with(counts_of({{queued, 9}, {failed, 1}})).has_value());
+  const auto short_of_share = counts_of({{succeeded, 8}, {failed, 1}});
+  subject = with(short_of_share).value();
+  BOOST_TEST(subject.stage == 0);
+  BOOST_TEST(subject.reason.starts_with("too many executions of stage 1"));
+  BOOST_TEST(!with(short_of_share).has_value());
+
+  subject.advance_share = 8'000;
+  subject = with(short_of_share).value();
+  BOOST_TEST(subject.reason.empty());
+  BOOST_TEST(with(short_of_share).value().stage == 1);
 }
 
 BOOST_AUTO_TEST_CASE(a_job_is_aborted_at_its_threshold) {
