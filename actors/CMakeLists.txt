@@ -43,6 +43,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86
 endif()
 troupe_batch(troupe_actors clients/client_checks.cpp clients/client_news.cpp
   clients/connection.cpp clients/connection_access.cpp clients/connection_login.cpp
+  clients/connection_eviction.cpp clients/connection_session.cpp
   clients/connection_open.cpp clients/connection_packets.cpp clients/connection_time.cpp
   clients/connection_trace.cpp clients/connection_write.cpp clients/housekeeper.cpp
   clients/inside_door.cpp clients/listener.cpp clients/session.cpp

@@ -1,0 +1,152 @@
+// Disconnects a client because of a takeover, a drain or a kick, and counts how
+// often it reconnects.
+
+#include "actors/clients/connection.hpp"
+#include "actors/clients/session.hpp"
+#include "actors/clients/shared_refusals.hpp"
+
+#include <algorithm>
+#include <array>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+namespace troupe::actors {
+
+using protocol::protocol_version;
+using protocol::reason_code;
+
+void connection::handle(const eviction& by) {
+  if (fd_ >= 0 && login_ && login_->resuming() != nullptr) {
+    const caf::strong_actor_ptr keep{ctrl()};
+    carry_out(login_->superseded());
+    return;
+  }
+  if (session_ == nullptr)
+    return;
+  // All that the client sent before it came back, but no more.
+  int waiting = 0;
+  ::ioctl(fd_, FIONREAD, &waiting);
+  last_words_ =
+    std::max(here().dials().read_budget, static_cast<std::size_t>(waiting));
+  giving_way_ = by;
+  redirecting_ = false;
+  give_way();
+}
+
+bool connection::redirect(bool force) {
+  if (giving_way_) {
+    if (force)
+      finish_redirect();
+    return false;
+  }
+  // Only what has arrived is read, so that a busy publisher leaves, too.
+  int waiting = 0;
+  ::ioctl(fd_, FIONREAD, &waiting);
+  last_words_ = static_cast<std::size_t>(waiting);
+  giving_way_.emplace();
+  redirecting_ = true;
+  give_way();
+  return true;
+}
+
+void connection::finish_redirect() {
+  // Closing a socket with unread input resets it, and a proxy may then drop the
+  // last acknowledgements. The client repeats what was not acknowledged.
+  std::array<char, 65'536> unread;
+  ::recv(fd_, unread.data(), unread.size(), MSG_DONTWAIT);
+  redirected_ = true;
+  count(here().numbers().drain_disconnected);
+  close(reason_code::use_another_server,
+        "this node is moving its clients to other nodes");
+}
+
+std::uint16_t connection::will_hold_s() const noexcept {
+  const auto& node = here().shared();
+  // A node that is stopped before its drain is complete holds Wills back, too.
+  return redirected_ || (node.stopping.load() && node.drain.unready.load())
+           ? node.drain.will_hold_s.load()
+           : std::uint16_t{0};
+}
+
+void connection::give_way() {
+  const caf::strong_actor_ptr keep{ctrl()};
+  // The client may have disconnected before it connected again, on a socket
+  // that another reactor read first. Its DISCONNECT decides about the Will and
+  // the Session Expiry Interval all the same [MQTT-3.14.4-3].
+  if (!holds() && !behind_others_) {
+    if (pace_)
+      pace_->go_on();
+    reading_paused_ = behind_publications_ = false;
+    catch_up_.reset();
+    take_what_waited();
+    if (fd_ >= 0 && !holds() && !behind_others_)
+      read(true);
+  }
+  // `go_on_after_answer`, `read_on`, `claim_committed` and
+  // `publications_committed` come back here.
+  if (session_ == nullptr || holds() || behind_others_
+      || claim_ == claim_state::awaited)
+    return;
+  // The next owner may publish at once, on a node that is faster.
+  if (here().shared().clustered() && session_->has_uncommitted()) {
+    session_->hurry_publications();
+    return;
+  }
+  if (redirecting_) {
+    finish_redirect();
+    return;
+  }
+  count(here().numbers().session_takenover);
+  if (here().tracing())
+    trace_cause("session taken over", giving_way_->discard
+                                        ? "by a connection with Clean Start"
+                                        : "by a connection that resumes it");
+  if (version_ == protocol_version::mqtt_5_0) {
+    protocol::disconnect_packet packet;
+    packet.reason = reason_code::session_taken_over; // [MQTT-3.1.4-3]
+    protocol::encode_disconnect(out().bytes(), packet, version_, packet_limit_);
+    count(here().numbers().disconnect_sent);
+    count(here().numbers().packets_sent);
+  }
+  end(false, giving_way_->discard,
+      {"taken over by another connection",
+       giving_way_->discard ? "discarded" : "takenover"});
+}
+
+void connection::handle(const kick& x) {
+  const caf::strong_actor_ptr keep{ctrl()};
+  const bool waits = session_ == nullptr && fd_ >= 0 && login_
+                     && login_->claims()
+                     && x.reason == reason_code::use_another_server;
+  if (waits && !x.only_new && here().shared().cut_off.load())
+    return; // its claim may be fresh: those who wait get a kick of their own
+  if (waits)
+    refuse(reason_code::server_unavailable, x.cause, x.cause);
+  else if (x.only_new)
+    return;
+  else if (session_ != nullptr)
+    close(x.reason, x.cause, x.discard);
+  else
+    end(false, false, {x.cause});
+}
+
+void connection::count_flapping(const std::string& client_id) {
+  const auto& world = here().shared().options.world;
+  if (redirected_ || ended_by_failure_
+      || here().shared().stopping.load(std::memory_order_relaxed))
+    return;
+  auto who = identity();
+  who.client_id = client_id; // its session has gone by now
+  auto proven = who;
+  if (!account_ || !account_->by) // anybody may say any name
+    proven.user_name.reset();
+  if (const auto ban = here().shared().admission.disconnected(
+        proven, here().now(), world.wall_ms())) {
+    shared_refusals{here().shared()}.share(*ban);
+    count(here().numbers().flapping);
+    log(who, log_level::warning, "client.flapping",
+        "the client is temporarily banned because it reconnects too often");
+  }
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,221 @@
+// Starts the session when the shard grants a login's claim, or refuses the
+// client.
+
+#include "actors/clients/connection.hpp"
+#include "actors/clients/fresh_claims.hpp"
+#include "actors/clients/session.hpp"
+#include "actors/rules/event_reports.hpp"
+
+#include <algorithm>
+#include <exception>
+#include <utility>
+
+namespace troupe::actors {
+
+using protocol::protocol_version;
+using protocol::reason_code;
+
+void connection::handle(const claim_granted_ptr& grant) {
+  const caf::strong_actor_ptr keep{ctrl()};
+  if (!login_) {
+    if (session_ != nullptr && claim_ != claim_state::committed)
+      claim_committed(*grant);
+    return;
+  }
+  if (login_->resuming() != nullptr)
+    return;
+  if (fd_ < 0 || !grant->record || !asks_rules() || !rules_may_wait())
+    return begin_session(*grant);
+  login_->resume(grant);
+  check_resumed_session();
+}
+
+void connection::check_resumed_session() {
+  auto* resumed = login_->resuming();
+  if (resumed == nullptr)
+    return;
+  const std::string_view mountpoint = login_->account().mountpoint;
+  const auto& all = resumed->grant->record->subscriptions;
+  for (; resumed->checked < all.size(); ++resumed->checked) {
+    const auto& one = all[resumed->checked];
+    if (is_checked_on_delivery(one.filter))
+      continue;
+    std::string_view filter = one.filter;
+    if (filter.starts_with(mountpoint))
+      filter.remove_prefix(mountpoint.size());
+    login_->await_answer(here().now());
+    const auto answer = may(
+      {auth::action::subscribe, filter, one.options.maximum_qos, false, true},
+      if_late::hold_packet);
+    if (answer == auth::decision::later)
+      return; // `go_on_after_answer` comes back here
+    if (permissions_)
+      permissions_->end_packet();
+    if (auth::is_failure(answer)) {
+      carry_out(login::authorization_failed(answer));
+      return;
+    }
+    if (answer == auth::decision::deny)
+      resumed->denied.emplace_back(one.filter, one.options.maximum_qos);
+  }
+  begin_session(*resumed->grant);
+}
+
+void connection::begin_session(const shard::claim_granted& grant) {
+  auto& numbers = here().numbers();
+  const auto over = std::move(login_);
+  const auto* const resumed = over->resuming();
+  // The client gets no CONNACK, so its session has to stay as it is.
+  const bool is_refused = fd_ < 0 && resumed != nullptr;
+  if (!over->account().has_unstored_rights() && !rules_may_wait())
+    will_.reset();
+  const auto& said = over->said();
+  account_ = over->take_account();
+  mount_size_ = static_cast<std::uint16_t>(account_->mountpoint.size());
+  if (account_->membership) // Only a single node has sessions without a row.
+    account_->membership->connect(grant.epoch != 0
+                                  || here().shared().clustered());
+  if (account_->empty())
+    account_.reset();
+  keep_alive_ = said.keep_alive;
+  clean_start_ = said.clean_start;
+  outlives_connection_ = said.wants_to_stay;
+  if (version_ == protocol_version::mqtt_5_0)
+    told_ = {limits().told_topic_alias_maximum(),
+             limits().told_maximum_packet_size()};
+  if (said.topic_alias_maximum != 0)
+    aliases_ = std::make_unique<topic_aliases>(said.topic_alias_maximum);
+  session::setup setup;
+  setup.self = self_;
+  setup.link = this;
+  setup.client_id = said.client_id;
+  setup.epoch = grant.epoch;
+  setup.incarnation = grant.incarnation;
+  setup.expiry_interval = is_refused && said.expiry_interval == 0
+                            ? std::min(limits().session_expiry_interval,
+                                       limits().max_session_expiry_interval)
+                            : said.expiry_interval;
+  setup.resumed = grant.record != nullptr;
+  setup.former = grant.former;
+  setup.receive_maximum = said.receive_maximum;
+  setup.version = version_;
+  setup.bridge = said.bridge;
+  setup.has_will = said.will != nullptr;
+  setup.has_user =
+    !tenant_name().empty()
+    || (limits().session_owner_check
+        && (account().user_name || !account().mountpoint.empty()));
+  auto made =
+    spawn_pinned<session>(here().shared().system, here(), std::move(setup));
+  here().clients().set_session(self_, made.self, std::move(made.handle));
+  if (grant.record)
+    try {
+      made.self->restore(*grant.record);
+    } catch (const std::exception& e) {
+      // Half of it is in the index, and the shard waits for its release.
+      here().shared().fail("the session of " + said.client_id
+                           + " cannot be resumed: " + e.what());
+      return;
+    }
+  count(grant.session_present ? numbers.session_resumed
+                              : numbers.session_created);
+  if (fd_ < 0) { // the socket ended meanwhile
+    made.self->on_connection_closed(is_refused, false);
+    leave_reactor();
+    return;
+  }
+  session_ = made.self;
+  const auto was_denied = [resumed](std::string_view filter,
+                                    protocol::qos qos) {
+    return std::any_of(resumed->denied.begin(), resumed->denied.end(),
+                       [&](const auto& one) {
+                         return one.first == filter && one.second == qos;
+                       });
+  };
+  const bool lost = resumed != nullptr
+                      ? session_->drop_subscriptions(was_denied) != 0
+                      : grant.record && drop_what_is_not_allowed() != 0;
+  last_heard_ = connected_at_ = here().now();
+  if (here().tracing())
+    trace_connected(grant.session_present);
+  if (grant.record && here().shared().clustered())
+    await_routes(*grant.record);
+  count(numbers.connack_sent);
+  count(numbers.packets_sent);
+  protocol::encode_connack(out().bytes(),
+                           over->connack(grant.session_present, limits()),
+                           version_, packet_limit_);
+  wants_flush();
+  if (grant.epoch == 0 && here().shared().clustered())
+    claim_ = claim_state::early;
+  else
+    report_start(grant.session_present);
+  if (here().rules_want(rule_event::client_connack))
+    report_connack(here(), *this, *over, reason_code::success);
+  if (here().rules_want(rule_event::client_connected))
+    report_connected(here(), *this, *over);
+  count(numbers.client_connected);
+  arm_timer();
+  if (lost) { // it would wait for what does not come
+    close_after_lost_subscription();
+    return;
+  }
+  if (over->outdated()) {
+    check_again(true);
+    if (fd_ < 0)
+      return;
+  }
+  session_->resume_delivery();
+  take_what_waited(); // what the client sent behind its CONNECT
+}
+
+void connection::handle(const claim_superseded&) {
+  const caf::strong_actor_ptr keep{ctrl()};
+  if (fd_ < 0)
+    leave_reactor();
+  else if (login_)
+    carry_out(login_->superseded());
+  else if (claim_ != claim_state::committed)
+    claim_lost();
+}
+
+void connection::handle(const claim_late&) {
+  const caf::strong_actor_ptr keep{ctrl()};
+  if (fd_ < 0) {
+    leave_reactor();
+  } else if (login_ && input_.empty() && peer_has_closed()) {
+    end(false, false, {"closed by the client", "tcp_closed", true});
+    leave_reactor();
+  } else if (login_) { // it may have left a message, too
+    claim_again();
+  }
+}
+
+void connection::claim_again() {
+  const auto until = here().shared().claims_until.load();
+  if (here().now() < until) {
+    claim_session(repeated_claim_is_fresh(until));
+    return;
+  }
+  const auto why = why_no_lease(here().shared().disk_faulty.load());
+  refuse(reason_code::server_unavailable, why, why);
+  leave_reactor();
+}
+
+void connection::handle(const claim_refused& x) {
+  const caf::strong_actor_ptr keep{ctrl()};
+  if (fd_ < 0)
+    leave_reactor();
+  else if (login_ && x.other_user) {
+    count(here().numbers().connect_other_user);
+    carry_out(login_->not_the_owner());
+  } else if (login_) {
+    if (const auto& member = login_->account().membership;
+        member && member->found_no_room())
+      member->tenant().count(here().index(),
+                             tenant_counter::connections_refused);
+    carry_out(login_->no_room());
+  }
+}
+
+} // namespace troupe::actors
