@@ -5,7 +5,7 @@ troupe_library(server DEPENDS troupe::config troupe::auth troupe::backends troup
   troupe::sinks spdlog::spdlog)
 troupe_optimize(troupe_server 1)
 troupe_batch(troupe_server access/access.cpp access/access_warnings.cpp access/bans.cpp
-  access/password_hasher.cpp access/shared_access.cpp broker.cpp
+  access/password_hasher.cpp access/shared_access.cpp broker.cpp broker_reload.cpp
   health.cpp monitoring/log.cpp monitoring/log_file.cpp monitoring/log_followers.cpp
   monitoring/refused_logins.cpp monitoring/health_rules.cpp monitoring/metrics.cpp
   monitoring/rule_metrics.cpp process/data_directory.cpp process/service_manager.cpp

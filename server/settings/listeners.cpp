@@ -1,5 +1,6 @@
 #include "server/settings/listeners.hpp"
 
+#include "net/tcp.hpp"
 #include "net/tls_context.hpp"
 #include "net/websocket_handshake.hpp"
 
@@ -222,6 +223,39 @@ ocsp_jobs_of(const config::settings& from,
     }
   });
   return all;
+}
+
+std::vector<std::string>
+taken_addresses(const std::vector<actors::listener_options>& listeners,
+                const std::vector<actors::listener_options>& ours) {
+  std::vector<std::string> taken;
+  for (const auto& x : listeners) {
+    if (x.kind == actors::listener_kind::local)
+      continue;
+    const auto at = net::endpoint::parse(x.bind);
+    // The configuration took it as an address, so its zone is wrong.
+    if (!at && x.bind.find('%') != std::string::npos)
+      throw std::runtime_error(
+        "listener " + x.id() + " cannot listen on " + x.bind
+        + ": this machine has no network interface with the name after the %; "
+          "ip link lists the interfaces");
+    if (!at || at->port() == 0)
+      continue; // the listener says what is wrong
+    const bool mine = std::any_of(ours.begin(), ours.end(), [&](const auto& y) {
+      const auto its = y.kind == actors::listener_kind::local
+                         ? std::nullopt
+                         : net::endpoint::parse(y.bind);
+      return its && its->overlaps(*at);
+    });
+    if (mine)
+      continue;
+    if (const auto error = net::probe(*at))
+      taken.push_back("listener " + x.id() + " cannot listen on "
+                      + at->to_string() + ": " + error.message()
+                      + "; choose another address with listeners."
+                      + std::string{x.kind_name()} + '.' + x.name + ".bind");
+  }
+  return taken;
 }
 
 } // namespace troupe::server

@@ -6,6 +6,7 @@
 #include "server/settings/ocsp_stapler.hpp"
 
 #include <memory>
+#include <string>
 #include <vector>
 
 namespace troupe::server {
@@ -31,5 +32,12 @@ std::vector<ocsp_stapler::job>
 ocsp_jobs_of(const config::settings& from,
              const std::vector<actors::listener_options>& listeners,
              const std::shared_ptr<const net::tls_context>& https);
+
+/// Listeners of reactors share their address, so the system would let two
+/// brokers of one user share it too: clients would then reach either.
+/// @returns a text for each listener whose address somebody else has.
+std::vector<std::string>
+taken_addresses(const std::vector<actors::listener_options>& listeners,
+                const std::vector<actors::listener_options>& ours);
 
 } // namespace troupe::server

@@ -171,4 +171,10 @@ node_options_of(const config::settings& from,
   return to;
 }
 
+std::uint64_t dead_letter_limit_of(const config::settings& from) {
+  constexpr std::uint64_t in_memory_max = std::uint64_t{64} << 20;
+  const std::uint64_t limit = from.durable.dead_letter_max_bytes.count;
+  return from.storage.enable ? limit : std::min(limit, in_memory_max);
+}
+
 } // namespace troupe::server

@@ -21,5 +21,7 @@ actors::observation_options observation_of(const config::settings& from);
 actors::client_news_options client_news_of(const config::settings& from);
 /// `alarms.*`.
 health_options health_options_of(const config::settings& from);
+/// `durable.dead_letter_max_bytes`, which is capped without storage.
+std::uint64_t dead_letter_limit_of(const config::settings& from);
 
 } // namespace troupe::server

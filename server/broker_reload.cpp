@@ -1,0 +1,210 @@
+// Changes the settings of a running broker, over the HTTP API or by a reload.
+
+#include "rules/sinks/rule_service.hpp"
+#include "server/broker.hpp"
+#include "server/settings/checked_settings.hpp"
+#include "server/settings/listeners.hpp"
+#include "server/settings/options.hpp"
+#include "server/settings/shared_settings.hpp"
+
+#include <boost/asio/post.hpp>
+
+#include <algorithm>
+#include <optional>
+
+namespace troupe::server {
+
+namespace {
+
+// A reload waits this long for the rules of the file; then they follow later.
+constexpr std::chrono::seconds rules_at_reload{5};
+
+/// What `from` says, if that is without mistakes; `report` gets the mistakes,
+/// and how the settings, with the changes `of_api`, differ from those in force.
+std::optional<config::settings> read_settings(const config::sources& from,
+                                              const config::settings& in_force,
+                                              const shared_settings& of_api,
+                                              reload_report& report) {
+  auto read = config::load(from);
+  if (const auto* problems = std::get_if<std::vector<config::problem>>(&read)) {
+    for (const auto& x : *problems)
+      report.problems.push_back(config::to_string(x));
+    return std::nullopt;
+  }
+  auto& loaded = std::get<config::loaded>(read);
+  report.warnings = std::move(loaded.warnings);
+  const auto wanted = of_api.laid_over(loaded.values, report.problems);
+  if (!report.problems.empty())
+    return std::nullopt;
+  for (const auto& x : config::diff(loaded.values, wanted))
+    if (x.before)
+      report.warnings.push_back({"HTTP API", x.key,
+                                 "differs from the configuration file: see GET "
+                                 "/api/v5/configs_changed"});
+  for (auto& x : config::diff(in_force, wanted))
+    (x.when == config::reload::hot ? report.changes : report.waiting)
+      .push_back(std::move(x));
+  return std::move(loaded.values);
+}
+
+/// A line: the first settings by name.
+std::string changes_of(const reload_report& report) {
+  constexpr std::size_t named = 20;
+  const auto& all = report.changes;
+  if (all.empty())
+    return "no setting has changed";
+  auto text =
+    std::to_string(all.size())
+    + (all.size() == 1 ? " setting has changed: " : " settings have changed: ");
+  for (std::size_t i = 0; i < std::min(named, all.size()); ++i)
+    text += (i == 0 ? "" : ", ") + all[i].key;
+  return all.size() <= named ? text : text + " and others";
+}
+
+} // namespace
+
+// ---- settings that the HTTP API changes ------------------------------------
+
+void broker::begin_api_settings() {
+  api_settings_ = std::make_shared<shared_settings>(
+    *node_, log_, settings_,
+    [this](const config::settings& now) { return change_listeners(now); });
+  api_settings_->follow();
+  node_->shared().records.watch(
+    std::string{shared_settings::record_key}, [this](const auto&, const auto*) {
+      boost::asio::post(control_, [this] { follow_api_settings(); });
+    });
+}
+
+void broker::follow_api_settings() {
+  if (stopping_)
+    return;
+  const actors::node::closed_doors closed{*node_};
+  api_settings_->follow();
+}
+
+std::vector<std::string> broker::change_listeners(const config::settings& now) {
+  if (stopping_)
+    return {"the broker is stopping"};
+  std::vector<std::string> problems;
+  attempt(problems, [&] {
+    auto listeners = listeners_of(now, listeners_);
+    problems = taken_addresses(listeners, listeners_);
+    if (!problems.empty())
+      return;
+    const auto options = node_options_of(now, listeners);
+    node_->change({options.mqtt, listeners, options.sys_message_interval,
+                   options.sys_heartbeat_interval, admission_of(now)});
+    settings_ = now;
+    listeners_ = std::move(listeners);
+  });
+  if (problems.empty() && health_) { // else the start does it
+    health_->change(settings_, listeners_, https_.get());
+    ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_));
+  }
+  return problems;
+}
+
+// ---- reading the configuration again ---------------------------------------
+
+reload_report broker::reload() {
+  if (stopping_)
+    return {{}, {}, {}, {}, {"the broker is stopping"}};
+  log_.reopen();
+  manager_.reloading();
+  auto report = try_to_reload();
+  manager_.ready("Serving clients on "
+                 + std::to_string(node_->listeners().size()) + " listeners");
+  for (const auto& x : report.problems)
+    log_.error("reload", x);
+  if (!report.problems.empty()) {
+    log_.error("reload",
+               "nothing was changed: fix the errors above and reload again");
+    return report;
+  }
+  for (const auto& x : report.warnings)
+    log_.warning("config", config::to_string(x));
+  for (const auto& x : report.waiting)
+    log_.warning("reload",
+                 x.key + " takes effect at the next restart of the broker");
+  for (const auto& x : report.losses)
+    log_.warning("reload", x);
+  log_.info("reload", "users, ACL rules and certificates were read again; "
+                        + changes_of(report));
+  return report;
+}
+
+reload_report broker::try_to_reload() {
+  reload_report report;
+  const auto read = read_settings(sources_, settings_, *api_settings_, report);
+  if (!read)
+    return report;
+  const auto configured = config::with_cold_of(settings_, *read);
+  const auto now = api_settings_->laid_over(configured, report.problems);
+  auto checked = check(now);
+  auto& listeners = checked.listeners;
+  report.warnings.insert(report.warnings.end(),
+                         checked.accounts.warnings.begin(),
+                         checked.accounts.warnings.end());
+  for (auto& x : checked.problems)
+    report.problems.push_back(std::move(x));
+  attempt(report.problems, [&] {
+    for (auto& x : taken_addresses(listeners, listeners_))
+      report.problems.push_back(std::move(x));
+  });
+  if (!report.problems.empty())
+    return report;
+  report.losses = access_.losses(checked.accounts);
+  const auto before = node_->listeners();
+  attempt(report.problems, [&] { membership_->reload_certificates(now); });
+  if (!report.problems.empty())
+    return report;
+  // Nobody comes in through a new listener by the old rules.
+  std::optional<actors::node::closed_doors> closed{*node_};
+  const auto options = node_options_of(now, listeners);
+  attempt(report.problems, [&] {
+    node_->change({options.mqtt, listeners, options.sys_message_interval,
+                   options.sys_heartbeat_interval, admission_of(now)});
+  });
+  if (!report.problems.empty())
+    return report;
+  node_->set_access(access_.put_in_force(std::move(checked.accounts)));
+  closed.reset();
+  node_->set_observation(observation_of(now));
+  node_->set_client_news(client_news_of(now));
+  rules_->dead_letters().set_max_bytes(dead_letter_limit_of(now));
+  if (!rules_->follow_file(std::move(checked.definitions), rules_at_reload))
+    report.warnings.push_back(
+      {sources_.file, "rule_engine",
+       "some rules or connectors are not in force yet; the log says why"});
+  https_ = std::move(checked.https);
+  operators_->apply_reload(options.mqtt, https_);
+  health_->change(now, listeners, https_.get());
+  log_.set_limits(now.log);
+  settings_ = now;
+  api_settings_->reloaded(configured);
+  membership_->reloaded(configured);
+  listeners_ = std::move(listeners);
+  ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_));
+  for (const auto& x : node_->listeners()) {
+    const bool there =
+      std::any_of(before.begin(), before.end(), [&](const auto& y) {
+        return y.id == x.id && y.address == x.address;
+      });
+    if (!there)
+      tell_address(x.id, x.address);
+  }
+  return report;
+}
+
+reload_report broker::compare(const std::string& name,
+                              const std::string& text) const {
+  reload_report report;
+  auto from = sources_;
+  from.file = name;
+  from.text = text;
+  read_settings(from, settings_, *api_settings_, report);
+  return report;
+}
+
+} // namespace troupe::server
