@@ -9,20 +9,16 @@
 #include "admin/ctl/ctl_clients.hpp"
 #include "admin/ctl/ctl_cluster.hpp"
 #include "admin/ctl/ctl_dead_letters.hpp"
-#include "admin/ctl/ctl_device_lists.hpp"
+#include "admin/ctl/ctl_device_commands.hpp"
 #include "admin/ctl/ctl_drain.hpp"
-#include "admin/ctl/ctl_firmware.hpp"
 #include "admin/ctl/ctl_hops.hpp"
-#include "admin/ctl/ctl_jobs.hpp"
 #include "admin/ctl/ctl_leases.hpp"
 #include "admin/ctl/ctl_listeners.hpp"
 #include "admin/ctl/ctl_lists.hpp"
 #include "admin/ctl/ctl_messages.hpp"
 #include "admin/ctl/ctl_placement.hpp"
-#include "admin/ctl/ctl_registry.hpp"
 #include "admin/ctl/ctl_rules.hpp"
 #include "admin/ctl/ctl_settings.hpp"
-#include "admin/ctl/ctl_shadows.hpp"
 #include "admin/ctl/ctl_status.hpp"
 #include "admin/ctl/ctl_tenants.hpp"
 #include "admin/ctl/ctl_top.hpp"
@@ -43,6 +39,8 @@
 #include "admin/operations/subscriptions.hpp"
 #include "admin/operations/upgrade.hpp"
 #include "admin/operations/users.hpp"
+
+#include <vector>
 
 namespace troupe::admin {
 
@@ -242,12 +240,6 @@ constexpr ctl_argument backup_name_place[] = {
 };
 
 // ---- the table -------------------------------------------------------------
-
-/// For commands whose `invalid` errors are errors in a file.
-constexpr ctl_command checks_file(ctl_command command) {
-  command.exit_if_invalid = server::exit_configuration;
-  return command;
-}
 
 constexpr ctl_command commands[] = {
   {"status",
@@ -468,70 +460,6 @@ constexpr ctl_command commands[] = {
    user_mfa_places, runs<ops::change_user_mfa>, print_user_mfa},
   {"user unlock", "Allow logins again after too many wrong passwords",
    user_unlock_places, runs<ops::unlock_login>, print_unlocked_login},
-  {"device-kind create", "Create a kind of device", ctl_registry::kind_places,
-   reads<&ctl_registry::read_new_kind>, ctl_registry::print_fields},
-  {"device-kind set", "Change the given fields of a kind",
-   ctl_registry::kind_places, reads<&ctl_registry::read_kind_change>,
-   ctl_registry::print_fields},
-  {"device-kind list",
-   "List the kinds of devices",
-   {},
-   runs<ops::list_device_kinds>,
-   ctl_registry::print_kinds},
-  {"device-kind show", "Show a kind", ctl_registry::kind_place,
-   runs<ops::show_device_kind>, ctl_registry::print_fields},
-  {"device-kind delete", "Delete a kind that has no devices",
-   ctl_registry::kind_place, runs<ops::delete_device_kind>,
-   ctl_registry::print_deleted},
-  {"device-group create", "Create a group and the missing groups above it",
-   ctl_registry::new_group_places, runs<ops::create_device_group>,
-   ctl_registry::print_fields},
-  {"device-group set", "Rename or move a group",
-   ctl_registry::group_change_places, reads<&ctl_registry::read_group_change>,
-   ctl_registry::print_fields},
-  {"device-group list", "List the groups of devices",
-   ctl_registry::group_list_options, runs<ops::list_device_groups>,
-   ctl_registry::print_groups},
-  {"device-group delete", "Delete an empty group", ctl_registry::group_place,
-   runs<ops::delete_device_group>, ctl_registry::print_deleted},
-  {"device list", "List or search devices", ctl_device_lists::list_options,
-   runs<ops::list_devices>, ctl_device_lists::print_list, nullptr,
-   ctl_device_lists::list_page},
-  {"device counts", "Count devices by presence, kind and group",
-   ctl_device_lists::count_options, reads<&ctl_device_lists::read_count>,
-   ctl_device_lists::print_counts},
-  checks_file({"device import", "Create and change devices from a CSV file",
-               ctl_device_lists::import_places,
-               ctl_device_lists::import_handler, ctl_device_lists::print_import,
-               ctl_device_lists::prepare_import,
-               ctl_device_lists::import_to_end}),
-  {"device export", "Print devices as a CSV file",
-   ctl_device_lists::export_options, runs<ops::export_devices>, nullptr,
-   nullptr, ctl_device_lists::export_to_end},
-  {"device create", "Register a device, and print its secret once",
-   ctl_registry::new_device_places, runs<ops::create_device>,
-   ctl_registry::print_fields},
-  {"device show", "Show a device with its presence", ctl_registry::device_place,
-   runs<ops::show_device>, ctl_registry::print_fields},
-  {"device set", "Change the given fields of a device",
-   ctl_registry::device_change_places, reads<&ctl_registry::read_device_change>,
-   ctl_registry::print_fields},
-  {"device enable", "Let a device log in", ctl_registry::device_place,
-   reads<&ctl_registry::read_enabling>, ctl_registry::print_fields},
-  {"device disable", "Disconnect a device and refuse its logins",
-   ctl_registry::device_place, reads<&ctl_registry::read_disabling>,
-   ctl_registry::print_fields},
-  {"device delete", "Delete a device with its shadows and its session",
-   ctl_registry::device_place, runs<ops::delete_device>,
-   ctl_registry::print_deleted},
-  {"device jobs", "List the job executions of a device", device_job_arguments,
-   runs<ops::list_device_executions>, print_executions},
-  {"device add-credential", "Add a second credential to a device",
-   ctl_registry::new_credential_places, runs<ops::add_device_credential>,
-   ctl_registry::print_fields},
-  {"device delete-credential", "Delete a credential and disconnect its device",
-   ctl_registry::credential_places, runs<ops::delete_device_credential>,
-   ctl_registry::print_deleted},
   {"tenant create", "Create a tenant", tenant_limit_places,
    runs<ops::create_tenant>, print_tenant},
   {"tenant set", "Change the given limits of a tenant", tenant_limit_places,
@@ -546,44 +474,6 @@ constexpr ctl_command commands[] = {
   {"tenant delete",
    "Delete a tenant with its sessions, messages, users and keys", tenant_place,
    runs<ops::delete_tenant>, print_deleted_tenant},
-  {"shadow show", "Print a device's shadow as JSON", shadow_places,
-   runs<ops::show_shadow>, print_shadow},
-  {"shadow update", "Merge an update into a device's shadow",
-   shadow_update_places, runs<ops::update_shadow>, print_shadow},
-  {"shadow delete", "Delete a device's shadow", shadow_places,
-   runs<ops::delete_shadow>, print_shadow},
-  {"shadow list", "List a device's named shadows", shadow_list_places,
-   runs<ops::list_shadows>, print_shadow_names},
-  checks_file({"job create", "Create a job, which begins at once",
-               job_file_place, runs<ops::create_job>, print_job, prepare_job}),
-  {"job list", "List the jobs, the newest first", job_list_arguments,
-   runs<ops::list_jobs>, print_jobs},
-  {"job show", "Show a job with its progress by stage", job_place,
-   runs<ops::show_job>, print_job},
-  {"job executions", "List the executions of a job", job_execution_arguments,
-   runs<ops::list_job_executions>, print_executions},
-  {"job set", "Change the given settings of a running or paused job",
-   job_change_arguments, runs<ops::change_job>, print_job},
-  {"job pause", "Stop queueing and starting the executions of a job", job_place,
-   runs<ops::pause_job>, print_job},
-  {"job resume", "Continue a paused job", job_place, runs<ops::resume_job>,
-   print_job},
-  {"job advance", "Begin the next stage of a job", job_advance_arguments,
-   runs<ops::advance_job>, print_job},
-  {"job cancel", "Cancel a job, or clear the alarm of an aborted one",
-   job_cancel_arguments, runs<ops::cancel_job>, print_job},
-  {"job delete", "Delete an ended job with its executions", job_place,
-   runs<ops::delete_job>, print_deleted_job},
-  {"file list",
-   "List the firmware files",
-   {},
-   runs<ops::list_firmware_files>,
-   print_firmware_files},
-  {"file show", "Show the size and the digests of a firmware file",
-   firmware_file_place, runs<ops::show_firmware_file>, print_firmware_file},
-  {"file delete", "Delete a firmware file that no running job refers to",
-   firmware_file_place, runs<ops::delete_firmware_file>,
-   print_deleted_firmware_file},
   {"backup", "Copy the data of the running broker to a directory",
    directory_place, runs<ops::back_up>, print_backup},
   {"backups start", "Start a backup in storage.backup_dir without waiting",
@@ -626,7 +516,15 @@ constexpr ctl_group groups[] = {
 
 } // namespace
 
-std::span<const ctl_command> ctl_commands() { return commands; }
+std::span<const ctl_command> ctl_commands() {
+  static const auto all = [] {
+    std::vector<ctl_command> joined(std::begin(commands), std::end(commands));
+    const auto for_devices = ctl_device_commands();
+    joined.insert(joined.end(), for_devices.begin(), for_devices.end());
+    return joined;
+  }();
+  return all;
+}
 
 std::span<const ctl_group> ctl_groups() { return groups; }
 

@@ -100,6 +100,12 @@ struct ctl_command {
   const operation_traits& info() const { return *answer.traits; }
 };
 
+/// For commands whose `invalid` errors are errors in a file.
+constexpr ctl_command checks_file(ctl_command command) {
+  command.exit_if_invalid = server::exit_configuration;
+  return command;
+}
+
 /// Every command, in the order of the help. A new one is a row here.
 std::span<const ctl_command> ctl_commands();
 
