@@ -73,8 +73,8 @@ void connection::report_end(const ending& why) {
   auto& news = here().shared().news;
   if (claim_ != claim_state::committed)
     news.connected(here(), *this, false);
-  else // Only an epoch orders the presence against that of other connections.
-    report_presence(false, why.word);
+  // Without a committed claim, the epoch is 0 and no start has been logged.
+  report_presence(false, why.word);
   news.disconnected(here(), *this, why);
 }
 

@@ -41,6 +41,20 @@ bool presence_tracker::report(const devices::presence_change& change,
       connection_at(change.connection, context_.proposer));
     return false;
   }
+  if (!change.online && change.order == 0
+      && context_.proposer != node_life::alone) {
+    // The connection ended before its claim was committed (ADR 28). It has no
+    // epoch, so it counts only if no other connection is open or ended later.
+    if (!is_current_login
+        || before->presence.status == devices::presence_status::online
+        || change.at_ms <= before->presence.disconnected_at_ms)
+      return false;
+    set_online(*before,
+               {.at_ms = change.at_ms, .detail = before->presence.address},
+               now);
+    set_offline(*table_.find(change.name), change, now);
+    return true;
+  }
   if (!before || is_outdated(change, before->presence))
     return false;
   if (change.online)

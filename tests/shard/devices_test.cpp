@@ -376,6 +376,23 @@ BOOST_AUTO_TEST_CASE(a_late_disconnect_does_not_undo_a_newer_connect) {
   BOOST_TEST(in.find("a").value().presence.disconnect_reason == "node_down");
 }
 
+BOOST_AUTO_TEST_CASE(a_connection_without_an_epoch_yields_to_any_other) {
+  device_shard in{device_shard_options(true)};
+  in.put("a", settings_in("1"));
+  begin_entry_of(in, shard::life_of(1, 1), 1);
+  auto brief = presence_of(in, "a", false);
+  in.apply(report_presence{{brief}});
+  BOOST_TEST((counts_in(in, "1") == device_counts{1, 0, 1, 0, 0}));
+  BOOST_TEST(in.find("a").value().presence.connected_at_ms == 1'000);
+
+  brief.at_ms = 999;
+  in.apply(report_presence{{brief}});
+  BOOST_TEST(in.find("a").value().presence.disconnected_at_ms == 1'000);
+  brief.at_ms = 2'000;
+  in.apply(report_presence{{presence_of(in, "a", true, 1), brief}});
+  BOOST_TEST((counts_in(in, "1") == device_counts{1, 1, 0, 0, 0}));
+}
+
 BOOST_AUTO_TEST_CASE(the_restart_of_a_single_node_loses_its_connections) {
   device_shard in;
   in.put("a", settings_in("1"));
