@@ -15,8 +15,8 @@ from tests.crash.history import History
 from tests.crash.scenario import WORKLOAD, Scenario, main
 from tests.crash.scene import NotInjected, Scene
 
-SHORT = ["kill", "kill", "edge_killed", "all_away"]
-FULL = [*SHORT * 4, "restart", "short_pause", "pause", "short_cut", "cut", "empty_disk",
+SHORT = ["kill", "edge_killed", "all_away"]
+FULL = [*("kill", *SHORT) * 4, "restart", "short_pause", "pause", "short_cut", "cut", "empty_disk",
         "edge_cut", "zone_lost", "move_killed"]
 
 

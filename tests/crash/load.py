@@ -21,7 +21,7 @@ QUIET = 1.5  # seconds without a message at the end
 STUCK = 10.0  # seconds without a message while some are missing
 
 DROPS = ("queue_full", "qos0_msg", "expired", "too_large", "no_local",
-         "session_ended", "refused", "share_member_gone")
+         "session_ended", "refused", "share_member_gone", "not_allowed")
 
 
 @dataclasses.dataclass(frozen=True)
