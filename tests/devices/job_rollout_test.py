@@ -33,6 +33,12 @@ class Jobs(unittest.TestCase):
         self.api = self.enterContext(Api(self.broker, self.key))
         self.registry = Registry(self.api)
 
+    def restart(self, *settings: str) -> None:
+        self.broker.end(signal.SIGKILL)
+        self.broker = self.enterContext(
+            Broker(*SETTINGS, *settings, data_dir=self.broker.data_dir, http=True))
+        self.api = self.enterContext(Api(self.broker, self.key))
+
     def device(self, name: str, **fields: Any) -> Device:
         self.registry.device(name, **fields)
         return self.enterContext(self.registry.connect(self.broker.port, name))
@@ -249,6 +255,18 @@ class Timing(Jobs):
             self.api.put("/jobs/fw", {"window": window_from(2, 3)})
             self.assertNotIn("execution", device.accepted("jobs/start-next"))
 
+    def test_a_stage_that_fails_without_an_abort_waits_and_says_why(self) -> None:
+        device = self.device("pilot")
+        self.registry.device("later", group="east/outlet-2")
+        self.create(stages=[{"groups": ["outlet-1"]}, {"percent": 100}],
+                    abort={"failed_percent": 5, "min_ended": 20})
+        device.next_on("jobs/notify-next")
+        device.accepted("jobs/fw/update", {"status": "FAILED"})
+        self.assertIn("advance_percent", eventually(lambda: self.api.get("/jobs/fw")["reason"]))
+        self.wait_for(status="running", stage=1, total=1)
+        self.api.put("/jobs/fw", {"advance_percent": 0})
+        self.wait_for(stage=2, queued=1, reason=None)
+
     def test_the_rate_holds_and_a_restart_queues_nothing_twice(self) -> None:
         secret = self.registry.device("atm-0")
         rows = "".join(f"atm-{i},atm,east/outlet-{i % 7}\n" for i in range(1, 2_500))
@@ -263,9 +281,7 @@ class Timing(Jobs):
         total = self.api.get("/jobs/fw")["counts"]["total"]
         self.assertLessEqual(total, 20 * (time.monotonic() - began) + 41)
 
-        self.broker.end(signal.SIGKILL)
-        self.broker = self.enterContext(Broker(*SETTINGS, data_dir=self.broker.data_dir, http=True))
-        self.api = self.enterContext(Api(self.broker, self.key))
+        self.restart()
         self.api.put("/jobs/fw", {"per_minute": None})
         job = self.wait_for(stage=2, total=2_500, queued=2_500)
         self.assertAlmostEqual(250, job["stages"][0]["counts"]["total"], delta=75)
@@ -282,6 +298,22 @@ class Timing(Jobs):
         again = {"id": "fw", "target": {"devices": ["atm-1"]}, "document": {}}
         eventually(lambda: self.api.ask("POST", "/jobs", again)[0] == 201)
         self.wait_for(total=1, queued=1)
+
+
+@long_tier
+class Files(Jobs):
+    settings = ("devices.files.public_url=http://old.invalid",)
+
+    def test_an_open_job_follows_a_changed_public_url(self) -> None:
+        self.registry.device("atm-1")
+        self.api.put("/files/image", b"firmware", 201)
+        self.create(document={"url": "${file:image}"})
+        self.wait_for(queued=1)
+        self.restart("devices.files.public_url=http://new.invalid")
+        with self.registry.connect(self.broker.port, "atm-1") as device:
+            def url() -> str:
+                return str(device.accepted("jobs/fw/get")["execution"]["jobDocument"]["url"])
+            eventually(lambda: url().startswith("http://new.invalid/files/image?"), url)
 
 
 @long_tier
