@@ -62,7 +62,8 @@ bool needs_text_mark(std::string_view text) {
     "=", "+", "-", "@", "\t", "\r", "\n", "＝", "＋", "－", "＠"};
   return std::any_of(formula_starts.begin(), formula_starts.end(),
                      [&](auto start) { return text.starts_with(start); })
-         || changes_as_number(text) || is_truth_value(text);
+         || changes_as_number(text) || is_truth_value(text)
+         || is_formula_error(text);
 }
 
 } // namespace
@@ -112,6 +113,13 @@ bool has_lost_digits(std::string_view cell) {
          && cell.size() == exponent + 4
          && cell.find_first_not_of(csv_digits, exponent + 2) == cell.npos
          && cell.substr(exponent + 2) >= "11";
+}
+
+bool is_formula_error(std::string_view cell) {
+  constexpr std::array<std::string_view, 9> errors{
+    "#N/A",  "#REF!",  "#VALUE!", "#DIV/0!", "#NAME?",
+    "#NUM!", "#NULL!", "#SPILL!", "#ERROR!"};
+  return std::find(errors.begin(), errors.end(), cell) != errors.end();
 }
 
 } // namespace troupe::base

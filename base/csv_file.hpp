@@ -37,7 +37,8 @@ private:
 };
 
 /// Appends a cell in quotes. An apostrophe precedes a text that a spreadsheet
-/// would run as a formula, or change as a number, a date or a truth value.
+/// would run as a formula, or take for a number, a date, a truth value or an
+/// error.
 void append_text_cell(std::string& row, std::string_view text);
 /// Removes the apostrophe that `append_text_cell` has added, and no other one.
 std::string_view without_text_mark(std::string_view cell);
@@ -45,5 +46,8 @@ std::string_view without_text_mark(std::string_view cell);
 /// Whether the cell is like `1.23457E+15`, which is what a spreadsheet leaves
 /// of a long number.
 bool has_lost_digits(std::string_view cell);
+/// Whether the cell is like `#N/A`, which is what a spreadsheet saves for a
+/// formula that has failed.
+bool is_formula_error(std::string_view cell);
 
 } // namespace troupe::base

@@ -236,6 +236,10 @@ std::string device_table::take_cell(const heading& title,
     return "a spreadsheet has rounded the number in the column "
            + quoted_value(title.title)
            + "; format the column as text, and enter the value again";
+  if (base::is_formula_error(plain))
+    return "the column " + quoted_value(title.title)
+           + " has the spreadsheet error " + std::string{plain}
+           + "; correct the cell's formula";
   return {};
 }
 

@@ -5,9 +5,12 @@
 #include "devices/topics.hpp"
 #include "protocol/hash.hpp"
 
+#include <boost/algorithm/string/predicate.hpp>
+
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <locale>
 #include <map>
 #include <thread>
 
@@ -38,6 +41,25 @@ bool spans_lines(const devices::table_row& row) {
     row.attributes.begin(), row.attributes.end(), [](const auto& attribute) {
       return attribute.second.find_first_of("\r\n") != std::string::npos;
     });
+}
+
+/// Returns a warning if the row adds an attribute that the device has in
+/// another letter case, and otherwise nothing.
+std::string similar_attribute_warning(const devices::table_row& row,
+                                      const devices::device& existing) {
+  const auto& known = existing.settings.attributes;
+  for (const auto& added : row.attributes) {
+    if (added.second.empty() || known.contains(added.first))
+      continue;
+    for (const auto& other : known)
+      if (boost::algorithm::iequals(other.first, added.first,
+                                    std::locale::classic()))
+        return "Line " + std::to_string(row.line) + " adds the attribute "
+               + devices::quoted_value(added.first) + " to a device that has "
+               + devices::quoted_value(other.first)
+               + ". If they are the same, correct the case of the title.";
+  }
+  return {};
 }
 
 } // namespace
@@ -184,6 +206,12 @@ void device_importer::plan_row(open_row& open,
   if (!planned)
     return refuse(open, planned.error().message);
   open.planned = std::move(*planned);
+  if (existing != nullptr && !has_warned_of_case_)
+    if (auto warning = similar_attribute_warning(open.row, *existing);
+        !warning.empty()) {
+      recent_.warnings.push_back(std::move(warning));
+      has_warned_of_case_ = true;
+    }
   open.expected_id = existing != nullptr ? existing->id : 0;
   open.expected_version = existing != nullptr ? existing->version : 0;
   if (existing == nullptr || open.planned.lacks_group

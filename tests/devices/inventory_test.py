@@ -129,6 +129,18 @@ class Import(Inventory):
         self.assertIn("Line 3 was skipped", report["warnings"][0])
         self.assertNotIn(hashed, json.dumps(self.api.get("/audit")) + self.node.log())
 
+    def test_failed_formulas_are_refused_and_a_title_in_another_case_is_reported(self) -> None:
+        self.start_broker()
+        report = self.load("name,kind,group,secret,attr.floor\n"
+                           "atm-1,atm,east,one,1\n"
+                           "atm-2,atm,east,#N/A,2\n"
+                           "atm-3,atm,#N/A,three,3\n"
+                           "atm-4,atm,east,four,#REF!\n")
+        self.assertEqual({"created": 1, "failed": 3, "groups_created": 1}, outcomes_of(report))
+        self.assertIn('"secret" has the spreadsheet error #N/A', report["errors"][0]["message"])
+        warning, = self.load("NAME,ATTR.FLOOR\natm-1,1\n", "dry_run=true")["warnings"]
+        self.assertIn('"FLOOR" to a device that has "floor"', warning)
+
     def test_a_file_that_cannot_be_read_is_refused_as_a_whole(self) -> None:
         self.start_broker("devices.import_max_size=1MB")
         western = "name,kind,group\natm-1,atm,Zürich\n".encode("cp1252")
@@ -161,7 +173,7 @@ class Import(Inventory):
     def test_exported_cells_stay_text_and_come_back_unchanged(self) -> None:
         self.start_broker()
         attributes = {"formula": '=HYPERLINK("x")', "sim": "89860012345678901234", "code": "007",
-                      "note": 'a, "b"\n上海', "plain": "X200"}
+                      "note": 'a, "b"\n上海', "plain": "X200", "error": "#N/A"}
         secret = self.registry.device("-atm", group="@east/01", attributes=attributes)
         self.registry.device("screen-1", "screen", enabled=False)
         file = self.export()
