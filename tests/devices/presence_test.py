@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The presence of devices on one node, and the events about them that rules get."""
+"""The presence of devices, and the events about them that rules get."""
 
 import json
 import signal
@@ -7,11 +7,13 @@ import unittest
 from typing import Any
 
 from tests.support.api import Api, administrator
-from tests.support.broker import Broker
+from tests.support.broker import Broker, troupe
 from tests.support.client import Client
+from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
 from tests.support.devices import Registry
 from tests.support.packets import DISCONNECT
-from tests.support.waiting import wait_until
+from tests.support.tiers import long_tier
+from tests.support.waiting import eventually, wait_until
 
 SETTINGS = ("allow_anonymous=true", "shards.count=4")
 
@@ -137,6 +139,54 @@ class Presence(unittest.TestCase):
                         "/devices", "/devices/export", "/device_counts", "/device_imports"))]
         for refusal in refusals:
             self.assertIn("cluster.max_version", refusal["message"])
+
+
+@long_tier
+class InCluster(unittest.TestCase):
+    def test_presence_follows_moves_a_dead_node_and_a_recovery(self) -> None:
+        cluster = self.enterContext(Cluster("shards.count=4", TOLERATE_SLOW_DISKS, http=True))
+        a, b, c = cluster.nodes
+        key = administrator(a)
+        registry = Registry(self.enterContext(Api(a, key)))
+        names = [f"atm-{i}" for i in range(12)]
+        for name in names:
+            registry.device(name)
+
+        def connect(node: Any, chosen: list[str]) -> None:
+            for name in chosen:
+                self.enterContext(registry.connect(node.mqtt_port, name, subscribe=False))
+
+        def wait_until_online(wanted: list[str]) -> None:
+            """Also expects that the other devices were lost with their node."""
+            def observe() -> Any:
+                list_status, page, _ = registry.api.ask("GET", "/devices")
+                counts_status, tree, _ = registry.api.ask("GET", "/device_counts")
+                if (list_status, counts_status) != (200, 200):
+                    return page, tree
+                return tree["counts"]["online"], {
+                    x["name"]: "online" if x["status"] == "online" else x["disconnect_reason"]
+                    for x in page["data"]}
+            states = {name: "online" if name in wanted else "node_down" for name in names}
+            eventually(lambda: observe() == (len(wanted), states), observe)
+
+        for node in (a, b, c):
+            connect(node, names)
+        wait_until_online(names)
+        connect(a, names[:4])
+        c.kill()
+        connect(b, names[4:8])  # They return before their node is declared dead.
+        wait_until_online(names[:8])
+
+        b.kill()
+        a.kill()
+        recovered = troupe("ctl", "--data-dir", a.data_dir, "--config", a.configuration, "cluster",
+                           "recover", "--accept-loss", env={"TROUPE_SHARDS__COUNT": "4"})
+        self.assertEqual(0, recovered.returncode, recovered.stderr)
+        cluster.start(a)
+        registry.api = self.enterContext(Api(a, key))
+        wait_until_online([])
+        connect(a, names[::2])
+        wait_until_online(names[::2])
 
 
 if __name__ == "__main__":
