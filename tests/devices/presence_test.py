@@ -9,7 +9,7 @@ from typing import Any
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker, troupe
 from tests.support.client import Client
-from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
+from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.devices import Registry
 from tests.support.packets import DISCONNECT
 from tests.support.tiers import long_tier
@@ -187,6 +187,33 @@ class InCluster(unittest.TestCase):
         wait_until_online([])
         connect(a, names[::2])
         wait_until_online(names[::2])
+
+    def test_no_device_stays_online_in_a_cluster_that_is_founded_from_a_backup(self) -> None:
+        settings = ("shards.count=4", TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
+        cluster = self.enterContext(Cluster(*settings, http=True, start=False))
+        backup = cluster.directory / "backup"
+        with Cluster(*settings, http=True) as old:
+            key = administrator(old.nodes[0])
+            registry = Registry(self.enterContext(Api(old.nodes[0], key)))
+            registry.device("atm-1")
+            self.enterContext(registry.connect(old.nodes[1].mqtt_port, "atm-1", subscribe=False))
+            registry.wait_for_status("atm-1", "online")
+            old.nodes[0].ask("backup", backup)
+
+        first = cluster.nodes[0]
+        restored = troupe("restore", backup, "--data-dir", first.data_dir)
+        self.assertEqual(0, restored.returncode, restored.stderr)
+        cluster.start()
+        registry.api = self.enterContext(Api(first, key))
+
+        def wait_for(field: str, value: str) -> None:
+            def show() -> Any:
+                return registry.api.ask("GET", "/devices/atm-1")[1]
+            eventually(lambda: show().get(field) == value, show)
+
+        wait_for("disconnect_reason", "node_down")
+        self.enterContext(registry.connect(first.mqtt_port, "atm-1", subscribe=False))
+        wait_for("status", "online")
 
 
 if __name__ == "__main__":
