@@ -385,13 +385,13 @@ class OwnBrokers(unittest.TestCase):
             for _ in range(255):
                 self.assertTrue(block == response.read(MB))
 
-    def test_files_wait_for_the_finalization_of_an_upgrade(self) -> None:
+    def test_files_are_refused_below_their_cluster_version(self) -> None:
         _, api = self.start(AS_OLD)
         for method, path in (("GET", "/files"), ("GET", "/files/a"), ("DELETE", "/files/a"),
                              ("GET", "/files/a/download"), ("PUT", "/files/a")):
             status, refusal, _ = api.ask(method, path, b"x" if method == "PUT" else None)
             self.assertEqual(409, status, path)
-            self.assertIn("finalize", refusal["message"])
+            self.assertRegex(refusal["message"], r"needs cluster version 8.*cluster\.max_version")
 
 
 @long_tier
