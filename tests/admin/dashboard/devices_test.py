@@ -101,6 +101,9 @@ class DailyWork(DeviceManagement):
         self.expect(".tree li li a", ["outlet-1 1 / 4", "outlet-2 0 / 1"])
         self.expect(".summary button",
                     ["all 4", "online 1", "offline 2", "missing 1", "never connected 1"])
+        self.expect_row("atm-1", "floor = 2")
+        self.assertGreater(self.browser.run(f"{self.element('td.wide')}.offsetWidth"), 200,
+                           "the other columns squeeze the names")
         self.filter_by_status("missing")
         self.expect_row("screen-1", self.texts["state.missing"])
         self.filter_by_status("offline")
@@ -111,6 +114,10 @@ class DailyWork(DeviceManagement):
         self.assertIn("atm-2", row)
         self.click("job.add")
         self.read("dialog", self.texts["job.ignores_filters"])
+        # The form is taller than the window, and its error must come into sight.
+        self.expect_refusal("restart", id="restart")
+        self.browser.wait_for(f"{self.element('dialog [role=alert]')}"
+                              ".getBoundingClientRect().bottom < innerHeight")
 
     def test_only_the_changed_keys_of_the_desired_state_are_sent(self) -> None:
         self.registry.device("shadowed", "screen", "shadows")

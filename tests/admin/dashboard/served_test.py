@@ -62,7 +62,7 @@ class Files(unittest.TestCase):
         dictionaries = [size for name, size in sizes.items()
                         if b'"menu.skip":' in (FOLDER / name).read_bytes()]
         self.assertEqual(2, len(dictionaries))
-        self.assertLess(sum(sizes.values()) - min(dictionaries), 110_000, sizes)
+        self.assertLess(sum(sizes.values()) - min(dictionaries), 104_500, sizes)
 
 
 class ApiPage(unittest.TestCase):

@@ -18,12 +18,15 @@ import { DialogButton, DownloadButton, kindOptions, pairsText, Presence, SecretN
 import type { Device, Group, TreeLevel } from "./types";
 
 const columns: Column<Device>[] = [
-  { title: "key.name", kind: "wide", cell: (x) => <a class="name" href={link("device", x.name)}>{x.name}</a> },
+  { title: "key.name", kind: "wide", cell: (x) => (
+    <>
+      <a class="name" href={link("device", x.name)}>{x.name}</a>
+      <small class="detail" title={pairsText(x.attributes)}>{pairsText(x.attributes)}</small>
+    </>) },
   { title: "client.state", cell: (x) => <Presence of={x} /> },
   { title: "client.since", kind: "number", cell: (x) => timeText(x.status === "online" ? x.connected_at : x.disconnected_at) },
-  { title: "device.kind", cell: (x) => x.kind },
+  { title: "device.kind", cell: (x) => <span class="cut" title={x.kind}>{x.kind}</span> },
   { title: "device.group", cell: (x) => x.group && <span class="cut" title={x.group}>{x.group}</span> },
-  { title: "client.attributes", minor: true, cell: (x) => <span class="cut" title={pairsText(x.attributes)}>{pairsText(x.attributes)}</span> },
 ];
 
 const filterBy = (name: string, value: string) => refine({ ...route.get().query, [name]: value });

@@ -97,6 +97,10 @@ export function Dialog({ title, danger, wide, button, fields = [], children, act
     // Whoever has no mouse goes on where they were.
     return () => shown?.close();
   }, []);
+  // In a form that is taller than the window, an error could be out of sight.
+  useLayoutEffect(() => {
+    if (error) dialog.current?.querySelector("form > footer")?.scrollIntoView({ block: "nearest" });
+  }, [error]);
   const submit = async (event: Event) => {
     event.preventDefault();
     work(true);
