@@ -3,15 +3,19 @@
 
 The operator imports 100,000 devices from a spreadsheet, finds the offline ATMs of an outlet,
 changes the configuration of a screen that is away, and rolls out firmware that fails in its
-first stage. A node is killed meanwhile.
+first stage. A node is killed meanwhile. TROUPE_TEST_OUTLETS sets another number of outlets, which
+must be a multiple of 4 and at least 24. The test prints how long each step took.
 """
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import os
+import time
 import urllib.parse
 import urllib.request
+from collections.abc import Iterator
 
 from tests.admin.dashboard.device_pages import DEVICE_LINKS, FILE_LISTENER, DevicePages
 from tests.admin.dashboard.pages import main
@@ -21,13 +25,21 @@ from tests.support.devices import Device, Registry
 from tests.support.waiting import PATIENCE, eventually
 
 BRANCHES = ("华东", "华南", "华北", "西南")
-OUTLETS = 1_000
+OUTLETS = int(os.environ.get("TROUPE_TEST_OUTLETS", 1_000))
 #: How many devices of each kind an outlet has.
 KINDS = {"atm": 6, "screen": 4, "sensor": 90}
+DEVICES = OUTLETS * sum(KINDS.values())
 OUTLET = "华南/outlet-17"
 ATMS = [f"atm-17-{n}" for n in range(KINDS["atm"])]
 SCREEN = "screen-17-0"
 FIRMWARE = os.urandom(700_000)
+
+
+@contextlib.contextmanager
+def timed(step: str) -> Iterator[None]:
+    start = time.monotonic()
+    yield
+    print(f"{step}: {time.monotonic() - start:.1f} s", flush=True)
 
 
 def secret_of(name: str) -> str:
@@ -79,11 +91,12 @@ class FirstDay(DevicePages):
         self.click("import.start")
         self.choose_file("设备.csv", spreadsheet())
         for dry_run in (True, False):
-            self.run_import(dry_run)
-            self.expect_facts({"import.created": "100,000", "import.failed": "1",
-                               "import.groups": "1,004"})
+            with timed(f"{'dry run' if dry_run else 'import'} of {DEVICES:,} devices"):
+                self.run_import(dry_run)
+            self.expect_facts({"import.created": f"{DEVICES:,}", "import.failed": "1",
+                               "import.groups": f"{OUTLETS + len(BRANCHES):,}"})
             self.expect(".report td:first-child", ["4"])
-            self.assertEqual(0 if dry_run else 100_000,
+            self.assertEqual(0 if dry_run else DEVICES,
                              self.api.get("/device_counts?depth=1")["counts"]["total"])
 
     def find_the_offline_atms(self) -> list[Device]:
@@ -96,12 +109,14 @@ class FirstDay(DevicePages):
         registry = Registry(self.api)
         for name in [*ATMS[:4], *away]:
             registry.wait_for_status(name, "offline" if name in away else "online")
-        self.see("devices", "devices.title")
-        self.expect(".tree li a", [f"{x} {4 if x == '华南' else 0} / 25,000" for x in BRANCHES])
-        self.open_group(OUTLET)
-        self.filter_by_status("offline")
-        self.choose("select[name=kind]", "atm")
-        self.expect(DEVICE_LINKS, ATMS[4:])
+        with timed("from the tree to the offline ATMs"):
+            self.see("devices", "devices.title")
+            self.expect(".tree li a", [
+                f"{x} {4 if x == '华南' else 0} / {DEVICES // len(BRANCHES):,}" for x in BRANCHES])
+            self.open_group(OUTLET)
+            self.filter_by_status("offline")
+            self.choose("select[name=kind]", "atm")
+            self.expect(DEVICE_LINKS, ATMS[4:])
         self.expect_row(ATMS[4], "位置 = 大厅")
         return online
 
@@ -140,9 +155,11 @@ class FirstDay(DevicePages):
         self.read("[role=tab]", f"{self.texts['state.failed']} 2")
         self.expect_state("running")
 
-        self.victim.kill()
-        self.fail_to_install(atms[2])
-        self.expect_state("aborted")
+        with timed("from the kill to the third failure"):
+            self.victim.kill()
+            self.fail_to_install(atms[2])
+        with timed("from the third failure to the abort on the page"):
+            self.expect_state("aborted")
         # The abort cancels what is queued, and lets the running installation end.
         self.read("[role=tab]", f"{self.texts['state.canceled']} 2")
         atms[3].accepted("jobs/fw-2-4/update", {"status": "SUCCEEDED"})
@@ -174,10 +191,12 @@ class FirstDay(DevicePages):
     def test_from_a_spreadsheet_to_an_aborted_rollout(self) -> None:
         self.import_the_devices()
         atms = self.find_the_offline_atms()
-        self.configure_the_screen_that_is_away()
-        self.roll_out_faulty_firmware(atms)
+        with timed("change of the screen's configuration"):
+            self.configure_the_screen_that_is_away()
+        with timed("whole rollout"):
+            self.roll_out_faulty_firmware(atms)
         self.let_the_screen_return()
-        self.see("devices", "devices.title", "5 / 100,000")
+        self.see("devices", "devices.title", f"5 / {DEVICES:,}")
 
 
 if __name__ == "__main__":
