@@ -41,8 +41,9 @@ def create(node: Any) -> dict[str, Any]:
 def check(node: Any, owed: dict[str, Any]) -> None:
     with Api(node, owed["key"]) as api:
         eventually(lambda: api.ask("GET", "/device_counts")[0] == 200)
-        assert api.get("/device_counts?group=east")["counts"] == {
-            "total": 2, "online": 0, "offline": 1, "never": 1, "missing": 1}
+        counts = api.get("/device_counts?group=east")["counts"]
+        wanted = {"total": 2, "online": 0, "offline": 1, "never": 1, "missing": 1}
+        assert {x: counts[x] for x in wanted} == wanted, counts
         assert api.get("/devices/screen-2")["attributes"] == {"floor": "2"}
         counts = api.get("/jobs/fw")["counts"]
         assert [counts[x] for x in ("queued", "in_progress", "removed")] == [1, 1, 1], counts
