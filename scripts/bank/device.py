@@ -10,7 +10,7 @@ import random
 import re
 from typing import Any
 
-from scripts.bank.fleet import PREFIX, Fault, Plan
+from scripts.bank.fleet import Fault, Plan
 from scripts.bank.registration import OPENER
 from tests.support import packets
 
@@ -108,6 +108,7 @@ class SimulatedDevice:
         self.prefix = f"$aws/things/{plan.name}/"
         self.installation: asyncio.Task[None] | None = None
         self.last_execution: tuple[str, int] | None = None
+        self.last_delta: Document | None = None
 
     async def run(self, delay_s: float) -> None:
         await asyncio.sleep(delay_s)
@@ -170,9 +171,7 @@ class SimulatedDevice:
         name, least, most = self.plan.kind.reading
         while True:
             await asyncio.sleep(random.uniform(*READING_INTERVAL_S))
-            reading = {name: random.randint(least, most)}
-            connection.publish(f"{PREFIX}/{self.plan.name}/readings", reading)
-            self.report(connection, reading)
+            self.report(connection, {name: random.randint(least, most)})
 
     def handle(self, connection: Connection, suffix: str, answer: Document) -> None:
         hangs = self.plan.fault is Fault.HANGS
@@ -182,7 +181,9 @@ class SimulatedDevice:
         elif suffix == "shadow/update/delta" and not hangs:
             # Each update that leaves a delta sends it, also the device's first one.
             self.report(connection, answer["state"])
-            self.statistics.changes += 1
+            if answer["state"] != self.last_delta:
+                self.last_delta = answer["state"]
+                self.statistics.changes += 1
         elif suffix == "jobs/notify-next" and "execution" in answer:
             connection.publish(self.prefix + "jobs/start-next", {})
         elif suffix == "jobs/start-next/accepted" and "execution" in answer and not hangs:

@@ -132,9 +132,7 @@ def register(api: Api, plans: list[Plan]) -> None:
     for kind in KINDS:
         if not api.has(f"/device_kinds/{kind.name}"):
             api.call("POST", "/device_kinds", {
-                "name": kind.name, "description": kind.description, "missing_after": "2m",
-                "acl": [{"topic": PREFIX + "/${clientid}/#", "permission": "allow",
-                         "action": "publish"}]})
+                "name": kind.name, "description": kind.description, "missing_after": "2m"})
     report = api.call("POST", "/devices/import", sheet_of(plans))
     if report["failed"] or report["state"] != "done":
         raise Failed("the devices were not imported: "
