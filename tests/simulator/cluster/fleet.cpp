@@ -19,7 +19,8 @@ constexpr const char* fleet_kind = "atm";
 constexpr std::size_t fleet_jobs_max = 4;
 constexpr std::size_t spare_devices = 6;
 /// A blocked call fails after this time, so that it delays no fault for long.
-constexpr milliseconds call_timeout{300};
+/// It must suffice for all reads of `inspect`.
+constexpr milliseconds call_timeout{2'000};
 
 } // namespace
 
