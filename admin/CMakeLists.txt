@@ -81,7 +81,8 @@ troupe_batch(troupe_admin api/calls/calls_tenants.cpp api/tenant_topics.cpp
 troupe_batch(troupe_admin operations/device_lookups.cpp operations/device_view.cpp
   operations/device_kinds.cpp operations/device_groups.cpp operations/device_registry.cpp
   api/calls/calls_device_kinds.cpp api/calls/calls_device_groups.cpp
-  api/calls/calls_registry.cpp ctl/ctl_registry.cpp ctl/ctl_device_commands.cpp)
+  api/calls/calls_registry.cpp ctl/ctl_registry.cpp ctl/ctl_device_commands.cpp
+  operations/device_placement.cpp)
 troupe_batch(troupe_admin operations/device_condition.cpp operations/device_counts.cpp
   operations/device_import.cpp operations/device_import_service.cpp
   operations/device_importer.cpp operations/device_imports.cpp operations/device_lists.cpp

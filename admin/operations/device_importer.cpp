@@ -1,6 +1,8 @@
 #include "admin/operations/device_importer.hpp"
 
 #include "actors/devices/device_catalog.hpp"
+#include "admin/operations/device_lookups.hpp"
+#include "admin/operations/device_placement.hpp"
 #include "admin/operations/errors.hpp"
 #include "devices/topics.hpp"
 #include "protocol/hash.hpp"
@@ -214,6 +216,9 @@ void device_importer::plan_row(open_row& open,
     }
   open.expected_id = existing != nullptr ? existing->id : 0;
   open.expected_version = existing != nullptr ? existing->version : 0;
+  open.replaced.reset();
+  if (existing != nullptr)
+    open.replaced = existing->settings;
   if (existing == nullptr || open.planned.lacks_group
       || existing->settings != open.planned.settings)
     return;
@@ -305,21 +310,39 @@ base::result<void> device_importer::write_rows(batch& rows) {
     return {};
   const auto replies = store_.apply_all(std::move(changes));
   base::result<void> outcome;
+  std::vector<open_row*> committed;
   for (std::size_t i = 0; i < replies.size(); ++i) {
     if (!replies[i])
       outcome = replies[i].error();
     for (std::size_t k = 0; k < written[i].size(); ++k) {
       auto& open = *written[i][k];
-      const bool is_new = open.expected_id == 0;
       if (!replies[i])
-        open.unanswered_creation = is_new;
+        open.unanswered_creation = open.expected_id == 0;
       else if (const auto said = replies[i]->outcomes.at(k);
                said == devices::outcome::done
                || said == devices::outcome::unchanged)
-        accept(open, is_new);
+        committed.push_back(&open);
     }
   }
-  return outcome;
+  const auto confirmed = confirm_rows(committed);
+  return outcome ? confirmed : outcome;
+}
+
+/// A row whose kind or group has just been deleted stays open, so it is planned
+/// again.
+base::result<void>
+device_importer::confirm_rows(const std::vector<open_row*>& committed) {
+  if (auto refreshed = ops::refresh_catalog(node_); !refreshed)
+    return refreshed;
+  for (auto* open : committed) {
+    const auto stands = ops::confirm_placement(
+      node_, open->row.name, open->replaced, open->planned.settings);
+    if (!stands)
+      return stands.error();
+    if (*stands)
+      accept(*open, open->expected_id == 0);
+  }
+  return {};
 }
 
 // ---- the report ------------------------------------------------------------

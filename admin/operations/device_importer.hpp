@@ -31,6 +31,7 @@ private:
     device_row_plan planned{};
     std::uint64_t expected_id = 0;
     std::uint64_t expected_version = 0;
+    std::optional<devices::device_settings> replaced{};
     /// Whether a write without an answer would have created the device.
     std::optional<bool> unanswered_creation{};
     bool is_settled = false;
@@ -48,6 +49,7 @@ private:
                                     const std::vector<std::size_t>& positions);
   base::result<void> create_groups(batch& rows);
   base::result<void> write_rows(batch& rows);
+  base::result<void> confirm_rows(const std::vector<open_row*>& committed);
 
   void accept(open_row& open, bool is_new);
   void refuse(open_row& open, std::string message);

@@ -7,6 +7,8 @@
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/device_view.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/node_services.hpp"
+#include "admin/operations/operation_runner.hpp"
 #include "auth/acl_json.hpp"
 #include "config/text.hpp"
 #include "devices/topics.hpp"
@@ -204,6 +206,10 @@ operation_result save_device_kind::run(const operation_context& context) const {
     return unavailable("the device kind " + name
                        + " is saved, but some shards will apply it later: "
                        + synced.error().message);
+  // A node refuses the devices of a kind that it lacks, and without any kind it
+  // takes them for ordinary clients. Showing the kind brings it up to date.
+  if (is_new && node.clustered())
+    context.services.runner->gather(show_device_kind{name}, context.caller);
   return show_device_kind{name}.run(context);
 }
 

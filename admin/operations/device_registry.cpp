@@ -5,6 +5,7 @@
 #include "actors/devices/device_store.hpp"
 #include "actors/operations/operations.hpp"
 #include "admin/operations/device_lookups.hpp"
+#include "admin/operations/device_placement.hpp"
 #include "admin/operations/device_view.hpp"
 #include "admin/operations/errors.hpp"
 #include "devices/credentials.hpp"
@@ -151,13 +152,27 @@ base::result<devices::outcome> apply_one(actors::shared_state& node,
 }
 
 /// @param row  has the ID and version that were read, or 0 for a new device.
-base::result<devices::outcome> write(actors::shared_state& node,
-                                     const devices::device& row) {
+/// @param before  the settings that were read; nullopt for a new device.
+base::result<devices::outcome>
+write(actors::shared_state& node, const devices::device& row,
+      const std::optional<device_settings>& before) {
   if (const auto valid = devices::check_device(row.name, row.settings); !valid)
     return valid.error();
   devices::put_devices put;
   put.items.push_back({row.name, row.id, row.version, row.settings});
-  return apply_one(node, row.name, devices::change{std::move(put)});
+  auto written = apply_one(node, row.name, devices::change{std::move(put)});
+  if (!written || *written != devices::outcome::done
+      || (before && has_same_placement(*before, row.settings)))
+    return written;
+  if (const auto refreshed = refresh_catalog(node); !refreshed)
+    return refreshed.error();
+  const auto stands = confirm_placement(node, row.name, before, row.settings);
+  if (!stands)
+    return stands.error();
+  if (!*stands)
+    return conflict("the kind or the group for the device " + row.name
+                    + " has just been deleted; choose another one");
+  return written;
 }
 
 /// The device after a committed `write`. If it cannot be read back, the caller
@@ -195,20 +210,20 @@ base::result<devices::device> edit(actors::node& node, const std::string& name,
     auto row = require_device(node.shared(), name, tenant);
     if (!row)
       return row;
-    const auto old_tenant = row->settings.tenant;
+    const auto before = row->settings;
     auto valid = check_version(version, row->version);
     if (valid)
       valid = change(row->settings);
     if (!valid)
       return valid.error();
-    const auto written = write(node.shared(), *row);
+    const auto written = write(node.shared(), *row, before);
     if (!written)
       return written.error();
     if (*written != devices::outcome::done
         && *written != devices::outcome::unchanged)
       continue;
-    if (row->settings.tenant != old_tenant)
-      discard_session(node, name, old_tenant);
+    if (row->settings.tenant != before.tenant)
+      discard_session(node, name, before.tenant);
     return row;
   }
   return overtaken(name);
@@ -243,7 +258,7 @@ operation_result create_device::run(const operation_context& context) const {
   } else if (secret || !fingerprint.empty()) {
     return invalid("the credential type none has no secret or fingerprint");
   }
-  const auto written = device_steps::write(node, row);
+  const auto written = device_steps::write(node, row, std::nullopt);
   if (!written)
     return written.error();
   if (*written != devices::outcome::done)

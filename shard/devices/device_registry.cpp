@@ -24,10 +24,13 @@ bool invalidates_logins(const devices::device_settings& before,
 void device_registry::want(const devices::put_devices& change, row_wants& to) {
   publisher_.want_event(devices::device_event::changed, to);
   for (const auto& write : change.items) {
-    if (write.expected_id == 0)
+    if (write.expected_id == 0) {
+      if (context_.options.in_cluster)
+        sessions_.want(write.name, to);
       table_.want(write.name, to);
-    else
+    } else {
       want_existing(write.name, to);
+    }
     table_.want_counts(write.settings, to);
     // Later commands of the entry know only the device's earlier kind.
     kinds_.want(write.settings.kind, to);
@@ -85,6 +88,8 @@ void device_registry::create(const devices::device_write& write,
   created.version = 1;
   created.created_at_ms = created.updated_at_ms = rows_.wall_ms(now);
   created.settings = write.settings;
+  // A client with this name has not shown a credential of the device.
+  disconnect(created);
   table_.replace(nullptr, &created);
   publisher_.publish_event(devices::device_event::changed, created, now,
                            "created");

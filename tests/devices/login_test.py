@@ -2,6 +2,7 @@
 """Devices log in through the registry, and a change of a device disconnects it."""
 
 import base64
+import concurrent.futures
 import contextlib
 import hashlib
 import hmac
@@ -128,6 +129,12 @@ class Secrets(Case):
             pass
         self.registry.device("early-1")
         self.assertTrue(self.connect("early-1", clean=False, expiry=60).session_present)
+
+    def test_registering_a_name_disconnects_the_ordinary_client_that_uses_it(self) -> None:
+        ordinary = self.log_in("taken-1")
+        self.registry.device("taken-1")
+        self.assertEqual(NOT_AUTHORIZED, disconnect_reason(ordinary))
+        self.log_in("taken-1", code=WRONG_PASSWORD)
 
     def test_the_acl_rules_of_a_kind_apply_at_once_to_connected_devices(self) -> None:
         self.registry.kind("ruled", acl=[rule("up/${clientid}"),
@@ -304,6 +311,17 @@ class Restart(unittest.TestCase):
 @long_tier
 @unittest.skipUnless(os.environ.get("TROUPE_TEST_RAFT", "1") == "1", "the build has no cluster")
 class InACluster(unittest.TestCase):
+    def check_a_new_kind_waits_for(self, lagging: Any, api: Api) -> None:
+        """Until a node has the first kind, it would take devices for ordinary clients."""
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            lagging.process.send_signal(signal.SIGSTOP)
+            try:
+                creation = pool.submit(api.post, "/device_kinds", {"name": "first"}, 201)
+                self.assertRaises(concurrent.futures.TimeoutError, creation.result, 0.5)
+            finally:
+                lagging.process.send_signal(signal.SIGCONT)
+            creation.result()
+
     def test_each_node_follows_changes_that_another_node_has_made(self) -> None:
         with contextlib.ExitStack() as stack:
             cluster = stack.enter_context(Cluster(
@@ -312,13 +330,16 @@ class InACluster(unittest.TestCase):
             apis = [stack.enter_context(Api(x, key)) for x in cluster.nodes]
             for api in apis:
                 wait_until(lambda: api.ask("GET", "/device_kinds")[0] == 200)
+            self.check_a_new_kind_waits_for(cluster.nodes[-1], apis[0])
             for number, node in enumerate(cluster.nodes):
                 name = f"atm-{number}"
+                ordinary = stack.enter_context(Client(node.port)).connect(name, expiry=3_600)
                 apis[number - 1].post("/device_kinds", {"name": name}, 201)
                 apis[number - 2].post("/device_groups", {"path": f"east/{number}"}, 201)
                 secret = apis[number].post(
                     "/devices", {"name": name, "kind": name, "group": f"east/{number}"},
                     201)["secret"]
+                self.assertEqual(NOT_AUTHORIZED, disconnect_reason(ordinary))
                 for change in ({"group": "east"}, None):
                     device = stack.enter_context(Client(node.port))
                     device.connect(name, password=secret, expiry=3_600)

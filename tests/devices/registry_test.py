@@ -10,6 +10,7 @@ from tests.support.api import Api, administrator
 from tests.support.api_access import api_with_key
 from tests.support.broker import Broker
 from tests.support.devices import Registry
+from tests.support.waiting import wait_until
 
 RULE = {"topic": "atm/${clientid}/#", "permission": "allow", "action": "all"}
 
@@ -147,6 +148,27 @@ class Routes(Case):
         with concurrent.futures.ThreadPoolExecutor(3) as pool:
             list(pool.map(change, range(9)))
         self.assertEqual(10, self.registry.show("raced-1")["version"])
+
+    def test_an_import_leaves_no_device_in_a_kind_that_is_deleted_meanwhile(self) -> None:
+        size = 100
+        self.registry.kind("doomed")
+        # The import creates the groups after it has checked the kind, and before the devices.
+        file = "name,kind,group\n" + "".join(
+            f"doomed-{i},doomed,doomed/{i}/3/4/5/6/7\n" for i in range(size))
+        started = self.api.post("/devices/import?wait=false", file.encode(), 202)
+        wait_until(lambda: self.api.ask("GET", "/device_groups/doomed")[0] == 200, interval=0.001)
+        status = self.api.ask("DELETE", "/device_kinds/doomed")[0]
+        path = f"/device_imports/{started['id']}"
+        wait_until(lambda: self.api.get(path)["state"] == "done", interval=0.05)
+        report = self.api.get(path)
+        devices = self.api.get(f"/devices?group=doomed&limit={size}")["data"]
+        self.assertEqual((len(devices), size - len(devices)), (report["created"], report["failed"]))
+        if status == 204:
+            self.assertEqual([], devices)
+            self.assertIn('no kind "doomed"', report["errors"][0]["message"])
+        else:  # The import was faster.
+            self.assertEqual(409, status)
+            self.api.get("/device_kinds/doomed")
 
     def test_an_invalid_device_is_refused_with_the_reason(self) -> None:
         self.registry.device("valid-1")

@@ -320,7 +320,7 @@ BOOST_AUTO_TEST_CASE(only_a_change_that_invalidates_logins_disconnects) {
     in.put("a", settings);
     return has_line(in.lines, "revoke a");
   };
-  BOOST_TEST(!disconnects());
+  BOOST_TEST(disconnects()); // an ordinary client with the new device's name
   settings.credentials.push_back({"first"});
   settings.attributes["floor"] = "2";
   BOOST_TEST(!disconnects());
