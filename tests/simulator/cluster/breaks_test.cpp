@@ -136,7 +136,7 @@ BOOST_AUTO_TEST_CASE(a_version_that_repeats_after_a_deletion_is_noticed) {
 }
 
 BOOST_AUTO_TEST_CASE(an_execution_that_is_queued_twice_is_noticed) {
-  finds(rule::executions_are_queued_once, {"D3"}, 1, with_a_fleet);
+  finds(rule::executions_are_queued_once, {"D3"}, 3, with_a_fleet);
 }
 
 BOOST_AUTO_TEST_CASE(a_late_disconnect_that_undoes_a_connect_is_noticed) {
