@@ -109,6 +109,7 @@ class WithoutAcl(WithRegistry):
         answer = thing_topic("target", "shadow/update/delta")
         earlier = self.application("earlier")
         self.assertLess(earlier.publish_acked(answer, b"{}", retain=True), 0x80)
+        self.addCleanup(self.broker.ctl, "retained", "delete", answer)
         self.registry.device("target")
         for topic in (answer, thing_topic("target", "shadow/update")):
             self.enterContext(Device(self.broker.port, "target")).log_in(
