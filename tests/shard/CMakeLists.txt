@@ -11,6 +11,6 @@ troupe_suites(shard owner_index_test.cpp)
 troupe_suites(shard held_wills_test.cpp)
 troupe_suites(shard checksum_test.cpp version_test.cpp)
 troupe_suites(shard wildcard_rows_test.cpp wildcard_set_test.cpp)
-troupe_suites(shard devices_test.cpp)
+troupe_suites(shard device_codec_test.cpp devices_test.cpp)
 # These take minutes under the sanitizers.
 set_tests_properties(shard_log_codec shard_random PROPERTIES TIMEOUT 900)
