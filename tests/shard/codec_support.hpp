@@ -64,6 +64,9 @@ public:
                     std::uint64_t incarnation) override {
     add("inbound", client_id, identifier, incarnation);
   }
+  void load_device_row(std::string_view key, std::string_view value) override {
+    add("device", std::string{key}, std::string{value});
+  }
   template <class... Parts>
   void add(const Parts&... parts) {
     record_text line;
@@ -127,6 +130,10 @@ public:
   void load_inbound(const std::string& client_id, std::uint16_t identifier,
                     std::uint64_t incarnation) override {
     rows.inbound(client_id, identifier, &incarnation);
+  }
+  void load_device_row(std::string_view key, std::string_view value) override {
+    const std::string stored{value};
+    rows.device(std::string{key}, &stored);
   }
 };
 
