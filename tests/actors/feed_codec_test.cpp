@@ -1,5 +1,6 @@
 // The peer messages of a feed as bytes.
 
+#include "devices/changes.hpp"
 #include "tests/actors/feed_support.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -38,6 +39,10 @@ feed_frame sample_frame() {
   feed_frame x{receiver, 2, false, 9, 7, 3, true, true, 41, 38};
   auto& items = x.items;
   items.emplace_back(message_copy{feed_message("t", "payload"), {3, 17}});
+  troupe::devices::reply reply;
+  reply.outcomes.push_back(troupe::devices::outcome::conflict);
+  reply.code = 409;
+  reply.document = "{}";
   const std::vector<client_event> events{
     claim_superseded{},
     claim_late{},
@@ -49,7 +54,9 @@ feed_frame sample_frame() {
     inbound_noted{6, false},
     outbound_noted{},
     group_taken{7},
-    exclusive_decided{8, "door", true}};
+    exclusive_decided{8, "door", true},
+    std::make_shared<troupe::devices::reply>(reply),
+    device_revoked};
   for (const auto& event : events)
     items.emplace_back(client_answer{somebody, event});
 
