@@ -114,16 +114,17 @@ def start_rollout(api: Api) -> None:
     if not api.has(f"/files/{ROLLOUT}"):
         api.call("PUT", f"/files/{ROLLOUT}", image)
     document = {"operation": "install", "version": FIRMWARE_VERSION}
+    download = {"url": f"${{file:{ROLLOUT}}}", "sha256": hashlib.sha256(image).hexdigest()}
     job = {"id": ROLLOUT, "description": f"Firmware {FIRMWARE_VERSION} for the ATMs",
-           "target": {"group": PREFIX, "kind": "atm"},
+           "target": {"group": PREFIX, "kind": "atm"}, "document": document | download,
            "stages": [{"percent": 10}, {"percent": 50}, {"percent": 100}], "advance_percent": 70,
            "per_minute": 120, "abort": {"failed_percent": 30, "min_ended": 20},
            "timeout": "1m", "retries": 1}
-    status, answer = api.ask("POST", "/jobs", {**job, "document": {
-        **document, "url": f"${{file:{ROLLOUT}}}", "sha256": hashlib.sha256(image).hexdigest()}})
+    status, answer = api.ask("POST", "/jobs", job)
     if status != 201:
         print(f"The rollout has no download, because the broker says: {answer['message']}")
-        api.call("POST", "/jobs", {**job, "document": document})
+        job["document"] = document
+        api.call("POST", "/jobs", job)
     print(f"The job {ROLLOUT} updates the ATMs in three stages.")
 
 

@@ -79,7 +79,8 @@ class Floor:
     def __init__(self, received: Iterable[tuple[float, tuple[int, ...]]]) -> None:
         ordered = sorted(received)
         self.times = [time for time, _ in ordered]
-        self.highest = list(itertools.accumulate((value for _, value in ordered), max))
+        self.highest: list[tuple[int, ...]] = list(
+            itertools.accumulate((value for _, value in ordered), max))
 
     def before(self, time: float) -> tuple[int, ...]:
         count = bisect.bisect_left(self.times, time)
