@@ -48,10 +48,11 @@ bool has_stage_failed(const job& subject, const execution_totals& stage) {
                            expected_results(stage), *subject.advance_share);
 }
 
-/// The operator has chosen groups to try the job on, and no device has got it.
-/// A percentage, in contrast, may be empty by chance.
+/// Whether no device has tried the job, although the operator expects it. A
+/// percentage may be empty by chance, which matters only before the last stage.
 bool lacks_pilot_devices(const job& subject, const job_survey& survey) {
-  return !subject.stages[subject.stage].groups.empty()
+  return (!subject.stages[subject.stage].groups.empty()
+          || subject.stage + std::size_t{2} == subject.stages.size())
          && expected_results(survey.totals()) == 0;
 }
 
@@ -66,8 +67,8 @@ std::string reason_to_wait(const job& subject, const job_survey& survey) {
     return {};
   const auto stage = "stage " + std::to_string(subject.stage + 1);
   if (lacks_pilot_devices(subject, survey))
-    return "the groups of " + stage
-           + " have no device of the target; advance or cancel the job";
+    return stage
+           + " selects no device of the target; advance or cancel the job";
   if (has_stage_failed(subject, survey.stages()[subject.stage]))
     return "too many executions of " + stage
            + " have failed to reach advance_percent; lower it, or advance or "

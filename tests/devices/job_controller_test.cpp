@@ -195,7 +195,6 @@ BOOST_AUTO_TEST_CASE(a_stage_advances_when_enough_of_it_has_succeeded) {
   BOOST_TEST(
     with(1, counts_of({{succeeded, 1}, {execution_status::removed, 5}}))
     == "running 1");
-  BOOST_TEST(with(1, stage_counts{}) == "running 1");
 
   auto with_silent_shard = survey_of(subject, 1, {enough});
   with_silent_shard.add_silent_shard();
@@ -217,11 +216,25 @@ BOOST_AUTO_TEST_CASE(a_pilot_stage_without_devices_waits_for_the_operator) {
   subject =
     next_job_state(subject, survey_of(subject, 1, {}), midnight_ms).value();
   BOOST_TEST(subject.stage == 0);
-  BOOST_TEST(
-    subject.reason.starts_with("the groups of stage 1 have no device"));
+  BOOST_TEST(subject.reason.starts_with("stage 1 selects no device"));
   BOOST_TEST(decision(subject, survey_of(subject, 1, {})) == "same");
   BOOST_REQUIRE(!!advance_job(subject, 0));
   BOOST_TEST(subject.reason.empty());
+}
+
+BOOST_AUTO_TEST_CASE(empty_percentages_do_not_lead_to_the_last_stage) {
+  auto subject = staged_job();
+  subject.stages.insert(subject.stages.begin(), job_stage{.share = 100});
+  subject =
+    next_job_state(subject, survey_of(subject, 1, {}), midnight_ms).value();
+  BOOST_TEST(subject.stage == 1);
+  BOOST_TEST(
+    decision(subject, survey_of(subject, 2, {counts_of({{succeeded, 1}})}))
+    == "running 2");
+  subject =
+    next_job_state(subject, survey_of(subject, 2, {}), midnight_ms).value();
+  BOOST_TEST(subject.stage == 1);
+  BOOST_TEST(subject.reason.starts_with("stage 2 selects no device"));
 }
 
 BOOST_AUTO_TEST_CASE(a_stage_that_cannot_succeed_any_more_says_so) {
