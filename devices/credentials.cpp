@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t attribute_name_bytes_max = 64;
 constexpr std::string_view device_name_help =
-  "it has to have 1 to 128 letters, digits, ':', '_' or '-'";
+  "it has to have 1 to 128 ASCII letters, digits, ':', '_' or '-'";
 
 base::error invalid_setting(std::string message) {
   return {base::error_kind::invalid, std::move(message)};

@@ -101,7 +101,7 @@ base::result<void> check_file_is_unused(const shared_state& node,
     return base::error{base::error_kind::conflict,
                        "a job refers to the file " + file.link.name
                          + "; wait until the job and its executions have "
-                           "ended, or cancel it with force=true"};
+                           "ended, or cancel it with force"};
   return {};
 }
 

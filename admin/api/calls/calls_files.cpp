@@ -95,7 +95,7 @@ constexpr api_field list_parameters[] = {
   text("namespace", "Lists only the files of this tenant"), page_parameter,
   limit_parameter};
 constexpr api_field upload_parameters[] = {
-  text("sha256", "The file is refused unless it has this digest").in(64, 64),
+  text("sha256", "The file is refused unless it has this digest"),
   boolean("replace", "Whether an existing file of this name is replaced"),
   text("namespace", "The tenant that owns the file; by default the caller's")};
 
