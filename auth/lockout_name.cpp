@@ -36,20 +36,27 @@ std::string backend_lockout_name(std::string_view user_name) {
   return name;
 }
 
+std::string device_lockout_name(std::string_view device) {
+  return std::string(2, '\0').append(device);
+}
+
 lockout_identity::lockout_identity(const identity& who,
                                    const authentication_chain::list& links,
                                    std::string_view decided_by)
   : who_(who) {
   const auto name = who.user_name.value_or(std::string_view{});
-  if (!name.empty()
-      && (is_password_backend(decided_by) || is_left_to_backend(name, links)))
-    backend_name_ = backend_lockout_name(name);
+  if (name.empty())
+    return;
+  if (decided_by == device_registry_link)
+    lockout_name_ = device_lockout_name(name);
+  else if (is_password_backend(decided_by) || is_left_to_backend(name, links))
+    lockout_name_ = backend_lockout_name(name);
 }
 
 identity lockout_identity::view() const noexcept {
   auto who = who_;
-  if (backend_name_)
-    who.user_name = *backend_name_;
+  if (lockout_name_)
+    who.user_name = *lockout_name_;
   return who;
 }
 

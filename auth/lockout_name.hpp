@@ -21,6 +21,10 @@ bool is_password_backend(std::string_view link) noexcept;
 /// and surrounding spaces, and differs from every valid User Name.
 std::string backend_lockout_name(std::string_view user_name);
 
+/// The lockout name of a registered device. It differs from that of every user,
+/// because a tenant can give a device any user's name.
+std::string device_lockout_name(std::string_view device);
+
 /// An identity whose user name is the lockout name.
 class lockout_identity {
 public:
@@ -33,7 +37,7 @@ public:
 
 private:
   identity who_;
-  std::optional<std::string> backend_name_;
+  std::optional<std::string> lockout_name_;
 };
 
 } // namespace troupe::auth

@@ -36,35 +36,6 @@ base::hmac_hash digest_for(secret_hash hash) noexcept {
                                   : base::hmac_hash::sha256;
 }
 
-base::result<void> check_attributes(const text_map& attributes) {
-  if (attributes.size() > attributes_max)
-    return invalid_setting("the device has " + std::to_string(attributes.size())
-                           + " attributes, and the limit is "
-                           + std::to_string(attributes_max));
-  std::size_t bytes = 0;
-  for (const auto& [name, value] : attributes) {
-    if (name.empty() || name.size() > attribute_name_bytes_max
-        || protocol::printable(name) != name)
-      return invalid_setting(
-        quoted_value(name)
-        + " is not a valid name of an attribute: it has to have 1 to 64 bytes, "
-          "without invisible characters");
-    if (name == "kind" || name == "group" || name == "tns")
-      return invalid_setting("the attribute " + name
-                             + " is set by the broker; choose another name");
-    if (!protocol::is_valid_utf8(value))
-      return invalid_setting("the attribute " + quoted_value(name)
-                             + " has to be UTF-8 text without NUL");
-    bytes += name.size() + value.size();
-  }
-  if (bytes > device_settings::attribute_bytes_max)
-    return invalid_setting(
-      "the attributes have " + std::to_string(bytes)
-      + " bytes with their names, and the limit is "
-      + std::to_string(device_settings::attribute_bytes_max));
-  return {};
-}
-
 } // namespace
 
 std::string new_secret() { return base::to_hex(base::random_bytes(16)); }
@@ -137,6 +108,35 @@ bool is_credential_of(const credential& stored, std::string_view secret) {
   return stored.type != credential_type::certificate
          && (base::equal_in_constant_time(stored.value, secret)
              || matches_fast_hash(stored.value, secret).value_or(false));
+}
+
+base::result<void> check_attributes(const text_map& attributes) {
+  if (attributes.size() > attributes_max)
+    return invalid_setting("the device has " + std::to_string(attributes.size())
+                           + " attributes, and the limit is "
+                           + std::to_string(attributes_max));
+  std::size_t bytes = 0;
+  for (const auto& [name, value] : attributes) {
+    if (name.empty() || name.size() > attribute_name_bytes_max
+        || protocol::printable(name) != name)
+      return invalid_setting(
+        quoted_value(name)
+        + " is not a valid name of an attribute: it has to have 1 to 64 bytes, "
+          "without invisible characters");
+    if (name == "kind" || name == "group" || name == "tns")
+      return invalid_setting("the attribute " + name
+                             + " is set by the broker; choose another name");
+    if (!protocol::is_valid_utf8(value))
+      return invalid_setting("the attribute " + quoted_value(name)
+                             + " has to be UTF-8 text without NUL");
+    bytes += name.size() + value.size();
+  }
+  if (bytes > device_settings::attribute_bytes_max)
+    return invalid_setting(
+      "the attributes have " + std::to_string(bytes)
+      + " bytes with their names, and the limit is "
+      + std::to_string(device_settings::attribute_bytes_max));
+  return {};
 }
 
 base::result<void> check_device(std::string_view name,

@@ -16,6 +16,9 @@ inline constexpr std::size_t secret_bytes_max = 1'024;
 /// Leaves room for the other attributes of a client.
 inline constexpr std::size_t attributes_max = 50;
 
+/// Checks the names, the number and the size of a device's attributes.
+base::result<void> check_attributes(const text_map& attributes);
+
 /// Returns 128 random bits as text.
 std::string new_secret();
 /// Whether `secret` begins like a password hash in a known format.

@@ -2,6 +2,7 @@
 
 #include "base/time_text.hpp"
 #include "devices/catalog.hpp"
+#include "devices/credentials.hpp"
 #include "devices/events.hpp"
 
 #include <algorithm>
@@ -82,6 +83,27 @@ std::string path_of_cell(std::string_view cell) {
   return path;
 }
 
+/// Whether a cell has swallowed the following ones, through a wrong separator
+/// or a stray quote. They may have a secret, so no message may quote the cell.
+bool has_swallowed_cells(table_column column, std::string_view cell,
+                         bool is_row_short) {
+  const bool has_separator =
+    cell.find_first_of(base::csv_separators) != cell.npos;
+  const bool has_control = cell.find_first_of("\t\r\n") != cell.npos;
+  switch (column) {
+  case table_column::kind:
+  case table_column::tenant:
+  case table_column::certificate:
+  case table_column::enabled:
+  case table_column::gateway:
+    return has_control || has_separator;
+  case table_column::group: // Its name may have a comma or a semicolon.
+    return has_control || (has_separator && is_row_short);
+  default:
+    return false;
+  }
+}
+
 base::error invalid_table(std::string message) {
   return {base::error_kind::invalid, std::move(message)};
 }
@@ -101,6 +123,17 @@ void table_row::apply_to(device_settings& settings) const {
     else if (const auto found = settings.attributes.find(key);
              found != settings.attributes.end() && !found->second.empty())
       settings.attributes.erase(found);
+}
+
+std::size_t table_row::bytes() const noexcept {
+  auto total = sizeof(table_row) + name.size() + kind.size() + group.size()
+               + tenant.size() + secret.size()
+               + (fingerprint ? fingerprint->size() : 0)
+               + (gateway ? gateway->size() : 0);
+  for (const auto& attribute : attributes)
+    total +=
+      sizeof attribute + attribute.first.size() + attribute.second.size();
+  return total;
 }
 
 // ---- the header ------------------------------------------------------------
@@ -132,6 +165,10 @@ bool device_table::is_header(const std::vector<heading>& headings) {
 
 base::result<void> device_table::check_header(std::size_t line) const {
   std::set<std::pair<table_column, std::string_view>> seen;
+  const auto refusal = [line](const std::string& problem) {
+    return invalid_table("line " + std::to_string(line) + ": " + problem);
+  };
+  std::size_t attribute_columns = 0;
   for (const auto& one : headings_) {
     if (one.column > table_column::attribute)
       continue;
@@ -139,9 +176,18 @@ base::result<void> device_table::check_header(std::size_t line) const {
                        ? std::string_view{one.title}
                        : std::string_view{};
     if (!seen.emplace(one.column, key).second)
-      return invalid_table("line " + std::to_string(line) + ": the column "
-                           + quoted_value(one.title)
-                           + " appears twice; remove one of them");
+      return refusal("the column " + quoted_value(one.title)
+                     + " appears twice; remove one of them");
+    if (one.column != table_column::attribute)
+      continue;
+    if (const auto valid =
+          check_attributes(text_map{{one.title, std::string{}}});
+        !valid)
+      return refusal(valid.error().message);
+    if (++attribute_columns > attribute_columns_max)
+      return refusal("the header has more than "
+                     + std::to_string(attribute_columns_max)
+                     + " attribute columns; remove some, or split the file");
   }
   return {};
 }
@@ -255,8 +301,15 @@ std::optional<table_row> device_table::next() {
   }
   const heading untitled;
   for (std::size_t i = 0; i < record->cells->size(); ++i) {
-    auto problem = take_cell(i < headings_.size() ? headings_[i] : untitled,
-                             (*record->cells)[i], row);
+    const auto& title = i < headings_.size() ? headings_[i] : untitled;
+    const auto& cell = (*record->cells)[i];
+    auto problem = take_cell(title, cell, row);
+    if (has_swallowed_cells(title.column, without_blanks(cell.text),
+                            !cell.quoted
+                              && record->cells->size() < headings_.size()))
+      problem = "the column " + quoted_value(title.title)
+                + " has a separator or a line break; use the header's "
+                  "separator, and check the quotes";
     if (row.problem.empty())
       row.problem = std::move(problem);
   }

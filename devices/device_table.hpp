@@ -33,6 +33,8 @@ struct table_row {
 
   /// Changes what needs no lookup: all but the group and the credentials.
   void apply_to(device_settings& settings) const;
+  /// Approximately the memory that the row takes.
+  std::size_t bytes() const noexcept;
 };
 
 enum class table_column : std::uint8_t {
@@ -55,6 +57,9 @@ class device_table {
 public:
   /// The header is searched for in this many rows that are not empty.
   static constexpr std::size_t title_rows_max = 50;
+  /// Every row has a cell for each column, so an import's memory and an
+  /// export's size grow with their product.
+  static constexpr std::size_t attribute_columns_max = 500;
 
   /// Finds the header and the separator.
   /// @param text  in UTF-8, without a byte order mark.

@@ -71,12 +71,14 @@ login::step login::connect(const protocol::frame& in,
   take_will(packet, at);
   if (auto found = banned(at))
     return std::move(*found);
-  if (auto found = locked_out(packet, at))
+  // The registry's answer shows whether a device's or a user's lockout applies.
+  const bool asks_registry = at.has_devices && may_be_device(packet, at);
+  if (auto found = asks_registry ? std::nullopt : locked_out(packet, at))
     return std::move(*found);
   if (at.access.initial_attributes)
     account_->attributes =
       at.access.initial_attributes(identity(at), said_.user_properties);
-  if (at.has_devices && may_be_device(packet, at))
+  if (asks_registry)
     return ask_registry(packet, at);
   return packet.authentication_method ? begin_exchange(packet, at)
                                       : ask_authenticators(packet, at);

@@ -32,10 +32,15 @@ login::step login::registry_answered(const registry_inquiry& asked,
                                      const login_surroundings& at) {
   using outcome = auth::authentication_answer::outcome;
   if (answer.said.what == outcome::ignore) {
+    protocol::connect_packet rest;
+    if (asked.who->password)
+      rest.password = protocol::bytes_view{}; // Only its presence matters.
+    if (asked.method)
+      rest.authentication_method = *asked.method;
+    if (auto found = locked_out(rest, at))
+      return std::move(*found);
     if (!asked.method)
       return inquiry{asked.who, takes_anonymous(at.access, at.listener)};
-    protocol::connect_packet rest;
-    rest.authentication_method = *asked.method;
     rest.authentication_data = protocol::bytes_view{asked.method_data};
     return begin_exchange(rest, at);
   }

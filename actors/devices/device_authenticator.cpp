@@ -147,6 +147,11 @@ private:
       if (verified().has(verified().mark_of(hash, 0, *login.shown->password)))
         return finish(
           login, answer_for_device(std::move(account), is_enabled, "secret"));
+    auto who = login.shown->who.view();
+    who.user_name = account.user_name;
+    const auto standing = node_.admission.standing_of(
+      auth::lockout_identity{who, {}, name()}.view(),
+      node_.options.world.now());
     const auto job = [this, login, is_enabled, stored = std::move(hashes),
                       client = std::move(account)](auth::hash_pool::fate fate) {
       const auto fits = fate == auth::hash_pool::fate::run
@@ -159,7 +164,7 @@ private:
     const auto& pool = node_.options.access->password_pool;
     if (!pool
         || !pool->submit(auth::address_key(login.shown->who.peer), job,
-                         login.shown->known_as))
+                         standing))
       finish(login, login_answer::busy());
   }
 

@@ -3,6 +3,8 @@
 
 #include "admin/api/api_call.hpp"
 #include "admin/api/api_errors.hpp"
+#include "admin/operations/tenant_roles.hpp"
+#include "admin/operations/tenants.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>
@@ -34,6 +36,16 @@ inline std::optional<std::uint64_t> given_version(const api_request& request) {
     return server::number_in(*body, "version");
   return request.has("version") ? std::optional{request.number("version", 0)}
                                 : std::nullopt;
+}
+
+/// The tenant that `namespace` names, or else the caller's own.
+inline base::result<std::string> chosen_tenant(const api_request& request) {
+  const auto& named = request.parameter("namespace");
+  if (named.empty())
+    return request.who.tenant;
+  if (!manages(request.who.tenant, named))
+    return ops::no_such_tenant(named);
+  return named;
 }
 
 inline api_result created(operation_result&& result) {

@@ -66,25 +66,34 @@ base::error import_too_large(const actors::shared_state& node) {
 }
 
 base::result<std::shared_ptr<void>>
-device_import_service::reserve_place(bool is_tenant) {
-  const auto others = running_.fetch_add(1);
-  std::shared_ptr<void> place{this, [this](void*) { running_.fetch_sub(1); }};
-  if (others >= (is_tenant ? tenants_running_max : running_max))
+device_import_service::reserve_place(const std::string& caller) {
+  std::unique_lock lock(mutex_);
+  if (!caller.empty() && running_.contains(caller))
+    return ops::unavailable("this node already runs an import of the tenant; "
+                            "try again when it has ended");
+  const auto of_office = running_.count(std::string{});
+  if (caller.empty() ? of_office >= office_running_max
+                     : running_.size() - of_office >= tenants_running_max)
     return ops::unavailable("this node runs too many imports; try again when "
                             "one has ended");
+  const auto entry = running_.insert(caller);
+  lock.unlock();
+  std::shared_ptr<void> place{this, [this, entry](void*) {
+                                const std::lock_guard releasing(mutex_);
+                                running_.erase(entry);
+                              }};
   return place;
 }
 
-base::result<std::shared_ptr<device_import>>
-device_import_service::start(actors::shared_state& node,
-                             device_import_options options,
-                             const file_source& read_file) {
+base::result<std::shared_ptr<device_import>> device_import_service::start(
+  actors::shared_state& node, device_import_options options,
+  const file_source& read_file, const std::string& caller) {
   // The kinds of the file may just have been created on another node.
   if (const auto usable = ops::refresh_catalog(node); !usable)
     return usable.error();
   if (!options.tenant.empty() && !node.tenants.find(options.tenant))
     return ops::invalid(ops::no_such_tenant(options.tenant).message);
-  auto place = reserve_place(!options.tenant.empty());
+  auto place = reserve_place(caller);
   if (!place)
     return place.error();
   auto bytes = read_file();

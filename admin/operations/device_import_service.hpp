@@ -5,11 +5,11 @@
 #include "admin/operations/worker_pool.hpp"
 #include "base/result.hpp"
 
-#include <atomic>
 #include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,9 +28,10 @@ public:
 
   /// Reads the file once there is room for it, checks its encoding and header,
   /// and leaves its rows to another thread. It blocks.
+  /// @param caller  the tenant that asks; empty for the head office.
   base::result<std::shared_ptr<device_import>>
   start(actors::shared_state& node, device_import_options options,
-        const file_source& read_file);
+        const file_source& read_file, const std::string& caller = {});
   /// The running and the recent imports, the newest first.
   /// @param tenant  empty: those of all tenants too.
   std::vector<std::shared_ptr<device_import>>
@@ -39,17 +40,18 @@ public:
   void join();
 
 private:
-  static constexpr std::size_t running_max = 4;
-  /// Tenants leave the other places to the head office.
+  static constexpr std::size_t office_running_max = 4;
+  /// For all tenants together. Each tenant runs one import at a time.
   static constexpr std::size_t tenants_running_max = 2;
+  static constexpr auto running_max = office_running_max + tenants_running_max;
   static constexpr std::size_t reports_max = 20;
 
   /// The place is free again when the pointer and its copies are gone.
-  base::result<std::shared_ptr<void>> reserve_place(bool is_tenant);
+  base::result<std::shared_ptr<void>> reserve_place(const std::string& caller);
   void remember(const std::shared_ptr<device_import>& started);
 
-  std::atomic<std::size_t> running_{0};
-  mutable std::mutex mutex_;                           ///< guards the next two
+  mutable std::mutex mutex_;           ///< guards the next three
+  std::multiset<std::string> running_; ///< the caller of each import
   std::deque<std::shared_ptr<device_import>> imports_; ///< the newest first
   bool is_joined_ = false;
   /// A task frees its place before its thread is idle, so some may wait.

@@ -23,6 +23,7 @@ namespace {
 constexpr std::size_t import_rows_max = 10'000'000;
 /// A larger batch would keep the reactors from their clients for longer.
 constexpr std::size_t import_batch_rows = 4'096;
+constexpr std::size_t import_batch_bytes = std::size_t{8} << 20U;
 /// A batch is repeated for this long, which covers the failure of a node.
 constexpr std::chrono::seconds import_retry_time{60};
 constexpr std::chrono::milliseconds import_retry_pause{200};
@@ -36,6 +37,16 @@ std::string unknown_columns_warning(const std::vector<std::string>& titles) {
   return "These columns are ignored: " + list
          + (titles.size() > shown_max ? " and others" : "")
          + ". The title of an attribute begins with attr., as in attr.model.";
+}
+
+/// With a wrong separator, the cell of the name has the whole row, including
+/// its secret. Viewers can read reports.
+std::string reportable_name(std::string_view cell) {
+  std::size_t size = 0;
+  while (size < cell.size()
+         && devices::is_device_name(cell.substr(0, size + 1)))
+    ++size;
+  return std::string{cell.substr(0, size)};
 }
 
 bool spans_lines(const devices::table_row& row) {
@@ -83,10 +94,12 @@ base::result<void> device_importer::run() {
   while (outcome && !progress_.is_canceled()) {
     publish_progress();
     rows.clear();
-    while (rows.size() < import_batch_rows) {
+    std::size_t bytes = 0;
+    while (rows.size() < import_batch_rows && bytes < import_batch_bytes) {
       auto row = table_.next();
       if (!row)
         break;
+      bytes += row->bytes();
       rows.push_back({std::move(*row)});
     }
     if (rows.empty())
@@ -360,8 +373,7 @@ void device_importer::refuse(open_row& open, std::string message) {
   ++recent_.failed;
   skipped_lines_.push_back(open.row.line);
   recent_.errors.push_back(
-    {open.row.line, server::printable(server::shortened(open.row.name, 128)),
-     std::move(message)});
+    {open.row.line, reportable_name(open.row.name), std::move(message)});
 }
 
 void device_importer::warn_of_skipped_gateways() {

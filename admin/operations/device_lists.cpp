@@ -18,8 +18,8 @@ namespace json = boost::json;
 namespace {
 
 constexpr std::size_t export_step_devices = 4'096;
-/// Every row has a cell for each column, so the file grows with their product.
-constexpr std::size_t export_attributes_max = 500;
+constexpr auto export_attributes_max =
+  devices::device_table::attribute_columns_max;
 
 base::error invalid_device_cursor() {
   return invalid("the cursor is not valid; pass meta.cursor of the previous "

@@ -115,6 +115,12 @@ device_row_planner::plan(const devices::table_row& row,
       && settings.tenant != existing->settings.tenant)
     return ops::conflict("the group belongs to another tenant than the device; "
                          "move it with PUT /devices/{name}");
+  // A tenant can create any root group before the head office does.
+  if (valid && existing == nullptr && tenant_.empty()
+      && settings.tenant != row.tenant)
+    return ops::conflict("the group belongs to the tenant " + settings.tenant
+                         + "; choose another group, or give the device to that "
+                           "tenant by naming it in the column namespace");
   if (valid && !row.secret.empty())
     valid = set_imported_secret(settings.credentials, row.secret, kind->kind);
   if (valid && row.fingerprint)

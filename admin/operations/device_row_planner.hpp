@@ -25,7 +25,7 @@ struct device_row_plan {
 /// run and a real import therefore refuse the same rows.
 class device_row_planner {
 public:
-  /// @param tenant  owns all rows; empty: the rows and their groups decide.
+  /// @param tenant  owns all rows; empty: each row names its own.
   device_row_planner(actors::shared_state& node, std::string tenant);
 
   /// @param existing  the device with the row's name, of any tenant; or null.

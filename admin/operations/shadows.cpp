@@ -4,6 +4,7 @@
 #include "actors/devices/device_store.hpp"
 #include "actors/node.hpp"
 #include "actors/operations/cluster_versions.hpp"
+#include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
@@ -33,19 +34,6 @@ base::result<void> check_request(actors::shared_state& node,
                    + " is not valid: use 1 to 64 letters, digits and the "
                      "characters : _ -");
   return actors::require_feature(node, base::features::devices);
-}
-
-/// The device, unless it is missing or the tenant cannot see it.
-actors::device_lookup find_visible(actors::shared_state& node,
-                                   const std::string& device,
-                                   const std::string& tenant) {
-  std::optional<devices::device> none;
-  if (!devices::is_device_name(device))
-    return none;
-  auto found = actors::device_store(node).find(device);
-  if (found && *found && !tenant.empty() && (*found)->settings.tenant != tenant)
-    return none;
-  return found;
 }
 
 /// Answers on this node, without a change.
@@ -130,10 +118,10 @@ operation_result show_shadow::run(const operation_context& context) const {
   auto& node = context.node.shared();
   if (const auto valid = shadow_requests::check_request(node, name); !valid)
     return valid.error();
-  const auto found = shadow_requests::find_visible(node, device, tenant);
-  if (!found)
+  const auto found = require_device(node, device, tenant);
+  if (!found && found.error().kind != base::error_kind::not_found)
     return found.error();
-  if (!*found)
+  if (!found)
     return shadow_requests::reply_of(shadow_requests::thing_not_found(node),
                                      replies_with_refusal);
   const auto shadows = actors::device_store(node).find_shadows({device}, name);
@@ -181,14 +169,11 @@ operation_result list_shadows::run(const operation_context& context) const {
   auto& node = context.node.shared();
   if (const auto valid = shadow_requests::check_request(node, {}); !valid)
     return valid.error();
-  const auto found = shadow_requests::find_visible(node, device, tenant);
+  const auto found = require_device(node, device, tenant);
   if (!found)
     return found.error();
-  if (!*found)
-    return not_found("there is no device "
-                     + in_quotes(server::shortened(device, 128)));
   std::vector<std::string> names;
-  for (const auto& entry : (*found)->shadows)
+  for (const auto& entry : found->shadows)
     if (!entry.name.empty() && entry.deleted_version == 0)
       names.push_back(entry.name);
   std::sort(names.begin(), names.end());

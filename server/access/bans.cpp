@@ -94,7 +94,9 @@ bool bans::unlock(const std::optional<net::endpoint>& address,
   };
   const bool of_backend =
     user_name && lift(auth::backend_lockout_name(*user_name));
-  return lift(user_name) || of_backend;
+  const bool of_device =
+    user_name && lift(auth::device_lockout_name(*user_name));
+  return lift(user_name) || of_backend || of_device;
 }
 
 void bans::changed() {

@@ -6,6 +6,7 @@ import csv
 import hashlib
 import io
 import json
+import socket
 import unittest
 import urllib.parse
 from typing import Any
@@ -16,7 +17,7 @@ from tests.support.broker import Broker
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.devices import Device, Registry
 from tests.support.tiers import long_tier
-from tests.support.waiting import eventually, wait_until
+from tests.support.waiting import PATIENCE, eventually, wait_until
 
 OUTCOMES = ("created", "updated", "unchanged", "failed", "groups_created")
 BAD_PASSWORD = 0x86
@@ -27,6 +28,12 @@ def fleet(size: int) -> str:
     return "name,kind,group,secret,attr.floor\n" + "".join(
         f"d{i:06},{'screen' if i % 5 == 0 else 'atm'},{'west' if i % 2 else 'east'}/o{i % 3},"
         f"secret-{i},{i % 10}\n" for i in range(size))
+
+
+def wide(columns: int, rows: int = 1) -> str:
+    """Empty attribute columns with the longest titles."""
+    return "name,kind" + "".join(f",attr.{i:064}" for i in range(columns)) + "".join(
+        f"\nd{i},atm" + "," * columns for i in range(rows))
 
 
 def outcomes_of(report: dict[str, Any]) -> dict[str, int]:
@@ -146,6 +153,8 @@ class Import(Inventory):
         western = "name,kind,group\natm-1,atm,Zürich\n".encode("cp1252")
         for body, cause in ((b"", "no header"), (b"atm-1,atm,east\n", "no header"),
                             (b"name,kind\n", "no rows"), (b"PK\3\4...", "workbook"),
+                            (b"name,attr." + b"x" * 65 + b"\na,", "1 to 64 bytes"),
+                            (wide(501).encode(), "more than 500 attribute columns"),
                             (western, "line 2 is not UTF-8"),
                             (fleet(40_000).encode(), "devices.import_max_size")):
             with Api(self.node, self.key) as api:  # A refusal may close the connection.
@@ -153,6 +162,17 @@ class Import(Inventory):
         self.assertEqual([], self.api.get("/device_imports")["data"])
         self.load(western, "encoding=windows-1252")
         self.assertEqual("Zürich", self.registry.show("atm-1")["group"])
+
+    def test_the_widest_file_is_imported_in_several_batches(self) -> None:
+        self.start_broker()
+        self.assertEqual({"created": 300}, outcomes_of(self.load(wide(500, 300))))
+
+    def test_a_report_has_no_secret_of_a_row_with_a_wrong_separator(self) -> None:
+        self.start_broker()
+        report = self.load("name,kind,group,secret\na-1;atm;east;SECRET\na-2,atm;east;SECRET\n"
+                           "a-3,atm,east\tSECRET\na-4,atm,east;SECRET\na-5,atm,east;west,\n")
+        self.assertEqual(["a-1", "a-2", "a-3", "a-4"], [x["name"] for x in report["errors"]])
+        self.assertNotIn("SECRET", json.dumps(report))
 
     def test_a_large_import_shows_its_progress_and_is_exported_whole(self) -> None:
         self.start_broker()
@@ -197,7 +217,7 @@ class Import(Inventory):
         file.write_bytes((fleet(30) + "bad name,atm,,,\n").encode("utf-16"))
         trial = self.node.ctl("device", "import", file, "--dry-run")
         self.assertEqual(1, trial.returncode, trial.stderr)
-        self.assertIn("line 32: bad name: the name has to have", trial.stdout)
+        self.assertIn("line 32: bad: the name has to have", trial.stdout)
         self.assertIn("31 rows in utf-16: 30 created, 0 updated", trial.stdout)
         self.assertEqual([], self.names())
         file.write_text(fleet(30))
@@ -330,6 +350,38 @@ class Tenants(Inventory):
         own.delete(f"/device_imports/{foreign['id']}", 404)
         self.assertEqual(report, own.get(f"/device_imports/{report['id']}"))
         own.post("/devices/import?namespace=rival", b"name,kind,group\nx,atm,rival\n", 404)
+
+    def tenant(self, name: str) -> Any:
+        self.api.post(f"/mt/ns/{name}", status=204)
+        return self.enterContext(
+            api_with_key(self.node, name, "--role", f"ns:{name}::administrator"))
+
+    def test_the_head_office_gives_a_tenant_new_devices_only_by_naming_it(self) -> None:
+        self.start_broker()
+        self.tenant("own").post("/device_groups", {"path": "east"}, 201)
+        file = "name,kind,group,namespace\natm-1,atm,east/a,\natm-2,atm,east/a,own\n"
+        refused, = self.load(file)["errors"]
+        self.assertIn("belongs to the tenant own", refused["message"])
+        self.assertEqual(["atm-2"], self.names())
+        self.assertEqual(1, self.load(file, "namespace=own")["created"])
+        self.assertEqual({"unchanged": 2}, outcomes_of(self.load(file)))
+
+    def test_each_tenant_runs_one_import_beside_those_of_the_head_office(self) -> None:
+        self.start_broker()
+        own, rival = self.tenant("own"), self.tenant("rival")
+
+        def begin_upload(api: Any) -> bytes:
+            """Returns the status, which is 100 once the import has its place."""
+            connection = self.enterContext(
+                socket.create_connection(("127.0.0.1", api.port), PATIENCE))
+            connection.sendall(
+                "POST /api/v5/devices/import HTTP/1.1\r\nHost: localhost\r\n"
+                f"Authorization: {api.headers['Authorization']}\r\n"
+                "Expect: 100-continue\r\nContent-Length: 5000000\r\n\r\n".encode())
+            return connection.recv(12, socket.MSG_WAITALL)[-3:]
+
+        self.assertEqual([b"100", b"503", b"100", b"100"],
+                         [begin_upload(x) for x in (own, own, self.api, rival)])
 
 
 @long_tier

@@ -94,6 +94,8 @@ class Secrets(Case):
         for user in (None, "a", "b", None):
             self.log_in("guessed-1", user=user, password="wrong", code=WRONG_PASSWORD)
         self.log_in("guessed-1", user="c", password=secret, code=BANNED)
+        self.broker.ask("ban", "unlock", "127.0.0.1", "--user", "guessed-1")
+        self.log_in("guessed-1", password=secret)
 
     def test_sm3_and_imported_hashes_work_but_are_no_passwords(self) -> None:
         self.registry.kind("national", secret_hash="sm3")
@@ -221,6 +223,20 @@ class Secrets(Case):
         self.registry.device("backend", group="south")
         self.api.delete("/devices/backend")
         backend.ping()
+
+
+class Lockouts(Case):
+    @classmethod
+    def settings(cls) -> tuple[str, ...]:
+        return ("auth.guard.max_failures=4",)
+
+    def test_a_device_and_a_user_with_the_same_name_are_counted_apart(self) -> None:
+        self.api.post(USERS, {"user_id": "alice", "password": "her secret"}, 201)
+        secret = self.registry.device("alice")
+        for _ in range(4):
+            self.log_in("app", user="alice", password="wrong", code=WRONG_PASSWORD)
+            self.log_in("alice", user="alice", password=secret)
+        self.log_in("app", user="alice", password="her secret", code=BANNED)
 
 
 class WithUsers(Case):

@@ -12,8 +12,6 @@
 #include "admin/operations/device_lists.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
-#include "admin/operations/tenant_roles.hpp"
-#include "admin/operations/tenants.hpp"
 #include "base/table_text.hpp"
 #include "devices/catalog.hpp"
 
@@ -24,18 +22,8 @@ namespace troupe::admin {
 namespace {
 namespace device_list_routes {
 
-/// The tenant that `namespace` names, or else the caller's own.
-base::result<std::string> tenant_of(const api_request& request) {
-  const auto& named = request.parameter("namespace");
-  if (named.empty())
-    return request.who.tenant;
-  if (!manages(request.who.tenant, named))
-    return ops::no_such_tenant(named);
-  return named;
-}
-
 base::result<device_filter> filter_of(const api_request& request) {
-  auto tenant = tenant_of(request);
+  auto tenant = registry_input::chosen_tenant(request);
   if (!tenant)
     return tenant.error();
   device_filter filter{.tenant = std::move(*tenant),
@@ -60,7 +48,7 @@ api_result list(api_server& api, const api_request& request) {
 }
 
 api_result count_tree(api_server& api, const api_request& request) {
-  const auto tenant = tenant_of(request);
+  const auto tenant = registry_input::chosen_tenant(request);
   if (!tenant)
     return to_api(tenant.error());
   return to_api(api.run(
@@ -138,7 +126,7 @@ base::result<std::string> read_upload(const actors::shared_state& node,
 }
 
 api_result import_csv(api_server& api, const api_request& request) {
-  const auto tenant = tenant_of(request);
+  const auto tenant = registry_input::chosen_tenant(request);
   if (!tenant)
     return to_api(tenant.error());
   auto& node = api.node().shared();
@@ -147,7 +135,7 @@ api_result import_csv(api_server& api, const api_request& request) {
     {.tenant = *tenant,
      .encoding = request.parameter("encoding"),
      .dry_run = request.parameter("dry_run") == "true"},
-    [&] { return read_upload(node, *request.upload); });
+    [&] { return read_upload(node, *request.upload); }, request.who.tenant);
   if (!started)
     return to_api(started.error());
   const bool waits = request.parameter("wait") != "false";

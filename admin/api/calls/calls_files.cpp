@@ -5,11 +5,10 @@
 #include "actors/node.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/registry_input.hpp"
 #include "admin/api/upload_reader.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/firmware_files.hpp"
-#include "admin/operations/tenant_roles.hpp"
-#include "admin/operations/tenants.hpp"
 #include "base/secrets.hpp"
 
 #include <boost/json.hpp>
@@ -19,18 +18,8 @@ namespace troupe::admin {
 namespace {
 namespace file_routes {
 
-/// The tenant that `namespace` names, or else the caller's own.
-base::result<std::string> chosen_tenant(const api_request& request) {
-  const auto& named = request.parameter("namespace");
-  if (named.empty())
-    return request.who.tenant;
-  if (!manages(request.who.tenant, named))
-    return ops::no_such_tenant(named);
-  return named;
-}
-
 api_result list(api_server& api, const api_request& request) {
-  const auto tenant = chosen_tenant(request);
+  const auto tenant = registry_input::chosen_tenant(request);
   if (!tenant)
     return to_api(tenant.error());
   auto rows = api.run(request, ops::list_firmware_files{*tenant});
@@ -46,7 +35,7 @@ api_result show(api_server& api, const api_request& request) {
 }
 
 api_result upload(api_server& api, const api_request& request) {
-  const auto tenant = chosen_tenant(request);
+  const auto tenant = registry_input::chosen_tenant(request);
   if (!tenant)
     return to_api(tenant.error());
   const auto digest = base::from_hex(request.parameter("sha256"));
