@@ -154,7 +154,7 @@ base::result<device_kind> before(actors::shared_state& node,
   if (!devices::is_identifier(request.name))
     return invalid(quoted_value(request.name)
                    + " is not a valid name of a kind: it has to have 1 to 64 "
-                     "letters, digits, ':', '_' or '-'");
+                     "ASCII letters, digits, ':', '_' or '-'");
   const auto& catalog = node.devices->catalog;
   if (catalog.find_compiled_kind(request.name))
     return conflict("the device kind " + request.name + " exists already");

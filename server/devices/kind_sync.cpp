@@ -71,6 +71,21 @@ devices::kind_policy policy_of_kind(const actors::shared_state& node,
   return policy;
 }
 
+/// An outdated kind must not get the revision of a newer schema, because the
+/// shards would then ignore the current kind. So the kind is read twice.
+std::optional<devices::kind_policy>
+current_policy(const actors::shared_state& node, std::string_view name) {
+  auto kind = node.devices->catalog.find_kind(name);
+  while (kind) {
+    auto policy = policy_of_kind(node, *kind);
+    const auto version = kind->version;
+    kind = node.devices->catalog.find_kind(name);
+    if (kind && kind->version == version)
+      return policy;
+  }
+  return std::nullopt;
+}
+
 base::result<void> put_kind_in_shards(actors::shared_state& node,
                                       const devices::kind_policy& policy) {
   const actors::device_store store{node};
@@ -99,21 +114,21 @@ base::result<void> check_kind_schema(const actors::shared_state& node,
 
 base::result<void> sync_kind(actors::shared_state& node,
                              std::string_view name) {
-  const auto kind = node.devices->catalog.find_kind(name);
-  if (!kind)
+  const auto policy = current_policy(node, name);
+  if (!policy)
     return {};
-  return put_kind_in_shards(node, policy_of_kind(node, *kind));
+  return put_kind_in_shards(node, *policy);
 }
 
 base::result<void> kind_follower::sync_changed(actors::shared_state& node) {
   for (const auto& kind : node.devices->catalog.kinds()) {
-    const auto policy = policy_of_kind(node, kind);
+    const auto policy = current_policy(node, kind.name);
     auto& synced = revisions_[kind.name];
-    if (synced == policy.revision)
+    if (!policy || synced == policy->revision)
       continue;
-    if (auto done = put_kind_in_shards(node, policy); !done)
+    if (auto done = put_kind_in_shards(node, *policy); !done)
       return done;
-    synced = policy.revision;
+    synced = policy->revision;
   }
   return {};
 }
