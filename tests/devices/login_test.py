@@ -338,6 +338,25 @@ class InACluster(unittest.TestCase):
                 lagging.process.send_signal(signal.SIGCONT)
             creation.result()
 
+    def test_the_lockout_of_a_device_is_shared_and_lifted_on_any_node(self) -> None:
+        cluster = self.enterContext(Cluster("shards.count=2", "auth.guard.max_failures=2",
+                                            TOLERATE_SLOW_DISKS, TOLERATE_STALLS, http=True))
+        first, second, third = cluster.nodes
+        api = self.enterContext(Api(first, administrator(first)))
+        wait_until(lambda: api.ask("GET", "/device_kinds")[0] == 200)
+        Registry(api).device("atm-1")
+
+        def code_at(node: Any) -> Any:
+            with Client(node.port) as client:
+                client.send_data(connect_packet(5, "atm-1", password="wrong"))
+                return client.expect(CONNACK)[1]
+
+        wait_until(lambda: code_at(first) == BANNED)
+        Registry(api).kind("later")  # This waits until all nodes have the earlier records.
+        self.assertEqual(BANNED, code_at(second))
+        third.ask("ban", "unlock", "127.0.0.1", "--user", "atm-1")
+        wait_until(lambda: code_at(first) == WRONG_PASSWORD)
+
     def test_each_node_follows_changes_that_another_node_has_made(self) -> None:
         with contextlib.ExitStack() as stack:
             cluster = stack.enter_context(Cluster(
