@@ -57,9 +57,6 @@ void finds(rule what, std::initializer_list<const char*> expected,
   finds(how, expected, first);
 }
 
-const cluster_options with_a_fleet{.has_devices = true,
-                                   .nodes = {.is_finalized = true}};
-
 } // namespace
 
 BOOST_AUTO_TEST_CASE(a_leader_whose_own_disk_is_enough_is_noticed) {
@@ -126,6 +123,17 @@ BOOST_AUTO_TEST_CASE(the_time_of_a_new_leaders_clock_is_noticed) {
   finds(cluster_options{.nodes = {.agree_on_time = false}},
         {"I", "session", "live"});
 }
+
+BOOST_AUTO_TEST_SUITE_END()
+
+// These runs are slower, so they are in the long tier.
+BOOST_AUTO_TEST_SUITE(device_breaks_test)
+
+using breaks_test::finds;
+using troupe::shard::rule;
+
+const troupe::simulator::cluster_options with_a_fleet{
+  .has_devices = true, .nodes = {.is_finalized = true}};
 
 BOOST_AUTO_TEST_CASE(a_lost_change_of_a_shadow_is_noticed) {
   finds(rule::shadow_changes_are_stored, {"D1"}, 1, with_a_fleet);
