@@ -156,8 +156,9 @@ base::result<void> device_importer::import_batch(batch& rows) {
     if (!row.problem.empty())
       refuse(open, row.problem);
     else if (!devices::is_device_name(row.name))
-      refuse(open, "the name has to have 1 to 128 letters, digits, ':', '_' or "
-                   "'-'");
+      refuse(open,
+             "the name has to have 1 to 128 ASCII letters, digits, ':', '_' or "
+             "'-'");
     else if (const auto first = first_line_of(row.name); first != row.line)
       refuse(open, "line " + std::to_string(first)
                      + " has the same name; remove one of the two");
