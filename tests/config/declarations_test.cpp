@@ -33,7 +33,7 @@ std::string closed(const setting& s) {
 /// made up here: `cluster_processes` and `server_https` load such files.
 bool demands_more(const setting& s) {
   return key_of(s) == "cluster.enable" || key_of(s) == "cluster.role"
-         || key_of(s) == "https.enable";
+         || key_of(s) == "https.enable" || key_of(s) == "devices.files.tls";
 }
 
 /// A value in TOML notation that the setting takes and that is not its default.
@@ -55,6 +55,7 @@ std::string other_value(const setting& s) {
                                                       "\"x\"",
                                                       "\"/tmp/x\"",
                                                       "\"127.0.0.1:1999\"",
+                                                      "\"http://a.example\"",
                                                       "\"random\"",
                                                       "\"message\"",
                                                       "\"debug\"",
@@ -94,9 +95,9 @@ std::string file_of_other_values() {
   std::set<std::string> ports;
   for (const auto& s : schema()) {
     auto value = other_value(s);
-    // The two addresses must differ.
-    if (s.name == "bind" && !ports.insert(value).second)
-      value = "\"127.0.0.1:1998\"";
+    // The addresses must differ.
+    while (s.name == "bind" && !ports.insert(value).second)
+      value = "\"127.0.0.1:" + std::to_string(1'900 + ports.size()) + '"';
     text += key_of(s) + " = " + value + "\n";
   }
   return text;

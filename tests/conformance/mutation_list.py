@@ -15,6 +15,8 @@ ENCODE = "protocol/encode_server.cpp"
 LOGIN = "actors/clients/login.cpp"
 LOGIN_CONNECT = "actors/clients/login_connect.cpp"
 CONNECTION_LOGIN = "actors/clients/connection_login.cpp"
+CONNECTION_SESSION = "actors/clients/connection_session.cpp"
+EVICTION = "actors/clients/connection_eviction.cpp"
 PACKETS = "actors/clients/connection_packets.cpp"
 SUBSCRIBE = "actors/clients/session_subscribe.cpp"
 DELIVER = "actors/clients/session_deliver.cpp"
@@ -141,15 +143,15 @@ MUTATIONS = [
         ["mqtt5 4.5.0-1"]),
     Mutation(
         "mqtt311 3.1.4-2", "the older connection stays open",
-        [(CONNECTION_LOGIN, "  count(here().numbers().session_takenover);\n",
+        [(EVICTION, "  count(here().numbers().session_takenover);\n",
           "  count(here().numbers().session_takenover);\n"
           "  if (version_ == protocol_version::mqtt_3_1_1)\n"
           "    static_cast<void>(::dup(fd_));\n"),
-         (CONNECTION_LOGIN, "#include <sys/ioctl.h>\n",
+         (EVICTION, "#include <sys/ioctl.h>\n",
           "#include <sys/ioctl.h>\n#include <unistd.h>\n")]),
     Mutation(
         "mqtt5 3.2.2-2", "Session Present is 1 after a Clean Start",
-        [(CONNECTION_LOGIN, "over->connack(grant.session_present, limits())",
+        [(CONNECTION_SESSION, "over->connack(grant.session_present, limits())",
           "over->connack(\n"
           "    grant.session_present\n"
           "      || (clean_start_ && said.expiry_interval != 0\n"
@@ -166,7 +168,7 @@ MUTATIONS = [
           "      is_bad(bad) && version != protocol_version::mqtt_3_1_1)\n")]),
     Mutation(
         "mqtt5 4.12.0-6", "a method is named to who named none",
-        [(CONNECTION_LOGIN,
+        [(CONNECTION_SESSION,
           "  protocol::encode_connack(out().bytes(),\n"
           "                           "
           "over->connack(grant.session_present, limits()),\n",

@@ -33,6 +33,7 @@ class ConfigurationTest(unittest.TestCase):
         shown = tomllib.loads(self.shown(FILE))
         for nowhere in ("cluster", "https"):
             self.assertFalse(shown.pop(nowhere)["enable"])
+        self.assertFalse(shown["devices"].pop("files")["enable"])
         addresses = re.findall(r"'bind': '(.*?)'", str(shown))
         self.assertEqual(2, len(addresses))
         for x in addresses:

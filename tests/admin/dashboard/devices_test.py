@@ -148,12 +148,12 @@ class DailyWork(DeviceManagement):
         self.see("devices", "devices.title")
         self.click("import.start")
         self.choose_file("devices.csv", "\n".join(
-            ["name,kind,group", "=1+1,atm,bulk", "bulk-x,toaster,bulk", *rows]).encode())
+            ["name,kind,group", "-A1,kettle,bulk", "bulk-x,toaster,bulk", *rows]).encode())
         self.run_import(dry_run=True)
         self.expect_facts({"import.created": "60", "import.failed": "2"})
         self.expect(".report td:first-child", ["2", "3"])
         self.expect_row("bulk-x", "toaster")
-        self.assertIn('"\'=1+1"', self.saved_by("act.save"))
+        self.assertIn('"\'-A1"', self.saved_by("act.save"))
         self.api.get("/devices/bulk-000", 404)
         self.run_import(dry_run=False)
 
