@@ -76,7 +76,7 @@ BOOST_AUTO_TEST_CASE(an_acknowledgement_before_a_majority_has_it_is_noticed) {
          .nodes = {.short_logs = false,
                    .acts_early = early::leader,
                    .faulty_nodes = 1}},
-        {"I", "replicas"}, 2);
+        {"I", "replicas"}, 14);
 }
 
 BOOST_AUTO_TEST_CASE(a_node_that_does_not_wait_for_its_own_disk_is_noticed) {
@@ -98,7 +98,7 @@ BOOST_AUTO_TEST_CASE(applying_before_the_fsync_is_noticed) {
 }
 
 BOOST_AUTO_TEST_CASE(a_proposal_that_counts_twice_is_noticed) {
-  finds(rule::proposals_count_once, {"I", "session"}, 3);
+  finds(rule::proposals_count_once, {"I", "session"}, 8);
 }
 
 BOOST_AUTO_TEST_CASE(what_a_former_owner_says_is_noticed) {
