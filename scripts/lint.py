@@ -128,7 +128,8 @@ JOINED = [f"--header-filter=/({FOLDERS})/([^/]+/)*[^/]+\\.([hc]pp|c)$",
 def check(folder: pathlib.Path, files: list[pathlib.Path], flags: list[str],
           analyzes: bool) -> tuple[bool, str]:
     """Whether the sources pass, which are compiled alike, and the findings."""
-    name = hashlib.sha256(repr(files).encode()).hexdigest()[:16]
+    # Two targets may compile the same source with different flags.
+    name = hashlib.sha256(repr((files, flags)).encode()).hexdigest()[:16]
     # Under any other name clang's analyzer passes over what a file includes.
     joined = folder / f"{'UnifiedSource' if analyzes else ''}{name}{files[0].suffix}"
     joined.write_text("".join(f'#include "{file}"\n' for file in files))
