@@ -42,8 +42,8 @@ bool is_signed(const file_url_claim& claim, const file_link& file);
 
 /// Completes an error message about a name that `is_file_name` refuses.
 inline constexpr std::string_view file_name_help =
-  "a file's name has 1 to 128 letters, digits, '.', '_' or '-', and does not "
-  "begin with '.'";
+  "a file's name has 1 to 128 ASCII letters, digits, '.', '_' or '-', and "
+  "does not begin with '.'";
 /// A valid name needs no escaping in a URL, a header or a JSON string.
 bool is_file_name(std::string_view name) noexcept;
 

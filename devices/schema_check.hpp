@@ -3,14 +3,16 @@
 // rule engine, which is a higher layer, so the server passes it in.
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
 namespace troupe::devices {
 
-/// Whether a JSON text conforms to one schema. It does not throw, and its
-/// result depends on nothing but the schema and the text.
-using schema_check = std::function<bool(std::string_view json)>;
+/// Says where a JSON text violates one schema, or returns nullopt. It does not
+/// throw, and its result depends on nothing but the schema and the text.
+using schema_check =
+  std::function<std::optional<std::string>(std::string_view json)>;
 /// Compiles a JSON Schema. It does not throw.
 using schema_compiler = std::function<schema_check(const std::string& source)>;
 

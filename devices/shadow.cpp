@@ -175,17 +175,17 @@ private:
   shadow_check check_schemas(const shadow_node& state,
                              const shadow_node& change) const {
     for (const auto& section : state.items) {
-      const auto* conforms = section.key == "desired"
-                               ? request_.desired_schema
-                               : request_.reported_schema;
-      if (conforms == nullptr || change.find(section.key) == nullptr)
+      const auto* check = section.key == "desired" ? request_.desired_schema
+                                                   : request_.reported_schema;
+      if (check == nullptr || change.find(section.key) == nullptr)
         continue;
       std::string text;
       append_json(text, section);
-      if (!(*conforms)(text))
+      if (const auto violation = (*check)(text))
         return invalid_node("after the update, " + section.key
                             + " would not match the schema of the device's "
-                              "kind");
+                              "kind: "
+                            + *violation);
     }
     return std::nullopt;
   }

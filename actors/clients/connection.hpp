@@ -193,12 +193,6 @@ private:
   bool peer_has_closed() const noexcept;
   /// @param fresh_until  as `claim_command::fresh_until`, by this node's clock.
   void claim_session(shard::time_point fresh_until);
-  void claim_again();
-  /// Checks the subscriptions of `login::resuming`, one after the other.
-  void check_resumed_session();
-  /// Creates the session and sends CONNACK. If the socket is closed already, it
-  /// gives the session back to its shard.
-  void begin_session(const shard::claim_granted& grant);
   void verified(const auth::chain_answer& answer);
   void send_auth(protocol::reason_code reason, std::string_view method,
                  protocol::bytes_view data);
@@ -209,13 +203,21 @@ private:
   /// A client that is connected proves again who it is.
   bool on_auth(const protocol::frame& in);
   void log_lock(auth::locked whom, const auth::identity& who) const;
+  auth::chain_answer unless_account_is_locked(const auth::credentials& asked,
+                                              auth::chain_answer answer) const;
+  // connection_session.cpp
+  void claim_again();
+  /// Checks the subscriptions of `login::resuming`, one after the other.
+  void check_resumed_session();
+  /// Creates the session and sends CONNACK. If the socket is closed already, it
+  /// gives the session back to its shard.
+  void begin_session(const shard::claim_granted& grant);
+  // connection_eviction.cpp
   /// Another connection takes the session over, once the last words of this
   /// client are heard.
   void give_way();
   void finish_redirect();
   void count_flapping(const std::string& client_id);
-  auth::chain_answer unless_account_is_locked(const auth::credentials& asked,
-                                              auth::chain_answer answer) const;
   // connection_registry.cpp
   bool carry_out(const login::registry_inquiry& x);
   void registry_answered(const login::registry_inquiry& asked,

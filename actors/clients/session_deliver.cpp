@@ -17,8 +17,11 @@ using sent_message = protocol::client_session::in_flight;
 
 namespace {
 
-bool has_device_topic(const protocol::message& message) noexcept {
-  return message.topic().starts_with(devices::things_prefix);
+/// The first comparison is inlined, and decides for almost all messages.
+[[gnu::always_inline]] inline bool
+has_device_topic(const protocol::message& message) noexcept {
+  const auto topic = message.topic();
+  return topic.starts_with('$') && topic.starts_with(devices::things_prefix);
 }
 
 } // namespace
@@ -73,7 +76,7 @@ session::deliver(const message_ptr& message, message_ptr* last,
     && !reads_retained_ && !behind_notes() && rules_.queued() == 0
     && !here().watchful() && connection_->writable() && !message->has_expiry()
     && connection_->packet_limit() == protocol::no_packet_limit
-    && !is_local(*message, options) && !has_device_topic(*message)
+    && !is_local(*message, options) && !message->topic().starts_with('$')
     && !connection_->is_outside_tenant(message->topic());
   if (!direct) [[unlikely]] {
     deliver_with_state(message, last, position, options, identifier, group,

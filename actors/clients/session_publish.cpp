@@ -93,11 +93,10 @@ reason_code session::on_publish(const protocol::publish_packet& in,
 
   std::string room;
   // An answer to an HTTP request leaves the tenant, unless it is to be kept.
-  const bool is_answer = answer.topic.starts_with(reply_topics) && !in.retain
-                         && answer.delay_seconds == 0;
-  const auto topic = is_answer || device.is_unmounted
-                       ? answer.topic
-                       : mounted(answer.topic, room);
+  const bool keeps_topic = connection_->mount().empty() || device.is_unmounted
+                           || (answer.topic.starts_with(reply_topics)
+                               && !in.retain && answer.delay_seconds == 0);
+  const auto topic = keeps_topic ? answer.topic : mounted(answer.topic, room);
   protocol::message_options made;
   made.topic = topic;
   made.payload = in.payload;

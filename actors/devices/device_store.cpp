@@ -2,6 +2,7 @@
 
 #include "actors/devices/device_store.hpp"
 
+#include "actors/clients/access_control.hpp"
 #include "actors/devices/device_row_reader.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
@@ -91,8 +92,11 @@ void find_device(shared_state& node, std::string_view name,
   const auto number = shard::shard_of(name, node.options.actors.shards);
   device_values_query query;
   query.keys.push_back(devices::row_key(devices::row_kind::device, name));
+  query_options options;
+  if (node.options.access)
+    options.timeout = node.options.access->authentication_timeout;
   ask_shard(
-    node, number, std::move(query), {},
+    node, number, std::move(query), options,
     [&node, number, tell = std::move(done)](const shard_answer_ptr& answer) {
       const auto* found = std::get_if<device_values>(answer.get());
       if (found != nullptr && found->values.size() == 1)

@@ -19,7 +19,8 @@ namespace troupe::actors {
 // ---- without waiting, on any thread, once the feature `devices` is active ---
 
 using device_lookup = base::result<std::optional<devices::device>>;
-/// Reads the current row. `done` is called on the shard's reactor.
+/// Reads the current row, and waits for a leader as long as a login may take.
+/// `done` is called on the shard's reactor.
 void find_device(shared_state& node, std::string_view name,
                  std::function<void(device_lookup)> done);
 /// Proposes a change whose reply nobody needs. Changes from one thread keep

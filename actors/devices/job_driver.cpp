@@ -69,17 +69,21 @@ void job_driver::update_alarms() {
   auto outdated = std::exchange(alarms_, {});
   for (const auto& entry : jobs_) {
     const auto& subject = entry.second.job;
-    if (!subject.has_alarm)
-      continue;
-    const auto name = "job_aborted:" + subject.id;
-    alarms_.insert(name);
-    if (outdated.erase(name) == 0)
-      node_.alarms.raise(
-        name,
-        "the job " + subject.id + " was aborted, because " + subject.reason
-          + "; inspect them with troupe ctl job executions, and cancel or "
-            "delete the job to clear this alarm",
-        {{"job", subject.id}, {"reason", subject.reason}}, now_ms);
+    const auto raise = [&](const std::string& name, const std::string& text) {
+      alarms_.insert(name);
+      if (outdated.erase(name) == 0)
+        node_.alarms.raise(name, "the job " + subject.id + text,
+                           {{"job", subject.id}, {"reason", subject.reason}},
+                           now_ms);
+    };
+    if (subject.has_alarm)
+      raise("job_aborted:" + subject.id,
+            " was aborted, because " + subject.reason
+              + "; inspect them with troupe ctl job executions, and cancel or "
+                "delete the job to clear this alarm");
+    else if (subject.state == devices::job_state::running
+             && !subject.reason.empty())
+      raise("job_waiting:" + subject.id, " waits, because " + subject.reason);
   }
   for (const auto& name : outdated)
     node_.alarms.clear(name, now_ms);

@@ -30,17 +30,19 @@ private:
   std::chrono::nanoseconds used_{0};
 };
 
-bool conforms_to_schema(const rules::sql::schema& schema,
-                        std::string_view json) try {
+std::optional<std::string> find_violation(const rules::sql::schema& schema,
+                                          std::string_view json) try {
   counted_context context;
   rules::sql::budget limits{context};
   rules::sql::arena memory;
   schema.decode(json, {}, {memory, limits});
-  return true;
+  return std::nullopt;
 } catch (const std::bad_alloc&) {
   throw; // Other replicas may have the memory.
-} catch (const std::exception&) {
-  return false;
+} catch (const rules::sql::bound_reached&) {
+  return "the check takes too many steps; simplify the schema's patterns";
+} catch (const std::exception& failure) {
+  return failure.what();
 }
 
 std::optional<rules::sinks::definition>
@@ -135,10 +137,10 @@ base::result<void> kind_follower::sync_changed(actors::shared_state& node) {
 
 devices::schema_check compile_shadow_schema(const std::string& source) try {
   return [schema = rules::sql::compile_schema("json", source)](
-           std::string_view json) { return conforms_to_schema(*schema, json); };
+           std::string_view json) { return find_violation(*schema, json); };
 } catch (const std::invalid_argument&) {
   // The schema registry has compiled it before. If that changes, fail closed.
-  return [](std::string_view) { return false; };
+  return [](std::string_view) { return "the schema cannot be compiled"; };
 }
 
 } // namespace troupe::server

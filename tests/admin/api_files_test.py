@@ -156,7 +156,7 @@ class OneNode(unittest.TestCase):
 
     def test_bad_uploads_are_refused_and_leave_no_file(self) -> None:
         for target, body, words in (
-                (".hidden", b"x", "1 to 128 letters"), ("a%20b", b"x", "1 to 128 letters"),
+                (".hidden", b"x", "128 ASCII letters"), ("a%20b", b"x", "128 ASCII letters"),
                 ("bad", b"", "is empty"), ("bad?sha256=" + "z" * 64, b"x", "hexadecimal"),
                 ("bad?sha256=" + "0" * 64, IMAGE, hashlib.sha256(IMAGE).hexdigest())):
             self.assertIn(words, self.api.put(f"/files/{target}", body, 400)["message"])

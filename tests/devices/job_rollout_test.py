@@ -264,8 +264,10 @@ class Timing(Jobs):
         device.accepted("jobs/fw/update", {"status": "FAILED"})
         self.assertIn("advance_percent", eventually(lambda: self.api.get("/jobs/fw")["reason"]))
         self.wait_for(status="running", stage=1, total=1)
+        eventually(lambda: "job_waiting:fw" in self.alarms())
         self.api.put("/jobs/fw", {"advance_percent": 0})
         self.wait_for(stage=2, queued=1, reason=None)
+        eventually(lambda: "job_waiting:fw" not in self.alarms())
 
     def test_the_rate_holds_and_a_restart_queues_nothing_twice(self) -> None:
         secret = self.registry.device("atm-0")

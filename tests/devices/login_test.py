@@ -385,6 +385,21 @@ class InACluster(unittest.TestCase):
                     check_time_limit(began, 1)
                 apis[number].get(f"/clients/{name}", 404)
 
+    def test_logins_wait_for_a_slow_election(self) -> None:
+        cluster = self.enterContext(Cluster(
+            "shards.count=1", "allow_anonymous=true", "cluster.election_timeout=6s",
+            "cluster.node_timeout=1m", "auth.timeout=1m", TOLERATE_SLOW_DISKS, http=True))
+        leader = cluster.node(cluster.leaders()[0])
+        node = cluster.running_member(but=leader)
+        registry = Registry(self.enterContext(Api(node, administrator(node))))
+        registry.device("atm-1")
+        leader.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(leader.kill)
+        with concurrent.futures.ThreadPoolExecutor() as pool, Client(node.mqtt_port) as ordinary:
+            login = pool.submit(ordinary.connect, "not-a-device")
+            self.enterContext(registry.connect(node.mqtt_port, "atm-1"))
+            login.result()
+
 
 if __name__ == "__main__":
     unittest.main()

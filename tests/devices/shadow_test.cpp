@@ -279,8 +279,11 @@ BOOST_FIXTURE_TEST_CASE(the_size_limit_applies_to_the_merged_state,
 BOOST_FIXTURE_TEST_CASE(a_schema_checks_the_merged_section_that_has_changed,
                         stored_shadow) {
   merge(R"({"desired":{"old":1},"reported":{"model":"x"}})");
-  const devices::schema_check needs_model = [](std::string_view json) {
-    return json.find("model") != std::string_view::npos;
+  const devices::schema_check needs_model =
+    [](std::string_view json) -> std::optional<std::string> {
+    if (json.find("model") != std::string_view::npos)
+      return std::nullopt;
+    return "data.model is missing";
   };
   request.desired_schema = request.reported_schema = &needs_model;
   merge(R"({"reported":{"cash":1}})");
@@ -288,6 +291,9 @@ BOOST_FIXTURE_TEST_CASE(a_schema_checks_the_merged_section_that_has_changed,
        {R"({"reported":{"model":null}})", R"({"desired":{"new":1}})"})
     BOOST_TEST(refusal_of(R"({"state":)" + state + '}')
                == R"(400 "State contains an invalid node")");
+  BOOST_TEST(member(answer_kind::rejected, "detail")
+             == R"("after the update, desired would not match the schema of )"
+                R"(the device's kind: data.model is missing")");
   BOOST_TEST(merge(R"({"desired":null,"reported":null})") == "{}");
 }
 

@@ -147,9 +147,10 @@ class Shadows(unittest.TestCase):
         box = self.connect("box")
         box.accepted("shadow/update", reported(model="x"))
         box.accepted("shadow/update", reported(cash=5))
-        for wrong in (reported(cash=-1), reported(model=None)):
-            self.assertEqual("State contains an invalid node",
-                             box.rejected("shadow/update", wrong)["message"])
+        for wrong, field in ((reported(cash=-1), "cash"), (reported(model=None), "model")):
+            refusal = box.rejected("shadow/update", wrong)
+            self.assertEqual("State contains an invalid node", refusal["message"])
+            self.assertIn(f"data.{field}", refusal["detail"])
             self.api.post("/devices/box/shadow", wrong, 400)
         self.assertEqual(3, box.accepted("shadow/update", desired(cash="any"))["version"])
 

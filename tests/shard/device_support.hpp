@@ -17,8 +17,10 @@ inline shard::shard_options device_shard_options(bool in_cluster = false) {
   options.times = test_times;
   // A text conforms to a schema unless it contains the schema.
   options.compile_schema = [](const std::string& source) {
-    return [source](std::string_view json) {
-      return json.find(source) == std::string_view::npos;
+    return [source](std::string_view json) -> std::optional<std::string> {
+      if (json.find(source) == std::string_view::npos)
+        return std::nullopt;
+      return "it contains " + source;
     };
   };
   return options;

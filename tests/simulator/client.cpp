@@ -135,10 +135,13 @@ void client::closed(std::string_view how) {
   }
 }
 
-void client::drop() {
-  for (const auto fd : ghosts_)
+void client::close_ghosts() {
+  for (const auto fd : std::exchange(ghosts_, {}))
     ::close(fd);
-  ghosts_.clear();
+}
+
+void client::drop() {
+  close_ghosts();
   if (!open())
     return;
   ::close(fd_);
@@ -159,6 +162,8 @@ void client::closed_by_node() {
   ::close(fd_);
   fd_ = -1;
   numbers.lost = true;
+  if (!connected_) // A refused CONNECT has taken nothing over.
+    close_ghosts();
   if (!said_goodbye_ && !seen_.may_close() && !overtaken_)
     violated("protocol", "the node closed the connection");
   if (overtaken_clean_ && session_ == belief::there) {

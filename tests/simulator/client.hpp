@@ -108,6 +108,7 @@ private:
   bool send_some(std::size_t most);
   bool read_all();
   bool watch_ghosts();
+  void close_ghosts();
   void take(const protocol::frame& in);
   void on_connack(const protocol::frame& in);
   void on_publish(const protocol::frame& in);

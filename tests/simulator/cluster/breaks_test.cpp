@@ -152,7 +152,7 @@ BOOST_AUTO_TEST_CASE(a_late_disconnect_that_undoes_a_connect_is_noticed) {
 }
 
 BOOST_AUTO_TEST_CASE(a_device_that_stays_online_on_a_dead_node_is_noticed) {
-  finds(rule::dead_nodes_have_no_devices, {"D4"}, 2, with_a_fleet);
+  finds(rule::dead_nodes_have_no_devices, {"D4"}, 1, with_a_fleet);
 }
 
 BOOST_AUTO_TEST_CASE(an_answer_that_misses_a_durable_subscription_is_noticed) {
