@@ -181,7 +181,7 @@ void history::will_came(std::size_t number) {
     violated("I7", "its client said goodbye: " + say(x));
   else if (x.resumed_in_time)
     violated("I7", "its client was back in time: " + say(x));
-  else if (!x.session_over && time < x.ended_at + x.delay)
+  else if (!x.session_over && time < x.ended_at + shortest(x.delay))
     violated("I7", "too soon: " + say(x));
   // A CONNECT that was not answered may be taken after a later one.
   else if (x.certain && x.connection < members[x.client].online_since)

@@ -106,7 +106,7 @@ void client::closed(std::string_view how) {
   // Whatever the node has by then may be what this CONNECT made, when the
   // session before had expired.
   if (!connected_ && session_ == belief::there
-      && seen_.time >= closed_at_ + expiry())
+      && seen_.time >= closed_at_ + seen_.shortest(expiry()))
     unsure_ = true;
   overtaken_ |= !connected_;
   overtaken_clean_ |= !connected_ && clean_start_;

@@ -65,7 +65,7 @@ void client::on_connack(const protocol::frame& in) {
            && seen_.time > *noticed_ + expiry() + expiry_slack)
     violated("session", "Session Present is 1, but it has expired");
   else if (!present && !clean_start_ && session_ == belief::there
-           && seen_.time < closed_at_ + expiry())
+           && seen_.time < closed_at_ + seen_.shortest(expiry()))
     violated("session", "Session Present is 0, but it has not expired");
   if (!present && !clean_start_) {
     forget_session();

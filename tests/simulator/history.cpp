@@ -106,8 +106,8 @@ void history::connected(std::size_t who, bool session_present) {
     if (!session_present)
       w.session_over = true;
     // A CONNECT that was not answered may be taken after this one.
-    else if (w.certain && !w.session_over && time < w.ended_at + w.delay
-             && w.came == 0)
+    else if (w.certain && !w.session_over
+             && time < w.ended_at + shortest(w.delay) && w.came == 0)
       w.resumed_in_time = true;
   }
 }

@@ -3,6 +3,7 @@
 
 #include "protocol/types.hpp"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdint>
@@ -131,6 +132,14 @@ public:
   /// Of a cluster: it may close those of clients that it cannot serve.
   bool is_member = false;
   bool may_close() const noexcept { return node_stops || is_member; }
+  /// How soon an interval may be over. The clock of a member runs up to 0.1 %
+  /// fast, and a shard's time is rounded when it passes between nodes.
+  milliseconds shortest(milliseconds interval) const noexcept {
+    if (!is_member)
+      return interval;
+    return std::max(milliseconds{0},
+                    interval - interval / 1'000 - milliseconds{2});
+  }
 
   // ---- what happens --------------------------------------------------------
   std::size_t add_member(std::string name, bool durable);
