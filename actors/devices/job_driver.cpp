@@ -7,6 +7,8 @@
 #include "devices/catalog.hpp"
 #include "devices/row_keys.hpp"
 
+#include <algorithm>
+
 namespace troupe::actors {
 
 namespace {
@@ -29,11 +31,15 @@ bool job_driver::step(bool leads) {
     orphan_.rollout.reset();
     return false;
   }
+  const auto open_jobs = static_cast<std::size_t>(
+    std::count_if(jobs_.begin(), jobs_.end(), [](const auto& entry) {
+      return !entry.second.job.final_counts;
+    }));
   bool has_more = false;
   for (auto& entry : jobs_) {
     if (node_.no_more_questions.load())
       return false;
-    has_more = lead(entry.second) || has_more;
+    has_more = lead(entry.second, open_jobs) || has_more;
   }
   if (node_.options.world.now() >= next_search_)
     find_orphaned_plans();
@@ -41,7 +47,7 @@ bool job_driver::step(bool leads) {
   // again.
   if (orphan_.rollout
       && (node_.records.find(devices::job_record_key(orphan_.job.id))
-          || !orphan_.rollout->step(orphan_.job)))
+          || !orphan_.rollout->step(orphan_.job, open_jobs)))
     orphan_.rollout.reset();
   return has_more || orphan_.rollout != nullptr;
 }
@@ -89,7 +95,7 @@ void job_driver::update_alarms() {
     node_.alarms.clear(name, now_ms);
 }
 
-bool job_driver::lead(known_job& known) {
+bool job_driver::lead(known_job& known, std::size_t open_jobs) {
   const auto& subject = known.job;
   const auto store_with = [&](const auto& edit) {
     auto next = subject;
@@ -117,7 +123,7 @@ bool job_driver::lead(known_job& known) {
       return true;
   if (!known.rollout)
     known.rollout = std::make_unique<job_rollout>(node_);
-  return known.rollout->step(subject);
+  return known.rollout->step(subject, open_jobs);
 }
 
 void job_driver::find_orphaned_plans() {

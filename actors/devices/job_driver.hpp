@@ -35,7 +35,7 @@ private:
 
   void follow_records();
   void update_alarms();
-  bool lead(known_job& known);
+  bool lead(known_job& known, std::size_t open_jobs);
   /// Finds the plans that a late command has left behind after a deletion.
   void find_orphaned_plans();
 

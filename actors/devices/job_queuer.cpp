@@ -31,7 +31,8 @@ void job_queuer::queue(const devices::job& subject,
     const auto& selection =
       selections.try_emplace(cursor.stage, subject, cursor.stage, subtree_of)
         .first->second;
-    auto found = read_candidates(subject, shard, cursor, selection);
+    auto found =
+      read_candidates(subject, shard, cursor, selection, step.batch_size);
     if (!step.check(found))
       continue;
     // The cursor stays before a page until all its candidates are queued.
@@ -65,10 +66,11 @@ void job_queuer::queue(const devices::job& subject,
 base::result<job_queuer::candidates>
 job_queuer::read_candidates(const devices::job& subject, std::uint16_t shard,
                             const devices::job_cursor& cursor,
-                            const devices::stage_selection& selection) const {
+                            const devices::stage_selection& selection,
+                            std::size_t limit) const {
   auto found = cursor.listed < subject.target.names.size()
-                 ? read_listed(subject, shard, cursor, selection)
-                 : read_indexed(subject, shard, cursor, selection);
+                 ? read_listed(subject, shard, cursor, selection, limit)
+                 : read_indexed(shard, cursor, selection, limit);
   if (!found || found->names.empty())
     return found;
   // The shard would skip these devices too, but they must not use up the rate.
@@ -85,13 +87,13 @@ job_queuer::read_candidates(const devices::job& subject, std::uint16_t shard,
 base::result<job_queuer::candidates>
 job_queuer::read_listed(const devices::job& subject, std::uint16_t shard,
                         const devices::job_cursor& cursor,
-                        const devices::stage_selection& selection) const {
+                        const devices::stage_selection& selection,
+                        std::size_t limit) const {
   const auto& listed = subject.target.names;
   candidates found{.next = cursor};
   auto& position = found.next.listed;
   std::vector<std::string> names;
-  for (; position < listed.size() && names.size() < job_batch_size(subject);
-       ++position)
+  for (; position < listed.size() && names.size() < limit; ++position)
     if (store_.shard_of(listed[position]) == shard)
       names.push_back(listed[position]);
   if (position == listed.size() && selection.prefixes().empty())
@@ -108,15 +110,15 @@ job_queuer::read_listed(const devices::job& subject, std::uint16_t shard,
 }
 
 base::result<job_queuer::candidates>
-job_queuer::read_indexed(const devices::job& subject, std::uint16_t shard,
-                         const devices::job_cursor& cursor,
-                         const devices::stage_selection& selection) const {
+job_queuer::read_indexed(std::uint16_t shard, const devices::job_cursor& cursor,
+                         const devices::stage_selection& selection,
+                         std::size_t limit) const {
   candidates found{.next = cursor.next_stage()};
   if (selection.prefixes().empty())
     return found;
   const auto page = store_.scan_devices({.prefixes = selection.prefixes(),
                                          .after = cursor.after,
-                                         .limit = job_batch_size(subject),
+                                         .limit = limit,
                                          .shard = shard});
   if (!page)
     return page.error();

@@ -31,15 +31,17 @@ private:
   base::result<candidates>
   read_candidates(const devices::job& subject, std::uint16_t shard,
                   const devices::job_cursor& cursor,
-                  const devices::stage_selection& selection) const;
+                  const devices::stage_selection& selection,
+                  std::size_t limit) const;
   base::result<candidates>
   read_listed(const devices::job& subject, std::uint16_t shard,
               const devices::job_cursor& cursor,
-              const devices::stage_selection& selection) const;
+              const devices::stage_selection& selection,
+              std::size_t limit) const;
   base::result<candidates>
-  read_indexed(const devices::job& subject, std::uint16_t shard,
-               const devices::job_cursor& cursor,
-               const devices::stage_selection& selection) const;
+  read_indexed(std::uint16_t shard, const devices::job_cursor& cursor,
+               const devices::stage_selection& selection,
+               std::size_t limit) const;
   /// The number of executions that the rate allows now.
   std::size_t allowance(const devices::job& subject);
 

@@ -21,13 +21,13 @@ job_rollout::job_rollout(shared_state& node)
     queuer_(node, store_),
     sweep_(store_) {}
 
-bool job_rollout::step(const devices::job& subject) {
+bool job_rollout::step(const devices::job& subject, std::size_t open_jobs) {
   const auto now = node_.options.world.now();
   if (std::exchange(revision_, subject.revision) != subject.revision)
     sweep_.restart();
   else if (now < idle_until_)
     return false;
-  job_step result;
+  job_step result{.batch_size = job_batch_size(subject, open_jobs)};
   if (subject.is_deleted)
     erase(subject, result);
   else

@@ -21,8 +21,9 @@ public:
   /// Does nothing if the job has not changed since a recent step that left
   /// nothing to do.
   /// @param subject  has the revision 0 if it is deleted and has no record.
+  /// @param open_jobs  see `job_batch_size`.
   /// @returns true if it should be called again at once.
-  bool step(const devices::job& subject);
+  bool step(const devices::job& subject, std::size_t open_jobs);
 
 private:
   void run(const devices::job& subject, job_step& result);

@@ -41,7 +41,7 @@ void job_sweep::advance(const devices::job& subject,
     auto page =
       store_.scan_names({.prefixes = swept_prefixes(subject.id, action),
                          .after = positions_[shard].after,
-                         .limit = job_batch_size(subject),
+                         .limit = step.batch_size,
                          .shard = shard});
     if (!step.check(page))
       continue;

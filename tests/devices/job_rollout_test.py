@@ -5,6 +5,7 @@ import json
 import signal
 import time
 import unittest
+from collections.abc import Callable
 from typing import Any
 
 from tests.support.api import Api, administrator
@@ -300,6 +301,31 @@ class Timing(Jobs):
         again = {"id": "fw", "target": {"devices": ["atm-1"]}, "document": {}}
         eventually(lambda: self.api.ask("POST", "/jobs", again)[0] == 201)
         self.wait_for(total=1, queued=1)
+
+
+@long_tier
+class ManyJobs(Jobs):
+    def test_many_open_jobs_make_the_commands_smaller(self) -> None:
+        """A command reads all open executions of its devices, and occupies a reactor meanwhile."""
+        self.registry.device("away", kind="screen")
+        self.registry.kind("atm")
+        sheet = "name,kind\n" + "".join(f"atm-{i},atm\n" for i in range(3_200))
+        self.api.post("/devices/import", sheet.encode())
+        for number in range(63):
+            self.create(f"old-{number}", target={"kind": "screen"})
+        for number in range(63):
+            self.wait_for(f"old-{number}", queued=1)
+
+        def commands_for(action: Callable[[], object], **counts: int) -> int:
+            before = self.broker.metric("troupe_shard_commands")
+            action()
+            self.wait_for(**counts)
+            return self.broker.metric("troupe_shard_commands") - before
+
+        # With 64 open jobs, a command has at most 32 devices.
+        self.assertGreaterEqual(commands_for(self.create, queued=3_200), 100)
+        self.assertGreaterEqual(
+            commands_for(lambda: self.api.post("/jobs/fw/cancel"), canceled=3_200), 100)
 
 
 @long_tier
