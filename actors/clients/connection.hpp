@@ -222,6 +222,9 @@ private:
   bool carry_out(const login::registry_inquiry& x);
   void registry_answered(const login::registry_inquiry& asked,
                          const auth::authentication_answer& said);
+  /// Disconnects an ordinary client whose name was registered during its login.
+  /// Once its claim is committed, the shard does that for later registrations.
+  void check_still_unregistered();
   /// Takes over the current ACL rules of a device's kind.
   /// @returns whether they have changed.
   bool follow_device_kind();

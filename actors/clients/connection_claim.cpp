@@ -50,6 +50,7 @@ void connection::claim_lost() {
 void connection::report_start(bool session_present) {
   here().shared().news.connected(here(), *this, session_present);
   report_presence(true, {});
+  check_still_unregistered();
 }
 
 void connection::report_presence(bool online, std::string_view reason) {

@@ -2,6 +2,8 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/devices/device_hub.hpp"
+#include "actors/devices/device_store.hpp"
+#include "devices/topics.hpp"
 
 namespace troupe::actors {
 
@@ -34,6 +36,31 @@ void connection::registry_answered(const login::registry_inquiry& asked,
     arm_timer();
     take_what_waited();
   }
+}
+
+void connection::check_still_unregistered() {
+  if (!here().shared().has_devices.load(std::memory_order_relaxed)
+      || account().device_login != 0 || !scope_.options().authentication
+      || !devices::is_device_name(identity().client_id))
+    return;
+  static constexpr kick registry_silent{
+    protocol::reason_code::server_busy, false,
+    "the device registry did not answer; try again later"};
+  find_device(here().shared(), identity().client_id,
+              [on = &here(), self = self_,
+               tenant = account().tenant](const device_lookup& found) {
+                if (found && (!*found || (*found)->settings.tenant != tenant))
+                  return;
+                on->post([on, self, has_failed = !found] {
+                  auto* to = on->clients().connection_of(self);
+                  if (to == nullptr || to->fd_ < 0)
+                    return;
+                  to->ended_by_failure_ = has_failed;
+                  to->guarded([&] {
+                    to->handle(has_failed ? registry_silent : device_revoked);
+                  });
+                });
+              });
 }
 
 bool connection::follow_device_kind() {

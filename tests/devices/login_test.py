@@ -6,6 +6,7 @@ import concurrent.futures
 import contextlib
 import hashlib
 import hmac
+import json
 import os
 import pathlib
 import signal
@@ -15,6 +16,7 @@ import time
 import unittest
 from typing import Any
 
+from tests.support.access_service import AccessService
 from tests.support.api import Api, administrator
 from tests.support.authority import Authority
 from tests.support.broker import Broker
@@ -252,6 +254,43 @@ class WithUsers(Case):
         self.api.delete(f"{USERS}/app")  # All clients are checked again.
         self.api.put("/devices/atm-1", {"attributes": {"a": "b"}})
         device.ping()
+
+
+class SlowBackEnd(unittest.TestCase):
+    def check_a_registration_during_a_login(self, node: Any) -> None:
+        api = self.enterContext(Api(node, administrator(node)))
+        wait_until(lambda: api.ask("GET", "/device_kinds")[0] == 200)
+        registry = Registry(api)
+
+        class RegisteringService(AccessService):
+            def answer(self, request: Any) -> Any:
+                name = json.loads(request.body)["username"]
+                if name != "app":
+                    registry.device(name)
+                return 200, '{"result": "allow"}'
+
+        service = self.enterContext(RegisteringService())
+        api.post("/authentication", {**service.authenticator(), "request_timeout": "30s"})
+        # The first of these logins begins before there is a kind.
+        for name, expiry in (("atm-1", 0), ("atm-2", 0), ("atm-3", 3_600)):
+            with Client(node.port) as client:
+                client.connect(name, user=name, password="any", expiry=expiry)
+                self.assertEqual(NOT_AUTHORIZED, disconnect_reason(client))
+        with Client(node.port) as client:
+            client.connect("app", user="app", password="any")
+            api.get("/devices/app", 404)  # This lookup follows that of the login.
+            client.ping()
+
+    def test_a_client_whose_name_is_registered_during_its_login_does_not_stay(self) -> None:
+        self.check_a_registration_during_a_login(
+            self.enterContext(Broker("shards.count=2", "auth.timeout=1m", http=True)))
+
+    @long_tier
+    @unittest.skipUnless(os.environ.get("TROUPE_TEST_RAFT", "1") == "1", "the build has no cluster")
+    def test_a_client_of_a_cluster_does_not_stay_either(self) -> None:
+        cluster = self.enterContext(Cluster("shards.count=2", "auth.timeout=1m",
+                                            TOLERATE_SLOW_DISKS, TOLERATE_STALLS, http=True))
+        self.check_a_registration_during_a_login(cluster.nodes[1])
 
 
 class Certificates(Case):
