@@ -21,7 +21,8 @@ constexpr std::string_view introduction =
   "neighbouring type is converted: \"1\" to a number, \"true\" to a boolean, "
   "and a number or a boolean to a string. A field that is null counts as "
   "missing. An unknown field in a body is refused. An unknown query parameter "
-  "is ignored, except by a DELETE of a whole collection or one that takes "
+  "is ignored, except by the routes of devices, jobs and files, and by a "
+  "DELETE of a whole collection or one that takes "
   "filters. Every list in a request has a limit, and a longer list is refused "
   "with status 400. The request line and the headers together may have 8 KiB.";
 

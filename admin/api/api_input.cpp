@@ -276,8 +276,13 @@ std::string check_text(std::string_view x, const api_field& as) {
            : std::string{as.name} + " has to have" + in_range(as, " bytes");
 }
 
-/// A misspelt filter must not turn into a request to delete everything.
+/// A misspelt filter must not turn into a request to delete everything, nor a
+/// misspelt `dry_run` into an import. Other routes tolerate the parameters that
+/// programs for EMQX send.
 bool refuses_unknown_parameters(const api_call& call) {
+  for (const std::string_view prefix : {"/device", "/jobs", "/files"})
+    if (call.path.starts_with(prefix))
+      return true;
   return call.method == api_method::del
          && (call.path.find('{') == std::string_view::npos
              || std::any_of(

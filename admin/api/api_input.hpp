@@ -10,8 +10,8 @@
 namespace troupe::admin {
 
 /// Fills `into.parameters` from the places of the path and the query.
-/// Unknown parameters are ignored, except by a DELETE of a whole collection
-/// or one that takes filters.
+/// Unknown parameters are ignored, except by the routes of device management,
+/// and by a DELETE of a whole collection or one that takes filters.
 /// @param query  without `?`
 /// @returns what is wrong and what was expected, or nothing.
 std::string read_parameters(const api_router::found& of, std::string_view query,

@@ -163,6 +163,14 @@ class Import(Inventory):
         self.load(western, "encoding=windows-1252")
         self.assertEqual("Zürich", self.registry.show("atm-1")["group"])
 
+    def test_a_misspelt_parameter_is_refused_and_imports_nothing(self) -> None:
+        self.start_broker()
+        refusal = self.api.post("/devices/import?dry-run=true", fleet(3).encode(), 400)
+        self.assertIn("no parameter dry-run; there are: dry_run", refusal["message"])
+        self.assertEqual([], self.names())
+        for path in ("/devices", "/device_counts", "/jobs", "/files"):
+            self.assertIn("no parameter state", self.api.get(f"{path}?state=x", 400)["message"])
+
     def test_the_widest_file_is_imported_in_several_batches(self) -> None:
         self.start_broker()
         self.assertEqual({"created": 300}, outcomes_of(self.load(wide(500, 300))))

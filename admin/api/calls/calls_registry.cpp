@@ -126,6 +126,8 @@ constexpr api_field change_fields[] = {
 constexpr api_field change_body = object(change_fields);
 
 constexpr api_field named[] = {name_field};
+constexpr api_field list_parameters[] = {name_field, page_parameter,
+                                         limit_parameter};
 constexpr api_field deletion_parameters[] = {name_field,
                                              registry_input::version_field};
 constexpr api_field credential_parameters[] = {
@@ -202,7 +204,7 @@ constexpr api_call calls[] = {
    .summary = "List the credentials of a device",
    .access = api_access::read,
    .answer = &list_credentials,
-   .parameters = named,
+   .parameters = list_parameters,
    .outcomes = credentials_listed,
    .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
