@@ -83,6 +83,10 @@ std::string path_of_cell(std::string_view cell) {
   return path;
 }
 
+bool has_line_break(std::string_view cell) {
+  return cell.find_first_of("\r\n") != cell.npos;
+}
+
 /// Whether a cell has swallowed the following ones, through a wrong separator
 /// or a stray quote. They may have a secret, so no message may quote the cell.
 bool has_swallowed_cells(table_column column, std::string_view cell,
@@ -99,6 +103,8 @@ bool has_swallowed_cells(table_column column, std::string_view cell,
     return has_control || has_separator;
   case table_column::group: // Its name may have a comma or a semicolon.
     return has_control || (has_separator && is_row_short);
+  case table_column::secret:
+    return has_line_break(cell);
   default:
     return false;
   }
@@ -304,6 +310,7 @@ std::optional<table_row> device_table::next() {
     const auto& title = i < headings_.size() ? headings_[i] : untitled;
     const auto& cell = (*record->cells)[i];
     auto problem = take_cell(title, cell, row);
+    row.spans_lines = row.spans_lines || has_line_break(cell.text);
     if (has_swallowed_cells(title.column, without_blanks(cell.text),
                             !cell.quoted
                               && record->cells->size() < headings_.size()))

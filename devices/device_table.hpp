@@ -30,6 +30,7 @@ struct table_row {
   std::optional<std::string> gateway{}; ///< empty: it is removed
   /// An empty value removes its attribute.
   std::vector<std::pair<std::string, std::string>> attributes{};
+  bool spans_lines = false; ///< A cell of any column has a line break.
 
   /// Changes what needs no lookup: all but the group and the credentials.
   void apply_to(device_settings& settings) const;

@@ -49,13 +49,6 @@ std::string reportable_name(std::string_view cell) {
   return std::string{cell.substr(0, size)};
 }
 
-bool spans_lines(const devices::table_row& row) {
-  return std::any_of(
-    row.attributes.begin(), row.attributes.end(), [](const auto& attribute) {
-      return attribute.second.find_first_of("\r\n") != std::string::npos;
-    });
-}
-
 /// Returns a warning if the row adds an attribute that the device has in
 /// another letter case, and otherwise nothing.
 std::string similar_attribute_warning(const devices::table_row& row,
@@ -130,9 +123,9 @@ base::result<void> device_importer::index_names() {
                           + " rows; split it");
     lines_.emplace_back(protocol::hash64(row->name), row->line);
     // A stray quote turns the following devices into the text of one cell.
-    if (spans_lines(*row) && !std::exchange(has_warned, true))
+    if (row->spans_lines && !std::exchange(has_warned, true))
       recent_.warnings.push_back(
-        "An attribute in line " + std::to_string(row->line)
+        "A cell in line " + std::to_string(row->line)
         + " has several lines. If that is not intended, check its quotes.");
   }
   std::sort(lines_.begin(), lines_.end());

@@ -28,13 +28,21 @@ base::result<void> set_imported_secret(credential_list& credentials,
   const auto type = kind.signed_login && !devices::is_password_hash(secret)
                       ? devices::credential_type::signing_secret
                       : devices::credential_type::secret;
-  if (std::any_of(credentials.begin(), credentials.end(), [&](const auto& one) {
-        return one.type == type && devices::is_credential_of(one, secret);
-      }))
-    return {};
+  auto same = credentials.end();
+  for (auto at = credentials.begin(); at != credentials.end(); ++at) {
+    if (!devices::is_credential_of(*at, secret))
+      continue;
+    if (at->type == type)
+      return {};
+    same = at;
+  }
   auto made = actors::make_secret_credential(kind, secret, base::wall_ms());
   if (!made)
     return made.error();
+  if (same != credentials.end()) { // The kind's `signed_login` has changed.
+    *same = std::move(*made);
+    return {};
+  }
   std::erase_if(credentials, [](const devices::credential& one) {
     return !is_certificate_credential(one);
   });

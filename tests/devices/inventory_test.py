@@ -171,6 +171,25 @@ class Import(Inventory):
         for path in ("/devices", "/device_counts", "/jobs", "/files"):
             self.assertIn("no parameter state", self.api.get(f"{path}?state=x", 400)["message"])
 
+    def test_a_row_that_stray_quotes_swallow_is_reported_in_any_column(self) -> None:
+        self.start_broker()
+        rows = '\na,atm,"\nb,atm,"\n'
+        for column in ("attr.note", "note", "status"):
+            report = self.load(f"name,kind,{column}{rows}", "dry_run=true")
+            self.assertIn("line 2 has several lines", " ".join(report["warnings"]))
+        self.assertEqual({"failed": 1}, outcomes_of(self.load(f"name,kind,secret{rows}")))
+
+    def test_an_import_that_converts_a_secret_keeps_the_second_secret(self) -> None:
+        self.start_broker()
+        file = "name,kind,secret\natm-1,atm,first\n"
+        self.load(file)
+        self.api.post("/devices/atm-1/credentials", {"secret": "second"}, 201)
+        self.api.put("/device_kinds/atm", {"signed_login": True})
+        self.assertEqual({"updated": 1}, outcomes_of(self.load(file)))
+        self.assertEqual(["signed", "secret"],
+                         [x["type"] for x in self.registry.show("atm-1")["credentials"]])
+        self.log_in("atm-1", "second")
+
     def test_the_widest_file_is_imported_in_several_batches(self) -> None:
         self.start_broker()
         self.assertEqual({"created": 300}, outcomes_of(self.load(wide(500, 300))))
