@@ -157,8 +157,15 @@ base::result<void> group_tree::check_move(const device_group& moved) const {
     return base::error{base::error_kind::invalid,
                        "a group cannot be moved to another tenant; create a "
                        "group there, and move the devices"};
-  if (const auto* other = find_child(moved.parent, moved.name);
-      other != nullptr && other->id != moved.id)
+  if (above.empty() && !moved.parent.empty())
+    return base::error{
+      base::error_kind::conflict,
+      "the parent of the group has been deleted; name another parent"};
+  // The group itself may be in that place already, beside another one.
+  const auto siblings = children(moved.parent);
+  if (std::any_of(siblings.begin(), siblings.end(), [&](const auto* other) {
+        return other->name == moved.name && other->id != moved.id;
+      }))
     return base::error{base::error_kind::conflict,
                        "the group " + quoted_value(path) + " exists already"};
   const auto old_level = lineage(moved.id).size();

@@ -63,6 +63,28 @@ base::result<void> check_unused(actors::shared_state& node,
   return {};
 }
 
+base::result<void> check_move(const actors::shared_state& node,
+                              const device_group& moved) {
+  return node.devices->catalog.read_groups(
+    [&](const devices::group_tree& tree) { return tree.check_move(moved); });
+}
+
+/// Undoes a committed move if a concurrent change of another group has made it
+/// invalid, for example by closing a cycle.
+base::result<void> confirm_move(actors::shared_state& node,
+                                const device_group& before) {
+  const auto moved = current(node, before.id, {}, std::nullopt);
+  if (!moved)
+    return moved.error();
+  if (check_move(node, *moved))
+    return {};
+  const auto restored = replace_record(node, devices::group_key(before.id),
+                                       to_record(before), moved->version);
+  return restored ? conflict("another request has changed the tree of groups "
+                             "at the same time; try again")
+                  : restored.error();
+}
+
 /// Deletes the tenant's devices among those that the keys name.
 base::result<void> delete_scanned(const actors::device_store& store,
                                   std::vector<std::string> prefixes,
@@ -140,6 +162,7 @@ change_device_group::run(const operation_context& context) const {
     auto changed = group_steps::current(node, group, tenant, version);
     if (!changed)
       return changed.error();
+    const auto before = *changed;
     changed->name = name.value_or(changed->name);
     if (parent)
       changed->parent.clear();
@@ -149,18 +172,18 @@ change_device_group::run(const operation_context& context) const {
         return above.error();
       changed->parent = above->id;
     }
-    if (const auto valid = node.devices->catalog.read_groups(
-          [&](const devices::group_tree& tree) {
-            return tree.check_move(*changed);
-          });
-        !valid)
+    if (const auto valid = group_steps::check_move(node, *changed); !valid)
       return valid.error();
     const auto stored = replace_record(node, devices::group_key(changed->id),
                                        to_record(*changed), changed->version);
     if (!stored)
       return stored.error();
-    if (*stored)
-      return show_device_group{changed->id}.run(context);
+    if (!*stored)
+      continue;
+    if (const auto confirmed = group_steps::confirm_move(node, before);
+        !confirmed)
+      return confirmed.error();
+    return show_device_group{changed->id}.run(context);
   }
 }
 

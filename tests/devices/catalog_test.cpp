@@ -120,6 +120,17 @@ BOOST_AUTO_TEST_CASE(a_move_keeps_the_depth_the_tenant_and_unique_names) {
   BOOST_TEST(fails_with(move("a/b", "1"), error_kind::conflict));
 }
 
+BOOST_AUTO_TEST_CASE(a_committed_move_is_invalid_after_a_conflicting_change) {
+  group_tree tree;
+  tree.put({"1", 1, "twin", "", ""});
+  tree.put({"2", 1, "twin", "", ""});
+  tree.put({"3", 1, "orphan", "9", ""});
+  tree.put({"4", 1, "cycle", "5", ""});
+  tree.put({"5", 1, "cycle", "4", ""});
+  for (const auto& entry : tree.all())
+    BOOST_TEST(!tree.check_move(entry.second), entry.second.name);
+}
+
 BOOST_AUTO_TEST_CASE(walks_end_in_a_cycle_that_two_nodes_have_made) {
   group_tree tree;
   tree.put({"1", 1, "a", "2", ""});

@@ -149,6 +149,20 @@ class Routes(Case):
             list(pool.map(change, range(9)))
         self.assertEqual(10, self.registry.show("raced-1")["version"])
 
+    def test_concurrent_changes_of_groups_leave_no_cycle_and_no_duplicate_name(self) -> None:
+        apis = [self.enterContext(Api(self.broker, self.key)) for _ in range(2)]
+        pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(2))
+        for number in range(40):
+            root = f"moves-{number}"
+            ids = [self.registry.group(f"{root}/{name}") for name in "ab"]
+            changes = [{"name": "c"} if number % 2 else {"parent": x} for x in reversed(ids)]
+            statuses = list(pool.map(
+                lambda api, group, change: api.ask("PUT", f"/device_groups/{group}", change)[0],
+                apis, ids, changes))
+            self.assertIn(max(statuses), (400, 409))
+            below = self.api.get(f"/device_counts?group={root}")["groups"]
+            self.assertEqual(2, len({x["path"] for x in below}), below)
+
     def test_an_import_leaves_no_device_in_a_kind_that_is_deleted_meanwhile(self) -> None:
         size = 100
         self.registry.kind("doomed")
