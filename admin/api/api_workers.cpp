@@ -24,6 +24,8 @@ void give_way() {
 worker_pool& api_workers::pool_for(const api_call& route) {
   if (route.path == "/sso/login/ldap")
     return directory_logins_;
+  if (route.path == "/devices/export")
+    return exports_;
   if (route.streams_body())
     return uploads_;
   const bool is_public = route.access == api_access::anybody;
@@ -54,8 +56,8 @@ base::result<void> api_workers::submit_download(std::function<void()> task) {
 }
 
 void api_workers::join() {
-  for (auto* pool : {&lookups_, &lists_, &changes_, &uploads_, &downloads_,
-                     &probes_, &logins_, &directory_logins_})
+  for (auto* pool : {&lookups_, &lists_, &exports_, &changes_, &uploads_,
+                     &downloads_, &probes_, &logins_, &directory_logins_})
     pool->join();
 }
 

@@ -24,6 +24,8 @@ private:
   worker_pool lookups_{64, 4'096};
   /// Lists and downloads. Few run at once, because they take memory and CPU.
   worker_pool lists_{4, 1'024};
+  /// An export of devices reads them all before it can write its header.
+  worker_pool exports_{2, 16};
   worker_pool changes_{16, 1'024};
   /// An upload keeps its thread for as long as its client sends, so none waits.
   worker_pool uploads_{16, 16};

@@ -2,6 +2,7 @@
 #include "admin/api/api_document.hpp"
 #include "admin/api/api_input.hpp"
 #include "admin/api/api_server.hpp"
+#include "admin/api/api_workers.hpp"
 #include "admin/api/caller_rate_limit.hpp"
 #include "admin/operations/api_keys.hpp"
 #include "config/sections.hpp"
@@ -10,6 +11,7 @@
 #include <boost/json.hpp>
 #include <boost/test/unit_test.hpp>
 
+#include <future>
 #include <set>
 
 BOOST_AUTO_TEST_SUITE(api_test)
@@ -437,6 +439,24 @@ BOOST_AUTO_TEST_CASE(no_call_is_of_the_scope_system_by_oversight) {
           (x.path.starts_with("/listeners") || x.path.starts_with("/configs")
            || x.path.starts_with("/mt/") || subject.name == "Dashboard users"),
           x.path);
+}
+
+BOOST_AUTO_TEST_CASE(slow_exports_of_devices_do_not_delay_a_list) {
+  const auto route = [](std::string_view path) {
+    return api_call{api_method::get, path, "", api_access::read, &quick};
+  };
+  std::promise<void> release;
+  std::promise<void> listed;
+  const auto released = release.get_future().share();
+  const auto list = listed.get_future();
+  api_workers workers;
+  for (int i = 0; i < 8; ++i)
+    BOOST_CHECK(workers.submit(route("/devices/export"),
+                               [released] { released.wait(); }));
+  BOOST_CHECK(workers.submit(route("/clients"), [&] { listed.set_value(); }));
+  BOOST_CHECK(list.wait_for(std::chrono::seconds{30})
+              == std::future_status::ready);
+  release.set_value();
 }
 
 BOOST_AUTO_TEST_CASE(refusals_are_counted_bounded_and_forgotten) {
