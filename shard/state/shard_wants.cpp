@@ -2,6 +2,7 @@
 
 #include "shard/state/retained_scan.hpp"
 #include "shard/state/shard_state_machine.hpp"
+#include "shard/state/timer_lookahead.hpp"
 
 namespace troupe::shard {
 
@@ -9,7 +10,8 @@ void shard_state_machine::want_time(time_point now, row_wants& to) {
   if ((to.timers = context_.timers.wanted(now)))
     return; // then again
   context_.timers.for_each_due(
-    now, [&](const timer_key& key, const message_ptr& message) {
+    now,
+    [&](const timer_key& key, const message_ptr& message) {
       switch (key.kind) {
       case timer_kind::delayed:
         publisher_.want(*message, to);
@@ -24,19 +26,11 @@ void shard_state_machine::want_time(time_point now, row_wants& to) {
         break;
       case timer_kind::missing:
       case timer_kind::execution:
+        devices_.want(key, to);
         break;
       }
-    });
-  if (!context_.has(base::features::devices))
-    return;
-  // A session's timer may remove its other two, so later ones join the batch.
-  context_.timers.for_each_due(
-    now,
-    [&](const timer_key& key, const message_ptr&) {
-      if (key.kind == timer_kind::missing || key.kind == timer_kind::execution)
-        devices_.want(key, to);
     },
-    3 * timer_window::batch);
+    timer_lookahead);
 }
 
 void shard_state_machine::want(const command& x, time_point now,

@@ -11,6 +11,6 @@ namespace troupe::shard {
 /// entry removes one for each owner of a page. With this many timers and their
 /// rows in memory, all replicas fire the same batch.
 inline constexpr std::size_t timer_lookahead =
-  3 * timer_window::batch + row_finds::owned_at_once;
+  3 * timer_window::batch + row_wants::owned_at_once;
 
 } // namespace troupe::shard

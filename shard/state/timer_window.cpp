@@ -1,5 +1,6 @@
 #include "shard/state/timer_window.hpp"
 
+#include "shard/state/timer_lookahead.hpp"
 #include "storage/keys.hpp"
 
 #include <algorithm>
@@ -64,7 +65,7 @@ std::optional<timer_key> timer_window::wanted(time_point now) const {
     return std::nullopt;
   std::size_t due = 0; // the window ends before `now`: all in it are
   for (auto at = rows_.begin(); at != rows_.end() && in_window(at->first); ++at)
-    if (++due == batch)
+    if (++due == timer_lookahead)
       return std::nullopt;
   return horizon_;
 }
