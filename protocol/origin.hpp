@@ -28,8 +28,8 @@ struct origin {
   std::string_view facts{};   ///< further columns, an object of JSON
   /// The publisher's attributes: each name and each value ends with U+0000.
   std::string_view attributes{};
-  /// Set if and only if a shard has published the message as an answer for the
-  /// device `client_id`. It is the device's tenant, or empty.
+  /// The tenant of the topic's device at that time. It is set in a shard's
+  /// answers, where it may be empty, and in what a tenant's client publishes.
   std::optional<std::string_view> device_tenant{};
   std::string_view device_gateway{};
 

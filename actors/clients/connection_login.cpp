@@ -242,7 +242,8 @@ void connection::claim_session(shard::time_point fresh_until) {
     !limits().session_owner_check || login_->account().device_login != 0;
   reserve_tenant_session(command);
   if (command.will && command.will->message->origin().empty())
-    command.will->message = with_origin(here(), *command.will->message, *this);
+    command.will->message = with_origin(here(), *command.will->message, *this,
+                                        login_->account().tenant);
   if (command.will && scope_.options().authorization
       && !login_->account().superuser
       && !login_->account().has_unstored_rights()) {

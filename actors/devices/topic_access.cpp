@@ -80,7 +80,13 @@ topic_right right_to_receive(const topic_user& user, std::string_view topic,
                              const protocol::origin& from, bool bypasses_mount,
                              const device_registration* found) {
   const auto parsed = devices::parse_topic(topic);
-  const bool is_answer = from.device_tenant && from.client_id == parsed.device;
+  // A stored message may be older than the name's present tenant.
+  if (from.device_tenant && !user.tenant.empty()
+      && user.tenant != *from.device_tenant)
+    return topic_right::denied;
+  const bool is_answer = parsed.kind == devices::topic_kind::answer
+                         && from.device_tenant
+                         && from.client_id == parsed.device;
   if (!is_answer && !user.is_device && !bypasses_mount)
     return topic_right::unchanged;
   // Wills, bridges and rules can publish on such a topic without a lookup.

@@ -1,7 +1,9 @@
 #include "actors/rules/origins.hpp"
 
 #include "actors/clients/client_link.hpp"
+#include "devices/topics.hpp"
 #include "protocol/hash.hpp"
+#include "protocol/topic.hpp"
 
 #include <cstring>
 #include <random>
@@ -56,15 +58,24 @@ protocol::origin of_client(reactor& on, const client_link& who) {
 
 } // namespace
 
-std::string origin_of(reactor& on, const client_link& who, bool dup) {
+std::string origin_of(reactor& on, const client_link& who, bool dup,
+                      std::string_view device_tenant) {
   auto made = of_client(on, who);
+  if (!device_tenant.empty())
+    made.device_tenant = device_tenant;
   made.dup = dup;
   return protocol::encode_origin(made);
 }
 
 message_ptr with_origin(reactor& on, const protocol::message& will,
-                        const client_link& who) {
+                        const client_link& who, std::string_view tenant) {
   auto made = of_client(on, who);
+  auto topic = will.topic();
+  if (const auto delayed = protocol::parse_delayed_topic(topic);
+      delayed && delayed.value())
+    topic = delayed.value()->topic;
+  if (!tenant.empty() && topic.starts_with(devices::things_prefix))
+    made.device_tenant = tenant;
   made.serial = 0; // nothing random in the log of a simulated node
   return protocol::with_origin(will, made);
 }

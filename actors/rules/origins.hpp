@@ -12,10 +12,14 @@ class reactor;
 struct shared_state;
 
 /// Of what a client publishes now. On its reactor.
-std::string origin_of(reactor& on, const client_link& who, bool dup);
+/// @param device_tenant  The client's tenant, if the topic is that of a device
+///                       and so lacks the tenant's prefix.
+std::string origin_of(reactor& on, const client_link& who, bool dup,
+                      std::string_view device_tenant = {});
 /// The Will of a client that logs in: a rule may be there when it is published.
 protocol::message_ptr with_origin(reactor& on, const protocol::message& will,
-                                  const client_link& who);
+                                  const client_link& who,
+                                  std::string_view tenant);
 
 // Any thread:
 

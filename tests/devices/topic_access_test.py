@@ -225,6 +225,29 @@ class WithAcl(WithRegistry):
         own.send(UNSUBSCRIBE << 4 | 2, b"\0\1\0" + string(thing_topic("north-1", "#")))
         self.assertEqual(0, own.expect(UNSUBACK)[-1])
 
+    def test_retained_messages_do_not_follow_a_name_to_another_tenant(self):
+        status, will, delayed = (thing_topic("sold", x) for x in ("status", "will", "delayed"))
+        office = self.application("office", user="ruled")
+        self.registry.device("sold", group="north/outlet")
+        office.subscribe(thing_topic("sold", "#"), 1)
+        with self.registry.connect(self.broker.port, "sold", subscribe=False,
+                                   will=Will(will, "{}", retain=True)) as device:
+            for topic in (status, f"$delayed/1/{delayed}"):
+                device.publish_acked(topic, b"{}", retain=True)
+        for suffix in ("status", "will", "delayed"):
+            office.next_on(suffix, thing="sold")
+        with self.registry.connect(self.broker.port, "sold") as device:
+            for suffix in ("status", "will", "delayed"):
+                device.next_on(suffix)
+
+        self.api.delete("/devices/sold")
+        self.registry.device("sold", group="south/outlet")
+        dropped = self.broker.metric(DROPPED)
+        with self.registry.connect(self.broker.port, "sold") as device:
+            wait_until(lambda: self.broker.metric(DROPPED) == dropped + 3)
+            device.subscribe("marker/sold")
+            self.assertEqual([], topics_before_marker(device))
+
 
 class RuleService(AccessService):
     """Allows the markers to all, and exactly one filter to the user `ruled`."""

@@ -34,6 +34,7 @@ class Will:
     payload: str
     qos: int = 0
     delay: int = 0  # seconds
+    retain: bool = False
 
 
 def variable(value: int) -> bytes:
@@ -98,7 +99,7 @@ def connect_packet(version: int, client_id: str | bytes, clean: bool = True, kee
     flags = 2 * clean | 0x80 * (user is not None) | 0x40 * (password is not None)
     payload = string(client_id)
     if will:
-        flags |= 4 | will.qos << 3
+        flags |= 4 | will.qos << 3 | will.retain << 5
         delay = struct.pack(">BI", WILL_DELAY, will.delay) if will.delay else b""
         payload += property_list(version, delay) + string(will.topic) + string(will.payload)
     payload += b"".join(string(x) for x in (user, password) if x is not None)
