@@ -289,10 +289,13 @@ std::vector<answer> time_out_execution(device_executions& executions,
 std::vector<answer> announce_execution(device_executions& executions,
                                        std::string_view job) {
   const auto* subject = find_execution_of(executions, job);
-  if (subject == nullptr || subject->status != execution_status::queued
-      || !may_start(executions, *subject))
+  if (subject == nullptr || subject->status != execution_status::queued)
     return {};
   const auto pending = pending_of(executions);
+  // A hidden execution makes room for the next one, if there is one.
+  if (!may_start(executions, *subject))
+    return pending.empty() ? std::vector<answer>{}
+                           : pending_snapshot{executions, job}.notifications();
   const job_messages writer{executions};
   std::vector<answer> messages;
   messages.push_back(writer.notify(pending));

@@ -50,7 +50,7 @@ std::vector<answer> cancel_execution(device_executions& executions,
 /// The `timeout_at_ms` of the job's execution has come.
 std::vector<answer> time_out_execution(device_executions& executions,
                                        std::string_view job);
-/// Repeats the notifications, because the job's execution may start now.
+/// Notifies the device that the job's execution may start now, or is hidden.
 std::vector<answer> announce_execution(device_executions& executions,
                                        std::string_view job);
 

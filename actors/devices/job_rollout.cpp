@@ -13,6 +13,8 @@ constexpr std::chrono::milliseconds job_idle_interval{500};
 /// A silent shard delays each step by this time.
 constexpr query_options job_queries{.timeout =
                                       std::chrono::milliseconds{2'000}};
+/// By this time after its end, a window has closed for all shards.
+constexpr std::int64_t shard_clock_lag_ms = 2'000;
 } // namespace
 
 job_rollout::job_rollout(shared_state& node)
@@ -85,14 +87,22 @@ void job_rollout::run(const devices::job& subject, job_step& result) {
         result.has_more = true;
   if (subject.has_ended())
     return cancel(subject, current, result);
-  if (!devices::is_rolling_out(subject, now_ms))
-    return;
-  // Queueing waits for the announcement, which would otherwise notify the new
-  // executions a second time.
-  if (subject.must_announce)
-    announce(subject, current, result);
-  else
+  const bool is_hidden = !devices::is_rolling_out(subject, now_ms);
+  if (std::exchange(was_hidden_, is_hidden) != is_hidden)
+    sweep_.restart();
+  if (is_hidden) {
+    // The execution of another job may be a device's next one now.
+    if (!devices::is_rolling_out(subject, now_ms - shard_clock_lag_ms))
+      announce(subject, current, result);
+  } else if (!subject.must_announce) {
+    // Queueing waits for the announcement, which would otherwise notify the new
+    // executions a second time.
     queuer_.queue(subject, current, result);
+  } else if (announce(subject, current, result)) {
+    auto next = subject;
+    next.must_announce = false;
+    store(std::move(next), result);
+  }
 }
 
 void job_rollout::cancel(const devices::job& subject,
@@ -111,7 +121,7 @@ void job_rollout::cancel(const devices::job& subject,
                  affected, result);
 }
 
-void job_rollout::announce(const devices::job& subject,
+bool job_rollout::announce(const devices::job& subject,
                            const std::vector<job_in_shard>& shards,
                            job_step& result) {
   std::vector<std::uint16_t> unfinished;
@@ -120,11 +130,7 @@ void job_rollout::announce(const devices::job& subject,
       unfinished.push_back(entry.first);
   sweep_.advance(subject, devices::execution_action::announce, unfinished,
                  result);
-  if (!sweep_.has_finished_all())
-    return;
-  auto next = subject;
-  next.must_announce = false;
-  store(std::move(next), result);
+  return sweep_.has_finished_all();
 }
 
 void job_rollout::erase(const devices::job& subject, job_step& result) {

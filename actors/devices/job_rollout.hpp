@@ -29,7 +29,8 @@ private:
   void run(const devices::job& subject, job_step& result);
   void cancel(const devices::job& subject,
               const std::vector<job_in_shard>& shards, job_step& result);
-  void announce(const devices::job& subject,
+  /// @returns whether all devices with a queued execution have been notified.
+  bool announce(const devices::job& subject,
                 const std::vector<job_in_shard>& shards, job_step& result);
   void erase(const devices::job& subject, job_step& result);
   /// @returns whether the record has changed.
@@ -43,6 +44,7 @@ private:
   job_sweep sweep_;
   std::uint64_t revision_ = 0; ///< of the job in the last step
   std::chrono::steady_clock::time_point idle_until_{};
+  bool was_hidden_ = false; ///< paused or outside its window in the last step
   bool has_logged_failure_ = false;
 };
 

@@ -161,6 +161,23 @@ class Rollout(Jobs):
         self.wait_for(status="canceled", canceled=2)
         self.assertRegex(self.broker.ctl("job", "list").stdout, r"fw +canceled .* 2 of 2")
 
+    def test_a_device_hears_of_its_next_job_when_the_first_one_is_hidden(self) -> None:
+        device = self.device("atm-1")
+
+        def next_job() -> str:
+            return device.next_on("jobs/notify-next")["execution"]["jobId"]
+
+        self.create()
+        self.assertEqual("fw", next_job())
+        self.create("second")
+        self.wait_for("second", queued=1)
+        self.api.post("/jobs/fw/pause")
+        self.assertEqual("second", next_job())
+        self.api.post("/jobs/fw/resume")
+        self.assertEqual("fw", next_job())
+        self.api.put("/jobs/fw", {"window": window_from(2, 3)})
+        self.assertEqual("second", next_job())
+
 
 class Input(Jobs):
     settings = ("devices.max_open_jobs=1",)
