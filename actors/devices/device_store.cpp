@@ -9,6 +9,8 @@
 #include "devices/row_keys.hpp"
 #include "shard/devices/device_codec.hpp"
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <algorithm>
 #include <set>
 
@@ -66,7 +68,8 @@ addresses_of(const device_store& store, devices::row_kind kind,
 /// Adds up the counts of all shards by the last part of their keys.
 base::result<counts_by_name> sum_device_counts(const device_row_reader& reader,
                                                const std::string& prefix) try {
-  counts_by_name sums;
+  // Each shard has a row for nearly every group, so lookups dominate.
+  boost::unordered_flat_map<std::string, devices::device_counts> sums;
   const auto done = reader.visit_all(
     prefix, [&sums](const std::string& key, const std::string& value) {
       sums[std::string{devices::last_part(key)}] +=
@@ -74,7 +77,7 @@ base::result<counts_by_name> sum_device_counts(const device_row_reader& reader,
     });
   if (!done)
     return done.error();
-  return sums;
+  return counts_by_name(sums.begin(), sums.end());
 } catch (const shard::record_error& failure) {
   return damaged_device_row(failure);
 }

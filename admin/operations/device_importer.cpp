@@ -245,11 +245,18 @@ device_importer::check_gateways(batch& rows,
   names.reserve(positions.size());
   for (const auto i : positions)
     names.push_back(rows[i].planned.settings.gateway);
+  // Many rows name the same gateway.
+  std::sort(names.begin(), names.end());
+  names.erase(std::unique(names.begin(), names.end()), names.end());
   const auto found = store_.find_all(names);
   if (!found)
     return found.error();
-  for (std::size_t i = 0; i < positions.size(); ++i) {
-    auto& open = rows[positions[i]];
+  for (const auto position : positions) {
+    auto& open = rows[position];
+    const auto i =
+      static_cast<std::size_t>(std::lower_bound(names.begin(), names.end(),
+                                                open.planned.settings.gateway)
+                               - names.begin());
     const auto& gateway = (*found)[i];
     if (gateway ? gateway->settings.tenant != open.planned.settings.tenant
                 : first_line_of(names[i]) == 0)
