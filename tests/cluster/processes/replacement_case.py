@@ -40,7 +40,9 @@ class ReplacementCase(unittest.TestCase):
 
     def check_quiet(self) -> None:
         for node in self.nodes:
-            self.assertNotRegex(node.log(), "copied|old copy|run twice|earlier starts")
+            self.assertNotRegex(node.log(), "copied|old copy|run twice")
+            # A slow start reports its progress, with the reason for each missing link.
+            self.assertNotRegex(re.sub("getting ready .*", "", node.log()), "earlier starts")
 
     def check_nothing_is_lost(self, node: Node) -> None:
         wait_for_acks([self.publisher], 10)
