@@ -34,6 +34,9 @@ string(REPEAT "--trouble;pause;" 6 pauses)
 troupe_test(cluster_crash_pauses TIER chaos COMMAND ${nodes} --kills 0 ${pauses})
 troupe_test(cluster_crash_two_of_five TIER chaos
   COMMAND ${nodes} --nodes 5 --kills 5 --trouble two_away --trouble two_away)
+# Each of these fills two cores. Side by side, their nodes and clients miss the checker's deadlines.
+set_tests_properties(cluster_crash_chaos cluster_crash_encrypted_chaos cluster_crash_pauses
+  cluster_crash_two_of_five PROPERTIES RUN_SERIAL TRUE)
 
 # Each scenario has a short form, and its full size in the tier chaos.
 foreach(scenario devices leader_kills link_bytes rolling_upgrade scale)
