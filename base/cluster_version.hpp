@@ -16,7 +16,7 @@ inline constexpr cluster_version first_cluster_version = 5;
 inline constexpr cluster_version oldest_cluster_version = 5;
 /// Each change that adds a peer message, a command or a field takes the next
 /// number, and so does each fix that changes the result of a command.
-inline constexpr cluster_version newest_cluster_version = 8;
+inline constexpr cluster_version newest_cluster_version = 9;
 
 /// Something that must not be used before a cluster version.
 struct feature {
@@ -38,6 +38,12 @@ inline constexpr feature tenants{"a tenant", 7};
 inline constexpr feature operator_logins{"this login method", 7};
 inline constexpr feature sm3_hashes{"storing an SM3 hash", 7};
 inline constexpr feature devices{"device management", 8};
+inline constexpr feature session_order{"ordering a session's commands", 9};
+inline constexpr feature group_returns{"returning a group's messages", 9};
+inline constexpr feature feed_repair{"repairing a gap in the feed", 9};
+inline constexpr feature majority_time{"the time of a majority", 9};
+inline constexpr feature slow_nodes{"reporting a slow node", 9};
+inline constexpr feature restored_writers{"marking restored data", 9};
 } // namespace features
 
 } // namespace troupe::base
