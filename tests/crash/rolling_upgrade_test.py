@@ -4,7 +4,7 @@
 Nothing is lost, and the clients of the other nodes stay connected and wait for at most three
 seconds. Both programs lead, follow, and send each other snapshots. TROUPE_PREVIOUS_PROGRAM names
 the old program, which runs at its newest cluster version. Without it, the current program is held
-at the oldest version. The short form rolls back one node, and the full size all. After the
+one version back. The short form rolls back one node, and the full size all. After the
 finalization, devices use shadows and jobs, while other clients keep their topics below
 `$aws/things/`.
 """
@@ -19,7 +19,7 @@ from tests.crash.cluster_nodes import Member, ProxiedCluster, Shape
 from tests.crash.scenario import WORKLOAD, Scenario, main
 from tests.crash.scene import Scene
 from tests.support import placement
-from tests.support.versions import AS_OLD, OLD, PREVIOUS_PROGRAM, newest_version_of
+from tests.support.versions import NEW, PREVIOUS_PROGRAM, newest_version_of
 
 PAUSE_MAX = 3.0  # seconds
 UNLOGGED_SINCE = 6  # the cluster version with which messages avoid the log
@@ -32,13 +32,14 @@ class RollingUpgrade(Scenario):
 
     def prepare(self, cluster: ProxiedCluster) -> None:
         self.steps: list[tuple[str, float, float, str]] = []  # name, beginning, end, node
-        self.old_version = newest_version_of(PREVIOUS_PROGRAM) if PREVIOUS_PROGRAM else OLD
+        self.old_version = newest_version_of(PREVIOUS_PROGRAM) if PREVIOUS_PROGRAM else NEW - 1
         for member in cluster.members:
             self.install(member, old=True)
 
     def install(self, member: Member, old: bool) -> None:
         member.program = PREVIOUS_PROGRAM if old else None
-        member.own_settings = (AS_OLD,) if old and not PREVIOUS_PROGRAM else ()
+        is_held = old and not PREVIOUS_PROGRAM
+        member.own_settings = (f"cluster.max_version={self.old_version}",) if is_held else ()
 
     @contextlib.asynccontextmanager
     async def step(self, scene: Scene, name: str, node: str = "") -> AsyncIterator[None]:

@@ -7,6 +7,18 @@ from tests.support.cluster import Cluster, Node
 from tests.support.mesh_process import MeshProcess
 
 
+def route_through(mesh: MeshProcess, nodes: list[Node]) -> None:
+    """Rewrites the configuration files, so that the nodes reach each other through the proxies."""
+    for node in nodes:
+        mesh.listens(node.name, int(node.address.rpartition(":")[2]))
+        text = node.configuration.read_text()
+        for other in nodes:
+            if other is not node:
+                text = text.replace(f'{other.name} {other.address}"',
+                                    f'{other.name} 127.0.0.1:{mesh.port(node.name, other.name)}"')
+        node.configuration.write_text(text)
+
+
 class BehindProxies(unittest.TestCase):
     """Three nodes, each of which reaches each other one through a proxy."""
 
@@ -18,14 +30,7 @@ class BehindProxies(unittest.TestCase):
         self.cluster = self.enterContext(Cluster(*self.settings, start=False))
         self.addCleanup(self.kill_all)
         self.a, self.b, self.c = self.nodes = self.cluster.nodes
-        for node in self.nodes:
-            self.mesh.listens(node.name, int(node.address.rpartition(":")[2]))
-            text = node.configuration.read_text()
-            for other in self.nodes:
-                if other is not node:
-                    text = text.replace(f'{other.name} {other.address}"',
-                                        f'{other.name} {self.address(node, other)}"')
-            node.configuration.write_text(text)
+        route_through(self.mesh, self.nodes)
         self.cluster.start()
 
     def address(self, source: Node, target: Node) -> str:
