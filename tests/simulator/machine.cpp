@@ -1,6 +1,7 @@
 #include "tests/simulator/machine.hpp"
 
 #include "actors/clients/connection.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
 
 #include <algorithm>
@@ -77,6 +78,22 @@ void machine::start() {
   node_ =
     std::make_unique<actors::node>(options(), [](const actors::log_line&) {});
   node_->start();
+  if (!shape_.make_log)
+    raise_version();
+}
+
+void machine::raise_version() {
+  auto& shared = node_->shared();
+  const auto wanted = shared.options.max_version;
+  for (int steps = 0; actors::read_version_record(shared).active < wanted;
+       ++steps) {
+    if (steps == 100)
+      throw std::runtime_error("the node never raises its cluster version");
+    actors::propose_target_version(shared, wanted);
+    actors::advance_version(shared);
+    while (drive()) {
+    }
+  }
 }
 
 void machine::stop() {

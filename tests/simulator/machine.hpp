@@ -95,6 +95,8 @@ public:
 private:
   actors::node_options options();
   bool drive();
+  /// A single node needs no `finalize`, because the server does this.
+  void raise_version();
 
   machine_shape shape_;
   random_source& random_;

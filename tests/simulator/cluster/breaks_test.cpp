@@ -116,7 +116,8 @@ BOOST_AUTO_TEST_CASE(limits_from_the_configuration_are_noticed) {
 }
 
 BOOST_AUTO_TEST_CASE(a_new_field_before_its_version_is_noticed) {
-  finds(rule::fields_wait_for_their_version, {"replicas"});
+  finds(rule::fields_wait_for_their_version, {"replicas"}, 1,
+        {.nodes = {.version = released_version}});
 }
 
 BOOST_AUTO_TEST_CASE(the_time_of_a_new_leaders_clock_is_noticed) {
@@ -132,8 +133,7 @@ BOOST_AUTO_TEST_SUITE(device_breaks_test)
 using breaks_test::finds;
 using troupe::shard::rule;
 
-const troupe::simulator::cluster_options with_a_fleet{
-  .has_devices = true, .nodes = {.is_finalized = true}};
+const troupe::simulator::cluster_options with_a_fleet{.has_devices = true};
 
 BOOST_AUTO_TEST_CASE(a_lost_change_of_a_shadow_is_noticed) {
   finds(rule::shadow_changes_are_stored, {"D1"}, 1, with_a_fleet);

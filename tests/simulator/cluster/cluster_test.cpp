@@ -57,10 +57,8 @@ cluster_result find_nothing(cluster_options how, std::uint32_t first,
 }
 
 const cluster_options with_all_faults{.disk_faults = true, .maintenance = true};
-const cluster_options newest_version{.disk_faults = true,
-                                     .maintenance = true,
-                                     .is_busy = true,
-                                     .nodes = {.is_finalized = true}};
+const cluster_options with_busy_clients{
+  .disk_faults = true, .maintenance = true, .is_busy = true};
 
 /// Four storing nodes in three zones, two edge nodes, and two that may join.
 cluster_options placed_shards(bool heals) {
@@ -70,7 +68,6 @@ cluster_options placed_shards(bool heals) {
           .changes_cluster = true,
           .heals = heals,
           .nodes = {.node_timeout = 10s,
-                    .is_finalized = true,
                     .cluster = test::cluster_shape{
                       .storing = 4,
                       .edges = 2,
@@ -78,12 +75,13 @@ cluster_options placed_shards(bool heals) {
                       .zones = {"x", "y", "z", "x", "", "", "y", "z"}}}};
 }
 
-/// The edge node enters, and the shards are placed, after the finalization.
+/// One node runs the last release, until it is upgraded in the run.
 cluster_options upgraded_in_the_run() {
   return {.maintenance = true,
           .is_busy = true,
           .changes_cluster = true,
           .nodes = {.node_timeout = 10s,
+                    .version = released_version,
                     .cluster = test::cluster_shape{.storing = 4, .edges = 1}}};
 }
 
@@ -148,7 +146,7 @@ BOOST_AUTO_TEST_CASE(promises_are_kept_with_disk_faults_and_maintenance) {
 }
 
 BOOST_AUTO_TEST_CASE(promises_are_kept_on_the_path_without_a_log) {
-  find_nothing_until(newest_version, [](cluster_result& all) {
+  find_nothing_until(with_busy_clients, [](cluster_result& all) {
     const auto& owed = all.judged.transient;
     return all.counted["cluster.unlogged.repeated"] > 0
            && all.counted["claims.early"] > 0 && owed[0] > 0 && owed[1] > 0
@@ -157,7 +155,7 @@ BOOST_AUTO_TEST_CASE(promises_are_kept_on_the_path_without_a_log) {
 }
 
 BOOST_AUTO_TEST_CASE(shadows_jobs_and_presence_survive_all_faults) {
-  auto how = with_devices(newest_version);
+  auto how = with_devices(with_busy_clients);
   how.is_busy = false;
   find_nothing_until(how, [](cluster_result& all) {
     return has_judged_devices(all) && all.crashes > 0;
@@ -171,9 +169,9 @@ BOOST_AUTO_TEST_CASE(chaos, *boost::unit_test::disabled()) {
   const auto seed = test::test_seed();
   std::cout << "from " << test::say_seed(seed) << " on\n";
   for (const auto& how :
-       {cluster_options{}, with_all_faults, newest_version, placed_shards(true),
-        placed_shards(false), upgraded_in_the_run(),
-        with_devices(newest_version), with_devices(placed_shards(false)),
+       {cluster_options{}, with_all_faults, with_busy_clients,
+        placed_shards(true), placed_shards(false), upgraded_in_the_run(),
+        with_devices(with_busy_clients), with_devices(placed_shards(false)),
         with_devices(upgraded_in_the_run())})
     find_nothing(how, seed, test::chaos_time() / 9);
 }

@@ -248,8 +248,6 @@ bool fleet::read_shadow(actors::shared_state& node, model_device& device) {
 // ---- when all is quiet -----------------------------------------------------
 
 void fleet::check_quiet(const std::function<void(milliseconds)>& advance) {
-  if (!nodes_.is_finalized())
-    return;
   // A transient device that is away stays away, so it has to become offline.
   for (auto& device : devices_)
     if (is_registered_ && device->is_connected() && chance(50)) {

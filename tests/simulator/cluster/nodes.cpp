@@ -91,7 +91,7 @@ void nodes::member::configure(actors::node_options& made) {
     return;
   made.storage->sweep_interval = 1s;
   if (number == 0 && !all.is_upgraded_) // as in the middle of a rolling upgrade
-    made.max_version = base::oldest_cluster_version;
+    made.max_version = all.shape_.version;
   if (number == 0)
     made.mqtt.retainer_max_payload_size = 100;
   else if (number == 1)
@@ -249,8 +249,7 @@ nodes::nodes(random_source& random, const nodes_shape& shape)
   : random_(random),
     shape_(shape),
     layout_(shape.cluster.value_or(test::cluster_shape{})),
-    is_upgraded_(shape.is_finalized),
-    finalizes_(shape.is_finalized),
+    target_version_(shape.version),
     kept_bytes_(shape.short_logs
                   ? 5'000 + random() % 50'000
                   : cluster::members::replica_options{}.kept_bytes),

@@ -19,6 +19,9 @@
 
 namespace troupe::simulator {
 
+/// The cluster version of the last release, from which rolling upgrades start.
+inline constexpr base::cluster_version released_version = 8;
+
 /// What is different from three equal nodes that keep to the rules.
 struct nodes_shape {
   /// By hours, and one is faster than the other.
@@ -46,9 +49,9 @@ struct nodes_shape {
   } before_sync = unsynced::none;
   /// `acts_early` and `before_sync` apply to this many nodes, from node 0 on.
   std::uint32_t faulty_nodes = network::nodes_max;
-  /// The cluster begins at the newest version. Otherwise it runs the oldest one
-  /// until `nodes::finalize`.
-  bool is_finalized = false;
+  /// The cluster version until `nodes::finalize`. Only tests of upgrades set
+  /// it.
+  base::cluster_version version = base::newest_cluster_version;
   /// Without it, three nodes begin together and keep every shard.
   std::optional<test::cluster_shape> cluster{};
 };
@@ -91,7 +94,7 @@ public:
 
   /// From now on, every node that starts offers the newest version.
   void upgrade() noexcept { is_upgraded_ = true; }
-  void finalize() noexcept { finalizes_ = true; }
+  void finalize() noexcept { target_version_ = base::newest_cluster_version; }
   void join(std::uint32_t node) { members_[node]->is_wanted = true; }
   void leave(std::uint32_t node) { members_[node]->is_wanted = false; }
   /// The node stays a member, and never starts again.
@@ -105,9 +108,10 @@ public:
   void drain(std::uint32_t node);
 
   /// Whether some node has seen the newest version become active.
-  bool is_finalized() const noexcept { return is_finalized_; }
-  /// Whether the node is to run. Spare, removed and abandoned nodes are not,
-  /// and edge nodes are not before the version that has them.
+  bool is_finalized() const noexcept {
+    return active_version_ == base::newest_cluster_version;
+  }
+  /// Whether the node is to run. Spare, removed and abandoned nodes are not.
   bool belongs(std::uint32_t node) const;
   /// The storing nodes that are not abandoned and not asked to leave.
   std::vector<std::uint32_t> wanted_storing() const;
@@ -266,9 +270,9 @@ private:
   random_source& random_;
   nodes_shape shape_;
   test::cluster_shape layout_;
-  bool is_upgraded_;
-  bool finalizes_;
-  bool is_finalized_ = false;
+  bool is_upgraded_ = false;
+  base::cluster_version target_version_;
+  base::cluster_version active_version_ = base::first_cluster_version;
   std::uint64_t list_revision_ = 0; ///< of the newest member list seen
   std::chrono::milliseconds maintain_at_{0};
   counter_sums counted_; ///< by processes that have ended

@@ -8,35 +8,10 @@
 
 #include <algorithm>
 #include <set>
-#include <stdexcept>
 
 namespace troupe::simulator {
 
 using cluster::members::node_list;
-
-namespace {
-
-bool has_newest_version(const actors::shared_state& node) {
-  return actors::read_version_record(node).active
-         == base::newest_cluster_version;
-}
-
-void advance_to_newest_version(actors::shared_state& node) {
-  actors::propose_target_version(node, base::newest_cluster_version);
-  actors::advance_version(node);
-}
-
-void run_alone(machine& alone) {
-  for (bool worked = true; worked;) {
-    worked = false;
-    for (std::size_t i = 0; i < alone.reactors(); ++i)
-      worked |= alone.turn(i);
-    for (const auto which : actors::node_storage::all_work)
-      worked |= alone.step(which);
-  }
-}
-
-} // namespace
 
 void nodes::found() {
   auto& first = *members_.front();
@@ -44,17 +19,13 @@ void nodes::found() {
   auto single = as_member;
   single.next_life = {};
   single.make_log = {};
+  single.configures = [&](actors::node_options& made) {
+    as_member.configures(made);
+    made.max_version = shape_.version;
+  };
   first.on = std::make_unique<machine>(single, random_);
   auto& alone = *first.on;
   alone.start();
-  for (int step = 0; finalizes_ && !has_newest_version(alone.node().shared());
-       ++step) {
-    if (step == 100)
-      throw std::runtime_error("the founder never has the newest version");
-    advance_to_newest_version(alone.node().shared());
-    run_alone(alone);
-  }
-  is_finalized_ = finalizes_;
   alone.stop();
   alone.found_cluster(as_member, [this](const actors::node_options& as) {
     cluster::members::write_log_starts(as, shard::node_id{1});
@@ -78,8 +49,10 @@ void nodes::maintain() {
       continue;
     auto& node = on(i).node().shared();
     watch_metadata(node);
-    if (finalizes_)
-      advance_to_newest_version(node);
+    if (active_version_ < target_version_) {
+      actors::propose_target_version(node, target_version_);
+      actors::advance_version(node);
+    }
     if (shape_.cluster && leads(i, shard::shared_records::shard)) {
       test::maintain_member_list(node, layout_);
       change_member_list(node);
@@ -88,7 +61,8 @@ void nodes::maintain() {
 }
 
 void nodes::watch_metadata(const actors::shared_state& node) {
-  is_finalized_ = is_finalized_ || has_newest_version(node);
+  active_version_ =
+    std::max(active_version_, actors::read_version_record(node).active);
   const auto record = node.records.find(node_list::key);
   if (!record || record->revision <= list_revision_)
     return;
@@ -143,7 +117,7 @@ void nodes::drain(std::uint32_t node) {
 
 bool nodes::belongs(std::uint32_t node) const {
   const auto& x = *members_[node];
-  return !x.is_abandoned && (is_edge(node) ? is_finalized_ : x.is_listed);
+  return !x.is_abandoned && (is_edge(node) || x.is_listed);
 }
 
 std::vector<std::uint32_t> nodes::wanted_storing() const {
@@ -186,8 +160,8 @@ void nodes::watch_voters(std::uint16_t shard) {
 
 std::string nodes::unfinished_change() const {
   using test::text;
-  if (finalizes_ && !is_finalized_)
-    return "the newest version is not active";
+  if (active_version_ < target_version_)
+    return "the wanted cluster version is not active";
   if (!shape_.cluster)
     return {};
   const auto first = leader(shard::shared_records::shard);
@@ -195,14 +169,14 @@ std::string nodes::unfinished_change() const {
     return "there is no member list";
   const auto placed = cluster::members::read_placement(
     members_[*first]->on->node().shared().records);
-  if (is_finalized_ && (!placed || placed->is_moving()))
+  if (!placed || placed->is_moving())
     return "replicas are moving: " + (placed ? placed->text() : "");
   for (const auto& x : members_)
     if (x->is_wanted != x->is_listed && !x->is_abandoned)
       return text("node ", x->number + 1, " has not joined or left");
   const auto storing = wanted_storing();
   const auto wanted =
-    placed && layout_.replicas != 0
+    layout_.replicas != 0
       ? std::min<std::size_t>(layout_.replicas, storing.size())
       : storing.size();
   std::set<std::string> zones;

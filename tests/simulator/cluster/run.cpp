@@ -16,7 +16,7 @@ cluster_run::cluster_run(const cluster_options& options)
     crowd_(random_, seen_, notes_,
            {.groups = true, .large = true, .transient = options.is_busy},
            [this](const client& x) { return attach(x); }),
-    is_upgraded_(options.nodes.is_finalized) {
+    is_upgraded_(options.nodes.version == base::newest_cluster_version) {
   if (options.has_devices)
     fleet_.emplace(random_, seen_, notes_, nodes_,
                    [this] { return work_once(); });
@@ -271,8 +271,7 @@ void cluster_run::change_cluster() {
       stop(node);
       start(node);
     }
-  } else if (!options_.nodes.cluster || !nodes_.is_finalized()
-             || nodes_.is_edge(node)) {
+  } else if (!options_.nodes.cluster || nodes_.is_edge(node)) {
     return;
   } else if (is_wanted && members_.contains(node) && storing.size() > 3) {
     note(name + " is asked to leave");

@@ -35,7 +35,7 @@ struct cluster_options {
   /// Otherwise a storing node that stays broken never returns, if three are
   /// left without it.
   bool heals = true;
-  /// Registered devices use shadows and jobs, once the version allows that.
+  /// Registered devices use shadows and jobs.
   bool has_devices = false;
   nodes_shape nodes{};
 };

@@ -146,7 +146,7 @@ std::vector<std::uint32_t> cluster_run::draw_minority() {
   const auto lost = std::count_if(first.begin(), first.end(), [&](auto node) {
     return nodes_.zone_of(node) == zone;
   });
-  if (found.empty() || zones.size() < 3 || !nodes_.is_finalized()
+  if (found.empty() || zones.size() < 3
       || 2 * static_cast<std::size_t>(lost) >= first.size())
     return {draw()};
   ++result_.zones_lost;
@@ -176,7 +176,7 @@ void cluster_run::lose_minority() {
   const auto node = broken.front();
   const auto storing = nodes_.wanted_storing();
   if (options_.heals || storing.size() <= 3 || result_.abandoned != 0
-      || !nodes_.is_finalized() || !members_.contains(node)
+      || !members_.contains(node)
       || std::find(storing.begin(), storing.end(), node) == storing.end())
     return;
   note("node " + std::to_string(node + 1) + " never returns");

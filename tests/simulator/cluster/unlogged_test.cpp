@@ -17,8 +17,6 @@ using troupe::shard::rule;
 
 namespace {
 
-const nodes_shape newest{.is_finalized = true};
-
 bool is_granted(const stage& on, const client& reader) {
   for (const auto& x : on.seen().members)
     if (x.name == reader.shape().id)
@@ -245,12 +243,12 @@ void leaders_are_killed_in_turn(stage& on) {
 } // namespace
 
 BOOST_AUTO_TEST_CASE(a_publication_outlasts_its_leader) {
-  auto sums = ends_well(a_leader_fails_within_a_publication, newest);
+  auto sums = ends_well(a_leader_fails_within_a_publication);
   BOOST_TEST(sums.counted["cluster.unlogged.sent"] > 0U);
 }
 
 BOOST_AUTO_TEST_CASE(live_subscribers_miss_nothing_while_leaders_are_killed) {
-  auto sums = ends_well(leaders_are_killed_in_turn, newest);
+  auto sums = ends_well(leaders_are_killed_in_turn);
   BOOST_TEST(sums.counted["cluster.unlogged.repeated"] > 0U);
   for (const auto owed : sums.judged.transient)
     BOOST_TEST(owed >= 12U);
@@ -258,66 +256,68 @@ BOOST_AUTO_TEST_CASE(live_subscribers_miss_nothing_while_leaders_are_killed) {
 
 BOOST_AUTO_TEST_CASE(a_puback_before_the_receivers_confirm_is_noticed) {
   notices(rule::pubacks_wait_for_receivers, a_leader_fails_within_a_publication,
-          "I6", newest);
+          "I6");
 }
 
 BOOST_AUTO_TEST_CASE(a_delivered_repetition_is_noticed) {
   notices(rule::repetitions_are_dropped, a_leader_fails_within_a_publication,
-          "I2", newest);
+          "I2");
 }
 
 BOOST_AUTO_TEST_CASE(
   a_node_that_is_behind_gets_its_copies_or_ends_its_clients) {
-  auto sums = ends_well(a_receiver_falls_behind, newest);
+  auto sums = ends_well(a_receiver_falls_behind);
   BOOST_TEST(sums.counted["cluster.feed.behind_marks"] > 0U);
 }
 
 BOOST_AUTO_TEST_CASE(skipping_a_node_without_a_logged_mark_is_noticed) {
-  notices(rule::behind_is_logged, a_receiver_falls_behind, "I6", newest);
+  notices(rule::behind_is_logged, a_receiver_falls_behind, "I6");
 }
 
 BOOST_AUTO_TEST_CASE(a_leader_keeps_copies_for_a_node_that_has_not_attached) {
-  ends_well(a_receiver_attaches_late, newest);
+  ends_well(a_receiver_attaches_late);
 }
 
 BOOST_AUTO_TEST_CASE(no_unlogged_copies_for_an_unattached_node_are_noticed) {
-  notices(rule::windows_have_copies, a_receiver_attaches_late, "I6", newest);
+  notices(rule::windows_have_copies, a_receiver_attaches_late, "I6");
 }
 
 BOOST_AUTO_TEST_CASE(a_deposed_leader_acknowledges_nothing) {
-  ends_well(a_deposed_leader_gets_a_publication, newest);
+  ends_well(a_deposed_leader_gets_a_publication);
 }
 
 BOOST_AUTO_TEST_CASE(a_missing_proof_of_the_term_is_noticed) {
-  notices(rule::terms_are_proven, a_deposed_leader_gets_a_publication, "I6",
-          newest);
+  notices(rule::terms_are_proven, a_deposed_leader_gets_a_publication, "I6");
 }
 
 BOOST_AUTO_TEST_CASE(logged_and_unlogged_messages_keep_their_order) {
-  auto sums = ends_well(a_publisher_changes_ways, newest);
+  auto sums = ends_well(a_publisher_changes_ways);
   BOOST_TEST(sums.counted["cluster.unlogged.sent"] > 0U);
   BOOST_TEST(sums.judged.ordered > 50U);
 }
 
 BOOST_AUTO_TEST_CASE(a_change_of_way_with_unfinished_messages_is_noticed) {
-  notices(rule::ways_change_when_finished, a_publisher_changes_ways, "I3",
-          newest);
+  notices(rule::ways_change_when_finished, a_publisher_changes_ways, "I3");
 }
 
 BOOST_AUTO_TEST_CASE(an_early_claim_outlasts_its_leader) {
-  auto sums = ends_well(a_leader_fails_within_an_early_claim, newest);
+  auto sums = ends_well(a_leader_fails_within_an_early_claim);
   BOOST_TEST(sums.counted["claims.early"] > 0U);
 }
 
 BOOST_AUTO_TEST_CASE(a_publish_before_its_claim_is_committed_is_noticed) {
   notices(rule::publishes_wait_for_claims, a_leader_fails_within_an_early_claim,
-          "I3", newest);
+          "I3");
 }
 
 BOOST_AUTO_TEST_CASE(a_finalization_outlasts_a_leader_and_loses_no_message) {
-  auto sums =
-    ends_well(a_node_fails_within_a_finalization, {.settings_differ = false});
-  BOOST_TEST(sums.counted["cluster.unlogged.sent"] > 0U);
+  // Released data may still have the oldest version.
+  for (const auto version :
+       {troupe::base::oldest_cluster_version, released_version}) {
+    auto sums = ends_well(a_node_fails_within_a_finalization,
+                          {.settings_differ = false, .version = version});
+    BOOST_TEST(sums.counted["cluster.unlogged.sent"] > 0U);
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()
