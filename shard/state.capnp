@@ -47,6 +47,7 @@ struct Proposer {
   fences @3 :UInt16; # about its clients; it has to know all of them
   slow @4 :Bool;     # shared groups prefer members on other nodes
   behindTerm @5 :UInt64; # of its last NodeBehind mark; 0: it is not behind
+  unheardFences @6 :List(UInt64); # connections; since cluster version 9
 }
 
 struct SessionRow {

@@ -17,6 +17,9 @@ struct claim_read {
     grant,    ///< if the Client Identifier is free
     log_now,  ///< Like `grant`, but something waits for the commit.
     withdraw, ///< The client has left, so the claim need not be logged.
+    // These two concern logged claims after a gap; see `owner_audit`.
+    verify, ///< whether the client still has its session
+    recall, ///< the answer to the client's claim
   };
   step what = step::grant;
   /// Only its identifier, client, Clean Start flag and user count.

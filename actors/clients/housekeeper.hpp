@@ -1,6 +1,7 @@
 #pragma once
 // What is done for the clients of a reactor once a second.
 
+#include "actors/clients/stalled_requests.hpp"
 #include "net/timing_wheel.hpp"
 #include "shard/client_ref.hpp"
 
@@ -12,7 +13,8 @@ using shard::client_ref;
 class reactor;
 
 /// Has sessions tell their shards how far they are, and quiet connections give
-/// memory back. For the reactor's thread.
+/// memory back. Closes connections whose requests get no answer. For the
+/// reactor's thread.
 class housekeeper final : private net::timing_wheel::timer {
 public:
   explicit housekeeper(reactor& on) : on_(on) {}
@@ -25,10 +27,12 @@ public:
 
 private:
   void on_timer() override;
+  void close_stalled();
 
   reactor& on_;
   std::vector<client_ref> to_checkpoint_;
   std::vector<client_ref> to_release_;
+  stalled_requests stalled_;
 };
 
 } // namespace troupe::actors

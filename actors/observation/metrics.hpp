@@ -261,8 +261,9 @@ namespace troupe::actors {
   X(feed_requests_sent, "cluster.feed.requests_sent",                          \
     "Feed requests and batches of unlogged messages sent to other nodes")      \
   X(feed_gaps, "cluster.feed.gaps",                                            \
-    "Times that this node disconnected its clients because it had missed a "   \
-    "part of a shard's feed")                                                  \
+    "Times that this node missed a part of a shard's feed")                    \
+  X(requests_stalled, "cluster.requests.stalled",                              \
+    "Connections closed because a request had no answer for a minute")         \
   X(feed_behind_marks, "cluster.feed.behind_marks",                            \
     "Times that this node, as a shard's leader, stopped waiting for a silent " \
     "node")                                                                    \

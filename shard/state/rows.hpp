@@ -67,6 +67,9 @@ struct applied_row {
     std::uint16_t fences = 0;
     bool slow = false;             ///< see `node_slow_command`
     std::uint64_t behind_term = 0; ///< see `node_behind_command`; 0: no mark
+    /// The `connection_number`s of the latest of those fences, which the node
+    /// may not have heard of. A summary of the feed repeats them.
+    std::vector<std::uint64_t> unheard_fences{};
   };
   std::vector<proposer> proposers; ///< one of each node
   former_owners former;

@@ -62,6 +62,9 @@ public:
   bool has_forwarded(const std::vector<cursor>& up_to) const {
     return outbox_.has_forwarded(up_to);
   }
+  const former_owners& former() const noexcept {
+    return context_.applied.former;
+  }
   /// The last life of each node that has one, or had.
   const std::vector<applied_row::proposer>& proposers() const noexcept {
     return context_.applied.proposers;
