@@ -78,7 +78,8 @@ troupe_batch(troupe_actors shards/shard_feed.cpp shards/feed_consumer.cpp
   shards/feed_source.cpp shards/relay_source.cpp shards/unlogged_publisher.cpp)
 troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sender.cpp
   clients/connection_claim.cpp clients/connection_tenant.cpp
-  clients/connection_device_topics.cpp clients/session_device_topics.cpp)
+  clients/connection_device_topics.cpp clients/session_device_topics.cpp
+  shards/departed_clients.cpp)
 troupe_batch(troupe_actors devices/file_store.cpp devices/file_writer.cpp)
 troupe_batch(troupe_actors operations/cluster_versions.cpp shards/replica_checksums.cpp)
 troupe_batch(troupe_actors operations/backlogs.cpp operations/shard_queries.cpp

@@ -131,6 +131,8 @@ struct environment {
   /// databases are opened, with what this node finds there; may wait for the
   /// others. @returns milliseconds since 1970. Empty: the clocks decide.
   std::function<std::int64_t(const shard::clock_at_start&)> agree_on_time{};
+  /// How long ago the CONNECT on that socket arrived. Empty: the kernel knows.
+  std::function<std::chrono::milliseconds(int fd)> connect_age{};
   /// Where hashes and choices among equals begin.
   std::function<std::uint32_t()> random = [] { return std::random_device{}(); };
   /// Empty: reactors and databases have threads. Else they have none: whoever

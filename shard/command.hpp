@@ -2,6 +2,7 @@
 // What a shard is told: commands change it, reads only look.
 
 #include "base/cluster_version.hpp"
+#include "shard/connect_arrival.hpp"
 #include "shard/records.hpp"
 
 #include <chrono>
@@ -72,6 +73,10 @@ struct claim_command {
   /// The client's tenant has a limit, so the session has to be counted before
   /// it is granted. This is not logged.
   bool tenant_has_limit = false;
+  /// The shard has asked for this claim again, and so its node has just
+  /// compared its clock with the shard's.
+  bool is_repeated = false;
+  connect_arrival arrival{};
 };
 
 /// What a claim may do with a session that is there already.
@@ -174,7 +179,8 @@ struct hold_command {
 /// this Client Identifier.
 inline constexpr std::string_view declared_holder;
 
-/// The session is done with all its messages up to `sequence`.
+/// The session is done with all its messages up to `sequence`. In a cluster,
+/// only the session's shard sends this, after it has checked the owner's epoch.
 struct advance_command {
   std::string client_id;
   std::uint64_t sequence = 0;

@@ -112,6 +112,10 @@ struct Claim {
   freshUntil @9 :Int64 = 0x7fffffffffffffff; # later its client is asked again
   # Since cluster version 7:
   tenantIsFull @10 :Bool; # the claim may only resume or replace a session
+  # Since cluster version 9:
+  arrivedAt @11 :Int64 = 0x7fffffffffffffff; # when the CONNECT reached its node
+  arrivalError @12 :UInt32; # milliseconds; it may have been that much earlier
+  isRepeated @13 :Bool;     # the shard has asked for the claim again
 }
 
 struct Release {

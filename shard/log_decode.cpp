@@ -279,6 +279,9 @@ claim_command read(wire::Claim::Reader from, const source& in) {
   x.only_resumes = from.getOnlyResumes();
   x.tenant_is_full = from.getTenantIsFull();
   x.fresh_until = in.times.from_stored(from.getFreshUntil());
+  x.arrival = {in.times.from_stored(from.getArrivedAt()),
+               std::chrono::milliseconds{from.getArrivalError()}};
+  x.is_repeated = from.getIsRepeated();
   return x;
 }
 

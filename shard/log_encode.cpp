@@ -432,6 +432,9 @@ void write(wire::Claim::Builder to, const claim_command& x,
   to.setOnlyResumes(x.only_resumes);
   to.setTenantIsFull(x.tenant_is_full);
   to.setFreshUntil(times.to_stored(x.fresh_until));
+  to.setArrivedAt(times.to_stored(x.arrival.at));
+  to.setArrivalError(static_cast<std::uint32_t>(x.arrival.error.count()));
+  to.setIsRepeated(x.is_repeated);
 }
 
 void write(wire::Forward::Builder to, const forward_command& x,

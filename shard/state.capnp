@@ -68,13 +68,16 @@ struct SessionRow {
   unused @12 :List(FormerOwner); # not read: of lives that a start has ended
   willHeld @13 :Bool; # by a drain; with expiryInterval 0 the session has ended
   indexNode @14 :UInt16; # the node in its key of family `owned`; 0: none
+  # Since cluster version 9:
+  grantedAt @15 :Int64 = 0x7fffffffffffffff; # milliseconds, of the last grant
 }
 
 struct FormerOwner {
   # What it has published may still be on its way to shards.
   who @0 :Common.ClientRef;
-  until @1 :Int64;   # milliseconds; not never
+  until @1 :Int64;   # milliseconds; never since cluster version 9
   client @2 :UInt64; # hash of its Client Identifier, as for shards
+  epoch @3 :UInt64;  # since cluster version 9; before that 0
 }
 
 struct FilterRow {

@@ -114,7 +114,8 @@ public:
   /// Does not read it for a while: more waits than should.
   /// @param bytes  that it has just published: small ones cause little of that.
   virtual void slow_down(std::size_t bytes) = 0;
-  /// Nothing that the client published waits in shards any more.
+  /// Nothing that the client published or unsubscribed waits in shards any
+  /// more.
   virtual void publications_committed() = 0;
   /// Ends the connection; in MQTT 5.0 says why first.
   /// @param discard  the session ends, whatever its expiry.

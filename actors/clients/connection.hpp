@@ -192,7 +192,7 @@ private:
   /// And nothing that it has sent waits in the socket.
   bool peer_has_closed() const noexcept;
   /// @param fresh_until  as `claim_command::fresh_until`, by this node's clock.
-  void claim_session(shard::time_point fresh_until);
+  void claim_session(shard::time_point fresh_until, bool is_repeated = false);
   void verified(const auth::chain_answer& answer);
   void send_auth(protocol::reason_code reason, std::string_view method,
                  protocol::bytes_view data);
@@ -332,8 +332,9 @@ private:
   /// without its route would leave newer ones out.
   bool waits_for_feeds(const protocol::frame& in);
   void feed_caught_up();
-  /// Holds the output back until the leaders have a resumed session's routes,
-  /// so that a message which is published after CONNACK reaches the session.
+  /// Holds the output back until the leaders have a resumed session's routes
+  /// and the feeds have caught up, so that a message which is published after
+  /// CONNACK reaches the session.
   void await_routes(const shard::session_record& resumed);
   void stop_awaiting_routes();
   bool paced() const noexcept { return pace_ && pace_->waits(); }
@@ -377,7 +378,7 @@ private:
 
   int fd_; ///< -1: closed, but a claim may still be under way
   bool reading_paused_ = false;
-  /// A SUBSCRIBE waits for what the client published before it.
+  /// A SUBSCRIBE waits for what the client published or unsubscribed before.
   bool behind_publications_ = false;
   bool behind_others_ = false; ///< see `let_others_in`
   /// The first packet that waits: the rest of it is for another turn.

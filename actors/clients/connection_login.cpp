@@ -8,6 +8,7 @@
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
 #include "auth/lockout_name.hpp"
+#include "net/input_age.hpp"
 
 #include <mutex>
 #include <sys/socket.h>
@@ -30,6 +31,20 @@ bool is_locked_elsewhere(reactor& on, const auth::identity& who) {
   if (locked)
     count(on.numbers().connect_locked);
   return locked;
+}
+
+/// @param has_more  Bytes behind the CONNECT have been read.
+shard::connect_arrival arrival_of_connect(const reactor& on, int fd,
+                                          bool has_more) {
+  if (const auto& model = on.shared().options.world.connect_age)
+    return {on.now() - model(fd)};
+  // The thread may stall between any two of these lines.
+  const auto before = on.exact_now();
+  const auto age = net::input_age(fd, has_more);
+  const auto after = on.exact_now();
+  return {after - age,
+          net::input_age_error
+            + std::chrono::floor<std::chrono::milliseconds>(after - before)};
 }
 
 } // namespace
@@ -102,6 +117,10 @@ auth::identity connection::identity() const {
 
 bool connection::on_login(const protocol::frame& in) {
   load_encoded_certificate();
+  if (in.type() == protocol::packet_type::connect)
+    login_->set_arrival(arrival_of_connect(
+      here(), fd_,
+      bytes_received_ > in.size || (transport_ && transport_->has_more())));
   auto next = login_->receive(in, surroundings());
   const auto& said = login_->said();
   version_ = said.version;
@@ -234,9 +253,11 @@ bool connection::peer_has_closed() const noexcept {
   return ::recv(fd_, &next, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
 }
 
-void connection::claim_session(shard::time_point fresh_until) {
+void connection::claim_session(shard::time_point fresh_until,
+                               bool is_repeated) {
   auto command = login_->command(self_);
   command.fresh_until = fresh_until;
+  command.is_repeated = is_repeated;
   // A device keeps the session that it had under an earlier user name.
   command.any_user =
     !limits().session_owner_check || login_->account().device_login != 0;

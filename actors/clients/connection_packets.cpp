@@ -40,10 +40,11 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
     if (mount_size_ != 0 && waits_for_tenant(*frame.value()))
       break;
     // The client must not get as new what it published itself before
-    // [MQTT-3.3.1-11].
+    // [MQTT-3.3.1-11]. Nor may it get newer messages while a crash could undo
+    // an UNSUBSCRIBE, and bring back those that were left out.
     behind_publications_ = frame.value()->type() == packet_type::subscribe
                            && session_ != nullptr && !giving_way_
-                           && session_->has_uncommitted();
+                           && !done_in_part_ && session_->awaits_shards();
     if (behind_publications_)
       session_->hurry_publications();
     if (behind_publications_

@@ -194,7 +194,7 @@ void connection::handle(const claim_late&) {
 void connection::claim_again() {
   const auto until = here().shared().claims_until.load();
   if (here().now() < until) {
-    claim_session(repeated_claim_is_fresh(until));
+    claim_session(repeated_claim_is_fresh(until), true);
     return;
   }
   const auto why = why_no_lease(here().shared().disk_faulty.load());

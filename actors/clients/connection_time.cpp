@@ -157,20 +157,19 @@ void connection::await_routes(const shard::session_record& resumed) {
       here().for_each_feed_of(
         x.filter, [&](std::uint16_t shard) { needed[shard] = true; });
   const auto left = std::make_shared<std::size_t>(0);
-  const auto arrived = [on = &here(), self = self_, left] {
-    if (auto* x = on->clients().connection_of(self);
-        --*left == 0 && x != nullptr)
-      x->guarded([x] { x->stop_awaiting_routes(); });
-  };
-  const auto& node = here().shared();
   for (std::size_t i = 0; i < needed.size(); ++i) {
+    if (!needed[i])
+      continue;
     const auto shard = static_cast<std::uint16_t>(i);
-    // This node uses its own index, and a new leader begins with all copies.
-    if (const auto leader = node.locations.leader(shard);
-        needed[i] && leader != 0 && leader != shard::node_of(self_.life)) {
-      ++*left;
-      here().after_catch_up(shard, arrived, true);
-    }
+    ++*left;
+    session_->resumption().await(shard, here().now());
+    here().after_catch_up(shard, [on = &here(), self = self_, left, shard] {
+      if (auto* its = on->clients().session_of(self))
+        its->resumption().caught_up(shard);
+      if (auto* x = on->clients().connection_of(self);
+          --*left == 0 && x != nullptr)
+        x->guarded([x] { x->stop_awaiting_routes(); });
+    });
   }
   writer_.hold(*left != 0);
 }

@@ -405,6 +405,7 @@ shard::claim_command login::command(shard::client_ref who) const {
   made.expiry_interval = said_.expiry_interval;
   made.will = said_.will;
   made.patience = owner_patience;
+  made.arrival = arrival_;
   // Most clients of an open broker share this one.
   static const auto nobody = std::make_shared<const shard::session_user>();
   const auto name = account_->user_name.value_or(std::string{});

@@ -211,6 +211,10 @@ public:
   void rules_changed() noexcept { outdated_ = true; }
   bool outdated() const noexcept { return outdated_; }
 
+  /// @param when  by this node's clock.
+  void set_arrival(const shard::connect_arrival& when) noexcept {
+    arrival_ = when;
+  }
   /// @param who  the connection that is answered.
   shard::claim_command command(shard::client_ref who) const;
   /// Borrows from this and from `rules`.
@@ -273,6 +277,7 @@ private:
   std::variant<awaiting_connect, authenticating, verifying, claiming, refused>
     state_;
   terms said_;
+  shard::connect_arrival arrival_;
   std::unique_ptr<client_account> account_ = std::make_unique<client_account>();
   std::string_view method_;              ///< of `account_`; empty: none
   std::vector<std::uint8_t> final_data_; ///< Authentication Data of CONNACK

@@ -4,6 +4,7 @@
 #include "actors/clients/catch_up.hpp"
 #include "actors/clients/client_info.hpp"
 #include "actors/clients/qos2_journal.hpp"
+#include "actors/clients/resume_guard.hpp"
 #include "actors/clients/retained_reader.hpp"
 #include "actors/clients/subscription_requests.hpp"
 #include "actors/clients/subscriptions.hpp"
@@ -64,6 +65,10 @@ public:
   bool has_uncommitted() const noexcept {
     return extras_ && !extras_->outstanding.empty();
   }
+  /// Whether there are, or the removal of a stored filter is not committed.
+  bool awaits_shards() const noexcept {
+    return has_uncommitted() || (extras_ && extras_->requests.any_forgets());
+  }
   /// Somebody waits for them. A cluster otherwise finishes QoS 0 at leisure.
   void hurry_publications();
   bool is_durable() const noexcept { return durable_; }
@@ -87,6 +92,7 @@ public:
   void confirm_claim(const shard::claim_granted& grant);
   /// After CONNACK: sends again what is in flight, asks for what was missed.
   void resume_delivery();
+  resume_guard& resumption() { return more().resumed; }
 
   // ---- from its connection -------------------------------------------------
   // Answers other than success end the connection with that Reason Code.
@@ -217,6 +223,7 @@ private:
     std::vector<std::string> prepared_routes;
     retained_reader retained;
     catch_up backlog;
+    resume_guard resumed;
     qos2_journal journal;
     std::vector<group_cursor_entry> group_cursors;
     std::vector<outstanding_in_shard> outstanding;

@@ -79,10 +79,14 @@ void session::on_connection_closed(bool discard_will, bool discard) {
   const auto shard = here().shard_of(client_id_);
   if (release.left_publications) {
     hurry_publications();
-    std::size_t left = 0;
+    // The session's shard takes part, so that it has the release first.
+    const departure left{self_,
+                         std::make_shared<std::atomic<std::size_t>>(
+                           extras_->outstanding.size() + 1),
+                         shard};
+    here().outboxes().for_shard(shard).departures.push_back(left);
     for (const auto& x : extras_->outstanding)
-      left += x.count;
-    here().left_behind().add(self_, shard, left, here().now());
+      here().outboxes().for_shard(x.shard).departures.push_back(left);
   }
   here().outboxes().to_shard(shard, std::move(release));
   const caf::strong_actor_ptr keep{ctrl()};

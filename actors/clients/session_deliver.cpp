@@ -5,6 +5,7 @@
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "devices/topics.hpp"
+#include "shard/rules.hpp"
 
 #include <algorithm>
 
@@ -73,7 +74,8 @@ session::deliver(const message_ptr& message, message_ptr* last,
   }
   const bool direct =
     identifier == 0 && more_identifiers.empty() && group == nullptr
-    && !reads_retained_ && !behind_notes() && rules_.queued() == 0
+    && !reads_retained_ && !behind_notes()
+    && !(extras_ && extras_->resumed.is_waiting()) && rules_.queued() == 0
     && !here().watchful() && connection_->writable() && !message->has_expiry()
     && connection_->packet_limit() == protocol::no_packet_limit
     && !is_local(*message, options) && !message->topic().starts_with('$')
@@ -115,6 +117,11 @@ void session::deliver_with_state(
       return;
     x.qos = qos::at_most_once;
   }
+  if (x.qos == qos::at_most_once && group == nullptr && extras_
+      && extras_->resumed.is_waiting()
+      && extras_->resumed.awaits(position ? position.shard
+                                          : here().shard_of(message->topic())))
+    return;
   x.retain = (options & 8U) != 0 && message->retain();
   if (position && extras_) {
     if (durable_ && message->qos() != qos::at_most_once
@@ -571,7 +578,11 @@ void session::checkpoint() {
   shard::checkpoint_command command;
   auto cursors =
     extras_->backlog.checkpoint_cursors(rules_, extras_->retained.held());
-  if (extras_->journal.used())
+  // Only the session's shard knows whether this connection is still the owner.
+  // On a single node, no successor starts before this session has ended.
+  if (extras_->journal.used()
+      || (here().shared().clustered()
+          && shard::holds(shard::rule::cursors_need_epochs)))
     command.cursors = std::move(cursors);
   else
     for (const auto& x : cursors)

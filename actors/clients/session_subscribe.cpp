@@ -354,6 +354,8 @@ void session::part_of_request_done(std::uint32_t token) {
 
 void session::finish(pending_request& request) {
   release_routes(request.routes);
+  if (request.forgets && !awaits_shards())
+    connection_->publications_committed();
   if (!request.subscribe && request.packet_identifier == 0)
     return; // nobody asked for it
   if (!request.subscribe) {

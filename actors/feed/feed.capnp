@@ -161,6 +161,7 @@ struct RelayedCopies {
   floor @1 :UInt64;
   numbers @2 :List(UInt64); # ascending, one for each message
   messages @3 :List(Common.Message);
+  repeated @4 :UInt64; # an earlier leader may have relayed those up to here
 }
 
 struct PublicationsFinished {

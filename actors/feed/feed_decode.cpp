@@ -245,7 +245,8 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
     const auto at = from.getRelayedCopies();
     return relayed_copies{read_feed_life(at.getOrigin()), at.getFloor(),
                           std::make_shared<const std::vector<numbered_message>>(
-                            read_numbered(at, in))};
+                            read_numbered(at, in)),
+                          at.getRepeated()};
   }
   case feed_wire::Item::PUBLICATIONS_FINISHED: {
     const auto at = from.getPublicationsFinished();

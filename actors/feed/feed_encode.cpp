@@ -181,6 +181,7 @@ struct item_writer {
     at.setOrigin(static_cast<std::uint32_t>(x.origin));
     at.setFloor(x.floor);
     write_numbered(at, *x.messages, times);
+    at.setRepeated(x.repeated);
   }
   void operator()(const publications_finished& x) {
     auto at = to.initPublicationsFinished();

@@ -43,6 +43,7 @@ struct relayed_copies {
   std::uint64_t floor = 0; ///< see `publication_batch`
   /// Ascending; not null. The leader keeps them until they are confirmed.
   std::shared_ptr<const std::vector<numbered_message>> messages;
+  std::uint64_t repeated = 0; ///< see `publication_batch`
 };
 
 // ---- for one node ----------------------------------------------------------

@@ -44,6 +44,13 @@ public:
   /// later ones of the key that were relayed.
   void note_returned(std::uint64_t key);
   bool has_waiting() const noexcept { return !waiting_.empty(); }
+  /// Visits the client of each message that waits.
+  void for_each_publisher(
+    const std::function<void(shard::client_ref)>& visit) const {
+    for (const auto& entry : waiting_)
+      for (const auto& one : entry.second.all)
+        visit(one.command.publisher);
+  }
 
   /// The round of the messages that are logged now.
   std::uint64_t open_round() const noexcept { return open_round_; }

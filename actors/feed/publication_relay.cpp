@@ -153,7 +153,8 @@ void publication_relay::admit(origin& from, publication_batch& batch,
       send(to,
            relayed_copies{from.life, batch.floor,
                           std::make_shared<const std::vector<numbered_message>>(
-                            std::exchange(to.run, {}))});
+                            std::exchange(to.run, {})),
+                          batch.repeated});
   for (auto& copy : chosen_)
     if (auto* to = find_receiver(copy.first))
       send(*to, std::move(copy.second));

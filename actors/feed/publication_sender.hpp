@@ -53,6 +53,10 @@ public:
   /// @returns the message's number.
   std::uint64_t add(unlogged_publication&& what);
   bool empty() const noexcept { return queue_.empty(); }
+  void for_each_publisher(const std::function<void(client_ref)>& visit) const {
+    for (const auto& one : queue_)
+      visit(one.publisher);
+  }
   /// Whether messages are not sent yet, or somebody waits for them.
   bool is_busy() const noexcept {
     return wanted_ > finished_ || sent_ < finished_ + queue_.size();

@@ -6,6 +6,7 @@
 #include "actors/messages.hpp"
 #include "actors/routing/subscription_index.hpp"
 
+#include <atomic>
 #include <memory>
 #include <variant>
 #include <vector>
@@ -23,13 +24,24 @@ struct addressed_event {
 
 // ---- for the subscribers of a reactor --------------------------------------
 
+/// Which of the matching subscriptions get a message.
+enum class audience : std::uint8_t {
+  all,
+  /// Only those for which the shard stores it. The others have had it without
+  /// the log.
+  durable,
+  /// An earlier leader may have relayed it to another node, so a session that
+  /// may have been there does not get it at QoS 0.
+  not_moved,
+};
+
 /// A message and the matching filter nodes that have subscribers there.
 struct to_subscribers {
   message_ptr message;
   shard_position position;
   std::uint32_t first_node = 0; ///< in `batch::nodes`
   std::uint32_t node_count = 0;
-  bool only_durable = false; ///< see `router::route_to_durable`
+  audience only = audience::all;
 };
 
 /// A message of a shared group for the member that was picked.
@@ -58,6 +70,15 @@ struct feed_barrier {
   bool catches_up = true;
 };
 
+/// A connection has closed, and the shard has received all of its commands.
+struct departure {
+  client_ref who;
+  /// The shards that may still have its publishes. The last one tells
+  /// `session_shard`. Null: that shard need not know.
+  std::shared_ptr<std::atomic<std::size_t>> shards_left{};
+  std::uint16_t session_shard = 0;
+};
+
 /// For a topic shard: commands of one reactor and turn.
 struct command_batch {
   std::uint16_t from = 0;
@@ -68,6 +89,7 @@ struct command_batch {
   bool hurries =
     false; ///< a client waits until its QoS 0 messages are finished
   std::vector<claim_note> claim_notes;
+  std::vector<departure> departures;
 };
 
 } // namespace troupe::actors

@@ -4,7 +4,6 @@
 #include "actors/clients/client_checks.hpp"
 #include "actors/clients/handshake_queue.hpp"
 #include "actors/clients/housekeeper.hpp"
-#include "actors/clients/left_publications.hpp"
 #include "actors/clients/output.hpp"
 #include "actors/observation/activity.hpp"
 #include "actors/observation/hop_clock.hpp"
@@ -104,8 +103,6 @@ public:
   // ---- clients -------------------------------------------------------------
 
   client_table& clients() noexcept { return clients_; }
-  /// Sessions that end tell what they have on its way to shards.
-  left_publications& left_behind() noexcept { return left_behind_; }
   /// Where tests have something throw, see `environment::fault`.
   void may_fail(std::string_view where, std::string_view client = {}) const {
     if (watchful_ && shared_.options.world.fault)
@@ -325,7 +322,6 @@ private:
   proposal_pacer pacer_{dials().shards, dials().reactors};
   housekeeper housekeeper_{*this};
   operator_questions questions_;
-  left_publications left_behind_;
   std::unique_ptr<activity> activity_; ///< null: nobody looks
 
 public:

@@ -98,11 +98,11 @@ void router::deliver_here(const message_ptr& message, message_ptr* last,
     });
     return;
   }
-  deliver_merged(message, position, nodes, false);
+  deliver_merged(message, position, nodes, audience::all);
 }
 
-void router::route_to_durable(const message_ptr& message,
-                              shard_position position) {
+void router::route_repeated(const message_ptr& message, shard_position position,
+                            audience only) {
   const auto& to = match(message->topic());
   for (auto left = to.reactors; left != 0; left &= left - 1) {
     const auto index = static_cast<std::size_t>(std::countr_zero(left));
@@ -111,13 +111,28 @@ void router::route_to_durable(const message_ptr& message,
     box.nodes.insert(box.nodes.end(), to.nodes.begin(), to.nodes.end());
     box.items.emplace_back(
       to_subscribers{message, position, first,
-                     static_cast<std::uint32_t>(to.nodes.size()), true});
+                     static_cast<std::uint32_t>(to.nodes.size()), only});
   }
 }
 
+namespace {
+
+bool is_among(audience only, const subscriber_list::entry& subscriber,
+              const protocol::message& message, shard_position position) {
+  if (!subscriber.who->is_durable())
+    return only != audience::durable;
+  const bool is_stored = position && (subscriber.options & 3U) != 0
+                         && message.qos() != protocol::qos::at_most_once;
+  return is_stored
+         || (only != audience::durable
+             && !subscriber.who->resumption().may_have_had(message));
+}
+
+} // namespace
+
 void router::deliver_merged(const message_ptr& message, shard_position position,
                             std::span<filter_node* const> nodes,
-                            bool only_durable) {
+                            audience only) {
   slice_.did(nodes.size());
   // Overlapping filters: one copy with the highest QoS and all Subscription
   // Identifiers [MQTT-3.3.4-2 to -4].
@@ -126,7 +141,7 @@ void router::deliver_merged(const message_ptr& message, shard_position position,
     node->list(index_).for_each([&](const subscriber_list::entry& x) {
       if ((x.options & 4) != 0 && x.who->published(*message))
         return;
-      if (only_durable && ((x.options & 3U) == 0 || !x.who->is_durable()))
+      if (only != audience::all && !is_among(only, x, *message, position))
         return;
       for (std::size_t k = 0; k < used; ++k)
         if (overlaps_[k].who == x.who) {
@@ -281,12 +296,6 @@ void router::deliver_event(client_ref who, client_event& what) {
     reactor_.questions().handle(who, what);
     return;
   }
-  if (std::holds_alternative<publish_acked>(what)
-      && clients_.session_of(who) == nullptr) {
-    if (const auto shard = reactor_.left_behind().answered(who))
-      outboxes_.to_shard(*shard, shard::settled_command{who});
-    return;
-  }
   // A connection that waits for its claim stays until it is answered, so an
   // event without an addressee is stale and may be dropped.
   std::visit(
@@ -330,8 +339,8 @@ void router::deliver_item(batch& in, batch::item& what) {
   if (auto* x = std::get_if<to_subscribers>(&what)) {
     const auto nodes =
       std::span{in.nodes}.subspan(x->first_node, x->node_count);
-    if (x->only_durable)
-      deliver_merged(x->message, x->position, nodes, true);
+    if (x->only != audience::all)
+      deliver_merged(x->message, x->position, nodes, x->only);
     else
       deliver_here(x->message, &x->message, x->position, nodes);
   } else if (auto* member = std::get_if<to_member>(&what)) {

@@ -42,9 +42,9 @@ public:
   /// @returns whether the message had a receiver.
   bool route(message_ptr message, shard_position position,
              const match_result& to, session* publisher);
-  /// Sends a stored message only to the subscriptions for which its shard
-  /// stores messages. The others have had it without the log.
-  void route_to_durable(const message_ptr& message, shard_position position);
+  /// Sends a message that its publisher's node has repeated to a new leader.
+  void route_repeated(const message_ptr& message, shard_position position,
+                      audience only);
   /// Sends to one member of `group` other than `except`.
   /// @returns false if there is none.
   bool route_to_group(const message_ptr& message, shard_position position,
@@ -82,7 +82,7 @@ private:
                     shard_position position,
                     std::span<filter_node* const> nodes);
   void deliver_merged(const message_ptr& message, shard_position position,
-                      std::span<filter_node* const> nodes, bool only_durable);
+                      std::span<filter_node* const> nodes, audience only);
   bool deliver_to_member(to_member& what);
   void deliver_event(client_ref who, client_event& what);
   void deliver_item(batch& in, batch::item& what);

@@ -77,7 +77,7 @@ void applier::begin(const shard::entry_ptr& entry) {
   is_own_ =
     clustered ? entry->from == replica_.life() : entry == proposer_.pending();
   if (entry->from != shard::node_life::alone)
-    replica_.clock().take(entry->at, reactor_.now());
+    replica_.clock().take(entry->at, reactor_.exact_now());
   counts_ = is_reads_ || replica_.state().begin_entry(*entry);
   current_ = entry;
   // An entry that does not count was applied before, is behind a fence, or

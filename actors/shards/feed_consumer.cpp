@@ -45,6 +45,7 @@ void feed_consumer::finish_pending() {
   const auto entry = proposer_.accepted();
   proposer_.return_credit();
   publisher_.note_commit();
+  departed_.sweep();
   for (auto& command : entry->commands)
     if (auto* fetch = std::get_if<shard::fetch_read>(&command)) {
       const auto who = fetch->who;
@@ -59,6 +60,7 @@ void feed_consumer::finish_pending() {
 }
 
 void feed_consumer::tick() {
+  departed_.sweep();
   queries_.expire(reactor_.shared().cut_off.load() ? shard::never
                                                    : reactor_.now());
   client_.tick(proposer_.pending() != nullptr, reactor_.now());
@@ -101,12 +103,14 @@ void feed_consumer::take(message_copy& x) {
 
 void feed_consumer::take(repeated_copy& x) {
   if (!repetitions_.has_had(x)) {
-    take(x.copy);
+    reactor_.router().route_repeated(x.copy.message, x.copy.position,
+                                     audience::not_moved);
     return;
   }
   count(reactor_.numbers().unlogged_duplicates);
   if (x.copy.message->qos() != protocol::qos::at_most_once)
-    reactor_.router().route_to_durable(x.copy.message, x.copy.position);
+    reactor_.router().route_repeated(x.copy.message, x.copy.position,
+                                     audience::durable);
 }
 
 void feed_consumer::take(const relayed_copies& x) {
@@ -114,10 +118,12 @@ void feed_consumer::take(const relayed_copies& x) {
   if (origin == nullptr)
     return;
   for (const auto& one : *x.messages)
-    if (origin->take(one))
-      route(one.message, {});
-    else
+    if (!origin->take(one))
       count(reactor_.numbers().unlogged_duplicates);
+    else if (one.number <= x.repeated)
+      reactor_.router().route_repeated(one.message, {}, audience::not_moved);
+    else
+      route(one.message, {});
 }
 
 void feed_consumer::take(const copies_missed&) {
@@ -255,9 +261,7 @@ void feed_consumer::take(const outbox_confirmed& x) {
 void feed_consumer::take(const client_fenced& x) {
   proposer_.fence(x.former);
   publisher_.fence(x.former);
-  reactor_.router().to_client(x.former,
-                              kick{protocol::reason_code::session_taken_over,
-                                   false, "taken over on another node"});
+  departed_.close(x.former);
 }
 
 void feed_consumer::take(const incarnation_seen& x) {
@@ -295,7 +299,7 @@ void feed_consumer::take(const entry_outcome& x) {
     return; // the entry is in the log more than once
   own_index_ = x.index;
   has_settled_ = true;
-  access_.clock().take_own(x.at, proposer_.proposed_at(), reactor_.now());
+  access_.clock().take_own(x.at, proposer_.proposed_at(), reactor_.exact_now());
   if (x.counted || x.is_over)
     finish_pending();
   else

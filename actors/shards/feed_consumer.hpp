@@ -7,6 +7,7 @@
 #include "actors/feed/group_arrivals.hpp"
 #include "actors/feed/open_queries.hpp"
 #include "actors/feed/repetition_filter.hpp"
+#include "actors/shards/departed_clients.hpp"
 #include "actors/shards/proposer.hpp"
 #include "actors/shards/shard_access.hpp"
 #include "actors/shards/unlogged_publisher.hpp"
@@ -33,6 +34,7 @@ public:
   open_queries& queries() noexcept { return queries_; }
   unlogged_publisher& publisher() noexcept { return publisher_; }
   early_claim_sender& claims() noexcept { return claims_; }
+  departed_clients& departed() noexcept { return departed_; }
   /// Takes the routes and barriers of a reactor's batch.
   void receive(const command_batch& in);
   /// Has the proposer make its next entry. None may be pending.
@@ -94,7 +96,10 @@ private:
   void take(message_copy& x);
   void take(repeated_copy& x);
   void take(const relayed_copies& x);
-  void take(const publications_finished& x) { publisher_.finish(x); }
+  void take(const publications_finished& x) {
+    publisher_.finish(x);
+    departed_.sweep();
+  }
   void take(const copies_missed& x);
   void take(client_answer& x);
   void take(session_grant& x);
@@ -131,6 +136,7 @@ private:
   feed_client client_;
   open_queries queries_{client_};
   unlogged_publisher publisher_{access_, proposer_};
+  departed_clients departed_{access_, proposer_, publisher_};
   early_claim_sender claims_{access_, proposer_, client_};
   repetition_filter repetitions_;
   will_barrier wills_;

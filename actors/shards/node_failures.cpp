@@ -10,15 +10,26 @@ namespace {
 /// through the log the client is served within 300 ms.
 constexpr std::chrono::milliseconds owner_silence{150};
 
+bool takeover_publishes_will(const shard::session_row& row) {
+  return row.will != nullptr
+         && (row.will->delay.count() == 0 || row.expiry_interval == 0
+             || row.claim->clean_start);
+}
+
 } // namespace
 
 void node_failures::serve_without(
-  const std::function<bool(shard::node_life)>& is_silent) {
+  const std::function<bool(shard::node_life)>& is_silent,
+  const std::set<std::uint32_t>& refusing) {
   const auto now = replica_.time();
   replica_.state().for_each_claimed(
     [&](const std::string& client_id, const shard::session_row& row) {
       const auto since = row.claim_due - row.claim->patience;
-      if (now - since >= owner_silence && is_silent(row.owner.life))
+      if (now - since < owner_silence || !is_silent(row.owner.life))
+        return;
+      // A node that is only slow may have a DISCONNECT that discards the Will.
+      if (!takeover_publishes_will(row)
+          || refusing.contains(shard::node_of(row.owner.life)))
         proposer_.add(shard::owner_silent_command{client_id, row.epoch});
     });
 }

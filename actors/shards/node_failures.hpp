@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,7 +30,9 @@ public:
       consumer_(consumer) {}
 
   /// On the leader, ends the wait of claims whose owner's node is silent.
-  void serve_without(const std::function<bool(shard::node_life)>& is_silent);
+  /// @param refusing  the nodes that refuse connections, as a killed one does.
+  void serve_without(const std::function<bool(shard::node_life)>& is_silent,
+                     const std::set<std::uint32_t>& refusing);
   /// On the leader, logs any change in which nodes shared groups should avoid.
   /// @returns whether there was a change.
   bool mark_slow_nodes(const std::vector<std::uint32_t>& numbers);

@@ -15,8 +15,6 @@ constexpr std::size_t most_pages = 64;
 constexpr std::size_t most_commands = 8'192;
 /// An entry with this many commands gains little from more.
 constexpr std::size_t paced_commands_max = 256;
-/// The connection of a fenced client ends within this time.
-constexpr std::chrono::seconds fence_duration{10};
 /// For this long after an eviction no release is deferred. To a claim that has
 /// waited longer, the pacer's delay adds little.
 constexpr std::chrono::milliseconds eviction_duration{300};
@@ -61,11 +59,16 @@ void proposer::count_uncommitted(std::int64_t weight) {
     count(reactor_.numbers().uncommitted_bytes, weight);
 }
 
-void proposer::begin_batch(const command_batch& in) {
-  credit_.add(in.from, in.commands.size());
-  if (!fenced_.empty())
-    std::erase_if(fenced_,
-                  [&](const auto& x) { return x.second <= reactor_.now(); });
+void proposer::convert_arrival(shard::claim_command& claim) {
+  auto& arrival = claim.arrival;
+  if (!arrival.is_known())
+    return;
+  const auto& clock = access_.clock();
+  arrival.error += clock.error(arrival.at);
+  // A shard's time stands still while its last entry is ahead of the clock.
+  const auto now = clock.shard_time(reactor_.exact_now());
+  arrival.at = reactor_.shared().as_stored(
+    clock.shard_time(arrival.at) + (std::max(access_.time(), now) - now));
 }
 
 void proposer::prepare_claim(shard::command& x) {
@@ -74,6 +77,7 @@ void proposer::prepare_claim(shard::command& x) {
     return;
   const auto& node = reactor_.shared();
   claim->only_resumes = node.disk_full.load(std::memory_order_relaxed);
+  convert_arrival(*claim);
   if (claim->fresh_until != shard::never)
     claim->fresh_until =
       node.as_stored(access_.clock().shard_time(claim->fresh_until));
@@ -122,8 +126,20 @@ bool proposer::is_fenced(const shard::command& x) const {
 
 void proposer::fence(client_ref former) {
   ++fences_;
-  fenced_[shard::connection_number(former)] = reactor_.now() + fence_duration;
+  fenced_.insert(shard::connection_number(former));
   drop(gathered_, [this](const shard::command& x) { return is_fenced(x); });
+}
+
+void proposer::for_each_publisher(
+  const std::function<void(client_ref)>& visit) const {
+  const auto visit_all = [&](const std::vector<shard::command>& commands) {
+    for (const auto& command : commands)
+      if (const auto* publish = std::get_if<shard::publish_command>(&command))
+        visit(publish->publisher);
+  };
+  visit_all(gathered_);
+  if (pending_ != nullptr)
+    visit_all(pending_->commands);
 }
 
 void proposer::note_eviction() {

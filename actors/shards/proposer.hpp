@@ -7,7 +7,8 @@
 
 #include <chrono>
 #include <cstdint>
-#include <map>
+#include <functional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -29,7 +30,7 @@ public:
   /// those for which `intercept(shard::command&)` returns true.
   template <class F>
   void receive(command_batch& in, F&& intercept) {
-    begin_batch(in);
+    credit_.add(in.from, in.commands.size());
     std::int64_t weight = 0;
     for (auto& x : in.commands) {
       if (!fenced_.empty() && is_fenced(x)) {
@@ -45,6 +46,8 @@ public:
   /// In a cluster, completes a claim, which is decided where it is applied.
   /// Other commands stay as they are.
   void prepare_claim(shard::command& x);
+  /// Converts the arrival of a claim from this node's time to the shard's.
+  void convert_arrival(shard::claim_command& claim);
   /// Gathers a command of the shard itself.
   void add(shard::command&& what);
   /// Gathers a command for which that reactor's credit is in use.
@@ -60,6 +63,12 @@ public:
 
   /// The client has moved to another node, so its publishes are dropped.
   void fence(client_ref former);
+  /// The connection is closed, and none of its publishes is left.
+  void end_fence(client_ref former) {
+    fenced_.erase(shard::connection_number(former));
+  }
+  /// Visits the client of each publish that is gathered or pending.
+  void for_each_publisher(const std::function<void(client_ref)>& visit) const;
   bool is_fenced(const shard::command& x) const;
   /// See `shard::log_entry::fences`.
   std::uint16_t fences() const noexcept { return fences_; }
@@ -109,7 +118,6 @@ private:
   /// The bytes of the message that `x` publishes.
   static std::int64_t weight_of(const shard::command& x) noexcept;
   void count_uncommitted(std::int64_t weight);
-  void begin_batch(const command_batch& in);
   /// Drops publishes whose clients have left this node, without an answer.
   template <class Predicate>
   void drop(std::vector<shard::command>& from, Predicate which);
@@ -130,9 +138,8 @@ private:
   bool pending_is_logged_ = false;
   std::chrono::steady_clock::time_point proposed_at_;
   owed_credit credit_;
-  /// Fenced clients, each until its connection must have ended.
-  std::map<std::uint64_t, shard::time_point> fenced_;
-  std::uint16_t fences_ = 0; ///< see `shard::log_entry::fences`
+  std::set<std::uint64_t> fenced_; ///< by `shard::connection_number`
+  std::uint16_t fences_ = 0;       ///< see `shard::log_entry::fences`
   shard::time_point claim_waits_until_ = shard::time_point::min();
   std::vector<shard::node_life> shard_lives_; ///< the latest of each node
   latest_lives::view lives_;

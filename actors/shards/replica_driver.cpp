@@ -250,10 +250,11 @@ void replica_driver::replace(shard::log_index index,
 }
 
 void replica_driver::serve_without(
-  const std::function<bool(shard::node_life)>& is_silent) {
+  const std::function<bool(shard::node_life)>& is_silent,
+  const std::set<std::uint32_t>& refusing) {
   if (!leads())
     return;
-  failures_.serve_without(is_silent);
+  failures_.serve_without(is_silent, refusing);
   owner_.propose();
 }
 

@@ -81,7 +81,8 @@ public:
   // For a log that has other replicas:
   /// On the leader, gives the committed state to claims that wait for an owner
   /// whose node is silent.
-  void serve_without(const std::function<bool(shard::node_life)>& is_silent);
+  void serve_without(const std::function<bool(shard::node_life)>& is_silent,
+                     const std::set<std::uint32_t>& refusing);
   /// Frees the shared messages of dead nodes, once all shards have said which
   /// of them their sessions have taken for good.
   void settle_ended_lives();

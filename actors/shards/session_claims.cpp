@@ -6,7 +6,8 @@ namespace troupe::actors {
 
 bool session_claims::intercept(shard::command& x) {
   if (auto* claim = std::get_if<shard::claim_command>(&x)) {
-    registry_.claim(std::move(*claim));
+    proposer_.convert_arrival(*claim);
+    registry_.claim(std::move(*claim), replica_.time());
     return true;
   }
   const auto* release = std::get_if<shard::release_command>(&x);
@@ -71,7 +72,7 @@ void session_claims::granted(client_ref who, const std::string& client_id,
     return;
   reactor_.router().to_client(
     who, std::make_shared<const shard::claim_granted>(what));
-  registry_.granted(client_id);
+  registry_.granted(client_id, replica_.time());
 }
 
 void session_claims::not_granted(client_ref who, const std::string& client_id) {

@@ -131,6 +131,7 @@ void shard_actor::handle(const command_batch_ptr& in) {
       return early.intercept(x);
     });
     has_unlogged = early.take_asked() || has_unlogged;
+    consumer_.departed().receive(*in);
   } else {
     auto& claims = replica_->claims();
     proposer_.receive(

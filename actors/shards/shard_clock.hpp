@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 
 namespace troupe::actors {
 
@@ -23,10 +24,21 @@ public:
   time_point node_time(time_point of_shard) const noexcept {
     return of_shard - ahead_;
   }
+  /// By how much `shard_time(here)` is too late at most.
+  std::chrono::milliseconds error(time_point here) const noexcept {
+    if (!proven_at_)
+      return {};
+    return std::chrono::ceil<std::chrono::milliseconds>(
+      ahead_ - std::min(ahead_, least_ahead(here)));
+  }
 
   /// An entry got its time before it came here `now`.
   void take(time_point entry, time_point now) noexcept {
     ahead_ = std::max(ahead_, entry - now);
+    if (!proven_at_ || entry - now >= least_ahead(now)) {
+      proven_ahead_ = entry - now;
+      proven_at_ = now;
+    }
   }
   /// One of this node got it after it was proposed, too.
   void take_own(time_point entry, time_point proposed,
@@ -37,7 +49,17 @@ public:
   }
 
 private:
+  /// Two steady clocks differ in speed by at most one part in this many.
+  static constexpr int drift_divisor = 1'000;
+
+  time_point::duration least_ahead(time_point here) const noexcept {
+    return proven_ahead_ - std::chrono::abs(here - *proven_at_) / drift_divisor;
+  }
+
   time_point::duration ahead_{0};
+  /// At `proven_at_`, the shard's time was at least this far ahead.
+  time_point::duration proven_ahead_{0};
+  std::optional<time_point> proven_at_;
 };
 
 } // namespace troupe::actors

@@ -49,6 +49,11 @@ public:
   bool is_busy() const noexcept {
     return sender_.is_busy() || order_.has_waiting();
   }
+  /// Visits the client of each message that is not finished.
+  void for_each_publisher(const std::function<void(client_ref)>& visit) const {
+    sender_.for_each_publisher(visit);
+    order_.for_each_publisher(visit);
+  }
 
 private:
   std::uint64_t relay(publication_order::publication&& what) override;

@@ -149,10 +149,12 @@ void raft_replica::tick(const std::vector<std::uint32_t>& avoided) {
   driver.mark_slow_nodes(avoided);
   change_members();
   end_lives();
-  driver.serve_without([this](shard::node_life owner) {
-    of_.stir();
-    return of_.is_silent(owner);
-  });
+  driver.serve_without(
+    [this](shard::node_life owner) {
+      of_.stir();
+      return of_.is_silent(owner);
+    },
+    of_.refusing_);
   driver.settle_ended_lives();
   driver.retry_outbox();
   sender_.tick();

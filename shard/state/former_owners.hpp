@@ -25,16 +25,23 @@ public:
     std::uint64_t client = 0;
     client_ref who;
     time_point until;
+    std::uint64_t epoch = 0;
   };
-  /// By then its node has long heard that it is gone, or was given up.
+  // The limits of `add_for_a_while`.
   static constexpr std::chrono::minutes kept_for{1};
-  /// All are in one row, and each claim looks at them. The oldest give way.
   static constexpr std::size_t most = 16'384;
 
   former_owners() = default;
   explicit former_owners(std::vector<one> all) : all_(std::move(all)) {}
 
-  void add(std::string_view client_id, client_ref who, time_point now) {
+  /// Keeps the connection until it is settled, or its node's incarnation ends.
+  void add(std::string_view client_id, client_ref who, std::uint64_t epoch) {
+    all_.push_back(
+      {protocol::hash64(client_id), who, time_point::max(), epoch});
+  }
+  /// Before `features::session_order`, when nodes did not settle every owner.
+  void add_for_a_while(std::string_view client_id, client_ref who,
+                       time_point now) {
     expire(now);
     if (all_.size() >= most)
       all_.erase(all_.begin());
@@ -59,6 +66,11 @@ public:
   void end_before(node_life life) {
     std::erase_if(all_,
                   [&](const one& x) { return is_before(x.who.life, life); });
+  }
+  /// The owner with this epoch has closed with no publish on its way.
+  void settle_epoch(std::uint64_t epoch) {
+    if (epoch != 0)
+      std::erase_if(all_, [&](const one& x) { return x.epoch == epoch; });
   }
 
   /// The oldest first.

@@ -102,7 +102,8 @@ applied_row read_applied(std::string_view value, const time_base& times) {
       std::vector<former_owners::one> former;
       for (const auto one : checked(from.getFormer(), in))
         former.push_back({one.getClient(), read(one.getWho()),
-                          in.times.from_stored(one.getUntil())});
+                          in.times.from_stored(one.getUntil()),
+                          one.getEpoch()});
       x.former = former_owners{std::move(former)};
       x.sessions = from.getSessions();
       x.offline = from.getOffline();
@@ -139,6 +140,7 @@ session_row read_session(std::string_view value, const time_base& times) {
       x.epoch = from.getEpoch();
       x.owned = from.getOwned();
       x.index_node = from.getIndexNode();
+      x.granted_at = in.times.from_stored(from.getGrantedAt());
       x.expiry_interval = from.getExpiryInterval();
       x.expires = in.times.from_stored(from.getExpires());
       x.record = read(from.getRecord(), in);

@@ -47,6 +47,7 @@ void write_former(capnp::List<wire::FormerOwner>::Builder to,
     write(to[i].initWho(), all[i].who);
     to[i].setUntil(times.to_stored(all[i].until));
     to[i].setClient(all[i].client);
+    to[i].setEpoch(all[i].epoch);
   }
 }
 
@@ -217,6 +218,7 @@ std::string encode_row(const session_row& x, const time_base& times) {
     to.setExpiryInterval(x.expiry_interval);
     to.setOwned(x.owned);
     to.setIndexNode(x.index_node);
+    to.setGrantedAt(times.to_stored(x.granted_at));
     if (x.user)
       write(to.initUser(), *x.user);
     if (x.owner)

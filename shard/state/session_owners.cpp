@@ -1,9 +1,35 @@
 #include "shard/state/session_owners.hpp"
 
+#include "shard/rules.hpp"
+
 #include <algorithm>
 #include <utility>
 
 namespace troupe::shard {
+
+namespace {
+
+/// A claim waits this long for the release of another user's session, whose
+/// client may just have left another node.
+constexpr std::chrono::seconds other_user_wait{1};
+
+bool other_user_waits(const session_row& row) {
+  return row.claim != nullptr
+         && right_to(row.user, *row.claim) == session_right::none;
+}
+
+/// Whether the client has connected again since it sent this CONNECT.
+bool is_outdated(const claim_command& claim, const session_row& row,
+                 time_point now) {
+  if (right_to(row.user, claim) == session_right::none
+      || !holds(rule::late_claims_lose))
+    return false;
+  return claim.arrival.is_outdated(row.granted_at, now)
+         || (row.claim != nullptr && !other_user_waits(row)
+             && claim.arrival.precedes(row.claim->arrival.at));
+}
+
+} // namespace
 
 // ---- claims and releases ---------------------------------------------------
 
@@ -29,6 +55,22 @@ void session_owners::on(claim_command& x, time_point now) {
   if (context_.proposer == node_life::alone && x.who.life != node_life::alone
       && !nodes_.is_live(x.who))
     return;
+  const bool keeps_order = context_.has(base::features::session_order);
+  if (!keeps_order) {
+    x.arrival = {};
+    x.is_repeated = false;
+  }
+  if (const auto* row = sessions_.find(x.client_id);
+      row != nullptr && is_outdated(x, *row, now)) {
+    // The clock of an idle node may have drifted from the shard's.
+    if (x.who.life != node_life::alone && !x.is_repeated)
+      context_.effects.claim_again(x.who);
+    else
+      context_.effects.superseded(x.who);
+    if (x.who.life == node_life::alone)
+      context_.effects.released(x.client_id);
+    return;
+  }
   if (now > x.fresh_until && sessions_.find(x.client_id) != nullptr) {
     context_.effects.claim_again(x.who);
     return;
@@ -46,6 +88,12 @@ void session_owners::on(claim_command& x, time_point now) {
       return;
     }
     vacate(x.client_id, now);
+    // A claim that waited may own the session now.
+    row = sessions_.find(x.client_id);
+    if (keeps_order && row != nullptr && row->owned) {
+      wait_for_owner(x, now);
+      return;
+    }
   }
   own(x, now);
 }
@@ -75,6 +123,8 @@ void session_owners::on(release_command& x, time_point now) {
       leave(x.client_id, *row, now);
     }
     give_to_waiting(std::move(next), now);
+  } else if (!x.left_publications) {
+    context_.applied.former.settle_epoch(x.epoch);
   }
   context_.effects.released(x.client_id);
 }
@@ -82,6 +132,16 @@ void session_owners::on(release_command& x, time_point now) {
 void session_owners::wait_for_owner(claim_command& x, time_point now) {
   auto& row = sessions_.change(x.client_id);
   const auto right = right_to(row.user, x);
+  if (other_user_waits(row))
+    context_.effects.not_granted(take_claim(x.client_id, row)->who,
+                                 x.client_id);
+  if (right == session_right::none && row.claim == nullptr
+      && x.arrival.is_known()) {
+    row.claim = std::make_shared<const claim_command>(x);
+    sessions_.arm(x.client_id, row, &session_row::claim_due,
+                  now + other_user_wait);
+    return;
+  }
   // One waits at most. It is to own the session before a later one, so that has
   // to have a right to what is its then.
   if (right == session_right::none
@@ -122,7 +182,7 @@ void session_owners::on(owner_silent_command& x, time_point now) {
   if (const auto* row = sessions_.find(x.client_id);
       row != nullptr && row->owned && row->claim != nullptr
       && row->epoch == x.epoch)
-    vacate(x.client_id, now);
+    end_wait(x.client_id, now);
 }
 
 void session_owners::vacate(const std::string& client_id, time_point now) {
@@ -139,8 +199,12 @@ void session_owners::vacate(const std::string& client_id, time_point now) {
 
 void session_owners::note_former(const std::string& client_id,
                                  const session_row& row, time_point now) {
-  if (nodes_.is_live(row.owner))
-    context_.applied.former.add(client_id, row.owner, now);
+  if (!nodes_.is_live(row.owner))
+    return;
+  if (context_.has(base::features::session_order))
+    context_.applied.former.add(client_id, row.owner, row.epoch);
+  else
+    context_.applied.former.add_for_a_while(client_id, row.owner, now);
 }
 
 void session_owners::on(settled_command& x, time_point) {
@@ -208,6 +272,11 @@ void session_owners::own(claim_command& x, time_point now) {
     index_owner(x.client_id, session);
     session.epoch = answer.epoch = ++context_.applied.last_epoch;
     answer.incarnation = session.incarnation;
+    // A leader that was paused can stamp an entry with the time before that.
+    if (context_.has(base::features::session_order))
+      session.granted_at = x.arrival.is_known()
+                             ? std::max(now, x.arrival.at - x.arrival.error)
+                             : now;
     session.expiry_interval = x.expiry_interval;
     if (x.user != nullptr)
       session.user = x.user;
@@ -250,7 +319,14 @@ void session_owners::time_passed(const timer_key& key, time_point now) {
   else if (key.kind == timer_kind::session && row->expires == key.due)
     end_session(key.of, now);
   else if (key.kind == timer_kind::claim && row->claim_due == key.due)
-    vacate(key.of, now);
+    end_wait(key.of, now);
+}
+
+void session_owners::end_wait(const std::string& client_id, time_point now) {
+  if (auto& row = sessions_.change(client_id); other_user_waits(row))
+    context_.effects.not_granted(take_claim(client_id, row)->who, client_id);
+  else
+    vacate(client_id, now);
 }
 
 void session_owners::index_owner(const std::string& client_id,

@@ -64,6 +64,8 @@ public:
 
 private:
   void wait_for_owner(claim_command& x, time_point now);
+  /// The owner has not released the session for the claim that waits.
+  void end_wait(const std::string& client_id, time_point now);
   /// Gives the session to whoever claims it: nobody has it.
   void own(claim_command& x, time_point now);
   /// The claim that waits for the owner, which waits no longer.

@@ -1,10 +1,15 @@
 #include "shard/state/session_registry.hpp"
 
+#include "shard/rules.hpp"
+
+#include <algorithm>
+
 namespace troupe::shard {
 
 void session_registry::evict(owner& x) {
   auto& next = x.waiting.front();
   next.tenant_is_full = false; // A takeover adds no session.
+  next.arrival = {}; // The owner must not leave for a claim that then fails.
   if (!std::exchange(x.evicted, true))
     actions_.evict(x.who,
                    next.clean_start
@@ -23,13 +28,32 @@ void session_registry::wait(owner& x, claim_command&& claim) {
   x.waiting.push_back(std::move(claim));
 }
 
-void session_registry::claim(claim_command&& x) {
+bool session_registry::is_outdated(const claim_command& claim,
+                                   const owner& present, time_point now) {
+  const auto has_right = [&](const session_user_ptr& user) {
+    return right_to(user, claim) != session_right::none;
+  };
+  const auto is_later = [&](const claim_command& other) {
+    return has_right(other.user) && claim.arrival.precedes(other.arrival.at);
+  };
+  return (has_right(present.user)
+          && claim.arrival.is_outdated(present.since, now))
+         || std::any_of(present.waiting.begin(), present.waiting.end(),
+                        is_later);
+}
+
+void session_registry::claim(claim_command&& x, time_point now) {
   const auto [at, fresh] = owners_.try_emplace(x.client_id);
   auto& of = at->second;
   if (fresh) {
     of.who = x.who;
     of.user = x.user;
+    of.since = x.arrival.at;
     actions_.admit(std::move(x));
+    return;
+  }
+  if (is_outdated(x, of, now) && holds(rule::late_claims_lose)) {
+    actions_.superseded(x.who);
     return;
   }
   const bool live = of.now == phase::live;
@@ -42,12 +66,13 @@ void session_registry::claim(claim_command&& x) {
     evict(of);
 }
 
-bool session_registry::granted(std::string_view client_id) {
+bool session_registry::granted(std::string_view client_id, time_point now) {
   const auto at = owners_.find(client_id);
   if (at == owners_.end())
     return true;
   auto& of = at->second;
   of.now = phase::live;
+  of.since = now;
   std::erase_if(of.waiting, [&](const claim_command& x) {
     if (right_to(of.user, x) != session_right::none)
       return false;
@@ -78,7 +103,7 @@ bool session_registry::release(std::string_view client_id, client_ref who) {
 
 void session_registry::released(std::string_view client_id) {
   const auto at = owners_.find(client_id);
-  if (at == owners_.end() || at->second.now != phase::releasing)
+  if (at == owners_.end() || at->second.now == phase::live)
     return;
   auto& of = at->second;
   if (of.waiting.empty()) {
@@ -89,6 +114,8 @@ void session_registry::released(std::string_view client_id) {
   of.waiting.erase(of.waiting.begin());
   of.who = next.who;
   of.user = next.user;
+  if (next.arrival.is_known())
+    of.since = next.arrival.at;
   of.now = phase::claiming;
   of.evicted = false;
   actions_.admit(std::move(next));

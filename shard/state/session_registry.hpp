@@ -35,16 +35,18 @@ public:
   explicit session_registry(actions& to) : actions_(to) {}
 
   /// A CONNECT. It is admitted at once, or when the owner has released, or
-  /// refused if a live owner is another user.
-  void claim(claim_command&& x);
+  /// refused if a live owner is another user. It is superseded if it is older
+  /// than the owner's grant, or than a claim that waits.
+  void claim(claim_command&& x, time_point now);
   /// `client_id` was granted to whose claim was admitted last. @returns false
   /// if that owner has to go again, for a later claim that waits.
-  bool granted(std::string_view client_id);
+  bool granted(std::string_view client_id, time_point now);
   /// The claim that was admitted last cannot be granted.
   void refused(std::string_view client_id);
   /// @returns whether `who` owns `client_id`: then its release may be applied,
   /// and `released` called after that.
   bool release(std::string_view client_id, client_ref who);
+  /// The release is applied, or the admitted claim was outdated.
   void released(std::string_view client_id);
 
   bool owned(std::string_view client_id) const {
@@ -72,6 +74,8 @@ private:
     phase now = phase::claiming;
     bool evicted = false;
     session_user_ptr user; ///< of `who`
+    /// When its claim was granted; until then, when its CONNECT arrived.
+    time_point since = never;
     /// Claims that may be admitted next: one of each user.
     std::vector<claim_command> waiting;
   };
@@ -82,6 +86,8 @@ private:
     }
   };
   void evict(owner& x);
+  static bool is_outdated(const claim_command& claim, const owner& present,
+                          time_point now);
   void wait(owner& x, claim_command&& claim);
 
   actions& actions_;

@@ -212,4 +212,24 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(!one.closed);
 }
 
+BOOST_FIXTURE_TEST_CASE(a_slow_login_replaces_no_newer_session, logging_in) {
+  auth::authentication_answer accepted;
+  accepted.what = auth::authentication_answer::outcome::allow;
+  for (const std::string id : {"connected", "offline"}) {
+    auto& abandoned = come(id);
+    const auto slow = std::move(authenticator->open.front().then);
+    authenticator->open.clear();
+    pass(1s);
+    const connect_shape durable{.id = id, .clean_start = false, .expiry = 100};
+    auto& newer = log_in(durable, accepted);
+    if (id == "offline")
+      newer.disconnect();
+    pass(100ms);
+    slow(accepted);
+    node.settle();
+    BOOST_TEST((abandoned.connack_reason == reason_code::server_busy));
+    BOOST_TEST(log_in(durable, accepted).session_present);
+  }
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -39,6 +39,13 @@ command claim(client_ref who, const claim_shape& shape = {}) {
   return x;
 }
 
+claim_command claim_at(time_point arrived, client_ref who,
+                       const claim_shape& shape = {}) {
+  auto made = std::get<claim_command>(claim(who, shape));
+  made.arrival.at = arrived;
+  return made;
+}
+
 /// What the owner had is in the record.
 command release(client_ref who, std::uint64_t epoch, std::uint16_t next = 1) {
   auto record = std::make_shared<session_record>();
@@ -97,6 +104,63 @@ BOOST_AUTO_TEST_CASE(a_late_claim_takes_nothing_before_its_client_is_asked) {
   BOOST_TEST(shard(late) == lines{"again 1"}, each); // nor ends it a session
   late.fresh_until = never;
   BOOST_TEST(shard(late) == (lines{"ended c 0", "granted 1 fresh epoch 2"}),
+             each);
+}
+
+BOOST_AUTO_TEST_CASE(a_connect_from_before_the_latest_grant_is_refused) {
+  durable_shard before{alone};
+  auto old = claim_at(before.now, on(2), {.clean_start = true});
+  before.now += 30ms;
+  before(claim(on(1)));
+  BOOST_TEST(before(old) == lines{"again 2"}, each);
+  old.is_repeated = true;
+  BOOST_TEST(before(old) == lines{"superseded 2"}, each);
+  before(release(on(1), 1));
+  before.snapshot();
+  BOOST_TEST((*before.started_again())(old) == lines{"superseded 2"}, each);
+}
+
+BOOST_AUTO_TEST_CASE(a_connect_that_clocks_cannot_order_counts_only_promptly) {
+  const time_point granted{1h};
+  const connect_arrival close{granted + 2ms, 10ms};
+  BOOST_TEST(!close.is_outdated(granted, granted + 100ms));
+  BOOST_TEST(close.is_outdated(granted, granted + 1s));
+  const connect_arrival later{granted + 11ms, 10ms};
+  BOOST_TEST(!later.is_outdated(granted, granted + 1h));
+  BOOST_TEST(!close.is_outdated(never, granted + 1h));
+}
+
+BOOST_AUTO_TEST_CASE(an_older_connect_does_not_replace_a_claim_that_waits) {
+  durable_shard shard{alone};
+  shard(claim(on(1)));
+  shard.now += 1s;
+  shard(claim_at(shard.now, on(2)));
+  BOOST_TEST(shard(claim_at(shard.now - 100ms, on(3))) == lines{"again 3"},
+             each);
+}
+
+BOOST_AUTO_TEST_CASE(another_user_gets_an_identifier_whose_release_is_late) {
+  durable_shard shard{alone};
+  shard(claim(on(1), {.expiry = 0, .user = "a"}));
+  BOOST_TEST(shard(claim_at(shard.now, on(2), {.user = "b"})).empty());
+  shard(release_command{"c", on(1), 1, nullptr, 0, {}});
+  BOOST_TEST_REQUIRE(shard.effects.grants.size() == 2U);
+  // An owner that stays is not disturbed, and its own user does not wait.
+  BOOST_TEST(shard(claim_at(shard.now, on(3), {.user = "a"})).empty());
+  BOOST_TEST(shard.wait(2s) == lines{"not granted 3 c"}, each);
+  shard(claim_at(shard.now, on(3), {.user = "a"}));
+  BOOST_TEST(shard(claim_at(shard.now, on(1), {.user = "b"}))
+               == (lines{"not granted 3 c", "evict 2"}),
+             each);
+}
+
+BOOST_AUTO_TEST_CASE(a_claim_that_follows_a_dead_owner_is_evicted_in_turn) {
+  durable_shard shard{alone};
+  shard(claim(on(1)));
+  shard(claim(on(2)));
+  shard.state.begin_entry(entry(life_of(1, 2), 1));
+  BOOST_TEST(shard(claim(on(3)))
+               == (lines{"granted 2 present epoch 2", "evict 2"}),
              each);
 }
 
@@ -284,13 +348,17 @@ BOOST_AUTO_TEST_CASE(what_a_silent_owner_has_published_does_not_come_late) {
   BOOST_TEST(!state.begin_entry(entry(life_of(3, 1), 1)));
   BOOST_TEST(state.begin_entry(entry(life_of(3, 1), 1, 1)));
   BOOST_TEST(shard(fence_command{on(3, 0)}).empty()); // that life is over
-  // Whoever comes next has to say so, too, for a minute.
+  // Whoever comes next has to say so, too, until that owner has closed.
   shard(claim(on(3)));
   shard(release(on(2), 2));
   BOOST_TEST(former() == std::vector{1U}, each);
   shard(claim(on(2)));
   shard.now += 1min;
   shard(release(on(3), 3));
+  BOOST_TEST(former() == std::vector{1U}, each);
+  shard(release(on(1), 1));
+  shard(claim(on(3)));
+  shard(release(on(2), 4));
   BOOST_TEST(former().empty());
 }
 
@@ -331,15 +399,15 @@ BOOST_AUTO_TEST_CASE(a_former_owner_outlives_its_session_until_it_is_settled) {
 BOOST_AUTO_TEST_CASE(former_owners_are_of_one_client_and_of_lives_that_go_on) {
   const time_point now{1h};
   former_owners all;
-  all.add("c", on(1), now);
-  all.add("c", on(2), now);
+  all.add_for_a_while("c", on(1), now);
+  all.add_for_a_while("c", on(2), now);
   BOOST_TEST(all.before("d", on(3), now).empty());
   all.end_before(life_of(1, 1));
   BOOST_TEST(all.before("c", on(3), now).size() == 2U);
   all.end_before(life_of(1, 2));
   BOOST_TEST((all.before("c", on(3), now) == std::vector{on(2)}));
   for (std::size_t i = 0; i < former_owners::most; ++i)
-    all.add("d", on(1, 2), now);
+    all.add_for_a_while("d", on(1, 2), now);
   BOOST_TEST(all.all().size() == former_owners::most);
   BOOST_TEST(all.before("c", on(3), now).empty());
 }

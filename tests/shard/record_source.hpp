@@ -362,6 +362,8 @@ public:
       x.only_resumes = coin();
       x.tenant_is_full = coin();
       x.fresh_until = coin() ? time() : shard::never;
+      x.is_repeated = coin();
+      x.arrival = {time_or_never(), std::chrono::milliseconds{below(10'000)}};
     }
     return x;
   }
@@ -429,7 +431,7 @@ public:
                              coin(), coin(), number()});
     std::vector<shard::former_owners::one> former;
     for (auto left = below(3); left != 0; --left)
-      former.push_back({number(), client(), time()});
+      former.push_back({number(), client(), time_or_never(), number()});
     x.former = shard::former_owners{std::move(former)};
     return x;
   }
@@ -451,6 +453,7 @@ public:
       x.claim_due = time();
     }
     x.will_held = coin();
+    x.granted_at = time_or_never();
     return x;
   }
   shard::filter_name filter_name() {

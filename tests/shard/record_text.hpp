@@ -125,7 +125,8 @@ public:
     return *this << "claim" << x.client_id << x.who << x.clean_start
                  << x.expiry_interval << x.will << x.user << x.any_user
                  << x.patience.count() << x.only_resumes << x.fresh_until
-                 << x.tenant_is_full;
+                 << x.tenant_is_full << x.is_repeated << x.arrival.at
+                 << x.arrival.error.count();
   }
   record_text& operator<<(const shard::node_ended_command& x) {
     return *this << "node ended" << x.before << x.after << x.gives_back
@@ -276,10 +277,11 @@ public:
   record_text& operator<<(const shard::session_row& x) {
     return *this << x.incarnation << x.epoch << x.owned << x.expiry_interval
                  << x.expires << x.record << x.will << x.will_due << x.user
-                 << x.owner << x.claim << x.claim_due << x.will_held;
+                 << x.owner << x.claim << x.claim_due << x.will_held
+                 << x.granted_at;
   }
   record_text& operator<<(const shard::former_owners::one& x) {
-    return *this << x.client << x.who << x.until;
+    return *this << x.client << x.who << x.until << x.epoch;
   }
   record_text& operator<<(const shard::filter_name& x) {
     return *this << x.share_name << x.filter;

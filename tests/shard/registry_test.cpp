@@ -20,13 +20,13 @@ client_ref client(std::uint32_t slot) { return {slot, 1, 0}; }
 struct test_registry : private session_registry::actions {
   lines claim(std::uint32_t slot, bool clean_start = false,
               const char* name = "c") {
-    rules.claim({name, client(slot), clean_start, 100, nullptr});
+    rules.claim({name, client(slot), clean_start, 100, nullptr}, now);
     return take();
   }
   /// Likewise of a user.
   lines claim_as(const char* user, std::uint32_t slot, bool any_user = false) {
     rules.claim(
-      {"c", client(slot), false, 100, nullptr, user_of(user), any_user});
+      {"c", client(slot), false, 100, nullptr, user_of(user), any_user}, now);
     return take();
   }
   /// The claim admitted last is of another user than the session.
@@ -36,7 +36,7 @@ struct test_registry : private session_registry::actions {
   }
   /// The claim admitted last is applied.
   lines grant(const char* name = "c") {
-    done.push_back(rules.granted(name) ? "stays" : "goes");
+    done.push_back(rules.granted(name, now) ? "stays" : "goes");
     return take();
   }
   lines release(std::uint32_t slot, const char* name = "c") {
@@ -52,6 +52,7 @@ struct test_registry : private session_registry::actions {
 
   session_registry rules{*this};
   lines done;
+  time_point now{1h};
 
 private:
   void admit(claim_command&& x) override {
@@ -277,6 +278,16 @@ BOOST_AUTO_TEST_CASE(any_order_leaves_one_owner_and_loses_no_claim) {
       }
     }
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_connect_from_before_the_grant_evicts_nobody) {
+  test_registry x;
+  claim_command old{"c", client(2), true, 100, nullptr};
+  old.arrival.at = x.now - 1s;
+  x.claim(1);
+  x.grant();
+  x.rules.claim(std::move(old), x.now);
+  BOOST_TEST(x.take() == lines{"superseded 2"}, each);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -51,6 +51,11 @@ struct three_nodes::member final : cluster::members::post {
     made.on_failure = made.storage->on_failure;
     made.on_given_up = [this] { given_up = true; };
     made.world.now = [this] { return all.now_; };
+    made.world.connect_age = [this](int fd) {
+      const auto sent = connected_at.extract(fd);
+      return std::chrono::floor<std::chrono::milliseconds>(
+        all.now_ - (sent ? sent.mapped() : all.now_));
+    };
     made.world.wall_ms = [this] {
       return std::int64_t{1'700'000'000'000} + number * all.apart_.count()
              + std::chrono::duration_cast<std::chrono::milliseconds>(
@@ -124,6 +129,8 @@ struct three_nodes::member final : cluster::members::post {
   std::unique_ptr<actors::node> node;
   replicas_by_reactor replicas;
   std::vector<std::unique_ptr<client>> clients;
+  std::map<int, std::chrono::steady_clock::time_point>
+    connected_at; ///< by socket
 };
 
 } // namespace troupe::test

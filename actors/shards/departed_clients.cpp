@@ -1,0 +1,41 @@
+#include "actors/shards/departed_clients.hpp"
+
+#include "actors/clients/connection.hpp"
+
+#include <boost/unordered/unordered_flat_set.hpp>
+
+namespace troupe::actors {
+
+void departed_clients::close(client_ref fenced) {
+  auto* const home = access_.here().shared().reactors.at(fenced.reactor).get();
+  home->post([home, fenced, number = access_.number()] {
+    if (auto* open = home->clients().connection_of(fenced))
+      home->clients().guarded(fenced, [open] {
+        open->handle(kick{protocol::reason_code::session_taken_over, false,
+                          "taken over on another node"});
+      });
+    home->outboxes().for_shard(number).departures.push_back({fenced});
+  });
+}
+
+void departed_clients::sweep() {
+  if (waiting_.empty())
+    return;
+  boost::unordered_flat_set<std::uint64_t> publishing;
+  const auto note = [&](client_ref who) {
+    publishing.insert(shard::connection_number(who));
+  };
+  proposer_.for_each_publisher(note);
+  publisher_.for_each_publisher(note);
+  std::erase_if(waiting_, [&](const departure& left) {
+    if (publishing.contains(shard::connection_number(left.who)))
+      return false;
+    proposer_.end_fence(left.who);
+    if (left.shards_left != nullptr && --*left.shards_left == 0)
+      access_.here().outboxes().to_shard(left.session_shard,
+                                         shard::settled_command{left.who});
+    return true;
+  });
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,210 @@
+// A slow node acts for a client that has moved on.
+
+#include "tests/cluster/members/three_nodes.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+BOOST_AUTO_TEST_SUITE(slow_owners_test)
+
+using namespace troupe::test;
+
+namespace {
+
+const auto each = boost::test_tools::per_element();
+using lines = std::vector<std::string>;
+
+std::string name_in_shard(const std::string& prefix, std::uint16_t shard) {
+  for (int i = 0;; ++i)
+    if (auto name = prefix + std::to_string(i);
+        troupe::shard::shard_of(name, 4) == shard)
+      return name;
+}
+
+connect_shape durable_in_shard(std::uint16_t shard) {
+  return {
+    .id = name_in_shard("c", shard), .clean_start = false, .expiry = 1'000};
+}
+
+/// Node 3 leads nothing, and `hold_back(3)` delays its feed of shard 0.
+struct slow_third_node : three_nodes {
+  slow_third_node() {
+    for (std::uint16_t shard = 1; shard < 4; ++shard)
+      lead(2, shard);
+  }
+};
+
+} // namespace
+
+BOOST_FIXTURE_TEST_CASE(a_superseded_connection_moves_no_cursor,
+                        slow_third_node) {
+  const auto device = durable_in_shard(0);
+  const auto news = name_in_shard("news/", 1);
+  const auto orders = name_in_shard("orders/", 1);
+  auto& old = connect(3, device);
+  subscribe(old, news);
+  auto& backend = connect(1, {.id = "backend"});
+  hold_back(3); // Node 3 does not learn of the takeover.
+  auto& successor = connect(1, device);
+  subscribe(successor, orders);
+  successor.disconnect();
+  advance(200ms);
+  backend.publish(orders, "order");
+  backend.publish(news, "news");
+  advance(1500ms);
+  BOOST_TEST_REQUIRE(backend.accepted == 2U);
+  BOOST_TEST_REQUIRE(old.payloads() == lines{"news"}, each);
+  hold_back(0);
+  advance(2s);
+  auto& returned = connect(2, device);
+  advance(1s);
+  BOOST_TEST(returned.payloads(orders) == lines{"order"}, each);
+}
+
+BOOST_FIXTURE_TEST_CASE(an_abandoned_connect_replaces_no_newer_session,
+                        slow_third_node) {
+  auto& backend = connect(1, {.id = "backend"});
+  for (const std::string id : {"open", "disconnect", "subscribe", "closed"}) {
+    const connect_shape device{.id = id, .clean_start = false, .expiry = 100};
+    pause(3);
+    auto& abandoned = begin_connect(3, {.id = id});
+    if (id == "disconnect")
+      abandoned.disconnect();
+    if (id == "subscribe")
+      abandoned.subscribe("other");
+    advance(50ms);
+    if (id == "closed")
+      abandoned.drop();
+    auto& newer = connect(1, device);
+    subscribe(newer, id);
+    newer.disconnect();
+    advance(100ms);
+    backend.publish(id, "order");
+    advance(500ms);
+    pause(3, false);
+    advance(3s);
+    BOOST_TEST(!abandoned.live());
+    auto& returned = connect(2, device);
+    advance(500ms);
+    BOOST_TEST(returned.payloads() == lines{"order"}, each);
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(a_connect_that_only_waited_resumes_its_session,
+                        slow_third_node) {
+  const auto device = durable_in_shard(1);
+  connect(1, device);
+  advance(100ms);
+  pause(3);
+  auto& patient = begin_connect(3, device);
+  advance(2s);
+  pause(3, false);
+  advance(3s);
+  BOOST_TEST(patient.session_present);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_lagging_node_repeats_nothing_at_qos_0,
+                        slow_third_node) {
+  const auto device = durable_in_shard(1);
+  const auto topic = name_in_shard("t", 0);
+  subscribe(connect(3, {.id = "neighbour"}), topic);
+  auto& first = connect(1, device);
+  subscribe(first, topic, {.maximum_qos = qos::at_most_once});
+  auto& backend = connect(1, {.id = "backend"});
+  hold_back(3);
+  backend.publish(topic, "unlogged", {.qos = qos::at_most_once});
+  connect(1, {.id = "other"}).publish(topic, "logged", {.retain = true});
+  advance(100ms);
+  BOOST_TEST_REQUIRE(first.got.size() == 2U);
+  auto& second = connect(3, device);
+  hold_back(0);
+  advance(500ms);
+  backend.publish(topic, "new");
+  advance(500ms);
+  BOOST_TEST(second.payloads() == lines{"new"}, each);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_new_leader_repeats_nothing_at_qos_0,
+                        slow_third_node) {
+  const auto device = durable_in_shard(1);
+  const auto topic = name_in_shard("t", 0);
+  auto& first = connect(1, device);
+  subscribe(first, topic, {.maximum_qos = qos::at_most_once});
+  auto& backend = connect(3, {.id = "backend"});
+  hold_back(3); // The message stays unfinished.
+  backend.publish(topic, "old", {.qos = qos::at_most_once});
+  advance(100ms);
+  BOOST_TEST_REQUIRE(first.payloads() == lines{"old"}, each);
+  pause(3);
+  hold_back(0);
+  auto& second = connect(2, device);
+  lead(2, 0);
+  advance(200ms);
+  pause(3, false);
+  advance(3s);
+  backend.publish(topic, "new");
+  advance(500ms);
+  BOOST_TEST(second.payloads() == lines{"new"}, each);
+}
+
+BOOST_FIXTURE_TEST_CASE(an_unsubscribe_that_is_lost_reorders_nothing,
+                        slow_third_node) {
+  const auto device = durable_in_shard(1);
+  auto& first = connect(3, device);
+  subscribe(first, "t");
+  auto& backend = connect(1, {.id = "backend"});
+  lose([](std::uint32_t from, const troupe::cluster::links::letter& sent) {
+    namespace members = troupe::cluster::members;
+    return from == 3
+           && members::kind_in(sent.channel) == members::letter_kind::proposal;
+  });
+  first.unsubscribe("t");
+  advance(50ms);
+  backend.publish("t", "1");
+  advance(50ms);
+  first.subscribe("t");
+  advance(200ms);
+  backend.publish("t", "2");
+  advance(200ms);
+  BOOST_TEST(first.got.empty());
+  kill(3);
+  auto& second = connect(2, device);
+  advance(1s);
+  BOOST_TEST(second.payloads() == (lines{"1", "2"}), each);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_disconnect_at_a_paused_node_discards_the_will,
+                        slow_third_node) {
+  auto device = durable_in_shard(1);
+  device.will_topic = "wills";
+  auto& watcher = connect(1, {.id = "watcher"});
+  subscribe(watcher, "wills");
+  auto& first = connect(3, device);
+  advance(100ms);
+  pause(3);
+  first.disconnect();
+  auto& second = begin_connect(1, device);
+  advance(1s);
+  pause(3, false);
+  advance(4s);
+  BOOST_TEST(second.session_present);
+  BOOST_TEST(watcher.got.empty());
+}
+
+BOOST_FIXTURE_TEST_CASE(a_publish_that_waits_for_minutes_is_still_fenced,
+                        slow_third_node) {
+  const auto device = durable_in_shard(1);
+  const auto topic = name_in_shard("t", 2);
+  auto& reader = connect(1, {.id = "reader"});
+  subscribe(reader, topic);
+  auto& first = connect(3, device);
+  slow_down(3, 70s);
+  first.publish(topic, "old", {.retain = true});
+  advance(50ms);
+  connect(1, device).disconnect();
+  advance(62s);
+  connect(1, device).publish(topic, "new", {.retain = true});
+  advance(10s);
+  BOOST_TEST(reader.payloads() == lines{"new"}, each);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
