@@ -44,9 +44,7 @@ class device_shard {
 public:
   explicit device_shard(
     const shard::shard_options& options = device_shard_options())
-    : replica(std::make_unique<durable_shard>(options)) {
-    (*replica)(shard::version_command{base::features::devices.since});
-  }
+    : replica(std::make_unique<durable_shard>(options)) {}
 
   /// Applies the commands as the applier does. @returns their effects.
   std::vector<std::string> entry(std::vector<shard::command> commands) {

@@ -336,8 +336,12 @@ inline shard::command copy_of(const shard::command& x) {
 
 /// A state machine with a clock of its own.
 struct test_shard {
+  /// The shard begins at `options.max_version`, as that of a new node does.
   explicit test_shard(const shard::shard_options& options = {.shard = 3})
-    : state(options, effects) {}
+    : state(options, effects) {
+    shard::command version = shard::version_command{options.max_version};
+    state.apply(version, {});
+  }
   test_shard(const test_shard&) = delete;
   test_shard& operator=(const test_shard&) = delete;
   virtual ~test_shard() = default;

@@ -17,12 +17,15 @@ struct faults {
 /// The shards of a node. Forwards wait in `network` until `carry` takes them.
 class test_cluster {
 public:
-  explicit test_cluster(std::size_t shards = 4, std::uint32_t seed = 1)
+  explicit test_cluster(
+    std::size_t shards = 4, std::uint32_t seed = 1,
+    base::cluster_version version = base::newest_cluster_version)
     : random_(seed) {
     for (std::size_t i = 0; i < shards; ++i) {
       shard::shard_options options;
       options.shard = static_cast<std::uint16_t>(i);
       options.shards = shards;
+      options.max_version = version;
       shards_.push_back(std::make_unique<durable_shard>(options));
       connect(options.shard);
     }

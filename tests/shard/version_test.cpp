@@ -15,7 +15,8 @@ using troupe::base::oldest_cluster_version;
 
 namespace {
 
-const shard_options only_shard{.shard = 0, .shards = 1};
+const shard_options only_shard{
+  .shard = 0, .shards = 1, .max_version = oldest_cluster_version};
 
 template <class F>
 bool is_refused_with(std::string_view words, F read) {
