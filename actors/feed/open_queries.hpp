@@ -15,13 +15,11 @@ class open_queries {
 public:
   explicit open_queries(feed_client& client) : client_(client) {}
 
-  /// @param query  a `shard_query`, or a barrier, whose answer is empty.
-  void add(feed_query&& query, shard::time_point deadline,
+  void add(shard_query&& query, shard::time_point deadline,
            query_callback&& done) {
     open_.emplace(client_.read({}, std::move(query)),
                   waiter{deadline, std::move(done)});
   }
-  bool contains(std::uint32_t id) const { return open_.contains(id); }
   /// @param id  of a read that `feed_client::finish_read` has just ended.
   void finish(std::uint32_t id, shard_answer_ptr answer) {
     if (auto found = open_.extract(id))

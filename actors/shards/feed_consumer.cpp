@@ -214,8 +214,6 @@ void feed_consumer::take(read_answer& x) {
       !wills_.has_will(protocol::hash64(early->claim.client_id)));
   else if (std::holds_alternative<shard_query>(asked->query))
     queries_.finish(x.id, std::move(x.of_query));
-  else if (queries_.contains(x.id))
-    queries_.finish(x.id, std::make_shared<shard_answer>());
   else
     reactor_.router().to_client(who, std::move(x.what));
 }
@@ -377,22 +375,6 @@ void feed_consumer::note_version() {
   node.skips_log.store(found
                        && shard::version_record::parse(found->value).active
                             >= base::features::unlogged_publications.since);
-}
-
-void feed_consumer::replica_reached(shard::log_index index) {
-  replica_index_ = index;
-  while (!for_replica_.empty() && for_replica_.front().first <= index) {
-    const auto then = std::move(for_replica_.front().second);
-    for_replica_.pop_front();
-    then();
-  }
-}
-
-void feed_consumer::when_replica_is_level(std::function<void()> then) {
-  if (replica_index_ >= client_.position())
-    then();
-  else
-    for_replica_.emplace_back(client_.position(), std::move(then));
 }
 
 } // namespace troupe::actors

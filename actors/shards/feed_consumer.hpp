@@ -14,7 +14,6 @@
 #include "actors/shards/will_barrier.hpp"
 
 #include <atomic>
-#include <deque>
 #include <functional>
 #include <limits>
 #include <memory>
@@ -79,15 +78,13 @@ public:
                         const shard::shared_records::table& records);
 
   /// The local replica has finished the entries up to `index`.
-  void replica_reached(shard::log_index index);
+  void replica_reached(shard::log_index index) { replica_index_ = index; }
   /// Nobody waits for the local replica any more.
   void replica_closed() { replica_reached(no_replica); }
   /// Whether the replica has reached the feed's present position.
   bool is_replica_level() const noexcept {
     return has_started_ && replica_index_ >= client_.position();
   }
-  /// Calls `then` when the replica has reached the feed's present position.
-  void when_replica_is_level(std::function<void()> then);
 
 private:
   static constexpr auto no_replica =
@@ -153,7 +150,6 @@ private:
   shard::log_index replica_index_ = no_replica; ///< also while it is blank
   shard::time_point hands_over_until_ = shard::time_point::min();
   std::function<std::string(std::uint32_t)> node_name_;
-  std::deque<std::pair<shard::log_index, std::function<void()>>> for_replica_;
 };
 
 } // namespace troupe::actors

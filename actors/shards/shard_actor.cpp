@@ -1,6 +1,5 @@
 #include "actors/shards/shard_actor.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "shard/log/memory_log.hpp"
 
@@ -246,30 +245,8 @@ void shard_actor::ask(shard_query query, freshness wanted,
   if (here().shared().cut_off.load())
     return finish(nullptr);
   const auto deadline = here().now() + timeout;
-  if (access_.totals()
-      || has_feature(here().shared(), base::features::remote_queries))
-    consumer_.queries().add(std::move(query), deadline, std::move(finish));
-  else
-    ask_after_barrier(query, deadline, finish);
+  consumer_.queries().add(std::move(query), deadline, std::move(finish));
   feed_.run();
-}
-
-void shard_actor::ask_after_barrier(const shard_query& query,
-                                    shard::time_point deadline,
-                                    const query_callback& reply) {
-  const auto run = [this, query, reply] {
-    if (replica_ && !replica_->is_installing())
-      replica_->queries().run(query, reply);
-    else
-      reply(nullptr);
-  };
-  consumer_.queries().add(barrier_read{}, deadline,
-                          [this, run, reply](const shard_answer_ptr& passed) {
-                            if (passed)
-                              consumer_.when_replica_is_level(run);
-                            else
-                              reply(nullptr);
-                          });
 }
 
 // ---- the replica -----------------------------------------------------------

@@ -137,10 +137,6 @@ private:
   /// Goes on with what the feed has delivered or asked for.
   void feed_advanced();
   bool may_answer_locally(freshness wanted) const;
-  /// Before `features::remote_queries`, the leader may not know queries. The
-  /// local replica answers when it has all that was committed before.
-  void ask_after_barrier(const shard_query& query, shard::time_point deadline,
-                         const query_callback& done);
 
   shard_access access_;
   shard_quota quota_{access_};

@@ -4,32 +4,6 @@
 
 namespace troupe::actors {
 
-namespace {
-
-/// Before version 6, voters may run a program that confirms no rounds. A Raft
-/// read index proves the same, so its answer confirms the latest round for
-/// them.
-/// @param source  the feed's member, which changes when the replica is closed.
-void prove_by_read_index(shard_feed& feed, shard_access& access,
-                         feed_source* const& source) {
-  const auto& proof = source->server().proof();
-  if (!proof.is_awaited() || !source->server().is_serving()
-      || access.state().has(base::features::unlogged_publications))
-    return;
-  access.log().read_index(
-    [&feed, &access, &source, term = proof.term(),
-     round = proof.round()](std::optional<shard::log_index> index) {
-      if (!index || source == nullptr || access.log().term() != term)
-        return;
-      for (const auto voter : access.log().voters())
-        source->server().proof().confirm(static_cast<std::uint32_t>(voter),
-                                         term, round);
-      feed.run();
-    });
-}
-
-} // namespace
-
 void shard_feed::connect(std::size_t window_bytes,
                          std::function<void(feed_packet&&)> send) {
   window_bytes_ = window_bytes;
@@ -116,8 +90,6 @@ void shard_feed::tick(const std::set<std::uint32_t>& refusing) {
     source_->announce_totals(true);
     source_->server().relay().set_refusing(refusing);
     source_->server().tick(access_.state().proposers(), access_.here().now());
-    prove_by_read_index(*this, access_,
-                        source_); // an earlier one may have failed
   }
   run();
 }
@@ -134,10 +106,7 @@ void shard_feed::run() {
     send_publications();
     if (source_ != nullptr) {
       source_->relay().run();
-      const auto round = source_->server().proof().round();
       source_->begin_reads();
-      if (source_->server().proof().round() != round)
-        prove_by_read_index(*this, access_, source_);
     }
     advance_();
     if (source_ != nullptr)

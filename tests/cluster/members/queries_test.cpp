@@ -3,7 +3,6 @@
 #include "actors/operations/backlogs.hpp"
 #include "actors/operations/delayed_messages.hpp"
 #include "actors/operations/operations.hpp"
-#include "tests/actors/feed_support.hpp"
 #include "tests/cluster/members/three_nodes.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -192,23 +191,8 @@ BOOST_AUTO_TEST_CASE(a_page_of_large_messages_is_limited_by_its_size) {
              == 'b');
 }
 
-// A program of that version drops a peer message with a query or totals in it.
-BOOST_AUTO_TEST_CASE(the_previous_cluster_version_has_no_queries_in_its_feed) {
-  using troupe::cluster::members::letter_kind;
-  three_nodes all;
-  const auto& times = *all.running_node(1).shared().times;
-  std::size_t newer = 0;
-  all.lose([&](std::uint32_t, const troupe::cluster::links::letter& sent) {
-    const auto kind = troupe::cluster::members::kind_in(sent.channel);
-    if (kind == letter_kind::feed_request)
-      for (const auto& read : decode_feed_request(feed_bytes(sent.bytes)).reads)
-        newer += std::holds_alternative<shard_query>(read.query) ? 1 : 0;
-    if (kind == letter_kind::feed_frame)
-      for (const auto& item :
-           decode_feed_frame(feed_bytes(sent.bytes), times).items)
-        newer += std::holds_alternative<shard_totals_ptr>(item) ? 1 : 0;
-    return false;
-  });
+BOOST_AUTO_TEST_CASE(a_cluster_that_is_not_finalized_answers_queries) {
+  three_nodes all{three_nodes::not_finalized{}, {}};
   const auto id = names_in(1, "atm-", 1).front();
   all.stall_log(1, true);
   leave_session(all, 3, id);
@@ -217,8 +201,6 @@ BOOST_AUTO_TEST_CASE(the_previous_cluster_version_has_no_queries_in_its_feed) {
   all.stall_log(1, false);
   BOOST_TEST(std::get<session_answer>(*behind.await(all)).offline.has_value());
   BOOST_TEST(gauges_of(all, 1).back() == 1);
-  BOOST_TEST(newer == 0U);
-  all.lose({});
 }
 
 BOOST_AUTO_TEST_CASE(a_query_is_repeated_to_the_next_leader) {

@@ -29,6 +29,15 @@ three_nodes::three_nodes(cluster::members::replica_options how,
   for (std::uint32_t i = 0; i < count; ++i)
     members_.push_back(std::make_unique<member>(*this, i + 1));
   start_all();
+  finalize();
+  place_leaders();
+}
+
+three_nodes::three_nodes(not_finalized, cluster::members::replica_options how)
+  : how_(std::move(how)) {
+  for (std::uint32_t i = 0; i < count; ++i)
+    members_.push_back(std::make_unique<member>(*this, i + 1));
+  start_all();
   place_leaders();
 }
 
@@ -127,6 +136,24 @@ void three_nodes::elect() {
       return;
   }
   throw std::runtime_error("the nodes are never ready");
+}
+
+void three_nodes::finalize() {
+  auto version = base::newest_cluster_version;
+  for (const auto& x : members_)
+    version = std::min(version, x->node->options().max_version);
+  const auto is_active = [version](const auto& x) {
+    return actors::read_version_record(x->node->shared()).active == version;
+  };
+  actors::propose_target_version(running_node(1).shared(), version);
+  for (int steps = 0; !std::all_of(members_.begin(), members_.end(), is_active);
+       ++steps) {
+    if (steps == 100)
+      throw std::runtime_error("the cluster version is never raised");
+    for (const auto& x : members_)
+      actors::advance_version(x->node->shared());
+    advance(25ms);
+  }
 }
 
 void three_nodes::place_leaders() {

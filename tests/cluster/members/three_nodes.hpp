@@ -30,8 +30,8 @@ class three_nodes {
 public:
   static constexpr std::uint32_t count = 3;
 
-  /// All are up and idle. Node 1 leads shard 0, and nodes 2 and 3 lead the
-  /// others.
+  /// All are up and idle, at the newest cluster version that they offer. Node 1
+  /// leads shard 0, and nodes 2 and 3 lead the others.
   /// @param how  but for who they are.
   /// @param apart  by so much the wall clock of each node is ahead of that of
   ///               the one before.
@@ -41,6 +41,9 @@ public:
   explicit three_nodes(cluster::members::replica_options how = {},
                        std::chrono::milliseconds apart = 0ms,
                        configuration configures = {});
+  /// For tests of upgrades: the cluster still has the oldest version.
+  struct not_finalized {};
+  three_nodes(not_finalized, cluster::members::replica_options how);
   /// Only node 1 is there, and no member of anything, until `grow`.
   struct one_node {};
   three_nodes(one_node, cluster::members::replica_options how,
@@ -174,6 +177,7 @@ private:
   bool take_turns();
   void start_all();
   void elect();
+  void finalize();
   /// Gives tests the same leaders, whichever nodes have won the elections.
   void place_leaders();
   void found_with_first_node();

@@ -25,7 +25,7 @@ constexpr auto& checksums_feature = troupe::base::features::replica_checksums;
 /// The nodes begin with the oldest version, as after an upgrade.
 struct versioned_cluster {
   explicit versioned_cluster(troupe::cluster::members::replica_options how = {})
-    : all(std::move(how)) {}
+    : all(three_nodes::not_finalized{}, std::move(how)) {}
 
   troupe::actors::shared_state& shared(std::uint32_t node) {
     return all.running_node(node).shared();
