@@ -9,13 +9,25 @@ clock_sync::clock_sync(links::node_id self, std::size_t voters, post& transport)
   : transport_(transport),
     clock_(static_cast<std::uint32_t>(self), voters) {}
 
-std::int64_t clock_sync::agree(const shard::clock_at_start& own) {
-  update([&](cluster_clock& state) {
-    state.begin(std::chrono::steady_clock::now(), own);
-  });
+bool clock_sync::agree(const shard::clock_at_start& own) {
+  update(
+    [&](cluster_clock& state) {
+      state.begin(std::chrono::steady_clock::now(), own);
+    },
+    true);
   std::unique_lock lock(mutex_);
-  known_.wait(lock, [&] { return clock_.known(); });
+  return known_.wait_for(lock, std::chrono::seconds{1},
+                         [&] { return clock_.known(); });
+}
+
+std::int64_t clock_sync::now_ms() const {
+  const std::lock_guard lock(mutex_);
   return clock_.at(std::chrono::steady_clock::now());
+}
+
+std::map<std::uint32_t, std::int64_t> clock_sync::disagreement() const {
+  const std::lock_guard lock(mutex_);
+  return clock_.disagreement();
 }
 
 void clock_sync::peer_connected(links::node_id peer) {
@@ -43,15 +55,14 @@ void clock_sync::receive(links::node_id from, links::bytes_view bytes) {
   });
 }
 
-void clock_sync::update(const std::function<void(cluster_clock&)>& change) {
+void clock_sync::update(const std::function<void(cluster_clock&)>& change,
+                        bool repeats) {
   std::unique_lock lock(mutex_);
   const auto at = std::chrono::steady_clock::now();
   const auto before = clock_.tells(at);
   change(clock_);
   const auto after = clock_.tells(at);
-  if (!after
-      || (before && before->known == after->known
-          && before->lowest == after->lowest))
+  if (!after || (before == after && !repeats))
     return;
   const auto peers = connected_;
   lock.unlock();

@@ -7,6 +7,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <set>
 
@@ -21,9 +22,13 @@ public:
   /// @param transport  outlives this object.
   clock_sync(links::node_id self, std::size_t voters, post& transport);
 
-  /// Blocks until the cluster's time is known, and returns it in milliseconds
-  /// since 1970. If no node runs yet, that takes a majority.
-  std::int64_t agree(const shard::clock_at_start& own);
+  /// Offers this node's clock to the peers, and waits for the cluster's time
+  /// for up to a second. @returns whether that time is known.
+  bool agree(const shard::clock_at_start& own);
+  /// The cluster's time in milliseconds since 1970, once it is known.
+  std::int64_t now_ms() const;
+  /// See `cluster_clock::disagreement`.
+  std::map<std::uint32_t, std::int64_t> disagreement() const;
 
   void peer_connected(links::node_id peer);
   void peer_disconnected(links::node_id peer);
@@ -33,12 +38,15 @@ public:
 
 private:
   /// Applies `change`, and tells the connected peers if it has an effect.
-  void update(const std::function<void(cluster_clock&)>& change);
+  /// @param repeats  tells them in any case, since a delayed message has made
+  ///                 this node's clock look late.
+  void update(const std::function<void(cluster_clock&)>& change,
+              bool repeats = false);
   void send(const std::set<links::node_id>& peers,
             const cluster_clock::telling& time);
 
   post& transport_;
-  std::mutex mutex_; ///< guards the members below
+  mutable std::mutex mutex_; ///< guards the members below
   std::condition_variable known_;
   cluster_clock clock_;
   std::set<links::node_id> connected_;

@@ -1,5 +1,6 @@
 #include "cluster/members/member.hpp"
 
+#include "base/wall_time.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/members/placement_records.hpp"
 #include "cluster/members/placement_view.hpp"
@@ -126,9 +127,20 @@ void member::wait_for_place(bool all) {
     std::this_thread::sleep_for(std::chrono::milliseconds{20});
 }
 
-std::int64_t member::agree_on_time(const shard::clock_at_start& own) {
-  const auto found = clock_.agree(own);
-  if (const auto ahead = (own.wall - found) / 1'000;
+std::int64_t member::agree_on_time(shard::clock_at_start own) {
+  // The lag is no downtime. Without a limit, the operator wants it to count.
+  const auto lag_ms = own.jump_max ? options_.clock_lag.count() : 0;
+  const auto wall_ms = [&] { return base::wall_ms() - lag_ms; };
+  std::string explained;
+  for (bool known = false; !known;) {
+    own.wall = wall_ms(); // an operator may have set the clock meanwhile
+    known = clock_.agree(own);
+    const auto text = clock_disagreement();
+    if (std::exchange(explained, text) != text && options_.on_clocks_disagree)
+      options_.on_clocks_disagree(text);
+  }
+  const auto found = clock_.now_ms();
+  if (const auto ahead = (wall_ms() - found) / 1'000;
       ahead > usual_difference || -ahead > usual_difference)
     log(links::severity::warning,
         "the clock of this machine is " + std::to_string(std::abs(ahead))
@@ -136,6 +148,37 @@ std::int64_t member::agree_on_time(const shard::clock_at_start& own) {
           + " the cluster's time, which decides when sessions and messages "
             "expire: set the clock");
   return found;
+}
+
+std::string member::clock_disagreement() const {
+  const auto ahead_ms = clock_.disagreement();
+  if (ahead_ms.empty())
+    return {};
+  std::string text = "no majority of the nodes agrees on the time, so this "
+                     "node does not start and nothing expires. ";
+  for (const auto& [node, ms] : ahead_ms)
+    text += "The clock of node " + std::to_string(node) + " is "
+            + std::to_string((std::abs(ms) + 500) / 1'000)
+            + (ms > 0 ? " s ahead of" : " s behind") + " this one. ";
+  return text
+         + "Set the wrong clock, or start the missing nodes. If neither is "
+           "possible, start one node once with durability.max_clock_jump = "
+           "\"0s\", and the downtime does not count towards expiry";
+}
+
+std::optional<std::chrono::milliseconds> member::clock_lag() const {
+  const auto seen = view();
+  const auto wall_ms = base::wall_ms();
+  const auto cluster_ms = clock_.now_ms();
+  std::vector<shard::clock_at_start> clocks;
+  for (const auto& node : seen.nodes)
+    if (node.up && !node.is_edge)
+      clocks.push_back(
+        {wall_ms + node.clock_ahead.count(), cluster_ms, std::nullopt});
+  const auto agreed = majority_time(clocks, roster_.voters().size());
+  if (!agreed)
+    return std::nullopt;
+  return std::chrono::milliseconds{*agreed - cluster_ms};
 }
 
 // ---- the list of nodes -----------------------------------------------------

@@ -14,6 +14,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -63,6 +64,13 @@ public:
   std::string superseded_by() const { return gate_.recovery().superseded_by(); }
   /// The storing nodes that count for majorities; 0: not known yet.
   std::uint32_t voters() const;
+  /// Explains why the start waits for the cluster's time although a majority is
+  /// present. Otherwise it is empty.
+  std::string clock_disagreement() const;
+  /// How far the cluster's time is behind the clocks of a majority, as after
+  /// the correction of the clock that founded it. Nothing if no majority
+  /// agrees.
+  std::optional<std::chrono::milliseconds> clock_lag() const;
   /// Who is in the cluster now.
   std::vector<known_node> nodes() const { return roster_.nodes(); }
   bool is_edge(links::node_id node) const { return roster_.is_edge(node); }
@@ -147,7 +155,7 @@ private:
   void take_relayed(links::node_id from, const relayed_message& message);
   /// @returns the time of all nodes, which a majority has to be there for if
   ///          none of them runs.
-  std::int64_t agree_on_time(const shard::clock_at_start& own);
+  std::int64_t agree_on_time(shard::clock_at_start own);
   /// Ends the process if the others have good reason to refuse it.
   void heed(links::node_id peer, const links::ending& why);
   bool is_superseded() const { return gate_.recovery().is_superseded(); }

@@ -53,6 +53,11 @@ struct member_options {
   placement_options placement{};
   /// The replicas of each shard, if this node founds the cluster; 0 means all.
   std::uint32_t founding_replicas = 3;
+  /// `member::clock_lag` as this node saved it when it ran last.
+  std::chrono::milliseconds clock_lag{0};
+  /// Called during the start with an explanation when no majority of the clocks
+  /// agrees, and with an empty text when that has passed.
+  std::function<void(const std::string& text)> on_clocks_disagree{};
 };
 
 } // namespace troupe::cluster::members

@@ -52,7 +52,7 @@ struct ReplicaStatus {
 
 struct ClusterTime {
   known @0 :Bool;       # nowMs is the time that the cluster agreed on
-  lowest @1 :UInt32;    # the lowest node that still waits for that time
+  lowest @1 :UInt32;    # always 0, so that no older program sets the time alone
   nowMs @2 :Int64;
   greatestMs @3 :Int64; # the latest time that the sender has stored
 }

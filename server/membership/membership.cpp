@@ -5,6 +5,7 @@
 #include "cluster/links/setting_list.hpp"
 #include "config/cluster_nodes.hpp"
 #include "config/text.hpp"
+#include "server/membership/clock_lag_file.hpp"
 #include "server/membership/cluster_entry.hpp"
 #include "server/membership/compared_settings.hpp"
 #include "server/membership/member_list_file.hpp"
@@ -69,6 +70,7 @@ struct membership::state {
       id(options.own.cluster),
       is_edge(options.own.is_edge),
       saved_revision(options.saved_list.revision),
+      saved_lag(options.clock_lag),
       counted(options.voters),
       data_version(options.data_version),
       its(std::move(options)) {}
@@ -89,6 +91,8 @@ struct membership::state {
   std::string waits() const {
     if (const auto by = its.superseded_by(); !by.empty())
       return "this node will not serve: " + superseded_fault(by).message;
+    if (auto clocks = its.clock_disagreement(); !clocks.empty())
+      return clocks;
     const auto links = its.link_status();
     std::vector<node_in_reach> all;
     for (const auto& x : its.nodes()) {
@@ -115,6 +119,17 @@ struct membership::state {
       return;
     saved_revision = list.revision;
     if (const auto written = write_member_list(directory, id, list); !written)
+      log.warning("cluster", written.error().message);
+  }
+
+  void save_clock_lag() {
+    constexpr std::chrono::seconds precision{2};
+    const auto lag = is_edge ? std::nullopt : its.clock_lag();
+    if (!lag || std::chrono::abs(*lag - saved_lag) < precision)
+      return;
+    if (const auto written = write_clock_lag(directory, *lag))
+      saved_lag = *lag;
+    else
       log.warning("cluster", written.error().message);
   }
 
@@ -158,7 +173,8 @@ struct membership::state {
   const cluster::links::cluster_id id;
   const bool is_edge;
   std::uint64_t saved_revision; ///< of the member list in the data directory
-  const std::size_t counted;    ///< for majorities, when this node ran last
+  std::chrono::milliseconds saved_lag; ///< see `member::clock_lag`
+  const std::size_t counted; ///< for majorities, when this node ran last
   base::cluster_version data_version; ///< as the data directory has it
   cluster::members::member its;
   std::string directory;
@@ -224,6 +240,12 @@ membership::membership(const config::settings& given,
       log.error("cluster", written.error().message);
     report_superseded(by);
   };
+  made.clock_lag = read_clock_lag(from.node.data_dir);
+  made.on_clocks_disagree = [&wait](const std::string& text) {
+    wait.clear("clocks_disagree");
+    if (!text.empty())
+      wait.raise({"clocks_disagree", text, {}, base::wall_ms()});
+  };
   made.version = TROUPE_VERSION;
   made.answer = [&control, answers = std::move(answers)](
                   cluster::links::node_id, std::string question,
@@ -258,6 +280,7 @@ void membership::wait_for_place() const {
   state_->its.wait_for_place(state_->begins);
   state_->save_member_list();
   state_->its.await_reports(state_->settings);
+  state_->save_clock_lag();
 }
 
 void membership::stop() {
@@ -284,6 +307,7 @@ void membership::look_around() {
   state_->compare_settings();
   state_->warn_of_placement();
   state_->save_member_list();
+  state_->save_clock_lag();
   try { // A node that joins after a finalization learns of it only now.
     raise_data_version(state_->its.required_version());
   } catch (const storage::storage_error& failure) {

@@ -158,8 +158,8 @@ std::vector<cluster_fault> faults_of(const view& now,
         {"clock_differs:" + x.name,
          fmt::format(
            "the clock of {} is {:.1f} s {} this one: synchronize both with "
-           "NTP. Messages and sessions expire by the clocks of the shards' "
-           "leaders, but bans and certificates by each node's own clock",
+           "NTP. Messages and sessions expire by the cluster's "
+           "time, but bans and certificates by each node's own clock",
            name_of(x), seconds(std::chrono::abs(x.clock_ahead)),
            x.clock_ahead.count() > 0 ? "ahead of" : "behind"),
          {{"node", x.name},

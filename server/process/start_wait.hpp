@@ -51,6 +51,10 @@ public:
     const std::lock_guard lock(mutex_);
     alarms_.push_back(std::move(fault));
   }
+  void clear(const std::string& name) {
+    const std::lock_guard lock(mutex_);
+    std::erase_if(alarms_, [&](const alarm& x) { return x.name == name; });
+  }
   std::vector<alarm> alarms() const {
     const std::lock_guard lock(mutex_);
     return alarms_;

@@ -9,7 +9,7 @@ troupe_test_program(cluster_policies TIER quick LABELS members DEPENDS troupe::m
 troupe_suites(cluster_policies disk_policy_test.cpp slow_disk_detector_test.cpp
   leader_balancer_test.cpp membership_planner_test.cpp
   node_roster_test.cpp start_gate_test.cpp)
-troupe_suites(cluster_policies reachability_test.cpp)
+troupe_suites(cluster_policies cluster_clock_test.cpp reachability_test.cpp)
 troupe_suites(cluster_members entries_test.cpp)
 troupe_suites(cluster_members recovery_test.cpp resets_test.cpp)
 troupe_suites(cluster_members backup_test.cpp)

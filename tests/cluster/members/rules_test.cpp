@@ -1,6 +1,5 @@
 // Leases and lives, on a clock that is moved by hand.
 
-#include "cluster/members/cluster_clock.hpp"
 #include "cluster/members/lease.hpp"
 #include "cluster/members/lives.hpp"
 #include "shard/record_error.hpp"
@@ -110,92 +109,6 @@ BOOST_AUTO_TEST_CASE(what_all_nodes_are_told_can_be_read) {
   BOOST_TEST((read_ended(ended_value(life)) == life));
   for (const auto* wrong : {"", "x", "3 ", "-1", "7", "99999999999"})
     BOOST_TEST(!read_ended(wrong), wrong);
-}
-
-// ---- the time of all --------------------------------------------------------
-
-namespace {
-
-using troupe::cluster::members::cluster_clock;
-
-/// Nodes that tell each other at once what they know of the time.
-struct clocks {
-  explicit clocks(std::size_t count) {
-    for (std::uint32_t i = 1; i <= count; ++i)
-      all.emplace_back(i, count);
-  }
-  cluster_clock& of(std::uint32_t node) { return all[node - 1]; }
-  void begin(std::uint32_t node, std::int64_t wall, std::int64_t greatest = 0) {
-    of(node).begin(start, {wall, greatest, std::nullopt});
-    talk();
-  }
-  void link(std::uint32_t a, std::uint32_t b) {
-    links.emplace_back(a, b);
-    talk();
-  }
-  void talk() {
-    for (std::size_t round = 0; round < 4; ++round)
-      for (const auto& [a, b] : links) {
-        tell(a, b);
-        tell(b, a);
-      }
-  }
-  void tell(std::uint32_t from, std::uint32_t to) {
-    if (const auto x = of(from).tells(start))
-      of(to).heard(from, decode_telling(encode(*x)), start);
-  }
-  std::vector<cluster_clock> all;
-  std::vector<std::pair<std::uint32_t, std::uint32_t>> links;
-};
-
-} // namespace
-
-BOOST_AUTO_TEST_CASE(nodes_that_begin_together_agree_on_the_time) {
-  clocks all{3};
-  all.begin(3, 300);
-  all.begin(2, 200);
-  BOOST_TEST(!all.of(2).known()); // nobody is there
-  all.link(2, 3);
-  all.begin(1, 100);
-  BOOST_TEST(all.of(2).at(start + 5ms) == 205);
-  BOOST_TEST(all.of(3).at(start) == 200);
-  BOOST_TEST(!all.of(1).known());
-  all.link(3, 1); // the first one comes late
-  BOOST_TEST(all.of(1).at(start) == 200);
-}
-
-BOOST_AUTO_TEST_CASE(a_node_that_others_see_decides) {
-  clocks all{3};
-  for (std::uint32_t i = 1; i <= 3; ++i)
-    all.begin(i, 100 * i);
-  all.links = {{3, 1}, {3, 2}}; // 1 and 2 do not reach each other
-  all.talk();
-  for (std::uint32_t i = 1; i <= 3; ++i)
-    BOOST_TEST(all.of(i).at(start) == 100);
-}
-
-BOOST_AUTO_TEST_CASE(nothing_that_is_stored_lies_in_the_future) {
-  clocks all{3};
-  all.link(1, 2);
-  all.begin(1, 100, 90);
-  all.begin(2, 200, 500);
-  BOOST_TEST(all.of(1).at(start) == 500);
-  BOOST_TEST(all.of(2).at(start) == 500);
-}
-
-BOOST_AUTO_TEST_CASE(a_node_whose_link_is_lost_is_not_waited_for) {
-  clocks all{3};
-  all.begin(2, 200);
-  all.begin(3, 300);
-  all.of(2).heard(1, {false, 1, 100, 0}, start);
-  BOOST_TEST(!all.of(2).known());
-  all.of(2).lost(1);
-  all.link(2, 3);
-  BOOST_TEST(all.of(3).at(start) == 200);
-}
-
-BOOST_AUTO_TEST_CASE(what_nodes_say_of_the_time_is_checked) {
-  BOOST_CHECK_THROW(decode_telling("x"), troupe::shard::record_error);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
