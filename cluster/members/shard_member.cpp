@@ -1,6 +1,5 @@
 #include "cluster/members/shard_member.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/replicas.hpp"
 #include "shard/record_error.hpp"
@@ -295,15 +294,7 @@ void shard_member::look_for_leader() {
 // ---- leases ----------------------------------------------------------------
 
 void shard_member::ask_for_lease(std::chrono::steady_clock::time_point now) {
-  // A leader that runs an older program answers Raft's own requests only.
-  if (replica_ != nullptr
-      && !actors::has_feature(parts_.on.shared(), base::features::edge_nodes))
-    replica_->raft().read_index(
-      [this, now](std::optional<shard::log_index> index) {
-        if (auto* watch = of_.watch_of(parts_.shard); watch != nullptr && index)
-          watch->lease_granted(now);
-      });
-  else if (leader() != node_id::none)
+  if (leader() != node_id::none)
     send(
       leader(),
       {.is = leader_message::kind::lease_request,
