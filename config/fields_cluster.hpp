@@ -184,7 +184,8 @@ inline const auto fields<cluster> = field_list{
         "A node whose log writes take longer than this for three seconds "
         "raises the alarm `node_disk_slow` and transfers its leadership to "
         "nodes with faster disks. It leads again after ten seconds of faster "
-        "writes. With 0, slow disks are not detected."},
+        "writes. Round trips between nodes may take half as long, or else "
+        "raise `node_slow`. With 0, neither is detected."},
   field{&cluster::node_timeout,
         "node_timeout",
         {1s, 10min},

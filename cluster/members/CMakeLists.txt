@@ -21,8 +21,9 @@ troupe_batch(troupe_members reachability.cpp reachability_watch.cpp)
 troupe_batch(troupe_members placement.cpp placement_policy.cpp placement_view.cpp)
 troupe_batch(troupe_members placement_records.cpp placement_service.cpp
   placement_watch.cpp shard_mover.cpp)
-troupe_batch(troupe_members disk_guard.cpp)
-troupe_batch(troupe_members disk_policy.cpp slow_disk_detector.cpp)
+troupe_batch(troupe_members disk_guard.cpp slow_node_watch.cpp)
+troupe_batch(troupe_members disk_policy.cpp leader_reach.cpp slow_disk_detector.cpp
+  slow_node_policy.cpp)
 troupe_batch(troupe_members offline_shards.cpp recovery.cpp shard_alignment.cpp
   surviving_replicas.cpp)
 troupe_batch(troupe_members state_receiver.cpp raft_replica.cpp shard_member.cpp)

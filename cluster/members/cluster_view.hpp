@@ -48,6 +48,8 @@ struct node_report {
   disk_report disk{};
   bool draining = false; ///< It refuses clients and should lead no shard.
   std::uint32_t cpu_percent = 0; ///< of its process; 100 is one core
+  /// The storing nodes that answer it much later than another one does.
+  std::vector<links::node_id> late_peers{};
 };
 
 struct cluster_view {
@@ -68,6 +70,13 @@ struct cluster_view {
     bool is_edge = false; ///< It serves clients and has no replicas.
     bool is_leaving = false;
     std::string zone{};
+    bool is_slow = false; ///< see `slow_node_policy`
+
+    /// Whether its last report names `other` as heard.
+    bool hears(links::node_id other) const noexcept {
+      return std::find(says.hears.begin(), says.hears.end(), other)
+             != says.hears.end();
+    }
   };
   struct replica {
     links::node_id on = links::node_id::none;

@@ -1,5 +1,7 @@
 #include "cluster/members/leader_balancer.hpp"
 
+#include "cluster/members/reports.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -7,7 +9,13 @@ namespace troupe::cluster::members {
 
 namespace {
 
-std::string_view disk_exclusion(const disk_report& disk) {
+/// Nodes miss a dead edge node up to two reports apart.
+constexpr unsigned plans_until_edge_is_cut = 3;
+
+std::string_view fault_exclusion(const cluster_view::node& node) {
+  if (node.is_slow)
+    return "it answers the other nodes late";
+  const auto& disk = node.says.disk;
   if (disk.is_full())
     return "its disk is full";
   return disk.is_slow() || disk.suspended ? "its disk is slow" : "";
@@ -20,7 +28,7 @@ std::string_view leadership_exclusion(const cluster_view::node& node) {
     return "it is being drained";
   if (node.resting)
     return "an operator has excluded it from leading";
-  return disk_exclusion(node.says.disk); // This must be the last reason.
+  return fault_exclusion(node); // This must be the last reason.
 }
 
 namespace {
@@ -29,23 +37,23 @@ bool may_lead(const cluster_view::node& node) {
   return leadership_exclusion(node).empty();
 }
 
-bool is_excluded_by_disk(const cluster_view::node& node) {
-  return !may_lead(node)
-         && leadership_exclusion(node) == disk_exclusion(node.says.disk);
+bool is_excluded_by_fault(const cluster_view::node& node) {
+  return !may_lead(node) && leadership_exclusion(node) == fault_exclusion(node);
 }
 
-/// A faulty disk makes a poor leader, which is better than none.
+/// A slow node or a faulty disk makes a poor leader, which is better than none.
 bool may_lead_if_needed(const cluster_view::node& node) {
   return may_lead(node)
-         || (is_excluded_by_disk(node) && !node.says.disk.suspended);
+         || (is_excluded_by_fault(node) && !node.says.disk.suspended);
 }
 
-/// Whether `self`, whose disk is faulty, helps the cluster by yielding to
+/// Whether `self`, which has a fault, helps the cluster by yielding to
 /// `peer`. A peer that hears fewer nodes would hand leadership back.
 bool is_better_than(const cluster_view::node& peer,
                     const cluster_view::node& self) {
   const auto& own = self.says.disk;
-  if (own.is_slow() && 2 * peer.says.disk.write_latency > own.write_latency)
+  if (!self.is_slow && own.is_slow()
+      && 2 * peer.says.disk.write_latency > own.write_latency)
     return false;
   return peer.says.hears.size() >= self.says.hears.size();
 }
@@ -70,32 +78,61 @@ bool is_candidate(const cluster_view& view, const cluster_view::node& node,
 std::vector<links::node_id> successors_of(const cluster_view::node& self,
                                           const cluster_view& view,
                                           const cluster_view::shard* group) {
-  const bool by_disk = is_excluded_by_disk(self);
+  const bool by_fault = is_excluded_by_fault(self);
   std::vector<links::node_id> preferred;
   std::vector<links::node_id> fallback;
   for (const auto& node : view.nodes) {
     if (!is_candidate(view, node, group))
       continue;
-    if (may_lead(node) && (!by_disk || is_better_than(node, self)))
+    if (may_lead(node) && (!by_fault || is_better_than(node, self)))
       preferred.push_back(node.number);
-    else if (!by_disk && may_lead_if_needed(node))
+    else if (!by_fault && may_lead_if_needed(node))
       fallback.push_back(node.number);
   }
   return preferred.empty() ? fallback : preferred;
 }
 
+/// Whether `peer` reaches all nodes that `self` reaches, and another edge node.
+bool reaches_more_edges(const cluster_view& view,
+                        const cluster_view::node& peer,
+                        const cluster_view::node& self) {
+  if (peer.silent >= reports::recent || !peer.hears(self.number))
+    return false;
+  bool has_more = false;
+  for (const auto& other : view.nodes) {
+    // The report of a node that is not heard here is outdated.
+    const auto is_reached_by = [&](const cluster_view::node& node) {
+      return node.number == other.number
+             || (node.hears(other.number)
+                 && (!self.hears(other.number) || other.hears(node.number)));
+    };
+    if (is_reached_by(self) && !is_reached_by(peer))
+      return false;
+    has_more |= other.is_edge && is_reached_by(peer) && !is_reached_by(self);
+  }
+  return has_more;
+}
+
+/// Returns the nodes that would serve more edge nodes as the leader of a shard,
+/// or of any.
+std::vector<links::node_id> better_for_edges(const cluster_view::node& self,
+                                             const cluster_view& view,
+                                             const cluster_view::shard* group) {
+  std::vector<links::node_id> better;
+  for (const auto& node : view.nodes)
+    if (is_candidate(view, node, group) && may_lead(node)
+        && reaches_more_edges(view, node, self))
+      better.push_back(node.number);
+  return better;
+}
+
 /// Whether every node with replicas has a working link with every running node.
 bool all_hear_each_other(const cluster_view& view) {
-  const auto hears = [](const cluster_view::node& listener,
-                        const cluster_view::node& speaker) {
-    const auto& heard = listener.says.hears;
-    return std::count(heard.begin(), heard.end(), speaker.number) != 0;
-  };
   for (const auto& node : view.nodes)
     if (view.has_replicas(node))
       for (const auto& other : view.nodes)
         if (other.up && other.number != node.number
-            && (!hears(node, other) || !hears(other, node)))
+            && (!node.hears(other.number) || !other.hears(node.number)))
           return false;
   return true;
 }
@@ -116,10 +153,23 @@ links::node_id choose_leader(const cluster_view& view,
 
 leadership_plan leader_balancer::plan(const cluster_view& view,
                                       leader_spread::time_point at) {
-  if (const auto* self = view.find(view.here);
-      self != nullptr && !may_lead(*self)
-      && !successors_of(*self, view, nullptr).empty())
-    return hand_over_all(*self, view);
+  if (const auto* self = view.find(view.here)) {
+    const auto for_edges = [&](const cluster_view::shard* group) {
+      return better_for_edges(*self, view, group);
+    };
+    const auto for_exclusion = [&](const cluster_view::shard* group) {
+      return successors_of(*self, view, group);
+    };
+    plans_lacking_edge_ =
+      for_edges(nullptr).empty() ? 0 : plans_lacking_edge_ + 1;
+    if (!may_lead(*self) && !for_exclusion(nullptr).empty())
+      return hand_over_all(*self, view, for_exclusion,
+                           leadership_exclusion(*self));
+    if (plans_lacking_edge_ >= plans_until_edge_is_cut)
+      return hand_over_all(
+        *self, view, for_edges,
+        "other nodes reach an edge node that it cannot reach");
+  }
   exclusion_logged_ = false;
   leadership_plan result;
   // An even spread would give shards back to the excluded node.
@@ -140,22 +190,26 @@ leadership_plan leader_balancer::plan(const cluster_view& view,
 }
 
 leadership_plan leader_balancer::hand_over_all(const cluster_view::node& self,
-                                               const cluster_view& view) {
+                                               const cluster_view& view,
+                                               const successors& targets_of,
+                                               std::string_view why) {
   leadership_plan result;
-  result.defers_elections = self.says.disk.state != disk_state::ok;
+  result.defers_elections = self.says.disk.state != disk_state::ok
+                            || self.is_slow
+                            || plans_lacking_edge_ >= plans_until_edge_is_cut;
   for (const auto& replica : self.says.replicas) {
     const auto* group =
       replica.leads ? view.find_shard(replica.shard) : nullptr;
     if (group == nullptr)
       continue;
-    if (const auto targets = successors_of(self, view, group); !targets.empty())
+    if (const auto targets = targets_of(group); !targets.empty())
       result.transfers.push_back(
         {replica.shard, targets[replica.shard % targets.size()]});
   }
   if (!result.transfers.empty() && !std::exchange(exclusion_logged_, true))
     result.message = "this node transfers the leadership of its shards, "
                      "because "
-                     + std::string{leadership_exclusion(self)};
+                     + std::string{why};
   return result;
 }
 

@@ -4,6 +4,7 @@
 #include "cluster/members/cluster_view.hpp"
 #include "cluster/members/leader_spread.hpp"
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,7 +17,7 @@ namespace troupe::cluster::members {
 std::string_view leadership_exclusion(const cluster_view::node& node);
 
 /// Returns the first of `candidates` that is ready and may lead, or `none`. A
-/// node with a faulty disk is chosen only if there is no other.
+/// slow node, or one with a faulty disk, is chosen only if there is no other.
 /// @param group  if it is given, only its voters are considered.
 links::node_id choose_leader(const cluster_view& view,
                              const std::vector<links::node_id>& candidates,
@@ -30,7 +31,8 @@ struct leadership_plan {
   bool defers_elections = false;
 };
 
-/// Applies two policies: an excluded node hands over all its shards, and
+/// Applies three policies: an excluded node hands over all its shards, so does
+/// a node that is cut off from an edge node which another one reaches, and
 /// otherwise leadership is spread evenly. A node with a faulty disk leads on
 /// unless another node is clearly better, so that leadership does not circle
 /// when all disks are slow. The class has no clock and is not thread-safe.
@@ -43,10 +45,17 @@ public:
   leadership_plan plan(const cluster_view& view, leader_spread::time_point at);
 
 private:
+  /// Returns the nodes that can take over a shard.
+  using successors =
+    std::function<std::vector<links::node_id>(const cluster_view::shard*)>;
+
   leadership_plan hand_over_all(const cluster_view::node& self,
-                                const cluster_view& view);
+                                const cluster_view& view,
+                                const successors& targets_of,
+                                std::string_view why);
 
   leader_spread spread_;
+  unsigned plans_lacking_edge_ = 0; ///< in a row
   bool exclusion_logged_ = false;
 };
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 
 namespace troupe::cluster::members {
 
@@ -37,12 +38,21 @@ public:
   }
   /// Ends the lease now. The next answer starts a new one.
   void revoke() noexcept { ever_ = false; }
+  /// Answers count as no newer than `since`, until this is called without it.
+  void limit(std::optional<time_point> since) noexcept {
+    limit_ = since.value_or(time_point::max());
+  }
+  bool is_limited() const noexcept { return limit_ != time_point::max(); }
+  /// Whether the limit alone ends the lease.
+  bool is_past_limit(time_point now) const noexcept {
+    return now - span_ >= limit_;
+  }
   /// When it stops being good, without another answer.
   time_point good_until() const noexcept {
-    return ever_ ? since_ + span_ / 2 : time_point::min();
+    return ever_ ? std::min(since_, limit_) + span_ / 2 : time_point::min();
   }
   standing at(time_point now) const noexcept {
-    if (!ever_ || now - since_ >= span_)
+    if (!ever_ || now - since_ >= span_ || is_past_limit(now))
       return standing::lost;
     return now >= good_until() ? standing::doubtful : standing::good;
   }
@@ -53,6 +63,7 @@ private:
   std::chrono::milliseconds span_;
   time_point ask_at_ = time_point::min();
   time_point since_ = time_point::min();
+  time_point limit_ = time_point::max();
   bool ever_ = false;
 };
 

@@ -32,13 +32,15 @@ enum class letter_kind : std::uint8_t {
   backup_request,    ///< `actors::backup_request`
   backup_reply,      ///< `actors::backup_reply`
   feed_publications, ///< `actors::publication_batch`
+  // Of no shard:
+  probe, ///< `delay_probe`
 };
 
 constexpr bool belongs_to_shard(letter_kind kind) noexcept {
   return kind < letter_kind::time
          || (kind >= letter_kind::feed_request
-             && kind != letter_kind::member_list
-             && kind != letter_kind::relayed);
+             && kind != letter_kind::member_list && kind != letter_kind::relayed
+             && kind != letter_kind::probe);
 }
 
 /// Whether a replica sends or takes it, so that it leads to disk writes.

@@ -65,6 +65,13 @@ void life_watch::leader_changed() {
     ask(on_.now());
 }
 
+void life_watch::lack_leader(std::optional<lease::time_point> since) {
+  if (told_ == standing::lost && lease_.is_past_limit(on_.now()))
+    return; // its death may be on its way to the log
+  lease_.limit(since);
+  tell_deadline();
+}
+
 void life_watch::lease_granted(lease::time_point asked) {
   if (on_.shared().withdrawn.load() || asked > on_.now())
     return;
@@ -107,6 +114,10 @@ void life_watch::take(standing now) {
      .text = node.disk_faulty.load()
                ? "the disk of this node is full or too slow: its "
                  "clients have to use another node"
+             : lease_.is_limited()
+               ? "this edge node cannot reach the leader of a shard: new "
+                 "clients are refused, and all are disconnected after "
+                 "cluster.node_timeout"
              : now == standing::doubtful
                ? "the cluster has no quorum, so new clients are refused "
                  "(server unavailable)"
@@ -130,7 +141,9 @@ void life_watch::refuse_waiting() {
 void life_watch::end_clients(bool only_new) {
   on_.shared().end_clients(
     {.reason = protocol::reason_code::use_another_server,
-     .cause = actors::why_no_lease(on_.shared().disk_faulty.load()),
+     .cause = lease_.is_limited()
+                ? "this node cannot reach the leader of a shard"
+                : actors::why_no_lease(on_.shared().disk_faulty.load()),
      .only_new = only_new});
 }
 
@@ -152,26 +165,32 @@ void life_watch::end_lives() {
   // A leader whose disk hangs or has failed does not learn that it is deposed,
   // and may hear nobody. Only its lease proves that it still leads.
   const bool leads = first_.leads() && told_ == standing::good;
-  for (const auto life : lives_.tick(on_.now(), leads, begun)) {
-    const auto key = ended_key(shard::node_of(life));
-    const auto value = ended_value(shard::next_life(life));
-    const auto old = node.records.find(key);
-    if ((old && old->value == value) || writes_)
-      continue; // the shards are about to be told, or it is the next one's turn
-    writes_ = true;
-    const auto text =
-      "node " + std::to_string(shard::node_of(life))
-      + " is declared dead because its process ended or was silent for "
-        "cluster.node_timeout; its clients count as disconnected";
-    on_.log({.level = actors::log_level::warning,
-             .cause = "cluster.ended",
-             .text = text});
-    node.records.put(key, value, old ? old->revision : 0,
-                     [this, alive = std::weak_ptr{alive_}](const auto&) {
-                       if (!alive.expired())
-                         writes_ = false;
-                     });
-  }
+  for (const auto life : lives_.tick(on_.now(), leads, begun))
+    declare_dead(life, "its process ended or was silent");
+  if (told_ == standing::lost && !refuse_at_ && lease_.is_past_limit(on_.now()))
+    declare_dead(node.options.life, "it could not reach the leader of a shard");
+}
+
+void life_watch::declare_dead(shard::node_life life, std::string_view why) {
+  auto& records = on_.shared().records;
+  const auto key = ended_key(shard::node_of(life));
+  const auto value = ended_value(shard::next_life(life));
+  const auto old = records.find(key);
+  if ((old && old->value == value) || writes_)
+    return; // the shards are about to be told, or it is the next one's turn
+  writes_ = true;
+  const auto text =
+    "node " + std::to_string(shard::node_of(life))
+    + " is declared dead because " + std::string{why}
+    + " for cluster.node_timeout; its clients count as disconnected";
+  on_.log({.level = actors::log_level::warning,
+           .cause = "cluster.ended",
+           .text = text});
+  records.put(key, value, old ? old->revision : 0,
+              [this, alive = std::weak_ptr{alive_}](const auto&) {
+                if (!alive.expired())
+                  writes_ = false;
+              });
 }
 
 } // namespace troupe::cluster::members

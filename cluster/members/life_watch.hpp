@@ -9,6 +9,7 @@
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <string_view>
 
 namespace troupe::cluster::members {
 
@@ -45,6 +46,10 @@ public:
   void lease_granted(lease::time_point asked);
   /// Repeats an open request.
   void leader_changed();
+  /// Takes the result of `leader_reach`. The lease counts from that time at the
+  /// latest. If it ends so, this node declares itself dead, because it cannot
+  /// release its sessions in the shards that it does not reach.
+  void lack_leader(std::optional<lease::time_point> since);
 
 private:
   void ask(lease::time_point now);
@@ -53,6 +58,7 @@ private:
   void refuse_waiting();
   void end_clients(bool only_new);
   void end_lives();
+  void declare_dead(shard::node_life life, std::string_view why);
   /// The others have ended this life while it was away.
   bool is_given_up() const;
 

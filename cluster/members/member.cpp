@@ -41,7 +41,9 @@ member::member(member_options options)
     relay_(options_.own.node, *this),
     questions_(relay_, options_.answer),
     status_(options_, roster_, *this, relay_, questions_),
-    disk_(options_.slow_disk_threshold, options_.node_timeout) {
+    disk_(options_.slow_disk_threshold, options_.node_timeout),
+    // An acknowledgement takes two round trips, and one write.
+    slow_nodes_(options_.slow_disk_threshold / 2, *this) {
   cluster::raft_engine::load();
   links::hub_events& events = *this; // a base that is nobody else's
   hub_ = std::make_unique<links::hub>(links_of(options_), events);
@@ -109,6 +111,8 @@ member::make_log(actors::log_parts&& parts) {
   if (!options_.own.is_edge)
     reachability_.start([this](const reachability::decision& next) {
       status_.broadcast(letter_kind::heartbeat, encode(next.to_send), false);
+      if (const auto probe = slow_nodes_.next_probe(*shards_.node()))
+        status_.broadcast(letter_kind::probe, encode(*probe), false);
       yield_leadership(next.better_leaders);
     });
   return made;
@@ -368,6 +372,10 @@ bool member::take_node_message(links::node_id from, letter_kind kind,
   case letter_kind::heartbeat:
     reachability_.receive(from, bytes);
     return true;
+  case letter_kind::probe:
+    if (const auto* node = shards_.node())
+      slow_nodes_.receive(*node, from, decode_probe(bytes));
+    return true;
   case letter_kind::member_list:
     if (const auto copy = decode_member_list(bytes);
         copy.revision > roster_.copy().revision)
@@ -447,8 +455,12 @@ void member::look_around(std::string settings) {
     return;
   const auto seen = view();
   disk_.act(node, seen);
-  if (options_.own.is_edge)
+  slow_nodes_.look(seen);
+  if (options_.own.is_edge) {
+    shards_.of(shard::shared_records::shard)
+      .lack_leader(reach_.look(seen, now()));
     return leave_if_removed();
+  }
   std::vector<std::uint32_t> faulty;
   for (const auto& x : seen.nodes)
     if (x.says.disk.state != disk_state::ok)
@@ -477,6 +489,7 @@ void member::broadcast_report(std::string settings) {
   node_report own;
   own.settings = std::move(settings);
   own.draining = node.drain.refuses_clients.load();
+  own.late_peers = slow_nodes_.late_peers();
   own.replicas = shards_.figures().replicas;
   if (!options_.own.is_edge) // no client depends on an edge node's disk
     own.disk = disk_.report(node);
@@ -529,6 +542,7 @@ cluster_view member::view() const {
   made.superseded_by = superseded_by();
   made.superseded_nodes = gate_.recovery().superseded_nodes(now());
   status_.describe(made, hub_->status());
+  slow_nodes_.describe(made);
   if (const auto* node = shards_.node())
     describe_placement(made, node->records, roster_.list());
   return made;

@@ -5,9 +5,11 @@
 #include "cluster/members/clock_sync.hpp"
 #include "cluster/members/disk_guard.hpp"
 #include "cluster/members/leader_balancer.hpp"
+#include "cluster/members/leader_reach.hpp"
 #include "cluster/members/member_options.hpp"
 #include "cluster/members/peer_gate.hpp"
 #include "cluster/members/reachability_watch.hpp"
+#include "cluster/members/slow_node_watch.hpp"
 #include "cluster/members/status_exchange.hpp"
 
 #include <cstdint>
@@ -173,7 +175,9 @@ private:
   leader_balancer balancer_;      ///< used by `look_around` alone
   bool defers_elections_ = false; ///< as the balancer last planned
   bool has_entered_ = false;      ///< see `enter_as_edge`
+  leader_reach reach_;            ///< used by `look_around` alone
   disk_guard disk_;
+  slow_node_watch slow_nodes_;
   reachability_watch reachability_{options_.own.node, options_.node_timeout};
   /// The node that `yield_leadership` has last logged as the new leader.
   links::node_id yielded_to_ = links::node_id::none;

@@ -40,4 +40,18 @@ relayed_message decode_relayed(std::span<const std::uint8_t> bytes) {
     });
 }
 
+std::string encode(const delay_probe& probe) {
+  return wire::build<wire::Probe>(0, [&](wire::Probe::Builder root) {
+    root.setNumber(probe.number);
+    root.setSentNs(probe.sent_ns);
+    root.setIsAnswer(probe.is_answer);
+  });
+}
+
+delay_probe decode_probe(std::span<const std::uint8_t> bytes) {
+  return wire::parse<wire::Probe>(bytes, "probe", [](wire::Probe::Reader root) {
+    return delay_probe{root.getNumber(), root.getSentNs(), root.getIsAnswer()};
+  });
+}
+
 } // namespace troupe::cluster::members

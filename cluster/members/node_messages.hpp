@@ -30,4 +30,15 @@ member_list_copy decode_member_list(std::span<const std::uint8_t> bytes);
 /// @throws shard::record_error  if the message is malformed.
 relayed_message decode_relayed(std::span<const std::uint8_t> bytes);
 
+/// Measures a round trip: the receiver sends it back. See `slow_node_watch`.
+struct delay_probe {
+  std::uint32_t number = 0; ///< chooses the reactor that answers
+  std::int64_t sent_ns = 0; ///< by the monotonic clock of the node that asks
+  bool is_answer = false;
+};
+
+std::string encode(const delay_probe& probe);
+/// @throws shard::record_error  if the message is malformed.
+delay_probe decode_probe(std::span<const std::uint8_t> bytes);
+
 } // namespace troupe::cluster::members

@@ -21,6 +21,7 @@ struct NodeReport {
   disk @6 :DiskStatus;
   draining @7 :Bool; # the node refuses clients and should lead no shard
   cpuPercent @8 :UInt32; # of its process; 100 is one core
+  latePeers @9 :List(UInt64); # they answer its probes late; from version 9
 }
 
 struct DiskStatus {
@@ -104,6 +105,13 @@ struct Heartbeat {
   # Sent to all nodes several times within cluster.node_timeout.
   hears @0 :List(UInt64);   # the nodes whose heartbeats the sender receives
   reaches @1 :List(UInt64); # those of them that receive the sender's
+}
+
+struct Probe {
+  # Sent with each heartbeat from cluster version 9, and sent back by a reactor.
+  number @0 :UInt32;
+  sentNs @1 :Int64; # by the monotonic clock of the node that asks
+  isAnswer @2 :Bool;
 }
 
 struct LeaderMessage {

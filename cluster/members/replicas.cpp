@@ -153,6 +153,13 @@ void replicas::incarnations_ended(shard::node_life before) {
   });
 }
 
+void replicas::lack_leader(std::optional<lease::time_point> since) {
+  on_.post([this, since] {
+    if (watch_)
+      watch_->lack_leader(since);
+  });
+}
+
 void replicas::set_faulty_disks(std::vector<std::uint32_t> nodes) {
   on_.post([this, nodes = std::move(nodes)] { faulty_disks_ = nodes; });
 }

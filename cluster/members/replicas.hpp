@@ -15,6 +15,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -109,6 +110,8 @@ public:
   void replicas_suspended(shard::node_id peer);
   /// See `lives::ended`. Any thread.
   void incarnations_ended(shard::node_life before);
+  /// See `life_watch::lack_leader`. Any thread.
+  void lack_leader(std::optional<lease::time_point> since);
   /// Sets the nodes that shared subscriptions avoid for their disks. Any
   /// thread.
   void set_faulty_disks(std::vector<std::uint32_t> nodes);

@@ -86,6 +86,8 @@ void write_report(wire::NodeReport::Builder out, const node_report& report) {
               report.hears);
   out.setSettings(wire::as_text(report.settings));
   write_disk(out.initDisk(), report.disk);
+  if (const auto late = static_cast<unsigned>(report.late_peers.size()))
+    write_nodes(out.initLatePeers(late), report.late_peers);
 }
 
 node_report read_report(wire::NodeReport::Reader in) {
@@ -100,6 +102,7 @@ node_report read_report(wire::NodeReport::Reader in) {
   report.hears = read_nodes(in.getHears());
   report.settings = wire::view_of(in.getSettings());
   report.disk = read_disk(in.getDisk());
+  report.late_peers = read_nodes(in.getLatePeers());
   return report;
 }
 

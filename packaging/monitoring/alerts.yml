@@ -248,6 +248,15 @@ groups:
           description: The node leaves leadership to faster nodes. If another node fails, all clients may wait for this disk.
           runbook: "Check the disk and what else uses it; docs/operating/cluster.md#when-nodes-fail"
 
+      - alert: TroupeNodeSlow
+        expr: max by (node) (troupe_cluster_node_slow) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.node }} answers much later than the other nodes"
+          description: The node leaves leadership to faster nodes, and its own clients are served slowly.
+          runbook: "Check its CPU limit and load, and its network for packet loss; docs/operating/cluster.md#a-slow-node"
+
       - alert: TroupeReplicaBehind
         expr: troupe_cluster_replica_lag_seconds > 10
         for: 5m

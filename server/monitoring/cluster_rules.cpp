@@ -54,6 +54,16 @@ cluster_fault missing(const view::node& x) {
   return made;
 }
 
+cluster_fault slow_node_fault(const view::node& x) {
+  return {"node_slow:" + x.name,
+          name_of(x)
+            + " answers much later than the other nodes. It leaves leadership "
+              "to them, and its own clients are served slowly. Check its CPU "
+              "limit and load, and its network for packet loss",
+          {{"node", x.name}},
+          milliseconds{0}};
+}
+
 } // namespace
 
 std::string name_of(const view::node& x) {
@@ -133,7 +143,11 @@ std::vector<cluster_fault> faults_of(const view& now,
        {{"shards", std::to_string(leaderless.size())}},
        milliseconds{3'000}});
   }
+  const auto* self = now.find(now.here);
+  const bool is_slow_here = self != nullptr && self->is_slow;
   for (const auto& x : now.nodes) {
+    if (x.up && x.is_slow)
+      all.push_back(slow_node_fault(x));
     if (auto fault = disk_fault_of(x)) {
       all.push_back(std::move(*fault));
       behind.erase(x.number);
@@ -153,7 +167,9 @@ std::vector<cluster_fault> faults_of(const view& now,
       all.push_back(missing(x));
       continue;
     }
-    if (std::chrono::abs(x.clock_ahead) > clock_differs)
+    // A late report looks like a clock that is behind.
+    if (!is_slow_here && !x.is_slow
+        && std::chrono::abs(x.clock_ahead) > clock_differs)
       all.push_back(
         {"clock_differs:" + x.name,
          fmt::format(
@@ -192,7 +208,10 @@ std::string why_cut_off(const view& now) {
   for (const auto& x : now.nodes)
     if (!x.up)
       missing += (missing.empty() ? "" : ", ") + name_of(x);
-  return "no majority of the cluster's nodes answers it"
+  const auto* self = now.find(now.here);
+  return (self != nullptr && self->is_edge
+            ? "it does not reach a leader with a majority for every shard"
+            : "no majority of the cluster's nodes answers it")
          + (missing.empty() ? std::string{} : "; missing: " + missing);
 }
 

@@ -107,6 +107,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data,
   case letter_kind::heartbeat:
     round_trip(input, decode_heartbeat);
     break;
+  case letter_kind::probe:
+    round_trip(input, decode_probe);
+    break;
   case letter_kind::leader:
     round_trip(input, decode_leader_message);
     break;

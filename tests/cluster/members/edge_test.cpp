@@ -150,6 +150,33 @@ BOOST_AUTO_TEST_CASE(an_edge_serves_only_while_a_majority_grants_its_lease) {
   BOOST_TEST(!device.live());
 }
 
+BOOST_AUTO_TEST_CASE(an_edge_that_lacks_a_leader_gives_up_its_sessions) {
+  with_edges all;
+  all.lead(1, 0);
+  all.lead(2, 1);
+  auto& watcher = all.connect(1, {.id = "watcher"});
+  all.subscribe(watcher, "will");
+  auto& device =
+    all.connect(edge, {.id = in_shard(1, "device"), .will_topic = "will"});
+  all.lose([](std::uint32_t from, const letter& x) {
+    return from == edge && static_cast<std::uint32_t>(x.to) == 2;
+  });
+  const auto& node = all.running_node(edge).shared();
+  auto& first = all.replicas_on(edge, 0);
+  first.lack_leader(node.options.world.now());
+  all.advance(9s);
+  BOOST_TEST((node.cut_off.load() && device.live()));
+  first.lack_leader(std::nullopt);
+  all.advance(3s);
+  BOOST_TEST((!node.cut_off.load() && device.live()));
+  first.lack_leader(node.options.world.now());
+  all.advance(10'200ms);
+  BOOST_TEST(!device.live());
+  all.advance(3s);
+  BOOST_TEST(all.was_given_up(edge));
+  BOOST_TEST(watcher.payloads() == lines{"gone"}, each);
+}
+
 BOOST_AUTO_TEST_CASE(the_clients_of_a_dead_edge_are_released_and_reported) {
   for (const bool restarts : {false, true}) {
     with_edges all{2};

@@ -41,6 +41,9 @@ troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900
   SCRIPTS upgrade verify)
 also_with_long_cases(cluster_processes_upgrade cluster_processes_verify)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_clocks)
+# It measures how long clients wait.
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_leaders)
+set_tests_properties(cluster_processes_promise_leaders PROPERTIES RUN_SERIAL TRUE)
 # It runs with the shortest timeouts that are allowed.
 troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS cut_link)
 set_tests_properties(cluster_processes_cut_link PROPERTIES RUN_SERIAL TRUE)

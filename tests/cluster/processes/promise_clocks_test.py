@@ -93,7 +93,8 @@ class Restart(ClockCase):
 class LateFounder(ClockCase):
     def prepare(self) -> None:
         super().prepare()
-        self.set_clock(self.a, -8 * HOUR)
+        for node in (self.b, self.c, self.edge):  # The certificates are not valid in the past.
+            self.set_clock(node, 8 * HOUR)
 
     def test_the_lag_of_the_founders_clock_is_no_downtime(self) -> None:
         self.store_order()
