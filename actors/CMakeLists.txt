@@ -66,7 +66,8 @@ troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
   rules/event_reports.cpp shards/copied_files.cpp shards/node_storage.cpp
   shards/record_board.cpp shards/will_barrier.cpp)
 troupe_batch(troupe_actors operations/client_mover.cpp operations/delayed_messages.cpp
-  operations/shard_barrier.cpp shards/backup_cut.cpp backup/backup_port.cpp)
+  operations/shard_barrier.cpp shards/backup_cut.cpp backup/backup_port.cpp
+  backup/offline_shards.cpp)
 troupe_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
   shards/effect_runner.cpp shards/flusher.cpp shards/forwarder.cpp
   shards/node_failures.cpp shards/proposer.cpp shards/session_claims.cpp

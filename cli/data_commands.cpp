@@ -4,9 +4,11 @@
 #include "cli/offline_command.hpp"
 #include "server/backup/audit_copy.hpp"
 #include "server/backup/row_restore.hpp"
+#include "server/backup/separation.hpp"
 #include "server/monitoring/cluster_rules.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
+#include "server/settings/options.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"
 #include "shard/state/row_codec.hpp"
@@ -21,6 +23,7 @@
 
 #include <boost/json.hpp>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <optional>
@@ -38,7 +41,8 @@ constexpr std::size_t families = shard::row_family_names.size();
 /// What a restore writes. The last one makes the directory a data directory, so
 /// it is written when the others are on the disk.
 constexpr const char* data_names[] = {"log.db", "state.db",
-                                      server::bans_file_name, "format"};
+                                      server::bans_file_name,
+                                      server::separation_file_name, "format"};
 
 /// @param advice  follows the number of problems, if there are any.
 int report_findings(const data_findings& found, std::uint32_t shards,
@@ -179,6 +183,20 @@ storage::data_format format_of_backup(const std::filesystem::path& backup,
   return format;
 }
 
+void separate_restored(const std::filesystem::path& directory,
+                       std::uint32_t shards, const shared_keys& keys,
+                       bool is_drill) {
+  config::settings settings;
+  settings.node.data_dir = directory.string();
+  settings.shards.count = shards;
+  auto options = server::node_options_of(settings, {});
+  options.storage->keys = keys;
+  const auto report =
+    server::separate(options, is_drill ? server::separation_kind::drill
+                                       : server::separation_kind::restore);
+  std::printf("%s", report.text().c_str());
+}
+
 int check_backup(const std::filesystem::path& directory,
                  const shared_keys& keys) {
   const auto manifest = verify_cluster_backup(directory, keys);
@@ -263,7 +281,7 @@ int show_data(const std::filesystem::path& directory, const shared_keys& keys,
 
 int restore_data(const std::filesystem::path& backup,
                  const std::filesystem::path& directory,
-                 const shared_keys& keys) try {
+                 const shared_keys& keys, bool is_drill) try {
   const bool of_cluster = is_cluster_backup(backup);
   auto format =
     of_cluster ? storage::data_format{} : format_of_backup(backup, keys);
@@ -293,9 +311,24 @@ int restore_data(const std::filesystem::path& backup,
   if (keys && format.encryption == storage::encryption_state::plain)
     format.encryption = storage::encryption_state::encrypted;
   const auto audit_files = server::copy_audit_files(backup, directory);
+  if (is_drill) // An older program would run the connectors.
+    format.version = std::max<std::uint32_t>(
+      format.version, base::features::restored_writers.since);
+  server::begin_separation(directory);
   storage::sync_file_system(directory);
   format.write(directory);
-  const auto found = check_databases(databases{directory, keys});
+  auto found = check_databases(databases{directory, keys});
+  try {
+    separate_restored(directory, format.shards, keys, is_drill);
+  } catch (const std::exception& e) {
+    if (found.problems.empty())
+      throw;
+    found.problems.push_back(
+      std::string{e.what()}
+      + "; this copy would act as the original broker, with its cursors, "
+        "sources and jobs. To start it anyway, delete "
+      + (directory / server::separation_file_name).string());
+  }
   give_to_owner(directory, audit_files);
   // Data that can be read stays, since it may be the operator's only copy.
   target->keep();

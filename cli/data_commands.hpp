@@ -25,6 +25,7 @@ int show_data(const std::filesystem::path& directory,
 /// are keys. @returns an exit code.
 int restore_data(const std::filesystem::path& backup,
                  const std::filesystem::path& directory,
-                 const std::shared_ptr<const storage::key_ring>& keys);
+                 const std::shared_ptr<const storage::key_ring>& keys,
+                 bool is_drill);
 
 } // namespace troupe::cli

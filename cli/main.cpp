@@ -157,6 +157,10 @@ int main(int argc, char** argv) {
   restore
     ->add_option("BACKUP", backup, "The directory that troupe ctl backup made")
     ->required();
+  bool is_drill = false;
+  restore->add_flag(
+    "--drill", is_drill,
+    "Make a copy for practice, whose connectors and jobs never run");
   from.add_files_and_key_to(*restore);
   auto* encryption = app.add_subcommand(
     "encryption", "Manage the encryption of the data on disk");
@@ -279,7 +283,7 @@ int main(int argc, char** argv) {
   if (data_show->parsed())
     return cli::show_data(directory, keys, data_json);
   if (restore->parsed())
-    return cli::restore_data(backup, directory, keys);
+    return cli::restore_data(backup, directory, keys, is_drill);
   if (client.recovers())
     return server::recover_cluster(loaded.values, client.recovery());
   if (ctl->parsed() || diff->parsed()) {

@@ -26,7 +26,8 @@ troupe_batch(troupe_server access/attribute_initializer.cpp membership/placement
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp
-  backup/gzip_file.cpp backup/row_restore.cpp backup/single_node_rows.cpp)
+  backup/gzip_file.cpp backup/row_restore.cpp backup/single_node_rows.cpp
+  backup/separation.cpp)
 troupe_batch(troupe_server devices/device_service.cpp devices/device_metrics.cpp
   devices/kind_sync.cpp)
 troupe_batch(troupe_server upgrade/data_version.cpp upgrade/upgrade_monitoring.cpp

@@ -1,9 +1,11 @@
 #include "server/broker.hpp"
 
+#include "actors/backup/restore_drill.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/access/tenant_records.hpp"
 #include "server/backup/backup_service.hpp"
+#include "server/backup/separation.hpp"
 #include "server/devices/device_service.hpp"
 #include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
@@ -118,6 +120,7 @@ void broker::start(operator_interfaces& operators) {
   };
   check_max_version(settings_);
   if (options.storage) {
+    refuse_unfinished_separation(options.storage->directory);
     // Before the node waits for its cluster, so that a wrong key fails at once.
     storage::prepare_encryption(options.storage->directory,
                                 settings_.shards.count, checked.keys.get());
@@ -197,6 +200,9 @@ void broker::start(operator_interfaces& operators) {
                   settings_, https_.get());
   health_->change(settings_, listeners_, https_.get()); // with the API's
   health_->start();
+  if (actors::is_restore_drill(node_->shared().records))
+    node_->alarms().raise("restore_drill", actors::restore_drill_reason, {},
+                          node_->options().world.wall_ms());
   for (const auto& x : node_->listeners())
     tell_address(x.id, x.address);
   operators_->start();

@@ -1,5 +1,6 @@
 #include "actors/devices/job_store.hpp"
 
+#include "actors/backup/restore_drill.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/job_driver.hpp"
 #include "actors/operations/cluster_versions.hpp"
@@ -152,6 +153,9 @@ base::result<devices::job> change_job(shared_state& node, std::string_view id,
 }
 
 base::result<bool> replace_job(shared_state& node, devices::job& subject) {
+  if (subject.state == devices::job_state::running
+      && is_restore_drill(node.records))
+    return base::error{base::error_kind::conflict, restore_drill_reason};
   auto record = devices::to_record(subject);
   if (record.size() > shard::shared_records::value_max)
     return base::error{base::error_kind::invalid,

@@ -24,6 +24,6 @@ troupe_batch(troupe_members placement_records.cpp placement_service.cpp
 troupe_batch(troupe_members disk_guard.cpp slow_node_watch.cpp)
 troupe_batch(troupe_members disk_policy.cpp leader_reach.cpp slow_disk_detector.cpp
   slow_node_policy.cpp)
-troupe_batch(troupe_members offline_shards.cpp recovery.cpp shard_alignment.cpp
+troupe_batch(troupe_members recovery.cpp shard_alignment.cpp
   surviving_replicas.cpp)
 troupe_batch(troupe_members state_receiver.cpp raft_replica.cpp shard_member.cpp)

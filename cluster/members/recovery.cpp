@@ -1,7 +1,7 @@
 #include "cluster/members/recovery.hpp"
 
+#include "actors/backup/offline_shards.hpp"
 #include "cluster/members/lives.hpp"
-#include "cluster/members/offline_shards.hpp"
 #include "cluster/members/placement.hpp"
 #include "cluster/members/surviving_replicas.hpp"
 #include "shard/state/row_codec.hpp"
@@ -20,7 +20,7 @@ using shard::shared_records;
 
 namespace {
 
-std::optional<std::string> read_metadata(offline_shards& shards,
+std::optional<std::string> read_metadata(actors::offline_shards& shards,
                                          std::string_view key) {
   struct found_record final : shard::row_target {
     std::string value;
@@ -34,12 +34,12 @@ std::optional<std::string> read_metadata(offline_shards& shards,
   return std::move(row.value);
 }
 
-std::optional<node_list> read_nodes(offline_shards& shards) {
+std::optional<node_list> read_nodes(actors::offline_shards& shards) {
   const auto text = read_metadata(shards, node_list::key);
   return text ? std::optional{node_list{*text}} : std::nullopt;
 }
 
-std::optional<placement> read_stored_placement(offline_shards& shards) {
+std::optional<placement> read_stored_placement(actors::offline_shards& shards) {
   const auto text = read_metadata(shards, placement::key);
   return text ? placement::parse(*text) : std::nullopt;
 }
@@ -60,7 +60,7 @@ std::vector<std::string> holders_of(const placement& placed,
 /// Marks the other nodes as lost, declares their incarnations dead, and places
 /// every shard on `self`. Shard 0 may not know their latest incarnations, so
 /// all shards are searched.
-void dismiss_other_nodes(offline_shards& shards, shard::node_id self) {
+void dismiss_other_nodes(actors::offline_shards& shards, shard::node_id self) {
   std::map<std::uint32_t, shard::node_life> ended_before;
   for (std::uint16_t i = 0; i < shards.count(); ++i)
     for (const auto& node : shards.applied(i).proposers) {
@@ -136,7 +136,7 @@ alignment_report go_on_alone(const actors::node_options& as,
                              shard::node_id self, const record_holds& holds_of,
                              const std::vector<std::filesystem::path>& donors) {
   surviving_replicas{as, donors}.gather(self);
-  offline_shards shards{as};
+  actors::offline_shards shards{as};
   for (std::uint16_t i = 0; i < shards.count(); ++i)
     shards.replay(i);
   dismiss_other_nodes(shards, self);

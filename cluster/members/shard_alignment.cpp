@@ -1,6 +1,6 @@
 #include "cluster/members/shard_alignment.hpp"
 
-#include "cluster/members/offline_shards.hpp"
+#include "actors/backup/offline_shards.hpp"
 #include "shard/sink_names.hpp"
 
 #include <algorithm>
@@ -21,7 +21,7 @@ using shard::row_family;
 /// and would skip the new messages. No replica lags by this many.
 constexpr std::uint64_t skipped_sequences = std::uint64_t{1} << 32U;
 
-/// Keeps the single rows that `offline_shards::read` finds.
+/// Keeps the single rows that `actors::offline_shards::read` finds.
 struct found_rows final : shard::row_target {
   std::optional<shard::session_row> session;
   shard::filter_row filter;
@@ -50,7 +50,7 @@ struct found_rows final : shard::row_target {
 /// later, and lead to the same state.
 class aligner final : private shard::row_target {
 public:
-  aligner(offline_shards& shards,
+  aligner(actors::offline_shards& shards,
           const std::vector<shard::hold_command>& sink_holds)
     : shards_(shards),
       sink_holds_(sink_holds),
@@ -272,7 +272,7 @@ private:
 
   using name_pairs = std::set<std::pair<std::string, std::string>>;
 
-  offline_shards& shards_;
+  actors::offline_shards& shards_;
   const std::vector<shard::hold_command>& sink_holds_;
   name_pairs sink_filters_;           ///< holder and filter
   std::vector<shard_repair> repairs_; ///< by shard
@@ -290,7 +290,7 @@ private:
 } // namespace
 
 alignment_report
-align_shards(offline_shards& shards,
+align_shards(actors::offline_shards& shards,
              const std::vector<shard::hold_command>& sink_holds) {
   return aligner{shards, sink_holds}.run();
 }

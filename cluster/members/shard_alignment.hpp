@@ -6,9 +6,11 @@
 #include <cstddef>
 #include <vector>
 
-namespace troupe::cluster::members {
-
+namespace troupe::actors {
 class offline_shards;
+} // namespace troupe::actors
+
+namespace troupe::cluster::members {
 
 /// What had to be changed.
 struct alignment_report {
@@ -27,7 +29,7 @@ struct alignment_report {
 /// @param shards  have applied their whole logs.
 /// @param sink_holds  the subscriptions that the cluster metadata requires.
 alignment_report
-align_shards(offline_shards& shards,
+align_shards(actors::offline_shards& shards,
              const std::vector<shard::hold_command>& sink_holds);
 
 } // namespace troupe::cluster::members

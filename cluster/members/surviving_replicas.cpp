@@ -36,7 +36,7 @@ std::span<const std::uint8_t> record_of(const std::string& x) {
   return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
 }
 
-log_tail read_tail(offline_shards& shards, std::uint16_t number) {
+log_tail read_tail(actors::offline_shards& shards, std::uint16_t number) {
   log_tail made;
   const auto applied = made.start.index = shards.applied(number).index;
   if (applied == 0)
@@ -80,12 +80,12 @@ surviving_replicas::surviving_replicas(
   for (const auto& directory : donors) {
     auto options = own;
     options.storage->directory = directory;
-    donors_.push_back(std::make_unique<offline_shards>(options));
+    donors_.push_back(std::make_unique<actors::offline_shards>(options));
   }
   for (std::uint16_t number = 0; number < own_.count(); ++number) {
     auto& best = choices_[number];
     std::pair<std::uint64_t, std::uint64_t> best_end;
-    const auto consider = [&](offline_shards& shards,
+    const auto consider = [&](actors::offline_shards& shards,
                               std::optional<std::size_t> donor) {
       const auto tail = read_tail(shards, number);
       if (tail.start.index == 0 || (best && tail.end() <= best_end))
@@ -99,12 +99,13 @@ surviving_replicas::surviving_replicas(
   }
 }
 
-offline_shards& surviving_replicas::directory_of(std::uint16_t number) {
+actors::offline_shards& surviving_replicas::directory_of(std::uint16_t number) {
   const auto& chosen = choices_[number];
   return chosen && chosen->donor ? *donors_[*chosen->donor] : own_;
 }
 
-void surviving_replicas::copy_rows(std::uint16_t number, offline_shards& from) {
+void surviving_replicas::copy_rows(std::uint16_t number,
+                                   actors::offline_shards& from) {
   const auto prefix = storage::key_of(number);
   storage::row_files files{
     own_.disk().options().directory / "state.new" / std::to_string(number),

@@ -2,7 +2,7 @@
 // Gathers all shards in one data directory from the directories of several
 // stopped members.
 
-#include "cluster/members/offline_shards.hpp"
+#include "actors/backup/offline_shards.hpp"
 #include "shard/log/members.hpp"
 
 #include <cstddef>
@@ -35,7 +35,7 @@ public:
     return choices_;
   }
   /// The directory with the chosen replica, or the node's own if there is none.
-  offline_shards& directory_of(std::uint16_t number);
+  actors::offline_shards& directory_of(std::uint16_t number);
 
   /// Copies the chosen replicas to the node's own directory, and makes `self`
   /// the only voter of each log. A shard without a replica begins empty. This
@@ -43,11 +43,11 @@ public:
   void gather(shard::node_id self);
 
 private:
-  void copy_rows(std::uint16_t number, offline_shards& from);
+  void copy_rows(std::uint16_t number, actors::offline_shards& from);
   void create_empty(std::uint16_t number, const shard::log_start& start);
 
-  offline_shards own_;
-  std::vector<std::unique_ptr<offline_shards>> donors_;
+  actors::offline_shards own_;
+  std::vector<std::unique_ptr<actors::offline_shards>> donors_;
   std::vector<std::optional<choice>> choices_;
 };
 

@@ -1,6 +1,7 @@
 troupe_library(connectors DEPENDS troupe::sql troupe::auth troupe::drivers)
 troupe_batch(troupe_connectors connector_types.cpp database/cursors.cpp
-  mqtt/mqtt_client.cpp record.cpp rendering.cpp mqtt/mqtt_source.cpp)
+  mqtt/mqtt_client.cpp record.cpp
+  writer_lineage.cpp rendering.cpp mqtt/mqtt_source.cpp)
 troupe_batch(troupe_connectors database/cursor_history.cpp database/database.cpp
   database/sql_action.cpp redis/redis_action.cpp)
 troupe_batch(troupe_connectors mqtt/mqtt.cpp mqtt/mqtt_publisher.cpp

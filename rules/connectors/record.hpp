@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -46,6 +47,9 @@ struct record {
   std::int64_t latest_ms = 0;
   /// The message that the rule has read; may be null. Borrowed like `topic`.
   const protocol::message* message = nullptr;
+  /// The clusters that have had the message, as `writer_lineage::writers_of`
+  /// returns them. Borrowed like `topic`.
+  std::span<const std::string> writers{};
 };
 
 /// What a target knows a repeated record by:

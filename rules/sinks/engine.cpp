@@ -203,7 +203,8 @@ void engine::state::follow(bool retries, bool leaders_moved) {
   const bool targets_changed =
     retries || !connectors.empty() || !actions.empty();
   if (targets_changed)
-    at_work->actions.follow(std::move(connectors), std::move(actions));
+    at_work->actions.follow(std::move(connectors), std::move(actions),
+                            port.records());
   at_work->rules.follow(std::move(rules), at_work->actions, targets_changed);
   port.set_taps(at_work->rules.add_taps(*taps) || !coming.empty() ? taps
                                                                   : nullptr);

@@ -130,6 +130,7 @@ rule_service::declarations(const std::vector<definition>& all, subject of) {
       port_.log(true, "config", x.title() + ": " + text);
     changes.push_back({std::move(before), x});
     changes.back().after.files = std::move(files);
+    changes.back().after.awaits_start = changes.back().before.awaits_start;
   }
   return changes;
 }

@@ -1,5 +1,6 @@
 #include "rules/sinks/targets.hpp"
 
+#include "actors/backup/restore_drill.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/delivery/built_in.hpp"
 
@@ -17,11 +18,11 @@ std::size_t size_of(const json::object& in, std::string_view name) {
   return static_cast<std::size_t>(connectors::integer_of(in, name));
 }
 
-void make_pool(targets::connector& x) {
+void make_pool(targets::connector& x, bool is_drill) {
   const auto& settings = x.defined.settings;
   x.running = nullptr;
-  x.paused = !x.defined.enabled();
-  x.why_not = "it is disabled";
+  x.paused = is_drill || !x.defined.enabled();
+  x.why_not = is_drill ? actors::restore_drill_reason : "it is disabled";
   try {
     if (!x.paused)
       x.running = std::make_shared<connection_pool>(
@@ -51,18 +52,19 @@ figures::row health_of(const running_action& x) {
 
 } // namespace
 
-void targets::follow(definition_changes connectors,
-                     definition_changes actions) {
+void targets::follow(definition_changes connectors, definition_changes actions,
+                     const actors::record_board& records) {
+  const bool is_drill = actors::is_restore_drill(records);
   follow_definitions(connectors_, std::move(connectors),
-                     [](connector& x, bool changed) {
+                     [&](connector& x, bool changed) {
                        if (changed || !x.running)
-                         make_pool(x);
+                         make_pool(x, is_drill);
                      });
   follow_definitions(
     actions_, std::move(actions), [&](action& x, bool changed) {
       if (changed || !x.running
           || x.running->pool != connector_for(x.defined).running)
-        make(x);
+        make(x, records);
     });
   std::erase_if(counters_,
                 [&](const auto& x) { return !actions_.contains(x.first); });
@@ -87,7 +89,7 @@ targets::connector targets::connector_for(const definition& user) const {
   return found;
 }
 
-void targets::make(action& x) {
+void targets::make(action& x, const actors::record_board& records) {
   auto& counters = counters_[x.defined.id];
   if (!counters)
     counters = std::make_shared<delivery_counters>();
@@ -116,6 +118,9 @@ void targets::make(action& x) {
     made->stores_dead_letters =
       !settings.contains("store_dead_letters")
       || connectors::boolean_of(settings, "store_dead_letters");
+    if (const auto stored =
+          records.find(connectors::writer_lineage::record_key))
+      made->lineage = connectors::writer_lineage{stored->value};
     made->health = std::make_unique<action_health>(
       *made->pool, *made->templates, counters->success);
     x.running = made;

@@ -28,7 +28,9 @@ public:
   explicit targets(shard_port& port) : port_(port) {}
 
   /// Also tries again what could not be made.
-  void follow(definition_changes connectors, definition_changes actions);
+  /// @param records  tell whether, and how, the cluster was restored.
+  void follow(definition_changes connectors, definition_changes actions,
+              const actors::record_board& records);
   bool has_broken() const;
 
   /// That of an action or a source, if both are enabled.
@@ -46,7 +48,7 @@ public:
   void reset(const std::string& id);
 
 private:
-  void make(action& x);
+  void make(action& x, const actors::record_board& records);
   figures::row state_of(const std::string& id, const progress& sinks) const;
 
   shard_port& port_;

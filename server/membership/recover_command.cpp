@@ -5,6 +5,7 @@
 #include "config/cluster_nodes.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 #include "rules/sinks/definitions/holds.hpp"
+#include "server/backup/separation.hpp"
 #include "server/membership/cluster_entry.hpp"
 #include "server/membership/superseded_file.hpp"
 #include "server/monitoring/cluster_rules.hpp"
@@ -188,8 +189,10 @@ int recover_cluster(const config::settings& from,
     return exit_failure;
   }
   storage::raise_format(directory, version);
+  begin_separation(directory);
   part_from_others(directory);
   describe(cluster::members::go_on_alone(as, self, holds_of_record, donors));
+  std::printf("%s", separate(as, separation_kind::recovery).text().c_str());
   std::printf(
     "This node is the whole cluster now. Start it, and add others with "
     "troupe ctl cluster join.\nLost nodes that return with their data stop "

@@ -1,5 +1,7 @@
 #include "admin/api/rules/definition_desk.hpp"
 
+#include "actors/backup/restore_drill.hpp"
+#include "actors/node.hpp"
 #include "admin/api/rules/definition_views.hpp"
 #include "admin/operations/device_kinds.hpp"
 #include "admin/operations/rule_status.hpp"
@@ -135,6 +137,7 @@ json::object definition_desk::put(definition x,
       throw is_of_file(*before);
     x.files = before->files;
   }
+  x.awaits_start = false;
   const auto made = rules_.catalog().put(std::move(x), before,
                                          request_.parameter("discard") == "true"
                                            ? waiting::discard
@@ -223,6 +226,9 @@ api_result definition_desk::start() {
 }
 
 api_result definition_desk::probe() {
+  if (actors::is_restore_drill(api_.node().shared().records))
+    return api_result::failure(400, "TEST_FAILED",
+                               actors::restore_drill_reason);
   const auto before =
     rules_.catalog().find(of_, server::text_in(body(), "type") + ':'
                                  + server::text_in(body(), "name"));

@@ -1,6 +1,7 @@
 #include "rules/connectors/database/cursors.hpp"
 
 #include "rules/connectors/connector.hpp"
+#include "rules/connectors/rendering.hpp"
 
 #include <charconv>
 
@@ -14,13 +15,38 @@ bool read_number(const std::string& text, Number& into) {
   return error == std::errc{} && end == last;
 }
 
+std::string sink_of_writer(std::string_view sink, const std::string& writer) {
+  return writer.empty() ? std::string{sink}
+                        : fingerprint(std::string{sink} + ' ' + writer);
+}
+
+std::span<const std::string> ancestors_of(const record& one) {
+  return one.writers.empty() ? one.writers
+                             : one.writers.first(one.writers.size() - 1);
+}
+
+// An old sequence with a later time is a new message of a broker whose data
+// went back without a new writer, as with the snapshot of a virtual machine.
+bool is_behind_cursor(const position& at, const position& cursor) {
+  return std::tie(at.sequence, at.item)
+           <= std::tie(cursor.sequence, cursor.item)
+         && at.later_ms() <= cursor.received_ms;
+}
+
 } // namespace
 
 cursors::cursors(std::string_view sink, std::span<const record> batch)
   : sink_{sink} {
-  for (const auto& one : batch)
-    if (one.at.sequence != 0)
-      by_shard_.try_emplace(one.at.shard);
+  if (!batch.empty() && !batch.front().writers.empty())
+    sink_ = sink_of_writer(sink, batch.front().writers.back());
+  for (const auto& one : batch) {
+    if (one.at.sequence == 0)
+      continue;
+    by_shard_.try_emplace(one.at.shard);
+    for (const auto& writer : ancestors_of(one))
+      if (!ancestors_.contains(writer))
+        ancestors_[writer].sink = sink_of_writer(sink, writer);
+  }
 }
 
 void cursors::load(std::span<const std::string> row) {
@@ -30,6 +56,11 @@ void cursors::load(std::span<const std::string> row) {
       || !read_number(row[4], at.received_ms))
     throw misconfigured("the cursor table has a row of the sink " + sink_
                         + " that is not a cursor");
+  for (auto& entry : ancestors_)
+    if (row[0].starts_with(entry.second.sink)) { // CHAR may be padded
+      entry.second.by_shard[at.shard] = at;
+      return;
+    }
   by_shard_[at.shard] = at;
 }
 
@@ -37,20 +68,27 @@ std::vector<const record*> cursors::advance(std::span<const record> batch) {
   std::vector<const record*> fresh;
   fresh.reserve(batch.size());
   for (const auto& one : batch)
-    if (one.at.sequence == 0 || admit(one))
+    if (one.at.sequence == 0 || (admit(one) && !is_written_by_ancestor(one)))
       fresh.push_back(&one);
   return fresh;
 }
 
-// An old sequence with a later time is a new message of a broker that was
-// restored from a backup: the cursor follows it backwards. Times do not ascend
-// with sequences, so the cursor's time has to cover the messages that gave no
-// row as well: one of them may give a row when it comes again.
+bool cursors::is_written_by_ancestor(const record& one) const {
+  const auto writers = ancestors_of(one);
+  return std::any_of(writers.begin(), writers.end(), [&](const auto& writer) {
+    const auto& rows = ancestors_.at(writer).by_shard;
+    const auto cursor = rows.find(one.at.shard);
+    return cursor != rows.end() && is_behind_cursor(one.at, cursor->second);
+  });
+}
+
+// The cursor follows a new message with an old sequence backwards. Times do not
+// ascend with sequences, so the cursor's time has to cover the messages that
+// gave no row as well: one of them may give a row when it comes again.
 bool cursors::admit(const record& one) {
   const auto& at = one.at;
   auto& cursor = by_shard_[at.shard];
-  if (std::tie(at.sequence, at.item) <= std::tie(cursor.sequence, cursor.item)
-      && at.later_ms() <= cursor.received_ms)
+  if (is_behind_cursor(at, cursor))
     return false;
   cursor.sequence = at.sequence;
   cursor.item = at.item;
@@ -74,6 +112,16 @@ std::vector<std::string> cursors::conditions() const {
   for (const auto& [shard, at] : by_shard_)
     all.push_back("sink='" + sink_ + "' AND shard=" + std::to_string(shard));
   return all;
+}
+
+std::string cursors::select_inherited(const std::string& table) const {
+  if (ancestors_.empty())
+    return {};
+  std::string sinks;
+  for (const auto& entry : ancestors_)
+    sinks += (sinks.empty() ? "'" : ",'") + entry.second.sink + "'";
+  return std::string{"SELECT "} + columns + " FROM " + table
+         + " WHERE sink IN (" + sinks + ")";
 }
 
 std::string create_cursor_table(const std::string& name) {

@@ -10,6 +10,7 @@ namespace troupe::rules::connectors {
 
 /// The rows of the cursor table that one batch concerns, one for each shard.
 /// They are locked, read, advanced and written in the batch's transaction.
+/// A restored cluster has rows of its own, and only reads its ancestors' rows.
 class cursors {
 public:
   /// Columns of the table, in the order of `values`.
@@ -33,19 +34,30 @@ public:
   std::string values() const;
   /// `sink='…' AND shard=3` for each row.
   std::vector<std::string> conditions() const;
+  /// A statement that reads the ancestors' rows for `load`, without locks.
+  /// Empty unless the batch has a message from before a restore.
+  std::string select_inherited(const std::string& table) const;
 
+  /// The column `sink` of this cluster's rows.
   const std::string& sink() const { return sink_; }
   const std::map<std::uint16_t, position>& by_shard() const {
     return by_shard_;
   }
 
 private:
+  struct ancestor {
+    std::string sink{};
+    std::map<std::uint16_t, position> by_shard{};
+  };
+
   bool admit(const record& one);
+  bool is_written_by_ancestor(const record& one) const;
 
   std::string sink_; ///< hexadecimal digits, which need no escaping
   /// The last record written, but with the greatest `record::latest_ms` so far
   /// as its `received_ms`.
   std::map<std::uint16_t, position> by_shard_;
+  std::map<std::string, ancestor> ancestors_; ///< by the ID of the writer
 };
 
 /// `CREATE TABLE IF NOT EXISTS …`, as PostgreSQL and MySQL take it.

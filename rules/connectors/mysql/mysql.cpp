@@ -81,7 +81,11 @@ public:
     if (!client_.is_prepared(statement.text()))
       examine(statement, limit);
     // The server has to let go of the cursors of a node that has vanished.
-    auto sql = "SET wait_timeout = " + timeout_s_ + "; START TRANSACTION";
+    auto sql = "SET wait_timeout = " + timeout_s_;
+    // Inside a SERIALIZABLE transaction, this would lock another writer's rows.
+    if (const auto inherited = at.select_inherited(table_); !inherited.empty())
+      sql += "; " + inherited;
+    sql += "; START TRANSACTION";
     if (!at.empty())
       sql += ";" + upsert(at) + "item = item";
     // Each by its key: a scan would lock the rows of other connections.

@@ -107,8 +107,12 @@ public:
     const auto types = client_.describe_prepared();
     const bool is_insert = statement.rows_max() > 1;
     const auto ways = is_insert ? query(ways_into_table, statement.table()) : 0;
+    std::vector<std::size_t> with_cursors;
     if (!at.empty())
-      client_.query(lock_cursors(at));
+      with_cursors.push_back(client_.query(lock_cursors(at)));
+    if (const auto sql = at.select_inherited(options_.cursor_table);
+        !sql.empty())
+      with_cursors.push_back(client_.query(sql));
     const auto results = client_.results(limit);
 
     takes_many_rows_ = is_insert && is_true(results[ways], 0);
@@ -116,8 +120,9 @@ public:
     is_bytea_.resize(statement.parameter_count());
     for (int i = 0; i < std::ssize(is_bytea_); ++i)
       is_bytea_[i] = PQparamtype(results[types].get(), i) == bytea_oid;
-    for (int i = 0; !at.empty() && i < PQntuples(results.back().get()); ++i)
-      at.load(row_of(results.back(), i));
+    for (const auto index : with_cursors)
+      for (int i = 0; i < PQntuples(results[index].get()); ++i)
+        at.load(row_of(results[index], i));
   }
 
   void commit(const sql_action& statement, records fresh, const cursors& at,

@@ -20,6 +20,8 @@ public:
   /// @param port  outlives this.
   dead_letter_queue(shard_port& port, std::string name);
 
+  std::uint16_t shard_number() const { return shard_; }
+
   /// The subscriber and the topic under which a queue's letters are stored.
   static std::string holder_of(const std::string& name);
   static std::string topic_of(const std::string& name);

@@ -27,6 +27,7 @@ definition read(subject of, std::string id,
   made.created_ms = x.at("created").as_int64();
   made.modified_ms = x.at("modified").as_int64();
   made.revision = from.revision;
+  made.awaits_start = x.as_object().contains("awaits_start");
   if (of != subject::rule)
     return made;
   made.from = texts_in(x.at("from"));
@@ -57,6 +58,8 @@ std::string definition::value() const {
     x["needs"] = to_array(needs);
   if (!changed_by.empty())
     x["changed_by"] = changed_by;
+  if (awaits_start)
+    x["awaits_start"] = true;
   return json::serialize(x);
 }
 
@@ -109,6 +112,16 @@ std::optional<definition> rule_in_record(const std::string& key,
   if (!key.starts_with(prefix))
     return std::nullopt;
   return read(subject::rule, key.substr(prefix.size()), {0, value});
+}
+
+std::optional<std::string> source_awaiting_start(const std::string& key,
+                                                 const std::string& value) {
+  const auto prefix = prefix_of(subject::source);
+  if (!key.starts_with(prefix))
+    return std::nullopt;
+  auto source = read(subject::source, key.substr(prefix.size()), {0, value});
+  source.awaits_start = true;
+  return source.value();
 }
 
 std::vector<definition> find_all(const actors::record_board& in, subject of) {

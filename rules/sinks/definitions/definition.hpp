@@ -40,6 +40,8 @@ struct definition {
   /// `sinks` and `held` have those of the new version too, behind the others.
   std::string changed_by{};
   std::uint64_t revision = 0; ///< of its record; 0: it has none
+  /// A source from before a restore waits until an operator starts it.
+  bool awaits_start = false;
 
   std::string key() const;
   std::string value() const;
@@ -60,6 +62,9 @@ std::optional<definition> find(const actors::record_board& in, subject of,
 /// Returns the rule that a record of the cluster metadata defines, if any.
 std::optional<definition> rule_in_record(const std::string& key,
                                          const std::string& value);
+/// Returns the value with `awaits_start` set, if the record defines a source.
+std::optional<std::string> source_awaiting_start(const std::string& key,
+                                                 const std::string& value);
 /// By id.
 std::vector<definition> find_all(const actors::record_board& in, subject of);
 

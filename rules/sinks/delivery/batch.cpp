@@ -177,6 +177,7 @@ void batch::render(const item& what, const message_columns& input,
       }
       auto made = make_record(plan_, port_, input, outputs[at.item], at,
                               latest_ms_[at.shard], memory);
+      made.writers = plan_.action->lineage.writers_of(at.shard, at.sequence);
       if (plan_.action->templates->is_echo(made, plan_.id)) {
         plan_.count(&delivery_counters::skipped, 1);
         continue;

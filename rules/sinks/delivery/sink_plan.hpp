@@ -1,6 +1,7 @@
 #pragma once
 // A rule and an action as they run on this node, and a sink: one of each.
 
+#include "rules/connectors/writer_lineage.hpp"
 #include "rules/sinks/delivery/action_health.hpp"
 #include "rules/sinks/delivery/retry_policy.hpp"
 #include "rules/sinks/input/input_kinds.hpp"
@@ -49,6 +50,7 @@ struct running_action {
   bool stores_dead_letters = true;
   /// It makes messages here: the last part of each record is their origin.
   bool publishes = false;
+  connectors::writer_lineage lineage{};
   /// Null if it is built in. The last member, since it uses others.
   std::unique_ptr<action_health> health{};
 };

@@ -29,6 +29,9 @@ troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS backup)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS backup_figures)
 set_tests_properties(cluster_processes_backup_figures PROPERTIES RUN_SERIAL TRUE)
+if(TROUPE_POSTGRESQL)
+  troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_restore)
+endif()
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS drain)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 SCRIPTS
   maintenance rolling_restart)

@@ -5,6 +5,7 @@
 #include "rules/connectors/rabbitmq/confirms.hpp"
 #include "rules/connectors/redis/redis_action.hpp"
 #include "rules/connectors/rendering.hpp"
+#include "rules/connectors/writer_lineage.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -66,7 +67,7 @@ BOOST_AUTO_TEST_CASE(a_cursor_keeps_the_greatest_time) {
   BOOST_TEST(after({at(11, 0, 300)}) == "0 ('ab',3,11,0,500)");
 }
 
-BOOST_AUTO_TEST_CASE(a_cursor_follows_a_restored_backup_backwards) {
+BOOST_AUTO_TEST_CASE(a_cursor_follows_data_that_went_back) {
   BOOST_TEST(after({at(4, 0, 200), at(5, 0, 900), at(6, 0, 900)})
              == "1 2 ('ab',3,6,0,900)");
 }
@@ -75,6 +76,78 @@ BOOST_AUTO_TEST_CASE(a_backup_may_be_older_than_the_greatest_jump_of_a_clock) {
   auto fresh = at(5, 0, 300);
   fresh.at.clock_lead_ms = 600;
   BOOST_TEST(after({fresh, fresh}) == "0 ('ab',3,5,0,900)");
+}
+
+/// A cursor table that several writers share, with one shard. All messages have
+/// the same time, so that clocks decide nothing.
+class shared_table {
+public:
+  /// Returns the sequences that become rows.
+  std::string send(const writer_lineage& writer,
+                   const std::vector<std::uint64_t>& sequences) {
+    std::vector<record> batch;
+    batch.reserve(sequences.size());
+    for (const auto sequence : sequences)
+      batch.emplace_back(at(sequence, 0, 500, 0)).writers =
+        writer.writers_of(0, sequence);
+    cursors rows{"0123456789abcdef", batch};
+    for (const auto& [sink, sequence] : sequences_)
+      if (sink == rows.sink()
+          || rows.select_inherited("t").find(sink) != std::string::npos)
+        rows.load(texts{sink, "0", std::to_string(sequence), "0", "500"});
+    std::string written;
+    for (const auto* one : rows.advance(batch))
+      written += std::to_string(one->at.sequence);
+    sequences_[rows.sink()] = rows.by_shard().at(0).sequence;
+    return written;
+  }
+
+private:
+  std::map<std::string, std::uint64_t> sequences_;
+};
+
+writer_lineage restored(writer_lineage from, std::string id,
+                        std::uint64_t last_sequence) {
+  from.begin_writer(std::move(id), {last_sequence});
+  return writer_lineage{from.to_record()};
+}
+
+BOOST_FIXTURE_TEST_CASE(a_restored_writer_never_moves_the_old_cursor,
+                        shared_table) {
+  const auto copy = restored({}, "a", 3);
+  BOOST_TEST(send({}, {1, 2}) == "12");
+  BOOST_TEST(send(copy, {1, 2, 3, 4, 5}) == "345");
+  BOOST_TEST(send(copy, {2, 3, 4, 5, 6}) == "6");
+  BOOST_TEST(send({}, {2, 3, 4, 5}) == "345");
+}
+
+BOOST_FIXTURE_TEST_CASE(the_old_cursor_covers_only_the_backup, shared_table) {
+  send({}, {9});
+  BOOST_TEST(send(restored({}, "a", 3), {2, 3, 4, 5}) == "45");
+  BOOST_TEST(send(restored({}, "b", 3), {2, 3, 4, 5}) == "45");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_second_restore_reads_both_ancestors, shared_table) {
+  const auto first = restored({}, "a", 2);
+  send({}, {9});
+  BOOST_TEST(send(restored(first, "b", 4), {2, 3, 4, 5}) == "345");
+  send(first, {9});
+  BOOST_TEST(send(restored(first, "c", 4), {2, 3, 4, 5}) == "5");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_shard_that_began_again_inherits_nothing,
+                        shared_table) {
+  send({}, {9});
+  BOOST_TEST(send(restored(restored({}, "a", 5), "b", 0), {1, 2}) == "12");
+}
+
+BOOST_AUTO_TEST_CASE(a_lineage_forgets_its_oldest_writers) {
+  writer_lineage lineage;
+  for (std::uint64_t i = 1; i <= 20; ++i)
+    lineage = restored(lineage, std::to_string(i), i);
+  BOOST_TEST(lineage.writers_of(0, 1).front() == "12");
+  BOOST_TEST(lineage.writers_of(0, 20).front() == "19");
+  BOOST_TEST(lineage.writers_of(0, 21).front() == "20");
 }
 
 BOOST_AUTO_TEST_CASE(each_shard_has_its_own_cursor) {

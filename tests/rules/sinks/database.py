@@ -1,11 +1,13 @@
 """What the tests of PostgreSQL and MariaDB share."""
 
+import copy
 import signal
+import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.rules.sinks import suite
 from tests.rules.sinks.sink import Sink
-from tests.support.broker import Broker
+from tests.support.broker import Broker, troupe
 from tests.support.targets.database import CLIENT_HELLO, Database
 from tests.support.waiting import eventually
 
@@ -143,6 +145,57 @@ class Suite(suite.Suite):
             sink.replay()
             self.assertEqual(self.target.sql("SELECT n FROM crashed"), [["2"]])
             self.assertEqual(len(sink.stored_dead_letters()), 1)
+
+    def restored_copy(self, sink: Sink) -> Sink:
+        """Restores a backup of the sink's broker, and runs it beside that broker."""
+        folder = self.enterContext(tempfile.TemporaryDirectory(prefix="troupe-test-"))
+        sink.operator.broker.ask("backup", f"{folder}/backup")
+        done = troupe("restore", f"{folder}/backup", "--data-dir", f"{folder}/data")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        operator = copy.copy(sink.operator)
+        operator.broker = self.enterContext(Broker(directory=folder, http=True))
+        return Sink(operator, self.target.type, sink.place)
+
+    def test_restored_copies_neither_repeat_nor_displace_rows(self) -> None:
+        def enable(which: Sink, value: str) -> None:
+            which.operator.expect(204, "PUT", f"/actions/{which.id}/enable/{value}")
+
+        def expect(*numbers: int) -> None:
+            self.expect_rows(sink, "SELECT n FROM copied ORDER BY n", [[str(n)] for n in numbers])
+
+        with self.sink("copied", self.target.prepare("copied")) as sink:
+            enable(sink, "false")
+            sink.publish({"n": 1})
+            child = self.restored_copy(sink)
+            child.publish({"n": 2})
+            grandchild = self.restored_copy(child)
+            sink.publish({"n": 3}, {"n": 4})  # They are later than 2, and 3 has its sequence.
+            enable(sink, "true")
+            expect(1, 3, 4)
+            enable(sink, "false")
+            sink.publish({"n": 5})
+            enable(child, "true")
+            expect(1, 2, 3, 4)
+            grandchild.publish({"n": 6}, {"n": 7})  # Their sequences pass that of 5.
+            enable(grandchild, "true")
+            expect(1, 2, 3, 4, 6, 7)
+            enable(sink, "true")
+            expect(1, 2, 3, 4, 5, 6, 7)
+
+    def test_a_restored_copy_does_not_displace_a_replayed_dead_letter(self) -> None:
+        with self.sink("letters", self.target.prepare("letters")) as sink:
+            with self.target.rejecting("letters"):
+                sink.publish({"n": 1, "text": ""})
+                eventually(sink.stored_dead_letters, sink.state)
+                child = self.restored_copy(sink)
+                for n, which in ((2, child), (3, sink)):
+                    which.publish({"n": n, "text": ""})
+                    eventually(lambda: which.metrics()["failed"] >= n - 1
+                               and not which.metrics()["queuing"], which.state)
+            sink.replay()
+            child.replay()
+            self.expect_rows(sink, "SELECT DISTINCT n FROM letters ORDER BY n",
+                             [["1"], ["2"], ["3"]])
 
     def test_an_idle_action_tells_that_its_table_is_missing(self) -> None:
         with self.sink("idle", self.target.prepare("idle")) as sink:

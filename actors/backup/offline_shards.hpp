@@ -1,5 +1,5 @@
 #pragma once
-// Reads and changes the shards in the data directory of a stopped member.
+// Reads and changes the shards in the data directory of a stopped node.
 
 #include "actors/options.hpp"
 #include "actors/shards/node_storage.hpp"
@@ -9,19 +9,20 @@
 #include <string>
 #include <vector>
 
-namespace troupe::cluster::members {
+namespace troupe::actors {
 
-/// Opens the databases of a cluster member that does not run. Changes bypass
+/// Opens the databases of a node that does not run. Changes bypass
 /// Raft, so they are correct only if no other replica is ever used again. Each
 /// change is atomic and is visible to the next call. All calls block on the
 /// disk and throw `storage::storage_error` or `shard::record_error`.
 class offline_shards {
 public:
   /// @param options  of a single node, with the data's number of shards.
-  explicit offline_shards(const actors::node_options& options);
+  /// @param in_cluster  false: the data is that of a single node.
+  explicit offline_shards(const node_options& options, bool in_cluster = true);
 
   std::uint16_t count() const noexcept { return count_; }
-  actors::node_storage& disk() noexcept { return disk_; }
+  node_storage& disk() noexcept { return disk_; }
 
   /// Passes all rows of one family of a shard to `target`, but no device rows.
   void scan(shard::row_family family, std::uint16_t number,
@@ -44,8 +45,9 @@ private:
   class loaded_shard;
 
   std::uint16_t count_;
+  bool in_cluster_;
   devices::schema_compiler compile_schema_;
-  actors::node_storage disk_;
+  node_storage disk_;
 };
 
-} // namespace troupe::cluster::members
+} // namespace troupe::actors

@@ -1,19 +1,20 @@
-#include "cluster/members/offline_shards.hpp"
+#include "actors/backup/offline_shards.hpp"
 
 #include "shard/log/raft_records.hpp"
 #include "shard/log_codec.hpp"
 #include "shard/state/no_effects.hpp"
+#include "storage/error.hpp"
 #include "storage/keys.hpp"
 
 #include <utility>
 
-namespace troupe::cluster::members {
+namespace troupe::actors {
 
 namespace {
 
-actors::environment offline_environment(actors::environment world) {
+environment offline_environment(environment world) {
   // It is never called, but it marks the log's entries as those of a member.
-  world.make_log = [](actors::log_parts&&) { return nullptr; };
+  world.make_log = [](log_parts&&) { return nullptr; };
   // The databases get no threads, so a write is done when `step` returns.
   world.drive = [] { return false; };
   return world;
@@ -46,6 +47,11 @@ public:
     state_.apply(command, now);
   }
 
+  void apply(std::vector<shard::command>& commands, shard::time_point now) {
+    for (auto& command : commands)
+      apply(command, now);
+  }
+
   void store(shard::log_index applied) {
     shard::row_collector changes{number_, all_.disk_.times()};
     state_.take_changes(applied, changes);
@@ -57,7 +63,7 @@ private:
     shard::shard_options made;
     made.shard = number_;
     made.shards = all_.count_;
-    made.in_cluster = true;
+    made.in_cluster = all_.in_cluster_;
     made.has_disk = true;
     made.times = all_.disk_.times();
     made.compile_schema = all_.compile_schema_;
@@ -71,8 +77,9 @@ private:
   shard::shard_state_machine state_;
 };
 
-offline_shards::offline_shards(const actors::node_options& options)
+offline_shards::offline_shards(const node_options& options, bool in_cluster)
   : count_(static_cast<std::uint16_t>(options.actors.shards)),
+    in_cluster_(in_cluster),
     compile_schema_(options.compile_schema),
     disk_(*options.storage, offline_environment(options.world), count_) {
   disk_.state().start([](std::uint16_t, std::uint64_t) {});
@@ -104,17 +111,24 @@ shard::applied_row offline_shards::applied(std::uint16_t number) {
 void offline_shards::replay(std::uint16_t number) {
   loaded_shard loaded{*this, number};
   auto last = loaded.state().applied_index();
+  if (!in_cluster_ && disk_.log().first_index(number) > last + 1)
+    throw storage::storage_error{"the log of shard " + std::to_string(number)
+                                 + " does not continue its state"};
   disk_.log().read(
     number, last + 1,
     [&](std::uint64_t index, std::span<const std::uint8_t> bytes) {
       last = index;
+      if (!in_cluster_) {
+        auto entry = shard::decode_entry(bytes, disk_.times());
+        loaded.apply(entry.commands, entry.at);
+        return true;
+      }
       const auto logged = shard::decode_raft_entry(bytes);
       if (logged.type != shard::entry_type::commands || logged.bytes.empty())
         return true;
       auto entry = shard::decode_entry(logged.bytes, disk_.times());
       if (loaded.state().begin_entry(entry))
-        for (auto& command : entry.commands)
-          loaded.apply(command, entry.at);
+        loaded.apply(entry.commands, entry.at);
       return true;
     });
   loaded.store(last);
@@ -125,8 +139,7 @@ void offline_shards::apply(std::uint16_t number,
   if (commands.empty())
     return;
   loaded_shard loaded{*this, number};
-  for (auto& command : commands)
-    loaded.apply(command, loaded.state().last_time());
+  loaded.apply(commands, loaded.state().last_time());
   loaded.store(loaded.state().applied_index());
 }
 
@@ -137,4 +150,4 @@ void offline_shards::write(std::uint16_t number,
   }
 }
 
-} // namespace troupe::cluster::members
+} // namespace troupe::actors
