@@ -204,7 +204,7 @@ api_result stop_rebalance(api_server& api, const api_request& request) {
 // ---- declarations ----------------------------------------------------------
 
 constexpr std::string_view unused =
-  "Accepted and ignored, because all nodes store every session";
+  "Accepted and ignored, because any node can resume a session";
 constexpr api_field wait_field =
   any("wait_health_check", "The wait for load balancers, in seconds or as a "
                            "duration; cluster.drain_wait by default");
