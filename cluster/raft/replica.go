@@ -131,10 +131,11 @@ func (r *replica) tick(count uint64, out *output) {
 
 // step takes a message of another replica. One that cannot be read, is for
 // somebody else, or of a kind that no replica sends, is as good as lost on its
-// way. What is cut off reads as a message with zeroes, which is longer.
+// way. Another version of the library may add fields or leave out empty ones,
+// so the size proves nothing. The links deliver only whole messages.
 func (r *replica) step(in body, out *output) {
 	var m raftpb.Message
-	if m.Unmarshal(in) != nil || m.Size() != len(in) || m.To != r.self {
+	if m.Unmarshal(in) != nil || m.To != r.self {
 		return
 	}
 	if r.arrived != nil {

@@ -300,6 +300,23 @@ BOOST_AUTO_TEST_CASE(followers_without_a_leader_elect_one) {
   BOOST_TEST(leaders == 1);
 }
 
+BOOST_AUTO_TEST_CASE(a_message_of_another_library_version_is_accepted) {
+  three all;
+  all.elect(1);
+  all.a.propose("x");
+  BOOST_REQUIRE(!all.a.sent.empty());
+  for (auto& message : all.a.sent) {
+    auto& bytes = message.second;
+    // The last field, a `rejectHint` of 0, gives way to the unknown field 15.
+    BOOST_REQUIRE(bytes[bytes.size() - 2] == 11U << 3U);
+    bytes[bytes.size() - 2] = 15U << 3U;
+    bytes.back() = 0x80;
+    bytes.push_back(1);
+  }
+  all.settle();
+  BOOST_TEST(all.a.committed.back() == "2 x");
+}
+
 BOOST_AUTO_TEST_CASE(a_message_that_cannot_be_read_is_dropped) {
   three all;
   all.elect(1);
@@ -311,10 +328,8 @@ BOOST_AUTO_TEST_CASE(a_message_that_cannot_be_read_is_dropped) {
   };
   for (const auto& [to, bytes] : all.a.sent) {
     auto part = bytes;
-    while (!part.empty()) {
-      part.pop_back();
-      BOOST_REQUIRE(!hear(part));
-    }
+    part.pop_back(); // It ends inside a field.
+    BOOST_REQUIRE(!hear(part));
     if (to != 2) {
       BOOST_TEST(!hear(bytes)); // somebody else's
     }
