@@ -142,6 +142,12 @@ function(also_with_long_cases)
   endforeach()
 endfunction()
 
+# also_with_oracle_mysql(<name>): again as <name>_oracle, with MySQL in place of MariaDB.
+function(also_with_oracle_mysql name)
+  troupe_repeat(${name} oracle TROUPE_TEST_MYSQL_SERVER=mysql TROUPE_TEST_LONG=1)
+  set_property(TEST ${name}_oracle PROPERTY SKIP_REGULAR_EXPRESSION "there is no MySQL")
+endfunction()
+
 # also_with_four_reactors(<name> ...): a machine that builds has few cores and so one
 # reactor, one that serves has many. The test runs with one, and again as
 # <name>_4_reactors with four. For tests of what reactors share or send each other.

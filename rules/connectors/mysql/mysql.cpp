@@ -52,13 +52,16 @@ public:
     const auto answer =
       client_.query("SET autocommit = 1, lock_wait_timeout = " + timeout_s_
                       + ", innodb_lock_wait_timeout = " + timeout_s_
-                      + "; SELECT @@max_allowed_packet, @@sql_mode",
+                      + "; SELECT @@max_allowed_packet, @@sql_mode, "
+                        "@@div_precision_increment",
                     limit);
     packet_max_ = std::stoull(answer.at(0).at(0));
     // By default a quotient has 4 more decimals than its dividend, too few for
-    // microseconds divided by 1000000.
-    client_.query("SET div_precision_increment = "
-                  "GREATEST(@@div_precision_increment, 16), sql_mode = "
+    // microseconds divided by 1000000. MySQL takes no GREATEST() here, whose
+    // result is a DECIMAL.
+    const auto decimals = std::max(std::stoi(answer.at(0).at(2)), 16);
+    client_.query("SET div_precision_increment = " + std::to_string(decimals)
+                    + ", sql_mode = "
                     + client_.quoted(strict_sql_mode(answer.at(0).at(1))),
                   limit);
   }

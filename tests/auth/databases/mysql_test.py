@@ -1,17 +1,17 @@
-"""Logins and ACL rules from MariaDB."""
+"""Logins and ACL rules from MariaDB or MySQL."""
 
 import unittest
 
 from tests.auth.databases import sql_suite
 from tests.auth.databases.suite import BAD_PASSWORD, UNAVAILABLE, new_name
-from tests.support.targets.mariadb import Mariadb
+from tests.support.targets.mysql import mysql_or_mariadb
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
 
 class Tests(sql_suite.SqlSuite):
     backend = "mysql"
-    database_class = Mariadb
+    database_class = mysql_or_mariadb()
     preamble = "SET sql_mode = NO_BACKSLASH_ESCAPES;"
 
     @long_tier
@@ -45,7 +45,10 @@ class Tests(sql_suite.SqlSuite):
 
     @long_tier
     def test_the_server_gives_up_a_query_that_timed_out(self) -> None:
-        endless = "SELECT COUNT(*) FROM seq_1_to_100000000000 WHERE seq % 2"
+        self.database.sql("CREATE TABLE numbers (n INT); INSERT INTO numbers VALUES "
+                          + ",".join(f"({n})" for n in range(1000)))
+        endless = ("SELECT COUNT(*) FROM numbers a, numbers b, numbers c, numbers d "
+                   "WHERE (a.n + b.n + c.n + d.n) % 2")
         self.use(self.authenticator(query=endless, query_timeout="1s"))
         self.assertEqual(UNAVAILABLE, self.log_in("anybody"))
         eventually(lambda: not self.database.sql(

@@ -13,6 +13,14 @@ if(TROUPE_POSTGRESQL)
 endif()
 if(TROUPE_MYSQL)
   sink_tests(SCRIPTS mysql)
+  also_with_oracle_mysql(rules_sinks_mysql)
+  # These cases send each kind of statement that the connector has.
+  troupe_test(rules_sinks_mysql_oracle_short TIER standard LABELS sinks
+    ENVIRONMENT TROUPE_TEST_MYSQL_SERVER=mysql
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/mysql_test.py
+      -k with_expressions -k numbers -k sql_mode -k restored_copies)
+  set_property(TEST rules_sinks_mysql_oracle_short
+    PROPERTY SKIP_REGULAR_EXPRESSION "there is no MySQL")
 endif()
 if(TROUPE_REDIS)
   sink_tests(SCRIPTS redis)

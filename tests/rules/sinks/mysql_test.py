@@ -1,14 +1,15 @@
-"""Sinks into MariaDB."""
+"""Sinks into MariaDB or MySQL."""
 
 import unittest
 
 from tests.rules.sinks import database
-from tests.support.targets.mariadb import PACKET_MAX, Mariadb
+from tests.support.targets.mariadb import PACKET_MAX
+from tests.support.targets.mysql import Mysql, mysql_or_mariadb
 from tests.support.waiting import eventually
 
 
 class Tests(database.Suite):
-    target_class = Mariadb
+    target_class = mysql_or_mariadb()
 
     def test_a_row_that_is_too_large_for_the_server_is_a_dead_letter(self) -> None:
         with self.flow("too_large") as (sink, publisher):
@@ -42,7 +43,8 @@ class Tests(database.Suite):
         self.assertEqual(self.target.sql("SELECT t FROM names"), [["a"]])
 
     def test_a_lenient_sql_mode_does_not_change_values(self) -> None:
-        self.enterContext(self.target.between("SET GLOBAL sql_mode = 'EMPTY_STRING_IS_NULL'",
+        mode = "" if self.target_class is Mysql else "EMPTY_STRING_IS_NULL"
+        self.enterContext(self.target.between(f"SET GLOBAL sql_mode = '{mode}'",
                                               "SET GLOBAL sql_mode = DEFAULT"))
         for place, verb in (("lenient", "INSERT"), ("ignoring", "INSERT IGNORE")):
             self.target.sql(f"CREATE TABLE {place} (n SMALLINT, t TEXT)")

@@ -19,10 +19,13 @@ NOBODY = pwd.getpwnam("nobody")
 PATH = os.environ["PATH"] + ":/usr/sbin"
 
 
+def is_open_to_others(folder: pathlib.Path) -> bool:
+    return all(x.stat().st_mode & stat.S_IXOTH for x in (folder, *folder.parents))
+
+
 def scratch_folder() -> "tempfile.TemporaryDirectory[str]":
     """One that `hand_over` can give to another user."""
-    usual = pathlib.Path(tempfile.gettempdir()).resolve()
-    reachable = all(x.stat().st_mode & stat.S_IXOTH for x in (usual, *usual.parents))
+    reachable = is_open_to_others(pathlib.Path(tempfile.gettempdir()).resolve())
     return tempfile.TemporaryDirectory(prefix="troupe-test-", dir=None if reachable else "/tmp")
 
 

@@ -12,8 +12,9 @@ PACKET_MAX = 1 << 18
 SET_UP = f"""
 SET sql_mode = NO_BACKSLASH_ESCAPES;
 CREATE DATABASE plant CHARACTER SET utf8mb4;
-GRANT ALL ON plant.* TO plain IDENTIFIED BY "{PASSWORD}";
-GRANT ALL ON plant.* TO secure IDENTIFIED BY "{PASSWORD}" REQUIRE SSL;
+CREATE USER plain IDENTIFIED BY "{PASSWORD}";
+CREATE USER secure IDENTIFIED BY "{PASSWORD}" REQUIRE SSL;
+GRANT ALL ON plant.* TO plain, secure;
 """
 
 
@@ -23,14 +24,19 @@ class Mariadb(Database):
     bytes_type = "BLOB"
     hostile_texts = [*Database.hostile_texts, "before\0after"]
 
+    def install(self, options: list[str]) -> list[str]:
+        """Creates the data directory, and returns the beginning of the server's command."""
+        options = [*options, "--innodb-log-file-size=16M"]
+        run(["mariadb-install-db", *options, "--skip-test-db", "--debug-no-sync",
+             "--auth-root-authentication-method=normal"], self.folder)
+        return ["mariadbd", *options]
+
     def start(self) -> None:
         self.port = free_port()
         common = ["--no-defaults", f"--datadir={self.folder}/data", f"--tmpdir={self.folder}",
-                  "--skip-name-resolve", "--innodb-log-file-size=16M"]
+                  "--skip-name-resolve"]
         hand_over(self.folder)
-        run(["mariadb-install-db", *common, "--skip-test-db", "--debug-no-sync",
-             "--auth-root-authentication-method=normal"], self.folder)
-        command = ["mariadbd", *common, "--bind-address=127.0.0.1", f"--port={self.port}",
+        command = [*self.install(common), "--bind-address=127.0.0.1", f"--port={self.port}",
                    "--socket=socket", f"--max-allowed-packet={PACKET_MAX}",
                    f"--ssl-cert={self.tls.certificate}", f"--ssl-key={self.tls.key}"]
         self.server = self.cleanup.enter_context(
@@ -55,11 +61,11 @@ class Mariadb(Database):
 
     @contextlib.contextmanager
     def failing(self, place: str) -> Iterator[str]:
-        """Error 4040: JSON is nested too deeply."""
+        """Error 4040, or 3157 in MySQL: JSON is nested too deeply."""
         with self.between(f"ALTER TABLE {place} ADD head TEXT AS "
                           "(IF(t LIKE '[[%', JSON_EXTRACT(t, '$[0]'), NULL)) STORED",
                           f"ALTER TABLE {place} DROP head"):
-            yield "[" * 40 + "]" * 40
+            yield "[" * 200 + "]" * 200
 
     def full(self, place: str) -> Fault:
         """It has no quotas, so a trigger raises the error of a full disk."""
