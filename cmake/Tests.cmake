@@ -1,7 +1,7 @@
 # Functions that register tests. All take the same properties:
 #   TIER quick|standard|long|chaos   the first tier of `./dev test` that runs the test
 #   LABELS label ...                 for `./dev test -L label`
-#   TIMEOUT seconds                  300 unless given
+#   TIMEOUT seconds                  300 unless given; four times as many under ASan
 #   ENVIRONMENT NAME=value ...       in addition to the common variables
 #
 # troupe_test(<name> <properties> COMMAND word ...)
@@ -46,6 +46,12 @@ if(NOT TROUPE_WITHOUT_CAF)
   endif()
 endif()
 
+set(TROUPE_TIMEOUT_FACTOR 1)
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
+  list(APPEND TROUPE_TEST_ENVIRONMENT TROUPE_TEST_SANITIZED=1)
+  set(TROUPE_TIMEOUT_FACTOR 4)
+endif()
+
 function(troupe_test name)
   cmake_parse_arguments(ARG "" "TIER;TIMEOUT" "LABELS;ENVIRONMENT;COMMAND" ${ARGN})
   if(ARG_TIER STREQUAL "chaos")
@@ -56,6 +62,7 @@ function(troupe_test name)
     if(NOT ARG_TIMEOUT)
       set(ARG_TIMEOUT 300)
     endif()
+    math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * ${TROUPE_TIMEOUT_FACTOR}")
     set_property(TEST ${name} PROPERTY TIMEOUT ${ARG_TIMEOUT})
   endif()
   set_property(TEST ${name} PROPERTY LABELS ${ARG_TIER} ${ARG_LABELS})

@@ -10,6 +10,7 @@ import unittest
 
 from tests.support.broker import Broker, troupe
 from tests.support.client import Client
+from tests.support.tiers import IS_SANITIZED
 from tests.support.waiting import wait_until
 
 
@@ -299,7 +300,8 @@ class CtlSocketTest(unittest.TestCase):
                 self.assertIn("longer than", json.loads(got)["error"]["text"])
             except OSError:
                 pass  # it was not read to its end
-            self.assertLess(broker.resident(), 600 << 20)
+            if not IS_SANITIZED:
+                self.assertLess(broker.resident(), 600 << 20)
             self.assertEqual(broker.pid, broker.ask("status")["pid"])
 
 

@@ -13,7 +13,7 @@ import unittest
 from tests.server.faults_case import LIBRARY, YEAR, WithFaults
 from tests.support.client import Client
 from tests.support.packets import PUBACK, packet, string
-from tests.support.tiers import long_tier
+from tests.support.tiers import IS_SANITIZED, long_tier
 from tests.support.waiting import wait_until
 
 HOUR, DAY = 3_600, 86_400
@@ -282,7 +282,8 @@ class SlowDiskTest(WithFaults):
             try:
                 until = time.monotonic() + 3
                 while time.monotonic() < until:
-                    self.assertLess(self.broker.resident() - before, 5 * most)
+                    if not IS_SANITIZED:
+                        self.assertLess(self.broker.resident() - before, 5 * most)
                     time.sleep(0.1)
                 self.assertTrue(thread.is_alive(), "all was taken at once")
             finally:

@@ -15,6 +15,7 @@ import unittest
 
 from tests.support.broker import PROGRAM, ConfiguredBroker, troupe
 from tests.support.client import Client
+from tests.support.tiers import IS_SANITIZED
 
 EXIT_CONFIGURATION, EXIT_UNAVAILABLE = 3, 4
 BANNED, NOT_AUTHORIZED = 0x8A, 0x87
@@ -250,13 +251,14 @@ class WarningsTest(Files):
 
 
 class MachineTest(Files):
+    @unittest.skipIf(IS_SANITIZED, "a sanitizer takes more than that for itself")
     def test_too_little_memory_is_named(self) -> None:
         def limited(*words: object) -> subprocess.CompletedProcess[str]:
             return subprocess.run(
                 ["bash", "-c", 'ulimit -v 150000; exec "$@"', "bash", PROGRAM,
                  *map(str, words)], capture_output=True, text=True, timeout=60)
         if limited("--version").returncode != 0:
-            self.skipTest("a sanitizer takes more than that for itself")
+            self.skipTest("the program cannot even be loaded within this limit")
         done = limited("serve", "--data-dir", self.folder / "data",
                        "--set", "listeners.tcp.default.bind=127.0.0.1:0",
                        "--set", "http.enable=false")

@@ -58,8 +58,7 @@ class Messages(RulesCase):
         clock = self.broker.directory / "clock"
         clock.write_bytes(bytes(24))
         self.restart(env={"LD_PRELOAD": os.environ["TROUPE_TEST_FAULTS_LIBRARY"],
-                          "TROUPE_TEST_FAULTS": str(clock),
-                          "ASAN_OPTIONS": "verify_asan_link_order=0"})
+                          "TROUPE_TEST_FAULTS": str(clock)})
         reader = self.reader()
         self.rule('SELECT timestamp FROM "t", "$events/client/connected"')
         with open(clock, "r+b") as file:
