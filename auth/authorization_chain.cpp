@@ -55,12 +55,16 @@ public:
     valid_for_ = std::min(valid_for_, answer.valid_for);
     switch (answer.what) {
     case decision::ignore:
+      if (answer.last_resort && !last_resort_) {
+        last_resort_ = answer.last_resort;
+        inconclusive_link_ = link.name();
+      }
       return std::nullopt;
     case decision::allow:
       return verdict{decision::allow, link.name(), valid_for_};
     case decision::deny:
       return failure_.value_or(
-        verdict{decision::deny, link.name(), valid_for_});
+        verdict{decision::deny, link.name(), doubtful_validity()});
     default:
       break;
     }
@@ -77,13 +81,27 @@ public:
 
   /// The verdict when all links have been asked.
   verdict at_end() const {
-    return failure_.value_or(verdict{no_match_, "no_match", valid_for_});
+    const auto last = last_resort_ ? last_resort_() : decision::ignore;
+    if (failure_ && last != decision::allow)
+      return *failure_;
+    if (last == decision::ignore)
+      return {no_match_, "no_match", doubtful_validity()};
+    return {last, inconclusive_link_,
+            is_failure(last) ? validity::zero() : doubtful_validity()};
   }
 
 private:
+  /// A verdict must not outlast the outage that may have caused it.
+  validity doubtful_validity() const {
+    return last_resort_ ? std::min<validity>(valid_for_, validity_after_failure)
+                        : valid_for_;
+  }
+
   decision no_match_;
   validity valid_for_ = until_acl_changes;
   std::optional<verdict> failure_; ///< the first one that was ignored
+  std::function<decision()> last_resort_;
+  std::string_view inconclusive_link_; ///< the link of `last_resort_`
 };
 
 /// A request that may outlive the call that made it.
@@ -91,12 +109,12 @@ class authorization_chain::pending
   : public std::enable_shared_from_this<pending> {
 public:
   pending(std::shared_ptr<const chain> of, const identity& who,
-          const request& what, const progress& so_far, answered then)
+          const request& what, progress so_far, answered then)
     : chain_{std::move(of)},
       who_{client_facts::of(who)},
       topic_{what.topic},
       what_{what},
-      progress_{so_far},
+      progress_{std::move(so_far)},
       then_{std::move(then)} {
     what_.topic = topic_;
   }

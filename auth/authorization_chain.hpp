@@ -37,7 +37,8 @@ struct client_rights {
 /// A link that fails, throws or drops the question makes the verdict `failure`.
 /// If the link `ignores_errors`, a later link may still allow the request. It
 /// cannot deny it, because the failed link might have allowed it, and a denied
-/// message is acknowledged and dropped.
+/// message is acknowledged and dropped. After an answer with a `last_resort`,
+/// a later link may allow or deny, but `no_match` does not decide.
 ///
 /// The chain is immutable and thread-safe, and may be destroyed while answers
 /// are pending.

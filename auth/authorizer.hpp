@@ -65,6 +65,11 @@ struct authorization_answer {
   /// on the request in another way. The connection then decides other topics by
   /// these rules for `valid_for`, without asking the link.
   std::shared_ptr<const acl> rules;
+  /// Set for an `ignore` that may hide an outage, such as HTTP status 404. The
+  /// chain calls it if no later link decides. It reports the outage, and
+  /// returns `failure` or the expired answer that a connected client may still
+  /// use.
+  std::function<decision()> last_resort{};
 };
 
 /// Thread-safe; asked on reactors, so it never waits there.

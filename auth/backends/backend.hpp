@@ -34,6 +34,9 @@ struct reply {
   /// Whether a denied login gets 0x86 and counts towards lockouts. False if the
   /// credentials may have been right, as with a disabled account.
   bool wrong_password = true;
+  /// If not empty, this `ignore` of an ACL source is not cached, and becomes a
+  /// failure with this reason unless a later source decides.
+  std::string inconclusive{};
 };
 
 /// An open connection, used by one worker. Calls block for a limited time, and

@@ -80,8 +80,16 @@ reply read_http_answer(const drivers::http_response& response, purpose used_for,
   const auto status = response.status;
   if (status == 204)
     return {decision::allow, "the service allowed the client"};
-  if (status / 100 == 4 && status != 408 && status != 429)
-    return {decision::ignore, "the service answered with a 4xx status"};
+  if (status / 100 == 4 && status != 408 && status != 429) {
+    reply ignored{decision::ignore, "the service answered with a 4xx status"};
+    // A proxy also answers so while the service is redeployed. For a login, the
+    // status often means a wrong password, which must count towards lockouts.
+    if (used_for == purpose::authorization)
+      ignored.inconclusive = "the service answered with HTTP status "
+                             + std::to_string(status)
+                             + ", and no other source decided";
+    return ignored;
+  }
   if (status != 200) {
     const auto reason =
       "the service answered with HTTP status " + std::to_string(status)

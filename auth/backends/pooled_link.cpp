@@ -43,13 +43,22 @@ private:
 };
 
 authorization_answer acl_answer_of(const query_result& result,
-                                   const identity& who, const request& what) {
+                                   const identity& who, const request& what,
+                                   const std::weak_ptr<worker_pool>& pool) {
   if (!result.answer)
     return {result.queue_full ? decision::busy : decision::failure,
             validity::zero()};
   const auto& rules = result.answer->rules;
-  return {rules ? rules->decide(who, what).what : result.answer->what,
-          result.valid_for, rules};
+  authorization_answer answer{rules ? rules->decide(who, what).what
+                                    : result.answer->what,
+                              result.valid_for, rules};
+  if (!result.answer->inconclusive.empty())
+    answer.last_resort = [pool, result] {
+      if (const auto running = pool.lock())
+        running->report_outage(result.answer->inconclusive);
+      return result.stale ? result.stale->what : decision::failure;
+    };
+  return answer;
 }
 
 class pooled_authorizer final : public authorizer {
@@ -77,7 +86,7 @@ public:
                                    answer_later(who, what, then));
     if (!result)
       return decision::later;
-    auto answer = acl_answer_of(*result, who, what);
+    auto answer = acl_answer_of(*result, who, what, pool_);
     common_->count(answer.what);
     return answer;
   }
@@ -86,12 +95,12 @@ private:
   /// The handler has copies of `who` and `what`, which are only borrowed.
   result_handler answer_later(const identity& who, const request& what,
                               const answered& then) const {
-    return [common = common_, client = client_facts::of(who),
-            topic = std::string{what.topic}, what,
-            then](const query_result& result) {
+    return [common = common_, pool = std::weak_ptr{pool_},
+            client = client_facts::of(who), topic = std::string{what.topic},
+            what, then](const query_result& result) {
       auto kept = what;
       kept.topic = topic;
-      const auto answer = acl_answer_of(result, client.view(), kept);
+      const auto answer = acl_answer_of(result, client.view(), kept, pool);
       common->count(answer.what);
       then(answer);
     };

@@ -82,7 +82,8 @@ request_queue::succeed(const query_key& key,
   if (pending_.at(key).cacheable)
     result.valid_for = std::clamp<clock::duration>(
       lifetime, clock::duration::zero(), options_.cache_ttl);
-  if (result.valid_for > clock::duration::zero())
+  if (result.valid_for > clock::duration::zero()
+      && result.answer->inconclusive.empty())
     cache_.store({key, result.answer, now + result.valid_for});
   deliveries due;
   complete(key, result, due);
@@ -117,6 +118,8 @@ void request_queue::complete(const query_key& key, const query_result& result,
     due.push_back(
       {std::exchange(one->then, nullptr),
        !result.answer && one->stale ? use_stale(one->stale) : result});
+    if (result.answer && !result.answer->inconclusive.empty())
+      due.back().result.stale = one->stale;
   }
 }
 

@@ -18,6 +18,8 @@ struct query_result {
   validity valid_for{};
   bool queue_full = false;
   std::string error{}; ///< without secrets
+  /// With an inconclusive answer: the expired one, if the client may use it.
+  std::shared_ptr<const reply> stale{};
 };
 using result_handler = std::function<void(const query_result&)>;
 

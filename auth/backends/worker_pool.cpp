@@ -108,6 +108,15 @@ void worker_pool::ask_and_call(query asked, const result_handler& then) {
     then(*result);
 }
 
+void worker_pool::report_outage(const std::string& reason) {
+  drivers::outcome failed;
+  failed.what = attempt_kind::unavailable;
+  failed.reason = reason;
+  const std::lock_guard lock{mutex_};
+  ++request_errors_;
+  health_.request_ended(failed, clock::now());
+}
+
 void worker_pool::retire() {
   const std::lock_guard lock{mutex_};
   retired_at_ = clock::now();
@@ -260,7 +269,8 @@ void worker_pool::send(const request_queue::job& job,
     sends_password ? password : std::string{}, stop);
 
   std::unique_lock lock{mutex_};
-  health_.request_ended(tried, clock::now());
+  if (!answer || answer->inconclusive.empty())
+    health_.request_ended(tried, clock::now());
   if (is_outage(tried))
     check_soon();
   request_errors_ += answer ? 0 : 1;

@@ -40,6 +40,8 @@ public:
                                   result_handler then);
   /// Calls `then` also if the result is known at once.
   void ask_and_call(query asked, const result_handler& then);
+  /// Counts a request with an inconclusive reply as failed after all.
+  void report_outage(const std::string& reason);
   /// Ends the threads after the requests that are under way. Later ones fail.
   void retire();
   void reset_cache();

@@ -38,9 +38,12 @@ public:
     kept = then;
     if (calls_inside)
       then(*calls_inside);
-    return {says_, valid_for, all_rules};
+    auth::authorization_answer answer{says_, valid_for, all_rules};
+    answer.last_resort = last_resort;
+    return answer;
   }
 
+  std::function<decision()> last_resort;
   int asked = 0;
   bool throws = false;
   bool ignores = false;
@@ -298,6 +301,22 @@ BOOST_AUTO_TEST_CASE(rules_are_replaced_while_others_ask) {
   for (auto& one : asking)
     one.join();
   BOOST_TEST(wrong == 0);
+}
+
+BOOST_AUTO_TEST_CASE(an_inconclusive_answer_fails_unless_a_later_link_decides) {
+  for (const auto no_match : {decision::allow, decision::deny})
+    for (const auto next :
+         {decision::allow, decision::deny, decision::ignore}) {
+      bool reported = false;
+      const auto first = link(decision::ignore);
+      first->last_resort = [&] {
+        reported = true;
+        return decision::failure;
+      };
+      const asked_chain asked{{first, link(next)}, no_match};
+      BOOST_CHECK(reported == (next == decision::ignore));
+      BOOST_CHECK(asked.returned.what == (reported ? decision::failure : next));
+    }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

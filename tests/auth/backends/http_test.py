@@ -24,6 +24,7 @@ BAD_LOGIN, NOT_AUTHORIZED, UNAVAILABLE, BUSY = 0x86, 0x87, 0x88, 0x89
 STATUS = "/authentication/password_based:http/status"
 ALLOW = response(200, {"result": "allow"})
 DENY = response(200, {"result": "deny"})
+IGNORE = response(200, {"result": "ignore"})
 ALARM = "backend_failing:authentication:password_based:http"
 ACL_FIELDS = ("clientid", "topic", "action", "qos", "retain", "access")
 FORM = "application/x-www-form-urlencoded"
@@ -317,7 +318,7 @@ class Tls(unittest.TestCase):
 
 def by_topic(request: Request) -> bytes:
     topic = json.loads(request.body)["topic"]
-    return ALLOW if topic.startswith("open/") else DENY if topic == "shut" else response(404)
+    return ALLOW if topic.startswith("open/") else DENY if topic == "shut" else IGNORE
 
 
 class Acl(unittest.TestCase):
@@ -348,13 +349,31 @@ class Acl(unittest.TestCase):
                 wait_until(asked)
 
             publish_until_asked()
-            service.answer = lambda _: response(503)
-            publish_until_asked()
+            for status in (404, 401, 503):
+                service.answer = lambda _: response(status)
+                publish_until_asked()
             service.hang()
             publish_until_asked()
             self.assertEqual(0, client.publish_acked("open/a"))
             service.release()
             self.assertIsNone(client.publish_acked("open/b"))
+
+    def test_a_4xx_status_is_a_failure_unless_the_next_source_decides(self) -> None:
+        rules = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "acl.toml"
+        rules.write_text(table("rule", permission="allow", topics=["yes"])
+                         + table("rule", permission="deny", topics=["no"]))
+        service = self.enterContext(Service(lambda _: response(404)))
+        with ConfiguredBroker(source(service) + table("authorization.sources", type="file"),
+                              f"authorization.file={rules}", http=True) as broker, \
+                Api(broker, administrator(broker)) as api, \
+                Client(broker.port).connect("atm") as client:
+            status = "/authorization/sources/http/status"
+            self.assertLess(client.publish_acked("yes"), 0x80)
+            self.assertEqual(NOT_AUTHORIZED, client.publish_acked("no"))
+            self.assertEqual(2, len(service.requests))
+            self.assertNotEqual("disconnected", api.get(status)["status"])
+            self.assertIsNone(client.publish_acked("other"))
+            self.assertIn("404", api.get(status)["status_reason"])
 
     def test_a_revoked_permission_ends_with_its_cache_entry(self) -> None:
         with Service(by_topic) as service, \

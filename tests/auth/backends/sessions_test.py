@@ -93,6 +93,12 @@ class Sessions:
         self.helper.publish_acked(will.topic, b"marker")
         self.assertEqual([(will.topic, b"marker")], watcher.take(1))
 
+    def test_a_4xx_status_refuses_the_session_and_removes_nothing(self) -> None:
+        for status in (400, 401, 403, 404):
+            self.answer_subscription(response(status))
+            self.assertEqual(UNAVAILABLE, code_of(self.begin_resume(self.nodes[-1])))
+        self.assert_session_is_whole(self.nodes[-1])
+
     def test_a_client_that_gives_up_during_the_check_keeps_its_session(self) -> None:
         self.hang_in_resume(self.nodes[-1], version=4).socket.close()
         self.assert_session_is_whole(self.nodes[0])
