@@ -96,7 +96,7 @@ void shard_check::run() {
            + " holders, there are rows of " + std::to_string(x.found));
     if (x.found == 0 && !x.has_members)
       tell(number(id) + " has no holder");
-    if (x.shared && !x.has_group)
+    if (x.shared && !x.group)
       tell(number(id) + " is shared and has no row of its group");
   }
   compare_counts();
@@ -201,9 +201,9 @@ void shard_check::load_group(std::uint32_t filter, shard::group_row&& x) {
                                  : ", which is not shared"));
     return;
   }
-  at->second.has_group = true;
   at->second.has_members = x.nodes && !x.nodes->members.empty();
   at->second.done = x.open.empty() ? x.up_to : x.open.front() - 1;
+  at->second.group = std::make_unique<shard::group_row>(std::move(x));
 }
 
 // ---- messages ---------------------------------------------------------------
@@ -222,7 +222,8 @@ void shard_check::load_page(std::uint32_t filter, std::uint64_t last,
     return; // nobody needs it: it is cleaned away some day
   for (const auto& entry : x.entries) {
     if (entry.message
-        || entry.sequence <= std::max(at->second.done, at->second.floor))
+        || entry.sequence <= std::max(at->second.done, at->second.floor)
+        || (at->second.group && at->second.group->is_finished(entry.sequence)))
       continue;
     const auto of =
       number(filter) + " needs message " + std::to_string(entry.sequence);

@@ -4,6 +4,7 @@
 #include "shard/state/row_codec.hpp"
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -37,7 +38,7 @@ private:
     std::uint64_t done = ~std::uint64_t{0}; ///< everybody is, up to here
     std::uint64_t floor = 0; ///< a retention limit dropped all up to here
     bool shared = false;
-    bool has_group = false;
+    std::unique_ptr<shard::group_row> group;
     bool has_members = false; ///< they keep a group alive in a cluster
   };
 

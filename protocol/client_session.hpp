@@ -38,6 +38,14 @@ enum class drop_reason : std::uint8_t {
   over_share, ///< the receiver has its share of a disk that is getting full
 };
 
+/// How far a shared group's message has got among the members on one node.
+struct member_search {
+  static constexpr std::size_t attempts_max = 0x3FFF;
+  std::uint16_t attempts : 14 = 0; ///< members that have not taken it
+  bool found_busy : 1 = false;     ///< One of them might take it later.
+  bool passed_on : 1 = false; ///< It has QoS 0, and another node refused it.
+};
+
 /// One message on its way to one receiver.
 struct outbound {
   message_ptr message;
@@ -48,6 +56,7 @@ struct outbound {
   std::uint32_t subscription_identifier = 0; ///< 0: none
   protocol::qos qos = qos::at_most_once;     ///< as granted
   bool retain = false;                       ///< as it goes out
+  member_search search{};                    ///< with a `group`
 };
 
 struct client_session_options {

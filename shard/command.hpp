@@ -208,6 +208,11 @@ struct group_return_command {
   std::string filter;
   message_ptr message;
   std::uint64_t sequence = 0; ///< where the shard keeps it; 0: it does not
+  // These two need `features::group_returns`.
+  /// No member on the node may or can take it, however much room they have.
+  /// With a `sequence`, `message` is only a placeholder.
+  bool refused = false;
+  bool passed_on = false; ///< a QoS 0 message that another node had refused
 };
 
 /// An HTTP consumer has returned a message of a durable group, or let its lease
@@ -247,7 +252,9 @@ struct group_hand_command {
   std::string filter;
   /// Of the group when that was decided: if it has another one, nothing holds.
   std::uint64_t revision = 0;
-  std::uint64_t up_to = 0;         ///< nothing waits up to here any more
+  /// Nothing waits up to here any more. 0: the leases are of refused messages,
+  /// and hold whatever the revision is.
+  std::uint64_t up_to = 0;
   std::vector<group_lease> leases; ///< ascending
 };
 

@@ -213,6 +213,10 @@ struct GroupReturn {
   filter @1 :Text;
   message @2 :Common.Message;
   sequence @3 :UInt64; # where the shard keeps it; 0: it does not
+  # From cluster version 9 on:
+  refused @4 :Bool;  # no member on the node may or can take it; with a
+                     # sequence, `message` is only a placeholder
+  passedOn @5 :Bool; # a QoS 0 message that another node had refused
 }
 
 struct GroupCursor {
@@ -265,7 +269,8 @@ struct GroupHand {
   shareName @0 :Text;
   filter @1 :Text;
   revision @2 :UInt64; # without effect if the group has another one
-  upTo @3 :UInt64;     # nothing waits up to here any more
+  upTo @3 :UInt64;     # nothing waits up to here any more; 0: the leases are of
+                       # refused messages, and hold whatever the revision is
   leases @4 :List(Common.GroupLease); # ascending
 }
 

@@ -128,7 +128,10 @@ command read_command(wire::Command::Reader from, const source& in,
     const auto at = from.getGroupReturn();
     return group_return_command{read_share_name(at.getShareName()),
                                 read_filter(at.getFilter()),
-                                read_message_of(at, in), at.getSequence()};
+                                read_message_of(at, in),
+                                at.getSequence(),
+                                at.getRefused(),
+                                at.getPassedOn()};
   }
   case wire::Command::GROUP_CURSOR: {
     const auto at = from.getGroupCursor();

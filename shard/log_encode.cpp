@@ -284,6 +284,8 @@ struct command_writer {
     group(at, x);
     write(at.initMessage(), *x.message, times);
     at.setSequence(x.sequence);
+    at.setRefused(x.refused);
+    at.setPassedOn(x.passed_on);
   }
   void operator()(const group_cursor_command& x) {
     auto at = to.initGroupCursor();

@@ -126,6 +126,7 @@ struct GroupNodes {
   revision @4 :UInt64; # changes with what a GroupHand relies on
   turn @5 :UInt64;     # counts messages, to choose members by
   choice @6 :Common.ShareChoice;
+  refused @7 :List(UInt64); # ascending; from cluster version 9 on
 }
 
 struct PageRow {

@@ -149,9 +149,10 @@ public:
   }
   /// @param last  `message` if the caller needs it no more: counting owners
   ///              costs more than the rest when memory is cold. May be null.
+  /// @param shared  is null unless the message is a shared group's.
   void deliver(const message_ptr& message, message_ptr* last,
                shard_position position, packed_options options,
-               std::uint32_t identifier, shared_group* group,
+               std::uint32_t identifier, const to_member* shared,
                std::span<const std::uint32_t> more_identifiers = {});
   /// `deliver` threw `what`: what a shard keeps at `position` is read again by
   /// the next connection. This one ends soon.
@@ -348,7 +349,7 @@ private:
   [[gnu::noinline]] void
   deliver_with_state(const message_ptr& message, message_ptr* last,
                      shard_position position, packed_options options,
-                     std::uint32_t identifier, shared_group* group,
+                     std::uint32_t identifier, const to_member* shared,
                      std::span<const std::uint32_t> more_identifiers);
   /// In a cluster, whether this durable session takes a QoS 1 or 2 message that
   /// no log has. It then takes it at QoS 0.
@@ -379,11 +380,11 @@ private:
   /// @returns `allow`, `deny` or `later`, which stops `pump` until
   ///          `acl_answered`.
   auth::decision still_allowed(const protocol::outbound& x);
-  void lose(protocol::outbound&& x, protocol::drop_reason why);
-  /// Drops a message without offering it to other members of its group.
-  void discard_not_allowed(const protocol::outbound& x);
+  /// This client does not get `x`. A shared group gets its message back, unless
+  /// it has expired. Any other message is dropped.
+  void lose(const protocol::outbound& x, protocol::drop_reason why);
   /// Counts a failed delivery, and offers the message to the group again.
-  void return_to_group(protocol::outbound&& x);
+  void return_to_group(protocol::outbound x);
   void settle(protocol::outbound& x, bool refused);
   /// A durable group's shard need not keep `x` any more.
   void done_for_group(const protocol::outbound& x);

@@ -125,14 +125,16 @@ void session::hand_groups_over(bool ends) {
     return !of.members.load(std::memory_order_acquire)->empty();
   };
   const auto give_away = [&](outbound& x) {
-    if (x.group == nullptr || (x.qos == qos::at_most_once && !x.position))
+    if (x.group == nullptr
+        || (x.qos == qos::at_most_once && !x.position
+            && x.message->qos() == qos::at_most_once))
       return false;
     auto* group = static_cast<shared_group*>(x.group);
     if (!x.position && !another(*group)
         && (!ends || group->durable_members.load() == 0))
       return false;
     count(numbers.handed_over);
-    here().router().redeliver(x.message, x.position, *group, self_, 0);
+    here().router().redeliver(x.message, x.position, *group, self_);
     return true;
   };
   rules_.for_each_in_flight([&](in_flight& x) {

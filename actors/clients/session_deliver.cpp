@@ -25,6 +25,12 @@ has_device_topic(const protocol::message& message) noexcept {
   return topic.starts_with('$') && topic.starts_with(devices::things_prefix);
 }
 
+/// Whether the client would not take the message with an empty queue either.
+bool is_member_refusal(drop_reason why) noexcept {
+  return why == drop_reason::not_allowed || why == drop_reason::too_large
+         || why == drop_reason::no_local;
+}
+
 } // namespace
 
 bool session::is_full() const noexcept {
@@ -65,15 +71,15 @@ bool session::takes_unlogged(const protocol::message& message) const {
 [[gnu::hot]] void
 session::deliver(const message_ptr& message, message_ptr* last,
                  shard_position position, packed_options options,
-                 std::uint32_t identifier, shared_group* group,
+                 std::uint32_t identifier, const to_member* shared,
                  std::span<const std::uint32_t> more_identifiers) {
   if (delivery_qos(*message, options) != qos::at_most_once) {
-    deliver_with_state(message, last, position, options, identifier, group,
+    deliver_with_state(message, last, position, options, identifier, shared,
                        more_identifiers);
     return;
   }
   const bool direct =
-    identifier == 0 && more_identifiers.empty() && group == nullptr
+    identifier == 0 && more_identifiers.empty() && shared == nullptr
     && !reads_retained_ && !behind_notes()
     && !(extras_ && extras_->resumed.is_waiting()) && rules_.queued() == 0
     && !here().watchful() && connection_->writable() && !message->has_expiry()
@@ -81,7 +87,7 @@ session::deliver(const message_ptr& message, message_ptr* last,
     && !is_local(*message, options) && !message->topic().starts_with('$')
     && !connection_->is_outside_tenant(message->topic());
   if (!direct) [[unlikely]] {
-    deliver_with_state(message, last, position, options, identifier, group,
+    deliver_with_state(message, last, position, options, identifier, shared,
                        more_identifiers);
     return;
   }
@@ -96,22 +102,23 @@ session::deliver(const message_ptr& message, message_ptr* last,
 
 void session::deliver_with_state(
   const message_ptr& message, message_ptr* last, shard_position position,
-  packed_options options, std::uint32_t identifier, shared_group* group,
+  packed_options options, std::uint32_t identifier, const to_member* shared,
   std::span<const std::uint32_t> more_identifiers) {
   auto& numbers = here().numbers();
+  outbound x;
+  x.position = position;
+  if (shared != nullptr) {
+    x.group = shared->group;
+    x.search = shared->search;
+  }
   if (is_local(*message, options)) {
     count(numbers.routed);
-    count(numbers.drop_no_local);
-    note_drop(message, drop_reason::no_local);
-    outbound refused;
-    refused.group = group;
-    refused.position = position;
-    done_for_group(refused);
+    x.message = shared != nullptr ? message.kept() : message;
+    lose(x, drop_reason::no_local);
     return;
   }
-  outbound x;
   x.qos = delivery_qos(*message, options);
-  if (durable_ && !position && group == nullptr && x.qos != qos::at_most_once
+  if (durable_ && !position && shared == nullptr && x.qos != qos::at_most_once
       && message->qos() != qos::at_most_once && here().shared().clustered()) {
     if (!takes_unlogged(*message))
       return;
@@ -125,7 +132,7 @@ void session::deliver_with_state(
   x.retain = (options & 8U) != 0 && message->retain();
   if (position && extras_) {
     if (durable_ && message->qos() != qos::at_most_once
-        && x.qos != qos::at_most_once && group == nullptr)
+        && x.qos != qos::at_most_once && shared == nullptr)
       if (auto* progress = extras_->backlog.find(position.shard)) {
         if (!progress->behind() && is_full())
           progress->fall_behind(); // its shard keeps what follows
@@ -155,8 +162,6 @@ void session::deliver_with_state(
   here().may_fail("delivery", client_id_);
   x.message = last != nullptr && message->source() == nullptr ? std::move(*last)
                                                               : message.kept();
-  x.position = position;
-  x.group = group;
   x.subscription_identifier = identifier;
   if (!more_identifiers.empty())
     x.more_identifiers = std::make_unique<std::vector<std::uint32_t>>(
@@ -193,7 +198,7 @@ void session::put_in_queue(outbound&& x, bool had_room) {
     given_up.emplace_back(std::move(lost), why);
   });
   for (auto& [lost, why] : given_up)
-    lose(std::move(lost), why);
+    lose(lost, why);
 }
 
 void session::entered_queue(const protocol::message& x) {
@@ -220,7 +225,7 @@ void session::send_or_queue(outbound&& x, bool had_room) {
   if (here().watchful() && here().sheds_qos0() && x.qos == qos::at_most_once
       && (connection_->blocked() || rules_.queued() != 0)) {
     count(here().numbers().overload_shed);
-    lose(std::move(x), drop_reason::qos0_slow);
+    lose(x, drop_reason::qos0_slow);
     return;
   }
   if (rules_.queued() == 0 && may_start()
@@ -241,21 +246,14 @@ void session::send_or_queue(outbound&& x, bool had_room) {
 }
 
 bool session::expired_or_too_large(const outbound& x) {
-  if (x.message->expired(here().now())) {
-    count(here().numbers().drop_expired); // [MQTT-3.3.2-5]
-    note_drop(x.message, drop_reason::expired, x.position);
-    done_for_group(x);
-    return true;
-  }
-  if (connection_->is_outside_tenant(x.message->topic())) {
-    discard_not_allowed(x);
-    return true;
-  }
-  if (!is_too_large(x))
+  if (x.message->expired(here().now()))
+    lose(x, drop_reason::expired); // [MQTT-3.3.2-5]
+  else if (connection_->is_outside_tenant(x.message->topic()))
+    lose(x, drop_reason::not_allowed);
+  else if (is_too_large(x))
+    lose(x, drop_reason::too_large);
+  else
     return false;
-  count(here().numbers().drop_too_large);
-  note_drop(x.message, drop_reason::too_large, x.position);
-  done_for_group(x);
   return true;
 }
 
@@ -399,11 +397,8 @@ void session::pump() {
     if (!rules_.take_queued(x))
       break;
     left_queue(*x.message);
-    // The group would offer a device's answer to this member again.
-    if (allowed != decision::allow && has_device_topic(*x.message))
-      discard_not_allowed(x);
-    else if (allowed != decision::allow)
-      lose(std::move(x), drop_reason::not_allowed);
+    if (allowed != decision::allow)
+      lose(x, drop_reason::not_allowed);
     else if (!expired_or_too_large(x))
       send_now(std::move(x));
     x = {};
@@ -425,31 +420,44 @@ void session::note_drop(const message_ptr& what, drop_reason why,
     report_undelivered(here(), *connection_, client_id_, *what, why);
 }
 
-void session::lose(outbound&& x, drop_reason why) {
-  if (x.group != nullptr && x.qos != qos::at_most_once) {
-    count(here().numbers().handed_over);
+void session::lose(const outbound& x, drop_reason why) {
+  if (x.group != nullptr && x.message->expired(here().now()))
+    why = drop_reason::expired;
+  const bool refuses = is_member_refusal(why);
+  if (x.group != nullptr && why != drop_reason::expired
+      && ((!refuses && x.qos != qos::at_most_once)
+          || shard::holds(shard::rule::refusals_return_to_group))) {
+    auto search = x.search;
+    search.found_busy = search.found_busy || !refuses;
+    if (refuses && why != drop_reason::no_local)
+      here().log(
+        {.level = log_level::info,
+         .cause = "share.refused",
+         .text = why == drop_reason::too_large
+                   ? "a shared group's message exceeds this member's Maximum "
+                     "Packet Size"
+                   : "this member may not receive a shared group's message",
+         .client = client_id_,
+         .topic = x.message->topic()});
     if (here().tracing())
       trace_outbound("handed over", *x.message, name_of(why), x.position);
-    here().router().redeliver(x.message, x.position,
-                              *static_cast<shared_group*>(x.group), self_, 0);
-    return;
+    if (here().router().pass_on(x.message, x.position,
+                                *static_cast<shared_group*>(x.group), self_,
+                                search)) {
+      count(here().numbers().handed_over);
+      return;
+    }
   }
   note_drop(x.message, why, x.position);
   done_for_group(x);
   count_drop(here().numbers(), why);
 }
 
-void session::discard_not_allowed(const outbound& x) {
-  count_drop(here().numbers(), drop_reason::not_allowed);
-  note_drop(x.message, drop_reason::not_allowed, x.position);
-  done_for_group(x);
-}
-
 bool session::serves_inside_client() const noexcept {
   return is_inside(connection_->scope());
 }
 
-void session::return_to_group(outbound&& x) {
+void session::return_to_group(outbound x) {
   if (x.position) {
     const auto& group = *static_cast<const shared_group*>(x.group);
     here().outboxes().to_shard(
@@ -457,7 +465,8 @@ void session::return_to_group(outbound&& x) {
                           group.share_name, std::string{group.filter->text()},
                           x.position.sequence});
   }
-  lose(std::move(x), drop_reason::refused);
+  x.search = {};
+  lose(x, drop_reason::refused);
 }
 
 void session::settle(outbound& x, bool refused) {
@@ -552,7 +561,7 @@ void session::handle(const fetched_page_ptr& found) {
     if (allowed == auth::decision::allow)
       send_in_order(std::move(x));
     else
-      lose(std::move(x), drop_reason::not_allowed);
+      lose(x, drop_reason::not_allowed);
   }
   if (whole)
     progress.accept(page.up_to);

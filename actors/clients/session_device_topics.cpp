@@ -69,7 +69,7 @@ bool session::may_have_unmounted(std::string_view filter) const noexcept {
 bool session::passes_device_check(protocol::outbound& x, bool had_room) {
   const auto answer = connection_->may_receive(*x.message, x.qos);
   if (answer == auth::decision::deny) {
-    discard_not_allowed(x);
+    lose(x, protocol::drop_reason::not_allowed);
     return false;
   }
   if (answer != auth::decision::later)

@@ -50,7 +50,7 @@ struct to_member {
   shard_position position; ///< where the group's shard keeps it; or nowhere
   shared_group* group = nullptr;
   group_member member;
-  std::uint32_t attempts = 0; ///< members that it went to before
+  protocol::member_search search{};
   std::uint32_t failures = 0; ///< see `shard::group_failure_command`
 };
 

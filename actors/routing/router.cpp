@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/member_choice.hpp"
 #include "actors/routing/reactor.hpp"
 #include "actors/rules/rule_taps.hpp"
@@ -67,7 +68,7 @@ bool router::route(message_ptr message, shard_position position,
       deliver_here(message, last ? &message : nullptr, position, to.nodes);
   }
   for (auto* group : to.groups)
-    somebody |= route_to_group(message, {}, *group, publisher, {}, 0);
+    somebody |= route_to_group(message, {}, *group, publisher);
   while (left != 0) {
     const auto bit = left & (~left + 1);
     left &= ~bit;
@@ -175,33 +176,28 @@ void router::deliver_merged(const message_ptr& message, shard_position position,
 
 bool router::route_to_group(const message_ptr& message, shard_position position,
                             shared_group& group, session* publisher,
-                            client_ref except, std::uint32_t attempts,
                             std::uint32_t failures) {
   const auto& members = *group.members.load(std::memory_order_acquire);
-  if (members.empty() || attempts > members.size())
+  if (members.empty())
     return false;
-  auto at = choose_member(reactor_, group, members, message, publisher);
-  if (attempts != 0) // the one behind whoever could not take it
-    for (std::size_t i = 0; i < members.size(); ++i)
-      if (members[i].who == except)
-        at = i + 1;
-  at %= members.size();
-  if (members[at].who == except)
-    at = (at + 1) % members.size();
-  if (members[at].who == except)
-    return false;
-  to_member what{message, position, &group, members[at], attempts, failures};
-  if (what.member.who.reactor == index_ && publisher == nullptr
-      && !inbox_.empty()) {
-    defer().items.emplace_back(std::move(what));
-  } else if (what.member.who.reactor == index_) {
-    if (!deliver_to_member(what))
-      redeliver(message, position, group, what.member.who, attempts);
-  } else {
-    outboxes_.for_reactor(what.member.who.reactor)
-      .items.emplace_back(std::move(what));
-  }
+  const auto at = choose_member(reactor_, group, members, message, publisher);
+  to_member what{message, position, &group, members[at]};
+  if (position)
+    what.failures = failures;
+  else
+    what.search.passed_on = failures != 0;
+  send_to_member(std::move(what), publisher == nullptr && !inbox_.empty());
   return true;
+}
+
+void router::send_to_member(to_member&& what, bool defers) {
+  const auto to = what.member.who;
+  if (to.reactor != index_)
+    outboxes_.for_reactor(to.reactor).items.emplace_back(std::move(what));
+  else if (defers)
+    defer().items.emplace_back(std::move(what));
+  else if (!deliver_to_member(what))
+    redeliver(what.message, what.position, *what.group, to, what.search);
 }
 
 bool router::deliver_to_member(to_member& what) {
@@ -217,7 +213,7 @@ bool router::deliver_to_member(to_member& what) {
                             : what.member.identifier;
   try {
     to->deliver(what.message, last, what.position, what.member.options,
-                identifier, what.group);
+                identifier, &what);
     return true;
   } catch (const std::exception& e) {
     const bool left = static_cast<bool>(what.message);
@@ -226,29 +222,71 @@ bool router::deliver_to_member(to_member& what) {
   }
 }
 
+bool router::pass_on(const message_ptr& message, shard_position position,
+                     shared_group& group, client_ref from,
+                     protocol::member_search search) {
+  count(reactor_.numbers().shared_redelivered);
+  const auto& members = *group.members.load(std::memory_order_acquire);
+  const auto last =
+    std::find_if(members.begin(), members.end(),
+                 [&](const group_member& x) { return x.who == from; });
+  const bool has_left = last == members.end();
+  if (has_left)
+    search.attempts = 0; // The place in the round is lost.
+  else
+    ++search.attempts;
+  if (std::size_t{search.attempts}
+      >= std::min(members.size(), protocol::member_search::attempts_max))
+    return return_to_shard(message, position, group, search);
+  const auto next =
+    has_left
+      ? choose_member(reactor_, group, members, message, nullptr)
+      : static_cast<std::size_t>(last - members.begin() + 1) % members.size();
+  // Each member that is called directly deepens the stack.
+  constexpr int depth_max = 32;
+  send_to_member({message, position, &group, members[next], search},
+                 !inbox_.empty() || (search.attempts + 1) % depth_max == 0);
+  return true;
+}
+
+bool router::return_to_shard(const message_ptr& message,
+                             shard_position position, const shared_group& group,
+                             protocol::member_search search) {
+  // A cluster stores every group, whatever the local replica knows yet.
+  const bool clustered = reactor_.shared().clustered();
+  if (!clustered && !position
+      && group.durable_members.load(std::memory_order_acquire) == 0)
+    return false;
+  if (!search.found_busy && !reports_refusals_)
+    reports_refusals_ =
+      has_feature(reactor_.shared(), base::features::group_returns);
+  const bool refused = !search.found_busy && reports_refusals_;
+  const bool is_qos0 =
+    !position && message->qos() == protocol::qos::at_most_once;
+  if (is_qos0 && !(refused && clustered))
+    return false;
+  shard::group_return_command back;
+  back.share_name = group.share_name;
+  back.filter = std::string{group.filter->text()};
+  // The retries of a stored message must not fill the log with its payload.
+  back.message = refused && position ? protocol::message::make({.topic = "-"})
+                                     : message.kept();
+  back.sequence = position.sequence;
+  back.refused = refused && (position || is_qos0); // else it is stored first
+  back.passed_on = search.passed_on;
+  // The answers of a device are not in the shard of their topic.
+  outboxes_.to_shard(position ? position.shard
+                              : reactor_.shard_of(message->topic()),
+                     std::move(back));
+  return true;
+}
+
 void router::redeliver(const message_ptr& message, shard_position position,
                        shared_group& group, client_ref from,
-                       std::uint32_t attempts) {
-  count(reactor_.numbers().shared_redelivered);
-  if (route_to_group(message, position, group, nullptr, from, attempts + 1))
+                       protocol::member_search search) {
+  search.found_busy = true;
+  if (pass_on(message, position, group, from, search))
     return;
-  // Nobody else: a durable group's shard keeps it; otherwise the one it came
-  // from may be the only member, whose queue is full.
-  // A cluster stores every group, whatever the local replica knows yet.
-  if ((reactor_.shared().clustered()
-       || group.durable_members.load(std::memory_order_acquire) != 0)
-      && (position || message->qos() != protocol::qos::at_most_once)) {
-    shard::group_return_command back;
-    back.share_name = group.share_name;
-    back.filter = std::string{group.filter->text()};
-    back.message = message.kept();
-    back.sequence = position.sequence;
-    // The answers of a device are not in the shard of their topic.
-    outboxes_.to_shard(position ? position.shard
-                                : reactor_.shard_of(message->topic()),
-                       std::move(back));
-    return;
-  }
   count(reactor_.numbers().routed);
   const auto why = clients_.session_of(from) != nullptr
                      ? protocol::drop_reason::queue_full
@@ -346,7 +384,7 @@ void router::deliver_item(batch& in, batch::item& what) {
   } else if (auto* member = std::get_if<to_member>(&what)) {
     if (!deliver_to_member(*member))
       redeliver(member->message, member->position, *member->group,
-                member->member.who, member->attempts);
+                member->member.who, member->search);
   } else if (auto* event = std::get_if<addressed_event>(&what)) {
     deliver_event(event->who, event->what);
   }

@@ -45,16 +45,22 @@ public:
   /// Sends a message that its publisher's node has repeated to a new leader.
   void route_repeated(const message_ptr& message, shard_position position,
                       audience only);
-  /// Sends to one member of `group` other than `except`.
+  /// Sends to one member of `group`.
+  /// @param failures  see `shard::shard_effects::hand_to_node`.
   /// @returns false if there is none.
   bool route_to_group(const message_ptr& message, shard_position position,
                       shared_group& group, session* publisher,
-                      client_ref except, std::uint32_t attempts,
                       std::uint32_t failures = 0);
-  /// A message that a member could not keep goes to another member or to the
-  /// group's shard, or is dropped with a reason.
+  /// Gives a message that `from` has not taken to the next member, and after
+  /// the last one to the group's shard.
+  /// @returns false if neither is possible, so that the caller must drop it.
+  bool pass_on(const message_ptr& message, shard_position position,
+               shared_group& group, client_ref from,
+               protocol::member_search search);
+  /// Calls `pass_on` for a member that is full or gone, and counts a drop.
   void redeliver(const message_ptr& message, shard_position position,
-                 shared_group& group, client_ref from, std::uint32_t attempts);
+                 shared_group& group, client_ref from,
+                 protocol::member_search search = {});
   /// Sends an event to a client of this node, and ignores any other client.
   void to_client(client_ref who, client_event&& what);
 
@@ -83,6 +89,11 @@ private:
                     std::span<filter_node* const> nodes);
   void deliver_merged(const message_ptr& message, shard_position position,
                       std::span<filter_node* const> nodes, audience only);
+  /// @param defers  whether a member on this reactor gets it through the inbox.
+  void send_to_member(to_member&& what, bool defers);
+  bool return_to_shard(const message_ptr& message, shard_position position,
+                       const shared_group& group,
+                       protocol::member_search search);
   bool deliver_to_member(to_member& what);
   void deliver_event(client_ref who, client_event& what);
   void deliver_item(batch& in, batch::item& what);
@@ -99,6 +110,7 @@ private:
   inbox inbox_;
   match_cache matches_;
   std::vector<overlap> overlaps_; ///< scratch space of `deliver_here`
+  bool reports_refusals_ = false; ///< `features::group_returns` was seen
 };
 
 } // namespace troupe::actors

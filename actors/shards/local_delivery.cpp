@@ -20,7 +20,7 @@ void deliver_to_group(reactor& on, std::uint16_t shard,
                       std::uint32_t failures) {
   if (auto* group = on.shared().index.find_group(share_name, filter);
       group != nullptr
-      && on.router().route_to_group(message, position, *group, nullptr, {}, 0,
+      && on.router().route_to_group(message, position, *group, nullptr,
                                     failures))
     return;
   // Its last live member just went: the shard hears of it later.

@@ -27,6 +27,7 @@ void backlog_cleaner::ask_to_clean(time_point now) {
   clean_wants wants;
   wants.sweep = std::exchange(sweep_, false);
   if (wants.sweep) {
+    wants.follows_groups = context_.has(base::features::group_returns);
     wants.in_cluster = context_.options.in_cluster;
     const bool decides = !wants.in_cluster || context_.effects.leads_shard();
     if (decides && context_.options.stored_age_max.count() != 0)

@@ -64,9 +64,7 @@ std::string canonical_applied_row(std::string_view value) {
 bool checksum_scan::unfinished::contains(std::uint64_t sequence) const {
   if (!group)
     return sequence > floor && sequence > slowest_holder;
-  if (sequence <= group->up_to)
-    return std::binary_search(group->open.begin(), group->open.end(), sequence);
-  return !std::binary_search(group->done.begin(), group->done.end(), sequence);
+  return !group->is_finished(sequence);
 }
 
 checksum_scan::checksum_scan(const row_source& rows, std::uint16_t shard)

@@ -20,6 +20,12 @@ auto find_life(Members& all, node_life life) {
                       [&](const auto& x) { return x.life == life; });
 }
 
+bool has_messages_to_offer(const group_state& group) {
+  return !group.nodes->members.empty()
+         && (group.handed < group.nodes->last
+             || !group.refused.waiting().empty());
+}
+
 } // namespace
 
 // ---- members ---------------------------------------------------------------
@@ -40,7 +46,7 @@ void cluster_groups::loaded(const filter_state& row) {
   const auto& group = *row.group;
   if (!group.leased.empty())
     bereft_groups_.insert(row.row.id); // perhaps
-  if (group.handed < group.nodes->last && row.has_members())
+  if (has_messages_to_offer(group))
     waiting_groups_.insert(row.row.id);
 }
 
@@ -65,6 +71,7 @@ void cluster_groups::on(group_member_command& x, time_point) {
     else
       nodes.members.push_back({x.life, 1});
     std::erase(nodes.full, x.life); // the new one has room
+    group.refused.member_joined(x.life);
     groups_.changed(*row);
     offer(*row);
   } else if (!x.joins && row != nullptr && row->in_cluster()) {
@@ -145,6 +152,7 @@ void cluster_groups::give_back(node_life before) {
 void cluster_groups::take_back(filter_state& row, std::uint64_t sequence) {
   auto& group = *row.group;
   group.leased.erase(sequence);
+  group.refused.take(sequence);
   group.handed = std::min(group.handed, sequence - 1);
   ++group.nodes->revision;
   groups_.changed(row);
@@ -204,8 +212,7 @@ bool cluster_groups::publish(filter_state& row, std::uint64_t sequence,
   groups_.changed(row);
   if (nodes.members.empty())
     return false;
-  if (kept
-      && (others_wait || group.leased.size() >= group_table::most_leased)) {
+  if (kept && (others_wait || group_table::room(group) == 0)) {
     offer(row);
     return true;
   }
@@ -245,19 +252,104 @@ void cluster_groups::hand_to(node_life to, const filter_state& row,
                                 row.group->failures_of(sequence));
 }
 
+void cluster_groups::lease(filter_state& row, const group_lease& given) {
+  row.group->leased.emplace(given.sequence, given.life);
+  const auto* here = backlog_.find(given.sequence);
+  hand_to(given.life, row, given.sequence,
+          here != nullptr ? *here : message_ptr{});
+}
+
+// ---- refused messages ------------------------------------------------------
+
+void cluster_groups::on_refusal(filter_state& row,
+                                const group_return_command& x) {
+  if (x.sequence == 0) {
+    pass_on(row, x);
+    return;
+  }
+  auto& group = *row.group;
+  const auto at = group.leased.find(x.sequence);
+  if (at == group.leased.end() || at->second != context_.proposer)
+    return; // It is finished, or was taken back from that node.
+  group.leased.erase(at);
+  group.refused.add(x.sequence, context_.proposer);
+  groups_.changed(row);
+  offer(row);
+}
+
+// After its first refusal the message visits the nodes in ascending order, so
+// its way ends although the shard remembers nothing about it.
+void cluster_groups::pass_on(const filter_state& row,
+                             const group_return_command& x) {
+  const auto from = context_.proposer;
+  auto next = node_life::alone;
+  for (const auto& node : row.group->nodes->members)
+    if ((x.passed_on ? node.life > from : node.life != from)
+        && (next == node_life::alone || node.life < next))
+      next = node.life;
+  if (next == node_life::alone)
+    context_.effects.dropped(protocol::drop_reason::not_allowed, 1);
+  else
+    context_.effects.hand_to_node(next, row.name.share_name, row.name.filter,
+                                  x.message, {}, 1);
+}
+
+void cluster_groups::offer_refused(filter_state& row) {
+  auto& group = *row.group;
+  auto& refused = group.refused;
+  if (refused.waiting().empty() || !context_.effects.leads_shard())
+    return;
+  const auto& nodes = *group.nodes;
+  // The message may be on the disk. Always taking the first node also keeps a
+  // publisher or a topic on one member.
+  const bool hashes = nodes.choice == share_choice::publisher
+                      || nodes.choice == share_choice::topic;
+  const auto most = group_table::room_for_refused(group);
+  group_hand_command x;
+  std::vector<node_life> candidates;
+  for (auto at = refused.due().begin();
+       at != refused.due().end() && x.leases.size() < most;) {
+    const auto sequence = *at++;
+    candidates.clear();
+    for (const auto& node : nodes.members)
+      if (!refused.was_refused_by(sequence, node.life))
+        candidates.push_back(node.life);
+    if (candidates.empty()) {
+      refused.rest(sequence);
+      continue;
+    }
+    for (const auto life : nodes.full)
+      std::erase(candidates, life);
+    if (candidates.empty()) {
+      if (!std::exchange(group.waits, true))
+        groups_.retry_at(context_.applied.now + full_for, row);
+      break;
+    }
+    x.leases.push_back(
+      {sequence, candidates[hashes ? 0 : sequence % candidates.size()]});
+  }
+  groups_.retry_refused_later(row);
+  if (x.leases.empty())
+    return;
+  x.share_name = row.name.share_name;
+  x.filter = row.name.filter;
+  refused.is_offering = true;
+  context_.effects.propose_next(std::move(x));
+}
+
 // ---- what waits ------------------------------------------------------------
 
 void cluster_groups::offer(filter_state& row) {
   auto& group = *row.group;
   auto& nodes = *group.nodes;
-  if (nodes.members.empty() || group.handed >= nodes.last) {
+  if (!has_messages_to_offer(group)) {
     waiting_groups_.erase(row.row.id);
     return;
   }
   waiting_groups_.insert(row.row.id);
-  if (nodes.offered || group.reading
-      || group.leased.size() >= group_table::most_leased
-      || !context_.effects.leads_shard())
+  offer_refused(row);
+  if (group.handed >= nodes.last || nodes.offered || group.reading
+      || group_table::room(group) == 0 || !context_.effects.leads_shard())
     return;
   if (std::all_of(
         nodes.members.begin(), nodes.members.end(), [&](const auto& x) {
@@ -268,8 +360,7 @@ void cluster_groups::offer(filter_state& row) {
       groups_.retry_at(context_.applied.now + full_for, row);
     return;
   }
-  const auto most =
-    std::min(most_at_once, group_table::most_leased - group.leased.size());
+  const auto most = std::min(most_at_once, group_table::room(group));
   if (group.handed < backlog_.floor()) { // some of it may be on the disk alone
     backlog_wants wants;
     wants.filters.push_back({row.row.id, group.handed});
@@ -287,7 +378,7 @@ void cluster_groups::offer(filter_state& row) {
     std::upper_bound(row.sequences.begin(), row.sequences.end(), group.handed);
   for (; at != row.sequences.end() && x.leases.size() < most; ++at) {
     x.up_to = *at;
-    if (!group.finished(*at) && !group.leased.contains(*at))
+    if (group.is_unassigned(*at))
       x.leases.push_back({*at, choose(nodes, **backlog_.find(*at),
                                       nodes.turn + x.leases.size(), true)});
   }
@@ -315,7 +406,7 @@ void cluster_groups::offer_page(filter_state& row, backlog_finds&& found,
   group_hand_command x;
   x.up_to = found.more ? found.up_to : asked.floor;
   for (const auto& one : found.messages)
-    if (!group.finished(one.sequence) && !group.leased.contains(one.sequence))
+    if (group.is_unassigned(one.sequence))
       x.leases.push_back(
         {one.sequence,
          choose(nodes, *one.message, nodes.turn + x.leases.size(), true)});
@@ -343,19 +434,25 @@ void cluster_groups::on(group_hand_command& x, time_point) {
     return;
   auto& group = *row->group;
   auto& nodes = *group.nodes;
+  if (x.up_to == 0 && !x.leases.empty()) {
+    group.refused.is_offering = false;
+    for (const auto& given : x.leases)
+      if (find_life(nodes.members, given.life) != nodes.members.end()
+          && group.refused.take(given.sequence))
+        lease(*row, given);
+    groups_.changed(*row);
+    offer(*row);
+    return;
+  }
   nodes.offered = false;
   if (x.revision == nodes.revision && x.up_to > group.handed) {
     ++nodes.revision;
     nodes.turn += x.leases.size();
     group.handed = x.up_to;
     groups_.changed(*row);
-    for (const auto& [sequence, life] : x.leases) {
-      if (group.finished(sequence))
-        continue; // a member that had it was slow to say so
-      group.leased.emplace(sequence, life);
-      const auto* here = backlog_.find(sequence);
-      hand_to(life, *row, sequence, here != nullptr ? *here : message_ptr{});
-    }
+    for (const auto& given : x.leases)
+      if (!group.finished(given.sequence)) // else its member was slow to say so
+        lease(*row, given);
   }
   offer(*row);
 }

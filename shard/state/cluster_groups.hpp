@@ -30,6 +30,8 @@ public:
 
   void on(group_member_command& x, time_point now);
   void on(group_hand_command& x, time_point now);
+  /// Offers a message that the proposing node has refused to the other nodes.
+  void on_refusal(filter_state& row, const group_return_command& x);
   /// Has each replica choose the same node for a message that has just come.
   /// @returns whether there is a member.
   bool publish(filter_state& row, std::uint64_t sequence,
@@ -70,6 +72,11 @@ private:
   /// @param sequence  0 if the message is not stored.
   void hand_to(node_life to, const filter_state& row, std::uint64_t sequence,
                const message_ptr& message);
+  /// Gives a refused QoS 0 message to the next node without storing it.
+  void pass_on(const filter_state& row, const group_return_command& x);
+  /// On the leader: proposes nodes for the refused messages that are due.
+  void offer_refused(filter_state& row);
+  void lease(filter_state& row, const group_lease& given);
   void propose_hand(filter_state& row, group_hand_command&& x);
   /// What waits for no member any more goes with the last one.
   void remove_if_unused(filter_state& row);

@@ -73,7 +73,8 @@ public:
   virtual bool leads_shard() = 0;
   /// In a cluster: to one member of a group on the node incarnation `to`.
   /// @param message   null if only the disk has it (`fetch_read::share_name`).
-  /// @param failures  see `group_failure_command`.
+  /// @param failures  see `group_failure_command`. Without a position, 1 means
+  ///                  that another node has refused the message.
   virtual void hand_to_node(node_life to, const std::string& share_name,
                             const std::string& filter,
                             const message_ptr& message, shard_position position,

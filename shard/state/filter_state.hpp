@@ -1,6 +1,7 @@
 #pragma once
 // What a shard knows of a filter in memory.
 
+#include "shard/state/refused_messages.hpp"
 #include "shard/state/rows.hpp"
 
 #include <boost/container/devector.hpp>
@@ -37,7 +38,8 @@ struct group_state {
   std::map<std::uint64_t, std::uint32_t> failures; ///< as in `group_row`
   /// With a live member, on which node. Alone, a node forgets it at its end.
   std::unordered_map<std::uint64_t, node_life> leased;
-  std::uint64_t handed = 0; ///< all up to here are leased or finished
+  refused_messages refused; ///< A single node forgets these at its end too.
+  std::uint64_t handed = 0; ///< all up to here are leased, refused or finished
   /// In a cluster, where all of this is equal on every replica; else null.
   std::unique_ptr<group_nodes> nodes;
   // Of the leader:
@@ -46,6 +48,7 @@ struct group_state {
   bool waits = false;   ///< for `group_table::retry_at`
   void finish(std::uint64_t sequence) {
     failures.erase(sequence);
+    refused.finish(sequence);
     if (sequence <= up_to)
       open.erase(sequence);
     else
@@ -59,6 +62,11 @@ struct group_state {
   std::uint32_t failures_of(std::uint64_t sequence) const {
     const auto found = failures.find(sequence);
     return found == failures.end() ? 0 : found->second;
+  }
+  /// Whether a stored message is neither finished, leased nor refused.
+  bool is_unassigned(std::uint64_t sequence) const {
+    return !finished(sequence) && !leased.contains(sequence)
+           && !refused.waiting().contains(sequence);
   }
   bool finished(std::uint64_t sequence) const {
     return sequence <= up_to ? !open.contains(sequence)

@@ -43,9 +43,12 @@ void group_delivery::set_declared(filter_state& row, bool declared) {
 }
 
 void group_delivery::on(group_online_command& x, time_point) {
-  if (auto* row = filters_.find_group(x.share_name, x.filter);
-      row != nullptr && !row->in_cluster())
-    hand_out(*row, group_table::most_leased);
+  auto* row = filters_.find_group(x.share_name, x.filter);
+  if (row == nullptr || row->in_cluster())
+    return;
+  row->group->refused.member_joined(node_life::alone);
+  hand_out_refused(*row);
+  hand_out(*row, group_table::most_leased);
 }
 
 void group_delivery::lease(filter_state& row, std::uint64_t sequence,
@@ -70,9 +73,7 @@ void group_delivery::hand_out(filter_state& row, std::size_t most) {
   auto& group = *row.group;
   if (group.reading || !has_live_member(row))
     return;
-  most =
-    std::min(most, group_table::most_leased
-                     - std::min(group_table::most_leased, group.leased.size()));
+  most = std::min(most, group_table::room(group));
   if (group.handed < backlog_.floor()) { // some of it may be on the disk alone
     group.drained = false;
     if (most == 0)
@@ -90,7 +91,7 @@ void group_delivery::hand_out(filter_state& row, std::size_t most) {
     std::upper_bound(row.sequences.begin(), row.sequences.end(), group.handed);
   for (; at != row.sequences.end() && most != 0; ++at) {
     group.handed = *at;
-    if (group.finished(*at) || group.leased.contains(*at))
+    if (!group.is_unassigned(*at))
       continue;
     lease(row, *at, *backlog_.find(*at));
     --most;
@@ -107,6 +108,8 @@ void group_delivery::answer(backlog_finds&& found) {
     return;
   if (row->in_cluster())
     cluster_.offer_page(*row, std::move(found), asked);
+  else if (!asked.refused.empty())
+    hand_out_refused_page(*row, found, asked);
   else
     hand_out_page(*row, std::move(found), asked);
 }
@@ -127,13 +130,78 @@ void group_delivery::hand_out_page(filter_state& row, backlog_finds&& found,
     if (most == 0)
       return; // `drained` is false: it is read again
     group.handed = x.sequence;
-    if (group.finished(x.sequence) || group.leased.contains(x.sequence))
+    if (!group.is_unassigned(x.sequence))
       continue;
     lease(row, x.sequence, x.message);
     --most;
   }
   group.handed = std::max(group.handed, found.more ? found.up_to : asked.floor);
   hand_out(row, most);
+}
+
+void group_delivery::hand_out_refused(filter_state& row) {
+  auto& refused = row.group->refused;
+  if (refused.waiting().empty() || !has_live_member(row))
+    return;
+  groups_.retry_refused_later(row);
+  backlog_wants wants;
+  auto most = group_table::room_for_refused(*row.group);
+  for (auto at = refused.due().begin(); at != refused.due().end() && most != 0;
+       --most) {
+    const auto sequence = *at++;
+    if (const auto* message = backlog_.find(sequence)) {
+      refused.take(sequence);
+      lease(row, sequence, *message);
+    } else {
+      wants.only.push_back(sequence);
+    }
+  }
+  if (wants.only.empty())
+    return;
+  wants.filters.push_back({row.row.id, wants.only.front() - 1});
+  wants.up_to = wants.only.back();
+  wants.limit = wants.only.size();
+  refused.is_offering = true;
+  const handing_out why{row.row.id, 0, 0, 0, 0, wants.only};
+  groups_.read(std::move(wants), why);
+}
+
+void group_delivery::hand_out_refused_page(filter_state& row,
+                                           const backlog_finds& found,
+                                           const handing_out& asked) {
+  auto& refused = row.group->refused;
+  refused.is_offering = false;
+  for (const auto& x : found.messages)
+    if (refused.take(x.sequence))
+      lease(row, x.sequence, x.message);
+  // A sweep has dropped and counted the others.
+  for (const auto sequence : asked.refused)
+    if (refused.take(sequence))
+      context_.effects.propose_next(
+        group_done_command{row.name.share_name, row.name.filter, sequence});
+}
+
+void group_delivery::hand_out_more(filter_state& row) {
+  const auto& group = *row.group;
+  if (group.waits) { // one has room again: so it is tried with one
+    hand_out(row, 1);
+    return;
+  }
+  hand_out_refused(row);
+  if (!group.drained && group.leased.size() <= group_table::most_leased / 2)
+    hand_out(row, group_table::most_leased);
+}
+
+void group_delivery::set_aside(filter_state& row, std::uint64_t sequence) {
+  auto& group = *row.group;
+  // A replay has no leases, and offers all unfinished messages anyway.
+  if (group.leased.erase(sequence) != 0) {
+    group.refused.add(sequence, node_life::alone);
+    group.refused.rest(sequence);
+    hand_out_more(row);
+  } else if (group.finished(sequence)) { // `make_room` left it to the member
+    context_.effects.dropped(drop_reason::queue_full, 1);
+  }
 }
 
 /// A message is with its member for good.
@@ -153,7 +221,11 @@ void group_delivery::sum_up(filter_state& row, std::size_t at_least) {
   auto& group = *row.group;
   if (group.done.size() < at_least || group.handed <= group.up_to)
     return;
-  std::vector<std::uint64_t> open;
+  const auto& refused = group.refused.waiting();
+  if (at_least == group_page && refused.size() > group.done.size())
+    return;
+  std::vector<std::uint64_t> open{refused.begin(),
+                                  refused.upper_bound(group.handed)};
   for (const auto& [x, life] : group.leased)
     if (x <= group.handed && !group.finished(x))
       open.push_back(x);
@@ -185,15 +257,10 @@ void group_delivery::on(group_done_command& x, time_point) {
   // the same again, and each has to look at all that are open.
   if (group.done.size() > before && group.done.size() % group_page == 0)
     sum_up(*row, group_page);
-  if (row->in_cluster()) {
+  if (row->in_cluster())
     cluster_.offer(*row);
-    return;
-  }
-  if (group.waits) // one has room again: so it is tried with one
-    hand_out(*row, 1);
-  else if (!group.drained
-           && group.leased.size() <= group_table::most_leased / 2)
-    hand_out(*row, group_table::most_leased);
+  else
+    hand_out_more(*row);
 }
 
 void group_delivery::on(group_cursor_command& x, time_point) {
@@ -218,6 +285,13 @@ void group_delivery::on(group_return_command& x, time_point now) {
   auto* row = filters_.find_group(x.share_name, x.filter);
   if (row == nullptr) {
     context_.effects.dropped(drop_reason::session_ended, 1);
+    return;
+  }
+  if (x.refused) {
+    if (row->in_cluster())
+      cluster_.on_refusal(*row, x);
+    else
+      set_aside(*row, x.sequence);
     return;
   }
   auto& group = *row->group;
@@ -266,6 +340,7 @@ void group_delivery::give_up(filter_state& row, std::uint64_t up_to) {
   std::erase_if(group.open,
                 [&](std::uint64_t sequence) { return sequence <= up_to; });
   group.open.merge(with_members);
+  group.refused.finish_up_to(up_to);
   if (group.up_to < up_to) {
     group.up_to = up_to;
     group.done.erase(group.done.begin(), group.done.upper_bound(up_to));
@@ -284,10 +359,12 @@ void group_delivery::retry(time_point now) {
     if (row == nullptr || !row->shared())
       continue;
     row->group->waits = false;
+    row->group->refused.retry(now);
     if (row->in_cluster()) {
       row->group->nodes->full.clear();
       cluster_.offer(*row);
     } else {
+      hand_out_refused(*row);
       hand_out(*row, group_page);
     }
   }

@@ -48,6 +48,13 @@ private:
   void hand_out(filter_state& row, std::size_t most);
   void hand_out_page(filter_state& row, backlog_finds&& found,
                      const handing_out& asked);
+  /// Offers the refused messages that are due.
+  void hand_out_refused(filter_state& row);
+  void hand_out_refused_page(filter_state& row, const backlog_finds& found,
+                             const handing_out& asked);
+  /// Goes on with the group's messages after a lease has ended.
+  void hand_out_more(filter_state& row);
+  void set_aside(filter_state& row, std::uint64_t sequence);
   bool has_live_member(const filter_state& row) {
     return context_.effects.has_live_member(row.name.share_name,
                                             row.name.filter);

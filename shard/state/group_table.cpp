@@ -5,6 +5,19 @@
 
 namespace troupe::shard {
 
+std::size_t group_table::room(const group_state& group) noexcept {
+  const auto refused = std::min(most_open, group.refused.waiting().size());
+  const auto most = std::min(most_leased, most_open - refused);
+  return most - std::min(most, group.leased.size());
+}
+
+std::size_t group_table::room_for_refused(const group_state& group) noexcept {
+  constexpr std::size_t batch = 256;
+  if (group.refused.is_offering || group.leased.size() >= most_leased)
+    return 0;
+  return std::min(batch, most_leased - group.leased.size());
+}
+
 filter_state& group_table::make(const filter_name& name) {
   auto& made = filters_.make(name);
   made.group->up_to = made.group->handed = context_.applied.sequence;
@@ -39,9 +52,14 @@ void group_table::read(backlog_wants&& wants, const handing_out& why) {
 }
 
 handing_out group_table::take_read(std::uint64_t token) {
-  const auto why = reading_.at(token);
+  auto why = std::move(reading_.at(token));
   reading_.erase(token);
   return why;
+}
+
+void group_table::retry_refused_later(const filter_state& row) {
+  if (const auto due = row.group->refused.schedule_retry(context_.applied.now))
+    retry_at(*due, row);
 }
 
 std::optional<std::uint32_t> group_table::take_retry(time_point now) {
@@ -75,6 +93,8 @@ const filter_state& group_table::load(std::uint32_t filter, group_row&& x) {
   group.handed = x.nodes->handed;
   for (const auto& lease : x.nodes->leases)
     group.leased.emplace(lease.sequence, lease.life);
+  for (const auto sequence : x.nodes->refused)
+    group.refused.add(sequence, node_life::alone);
   return row;
 }
 
@@ -85,6 +105,7 @@ std::optional<group_nodes_row> group_table::row_of(const group_state& x) {
                       x.handed,          x.nodes->last,
                       x.nodes->revision, x.nodes->turn,
                       x.nodes->choice};
+  row.refused.assign(x.refused.waiting().begin(), x.refused.waiting().end());
   for (const auto& [sequence, life] : x.leased)
     row.leases.push_back({sequence, life});
   std::sort(

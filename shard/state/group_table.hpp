@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <unordered_map>
+#include <vector>
 
 namespace troupe::shard {
 
@@ -17,6 +18,7 @@ struct handing_out {
   std::size_t most;
   std::uint64_t behind;       ///< `handed` of the group when the disk was asked
   std::uint64_t revision = 0; ///< likewise, in a cluster
+  std::vector<std::uint64_t> refused{}; ///< if not empty, only these are read
 };
 
 /// Owns the rows of family `group`, which are always in memory, and the open
@@ -26,6 +28,14 @@ class group_table {
 public:
   /// So many messages of a group are with its members at once.
   static constexpr std::size_t most_leased = 10'000;
+  /// The limit of leased and refused messages together, since the row lists
+  /// them.
+  static constexpr std::size_t most_open = 50'000;
+
+  /// How many more messages of its backlog the group's members may get.
+  static std::size_t room(const group_state& group) noexcept;
+  /// How many refused messages may be offered now.
+  static std::size_t room_for_refused(const group_state& group) noexcept;
 
   group_table(shard_context& context, filter_table& filters,
               backlog_store& backlog)
@@ -54,6 +64,8 @@ public:
   void retry_at(time_point due, const filter_state& row) {
     retries_.emplace(due, row.row.id);
   }
+  /// Has the group's resting refused messages offered again later.
+  void retry_refused_later(const filter_state& row);
   time_point next_retry() const {
     return retries_.empty() ? never : retries_.begin()->first;
   }

@@ -22,14 +22,21 @@ struct waiting {
   std::vector<std::uint64_t> holders; ///< of each, if deliveries are counted
   std::optional<group_row> group;
 
+  /// A group finishes its messages in any order, and one that it has not
+  /// finished must not keep all later ones on the disk.
+  bool is_finished(std::uint64_t sequence) const {
+    return group ? group->is_finished(sequence) : sequence <= done;
+  }
+  bool is_finished(const page_row& page) const {
+    return std::all_of(
+      page.entries.begin(), page.entries.end(),
+      [this](const auto& x) { return is_finished(x.sequence); });
+  }
+
   /// How many still had to get a message.
   std::size_t owed(std::uint64_t sequence) const {
     if (group)
-      return sequence <= group->up_to
-               ? std::count(group->open.begin(), group->open.end(), sequence)
-               : 1
-                   - std::count(group->done.begin(), group->done.end(),
-                                sequence);
+      return is_finished(sequence) ? 0 : 1;
     return static_cast<std::size_t>(
       std::count_if(holders.begin(), holders.end(),
                     [&](std::uint64_t x) { return x < sequence; }));
@@ -220,13 +227,17 @@ private:
   pin& pin_of(std::uint32_t filter) { return pins_[filter]; }
 
   /// Whether the newest message of a page was received before `x`. One that is
-  /// gone already was.
-  bool is_older(const page_row& page, time_point x) const {
-    auto newest = page.entries.back().message;
+  /// gone already was. Finished messages are ignored, as they go at any age.
+  bool is_older(const page_row& page, const waiting& filter,
+                time_point x) const {
+    const auto last = std::find_if(
+      page.entries.rbegin(), page.entries.rend(),
+      [&](const auto& entry) { return !filter.is_finished(entry.sequence); });
+    auto newest = last->message;
     if (!newest) {
       last_row row;
-      in_.get(row_family::message,
-              message_key(in_.shard(), page.entries.back().sequence), row);
+      in_.get(row_family::message, message_key(in_.shard(), last->sequence),
+              row);
       newest = row.message.message;
     }
     return !newest || newest->received_at() < x;
@@ -272,7 +283,7 @@ private:
       last_row row;
       in_.decode(row_family::backlog, pages.key(), pages.value(), row);
       const auto last = storage::get<std::uint64_t>(pages.key(), prefix.size());
-      if (last <= filter.done) {
+      if (filter.is_finished(row.page)) {
         take(id, last, row.page, into_);
         continue;
       }
@@ -281,7 +292,8 @@ private:
         pages.seek(storage::end_of_prefix(prefix));
         break;
       }
-      const bool old = what_.oldest && is_older(row.page, *what_.oldest);
+      const bool old =
+        what_.oldest && is_older(row.page, filter, *what_.oldest);
       const auto bytes = bytes_of(row.page);
       const bool common = last > filter.furthest;
       sum.messages += row.page.entries.size();
@@ -344,7 +356,8 @@ private:
     bool kept = false;
     for (const auto id : row.message.filters) {
       const auto& filter = of(id);
-      if (old || sequence <= filter.done)
+      if (old || sequence <= filter.done
+          || (what_.follows_groups && filter.is_finished(sequence)))
         continue;
       kept = true;
       auto& sum = pin_of(id);

@@ -200,6 +200,7 @@ group_nodes_row read_nodes(wire::GroupNodes::Reader from, const source& in) {
   x.revision = from.getRevision();
   x.turn = from.getTurn();
   x.choice = read(from.getChoice());
+  x.refused = read_sequences(from.getRefused(), in);
   return x;
 }
 

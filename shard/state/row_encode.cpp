@@ -38,6 +38,8 @@ void write(wire::GroupNodes::Builder to, const group_nodes_row& x) {
     members[i].setCount(x.members[i].count);
   }
   write(to.initLeases(static_cast<unsigned>(x.leases.size())), x.leases);
+  if (!x.refused.empty())
+    write_sequences(x.refused, [&](unsigned n) { return to.initRefused(n); });
 }
 
 void write_former(capnp::List<wire::FormerOwner>::Builder to,
@@ -253,6 +255,7 @@ std::string encode_holder_cursor(std::uint64_t sequence) {
 std::string encode_row(const group_row& x) {
   const auto in_cluster =
     x.nodes ? words_of<wire::GroupNodes> + 2 + x.nodes->members.size()
+                + x.nodes->refused.size()
                 + x.nodes->leases.size() * words_of<wire::GroupLease>
             : 0;
   const std::size_t failure_words =

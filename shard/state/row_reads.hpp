@@ -128,6 +128,9 @@ struct clean_wants {
   std::vector<range> filters;
   /// Also all other rows without use: this reads a lot.
   bool sweep = false;
+  /// Whether the sweep deletes a message row that a group has finished out of
+  /// order. Older programs report that as damage.
+  bool follows_groups = false;
   // With it, messages that are given up, by whole pages:
   std::optional<time_point> oldest{}; ///< those received before
   std::uint64_t most_bytes = 0; ///< of a filter, the oldest first; 0: no limit

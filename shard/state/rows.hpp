@@ -6,6 +6,7 @@
 #include "shard/state/filter_shape.hpp"
 #include "shard/state/former_owners.hpp"
 
+#include <algorithm>
 #include <array>
 #include <compare>
 #include <cstdint>
@@ -166,6 +167,7 @@ struct group_nodes_row {
   std::uint64_t revision = 0;
   std::uint64_t turn = 0; ///< counts messages, to choose members by
   share_choice choice = share_choice::turn;
+  std::vector<std::uint64_t> refused{}; ///< ascending; see `refused_messages`
 };
 
 /// What of a shared group's messages is done with: all up to `up_to` but
@@ -178,6 +180,12 @@ struct group_row {
   std::optional<group_nodes_row> nodes{}; ///< if it ever had a member there
   /// Failed deliveries by sequence; see `group_failure_command`.
   std::map<std::uint64_t, std::uint32_t> failures{};
+
+  bool is_finished(std::uint64_t sequence) const {
+    return sequence <= up_to
+             ? !std::binary_search(open.begin(), open.end(), sequence)
+             : std::binary_search(done.begin(), done.end(), sequence);
+  }
 };
 
 /// Messages of one filter, in the order of their sequences.

@@ -312,4 +312,53 @@ BOOST_AUTO_TEST_CASE(a_resumed_shared_subscription_is_counted_once) {
   BOOST_TEST(node.subscriptions() == 0);
 }
 
+BOOST_AUTO_TEST_CASE(what_members_cannot_take_goes_to_the_one_that_can) {
+  using troupe::actors::share_strategy;
+  for (const auto strategy :
+       {share_strategy::round_robin, share_strategy::sticky,
+        share_strategy::local, share_strategy::hash_topic})
+    for (const std::uint32_t expiry : {0U, 100U}) {
+      auto options = options_with(2);
+      options.mqtt.shared_subscription_strategy = strategy;
+      options.mqtt.ignore_loop_deliver = true;
+      manual_node node{options};
+      auto& own = node.connect(
+        0, {.id = "own",
+            .version = troupe::protocol::protocol_version::mqtt_3_1_1});
+      node.subscribe(own, "$share/g/t");
+      for (int i = 0; i < 40; ++i)
+        node.subscribe(node.connect(0, {.id = std::to_string(i),
+                                        .maximum_packet_size = 100}),
+                       "$share/g/t");
+      auto& able = node.connect(1, {.id = "able", .expiry = expiry});
+      node.subscribe(able, "$share/g/t");
+      for (std::size_t i = 0; i < 30; ++i)
+        own.publish("t", std::string(200 + i, 'x'),
+                    {.qos = static_cast<qos>(i % 3)});
+      node.settle();
+      BOOST_TEST(able.got.size() == 30U);
+      BOOST_TEST(counts({&able}).size() == 30U);
+    }
+}
+
+BOOST_AUTO_TEST_CASE(what_a_slow_member_at_qos_0_cannot_queue_goes_to_another) {
+  auto options = options_with(1);
+  options.mqtt.mqueue_store_qos0 = false;
+  manual_node node{options};
+  auto& source = node.connect(0, {.id = "source"});
+  auto& able = node.connect(0, {.id = "able", .expiry = 100});
+  node.subscribe(able, "$share/g/t");
+  auto& slow = node.attach(0, 4'096);
+  slow.connect({.id = "slow"});
+  node.settle();
+  node.subscribe(slow, "$share/g/t", {.maximum_qos = qos::at_most_once});
+  slow.reads = false;
+  for (int i = 0; i < 200; ++i)
+    source.publish("t", std::string(20'000, 'x'));
+  node.settle();
+  slow.reads = true;
+  node.settle();
+  BOOST_TEST(slow.got.size() + able.got.size() == 200U);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -140,6 +140,9 @@ private:
   lines seen_;
 };
 
+command refuse(std::uint64_t sequence) {
+  return group_return_command{"g", "t", make_message("-", ""), sequence, true};
+}
 command done(std::uint64_t sequence) {
   return group_done_command{"g", "t", sequence};
 }
@@ -372,6 +375,46 @@ BOOST_AUTO_TEST_CASE(a_decision_that_came_too_late_changes_nothing) {
   BOOST_TEST(all.end(2).empty()); // there is nobody else
   BOOST_TEST(all.join(1) == (lines{"1 group g t a 1", "1 group g t b 2"}),
              each);
+}
+
+BOOST_AUTO_TEST_CASE(a_refused_message_visits_each_node_and_then_rests) {
+  replicas all;
+  all.join(1);
+  all.join(2);
+  BOOST_TEST(all.publish("a") == lines{"1 group g t a 1"}, each);
+  BOOST_TEST(all(refuse(1), 1) == lines{"2 group g t a 1"}, each);
+  BOOST_TEST(all(refuse(1), 1).empty()); // Node 2 keeps its lease.
+  BOOST_TEST(all.wait(5s).empty());
+  BOOST_TEST(all(refuse(1), 2).empty());
+  BOOST_TEST(all.publish("b").size() == 1U);
+  BOOST_TEST(all(done(2)).empty());
+  BOOST_TEST(all.join(3) == lines{"3 group g t a 1"}, each);
+}
+
+BOOST_AUTO_TEST_CASE(a_refused_message_outlives_leaders_and_processes) {
+  replicas all;
+  all.join(1);
+  all.publish("a");
+  all.publish("b");
+  all(refuse(1));
+  all(done(2));
+  all.lead(2);
+  BOOST_TEST(all.wait(0s).empty());
+  BOOST_TEST(all.wait(1s) == lines{"1 group g t a 1"}, each);
+  all(refuse(1));
+  all.start_again();
+  BOOST_TEST(all.wait(0s) == lines{"1 group g t on disk 1"}, each);
+}
+
+BOOST_AUTO_TEST_CASE(a_refused_message_waits_for_a_full_node) {
+  replicas all;
+  all.join(1);
+  all.join(2);
+  all.publish("a");
+  all(refuse(1), 1);
+  BOOST_TEST(all(give_back("a", 1), 2) == lines{"1 group g t a 1"}, each);
+  BOOST_TEST(all(refuse(1), 1).empty());
+  BOOST_TEST(all.wait(1s) == lines{"2 group g t a 1"}, each);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -25,6 +25,9 @@ command unhold(const std::string& who) { return hold(who, false); }
 
 const command online = group_online_command{"g", "t"};
 
+command refuse(std::uint64_t sequence) {
+  return group_return_command{"g", "t", make_message("-", ""), sequence, true};
+}
 command done(std::uint64_t sequence) {
   return group_done_command{"g", "t", sequence};
 }
@@ -379,6 +382,51 @@ BOOST_AUTO_TEST_CASE(failed_deliveries_are_stored_until_the_message_is_done) {
   (*second)(done(2));
   (*second)(group_failure_command{"g", "t", 2});
   BOOST_TEST((stored(*second) == counts{{1, 3}}));
+}
+
+BOOST_AUTO_TEST_CASE(a_refused_message_is_offered_ever_more_rarely) {
+  group_shard shard{true};
+  publish(shard, "1");
+  for (const auto delay : {1s, 2s, 4s, 8s, 16s, 30s, 30s}) {
+    BOOST_TEST(shard(refuse(1)).empty());
+    BOOST_TEST(shard.wait(delay - 1ms).empty());
+    BOOST_TEST(shard.wait(1ms) == lines{"group g t 1 1"}, each);
+  }
+  shard(refuse(1));
+  BOOST_TEST(publish(shard, "2").front() == "group g t 2 2");
+  BOOST_TEST(shard(done(2)).empty());
+  BOOST_TEST(shard(online) == lines{"group g t 1 1"}, each);
+}
+
+BOOST_AUTO_TEST_CASE(a_refused_message_stays_on_the_disk_without_later_ones) {
+  durable_shard shard{{.shard = 3, .tail_bytes = 0}};
+  shard(hold("a"));
+  shard.effects.live_groups.insert("g t");
+  for (const auto* x : {"1", "2", "3"}) {
+    publish(shard, x);
+    shard.snapshot();
+  }
+  shard(refuse(1));
+  shard(done(2));
+  shard(done(3));
+  shard.sweep();
+  BOOST_TEST(shard.state.stored_count() == 1U);
+  const auto again = shard.started_again();
+  again->effects.live_groups.insert("g t");
+  BOOST_TEST((*again)(online) == lines{"group g t 1 1"}, each);
+  BOOST_TEST((*again)(refuse(1)).empty());
+  BOOST_TEST((*again)(online) == lines{"group g t 1 1"}, each);
+}
+
+BOOST_AUTO_TEST_CASE(the_backlog_waits_behind_too_many_refused_messages) {
+  group_shard shard{true};
+  for (std::uint64_t i = 1; i <= group_table::most_open; ++i) {
+    publish(shard, "x");
+    shard(refuse(i));
+  }
+  BOOST_TEST(!publish(shard, "last").front().starts_with("group"));
+  BOOST_TEST(shard(online).front() == "group g t x 1");
+  BOOST_TEST(shard(done(1)).back().starts_with("group g t last"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

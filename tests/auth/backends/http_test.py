@@ -364,7 +364,7 @@ class Acl(unittest.TestCase):
                          + table("rule", permission="deny", topics=["no"]))
         service = self.enterContext(Service(lambda _: response(404)))
         with ConfiguredBroker(source(service) + table("authorization.sources", type="file"),
-                              f"authorization.file={rules}", http=True) as broker, \
+                              f"auth.acl.file={rules}", http=True) as broker, \
                 Api(broker, administrator(broker)) as api, \
                 Client(broker.port).connect("atm") as client:
             status = "/authorization/sources/http/status"

@@ -61,6 +61,44 @@ BOOST_AUTO_TEST_CASE(a_message_reaches_one_member_wherever_they_are) {
     }
 }
 
+BOOST_AUTO_TEST_CASE(what_members_cannot_take_reaches_one_on_another_node) {
+  using troupe::actors::share_strategy;
+  for (const auto strategy :
+       {share_strategy::round_robin, share_strategy::sticky,
+        share_strategy::local, share_strategy::hash_topic}) {
+    three_nodes all{{}, 0ms, [&](std::uint32_t, auto& options) {
+                      options.mqtt.shared_subscription_strategy = strategy;
+                    }};
+    std::vector<client*> small;
+    for (const std::uint32_t node : {1U, 2U, 2U}) {
+      small.push_back(&all.connect(node, {.id = std::to_string(small.size()),
+                                          .maximum_packet_size = 100}));
+      all.subscribe(*small.back(), "$share/g/t");
+    }
+    auto& publisher = all.connect(2, {.id = "p"});
+    lines large;
+    const auto publish = [&](qos level) {
+      for (int i = 0; i < 4; ++i)
+        publisher.publish("t", large.emplace_back(200 + large.size(), 'x'),
+                          {.qos = level});
+      all.advance(300ms);
+    };
+    publish(qos::at_most_once); // It is not stored, and must not circle.
+    large.clear();
+    publish(qos::at_least_once);
+    publisher.publish("t", "fits");
+    all.advance(200ms);
+    BOOST_TEST(together(small) == lines{"fits"}, each);
+
+    auto& able = all.connect(3, {.id = "able"});
+    all.subscribe(able, "$share/g/t");
+    for (const auto level :
+         {qos::at_most_once, qos::at_least_once, qos::exactly_once})
+      publish(level);
+    BOOST_TEST(together({&able}) == large, each);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(what_a_member_had_whose_node_died_reaches_another) {
   for (const bool durable : {false, true}) {
     three_nodes all;

@@ -62,4 +62,5 @@ troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPT
 also_with_long_cases(cluster_processes_devices)
 if(TROUPE_CURL)
   troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS backends)
+  troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_rights)
 endif()
