@@ -10,6 +10,7 @@
 #include "auth/lockout_name.hpp"
 #include "net/input_age.hpp"
 
+#include <algorithm>
 #include <mutex>
 #include <sys/socket.h>
 #include <utility>
@@ -42,7 +43,7 @@ shard::connect_arrival arrival_of_connect(const reactor& on, int fd,
   const auto before = on.exact_now();
   const auto age = net::input_age(fd, has_more);
   const auto after = on.exact_now();
-  return {after - age,
+  return {std::max(after, on.now()) - age,
           net::input_age_error
             + std::chrono::floor<std::chrono::milliseconds>(after - before)};
 }

@@ -124,7 +124,7 @@ void session::deliver_with_state(
       return;
     x.qos = qos::at_most_once;
   }
-  if (x.qos == qos::at_most_once && group == nullptr && extras_
+  if (x.qos == qos::at_most_once && shared == nullptr && extras_
       && extras_->resumed.is_waiting()
       && extras_->resumed.awaits(position ? position.shard
                                           : here().shard_of(message->topic())))

@@ -65,10 +65,10 @@ void proposer::convert_arrival(shard::claim_command& claim) {
     return;
   const auto& clock = access_.clock();
   arrival.error += clock.error(arrival.at);
-  // A shard's time stands still while its last entry is ahead of the clock.
-  const auto now = clock.shard_time(reactor_.exact_now());
+  // A single node's time stands still while its last entry is ahead of it.
   arrival.at = reactor_.shared().as_stored(
-    clock.shard_time(arrival.at) + (std::max(access_.time(), now) - now));
+    access_.clustered() ? clock.shard_time(arrival.at)
+                        : arrival.at + (access_.time() - reactor_.now()));
 }
 
 void proposer::prepare_claim(shard::command& x) {

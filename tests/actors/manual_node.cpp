@@ -68,6 +68,11 @@ manual_node::manual_node(const actors::node_options& options)
     x->turn(parts_->now);
     x->start_housekeeping();
   }
+  auto& first = *parts_->reactors().front();
+  for (std::size_t i = 0; i < options.actors.shards; ++i)
+    first.outboxes().to_shard(static_cast<std::uint16_t>(i),
+                              shard::version_command{options.max_version});
+  settle();
 }
 
 manual_node::~manual_node() {
