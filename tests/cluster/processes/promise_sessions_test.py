@@ -19,10 +19,10 @@ from tests.cluster.processes.promise_case import DURABLE, PromiseCase
 from tests.server.websocket import WebSocket
 from tests.support.client import Client, TlsClient
 from tests.support.cluster import Node
-from tests.support.packets import (CONNACK, DISCONNECT, PUBACK, SUBACK, Will, connect_packet,
-                                   publish_packet, subscribe_packet)
+from tests.support.packets import (CONNACK, DISCONNECT, PUBACK, PUBLISH, SUBACK, Will,
+                                   connect_packet, publish_packet, subscribe_packet)
 from tests.support.tls_files import TlsFiles
-from tests.support.waiting import eventually
+from tests.support.waiting import eventually, wait_until
 
 NEWS = [f"news/{i}" for i in range(64)]  # These reach every shard.
 MARKER = b"marker"
@@ -39,6 +39,12 @@ def read_to_markers(client: Client, topics: list[str]) -> list[tuple[str, bytes]
         else:
             messages.append((topic, payload))
     return messages
+
+
+def next_packets(clients: list[Client]) -> list[int]:
+    """Returns the type of the first unread packet of each client that has one."""
+    readable, _, _ = select.select([client.socket for client in clients], [], [], 0)
+    return [int.from_bytes(x.recv(1, socket.MSG_PEEK), "big") >> 4 for x in readable]
 
 
 def read_to_end(client: Client) -> None:
@@ -137,20 +143,18 @@ class SupersededConnection(SessionCase):
         self.wait_until_caught_up(node)
         self.check_orders(self.NAMES)
 
-    def check_pause(self, node: Node) -> None:
-        old = self.connect_all(node)
-        publish(self.publisher, NEWS[:1], b"news")  # A checkpoint is due when the node wakes.
-        with self.paused(node):
+    def test_it_deletes_no_message_of_its_successor_when_its_node_wakes(self) -> None:
+        self.wait_until_c_leads()
+        old = self.connect_all(self.c)
+        with self.paused(self.c):
             self.order_while_offline(self.NAMES)
-            publish(self.publisher, NEWS[:32], b"news")
-            time.sleep(1)
-        self.check_after_takeover(node, old)
-
-    def test_it_deletes_no_message_of_its_successor_on_a_storing_node(self) -> None:
-        self.check_pause(self.c)
-
-    def test_it_deletes_no_message_of_its_successor_on_an_edge_node(self) -> None:
-        self.check_pause(self.edge)
+            publish(self.publisher, NEWS, b"news")
+        # A second pause makes a checkpoint due before the node has read of all takeovers.
+        wait_until(lambda: PUBLISH in (kinds := next_packets(old)) or len(kinds) == len(old),
+                   interval=0.001)
+        with self.paused(self.c):
+            time.sleep(1.1)
+        self.check_after_takeover(self.c, old)
 
     def test_it_deletes_none_while_its_node_has_not_heard_of_the_takeover(self) -> None:
         self.wait_until_c_leads()
