@@ -24,12 +24,13 @@ OLD, NEW = declared_version("oldest"), declared_version("newest")
 AS_OLD = f"cluster.max_version={OLD}"
 
 
-def previous_settings() -> tuple[str, ...]:
-    """The settings that hold PREVIOUS_PROGRAM at the old version, if it knows a later one."""
+def previous_settings(version: int = OLD) -> tuple[str, ...]:
+    """The settings that hold PREVIOUS_PROGRAM at that version, if it knows a later one."""
+    held = (f"cluster.max_version={version}",)
     if PREVIOUS_PROGRAM is None:
-        return (AS_OLD,)
+        return held
     shown = subprocess.check_output([PREVIOUS_PROGRAM, "config", "show"], text=True)
-    return (AS_OLD,) if "max_version" in tomllib.loads(shown)["cluster"] else ()
+    return held if "max_version" in tomllib.loads(shown)["cluster"] else ()
 
 
 def format_of(data_dir: pathlib.Path) -> int:

@@ -194,15 +194,17 @@ class LastRelease(UpgradeCase):
                "shadow/get/accepted", "jobs/notify", "jobs/notify-next")
 
     def setUp(self) -> None:
-        self.version = newest_version_of(PREVIOUS_PROGRAM) if PREVIOUS_PROGRAM else NEW - 1
+        self.version = self.old_version()
         super().setUp()
         self.key = administrator(self.a)
         self.sent: list[tuple[str, bytes]] = []
         self.gated = [x[1:] for x in self.GATED if x[0] > self.version]
 
+    def old_version(self) -> int:
+        return newest_version_of(PREVIOUS_PROGRAM) if PREVIOUS_PROGRAM else NEW - 1
+
     def start_old(self, node: Node) -> None:
-        held = () if PREVIOUS_PROGRAM else (f"cluster.max_version={self.version}",)
-        node.start(*held, program=PREVIOUS_PROGRAM)
+        node.start(*previous_settings(self.version), program=PREVIOUS_PROGRAM)
 
     def device(self, node: Node, name: str) -> Client:
         eventually(lambda: login_code(node.port, "atm", "its password") == ACCEPTED)
@@ -309,6 +311,13 @@ class LastRelease(UpgradeCase):
         self.c.end()
         self.start_old(self.c)
         self.assertEqual(EXIT_STORAGE, self.c.process.wait(PATIENCE), self.c.log())
+
+
+class BeforeDevices(LastRelease):
+    """The upgrade also enables device management, for sessions that already use its topics."""
+
+    def old_version(self) -> int:
+        return min(7, super().old_version())
 
 
 class SingleNode(unittest.TestCase):
