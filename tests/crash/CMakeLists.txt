@@ -17,7 +17,7 @@ troupe_batch(crash_volume volume/main.cpp volume/publisher.cpp volume/roaming_cl
   volume/stream_checker.cpp volume/subscriber.cpp)
 target_link_libraries(crash_volume PRIVATE troupe::load)
 troupe_scripts(crash TIER quick LABELS crash TIMEOUT 120 SCRIPTS report_page)
-troupe_scripts(crash TIER long LABELS crash SCRIPTS volume)
+troupe_scripts(crash TIER long LABELS crash SCRIPTS abort volume)
 
 if(NOT TROUPE_RAFT)
   return()

@@ -3,7 +3,8 @@
 import dataclasses
 from collections.abc import Awaitable, Callable, Iterable
 
-from tests.crash import disk_troubles, operator_troubles, placement_troubles, rollbacks, troubles
+from tests.crash import (disk_troubles, operator_troubles, overlapping_troubles, placement_troubles,
+                         rollbacks, troubles)
 from tests.crash.cluster_nodes import Shape
 from tests.crash.scene import Scene
 
@@ -40,6 +41,9 @@ FAULT_KINDS = {x.name: x for x in (
     FaultKind(troubles.restart, "Graceful restart", 2),
     FaultKind(troubles.short_pause, "Short pause", 12),
     FaultKind(troubles.pause, "Pause beyond timeout", 1),
+    FaultKind(troubles.starved, "Starved node", 2),
+    FaultKind(overlapping_troubles.pause_at_restart, "Pause during restart", 2),
+    FaultKind(overlapping_troubles.overlap, "Overlapping faults", 4),
     FaultKind(troubles.short_cut, "Short partition", 10),
     FaultKind(troubles.cut, "Partition beyond timeout", 1),
     FaultKind(troubles.deaf, "Inbound partition", 2),

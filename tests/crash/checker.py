@@ -8,8 +8,8 @@ as a check that had nothing to look at finds nothing.
 import collections
 from collections.abc import Iterable, Iterator
 
-from tests.crash.history import (FOREVER, LATE, Delivery, History, Member, Publication,
-                                 RetainedRead, Subscription, Topic, WillSet, at, matches)
+from tests.crash.history import (FOREVER, LATE, Delivery, History, LongWait, Member, Publication,
+                                 Rejection, RetainedRead, Subscription, Topic, WillSet, at, matches)
 
 # A QoS 2 message of a shared group is given to one member only, crash or not.
 SHARED_QOS2_ONCE = True
@@ -19,21 +19,29 @@ WILLS_ONCE = True
 # Seconds within which a server ends a connection that was taken over.
 TAKEOVER = 2.0
 
-# These faults break a node's links one at a time, so that it may go on leading
-# a shard while the node at the other end of a link cannot reach it.
-SINGLE_LINK_FAULTS = ("certificate", "corrupt", "link reset")
+# Seconds that a takeover waits for the node of a connection with a Will.
+OWNER_TIMEOUT = 3.0
+# With this fault, a node looks to its peers exactly like one whose process has ended.
+REFUSES_PEERS = "link reset"
+# Seconds within which a cluster without a fault commits a command.
+COMMIT = 1.0
+# A fault ends when one probe is served. Other shards may need so many seconds more.
+AFTERMATH = 2.0
 
 # What a run with one address is to have of everything; with several, also:
 KINDS = ("publishes of QoS 1", "publishes of QoS 2", "deliveries of QoS 1",
          "deliveries of QoS 2", "deliveries to live clients", "group messages",
          "retained reads", "wills that were due", "wills that were not",
-         "Session Present", "takeovers")
+         "Session Present", "takeovers", "deliveries of QoS 0", "requests")
 KINDS_ELSEWHERE = (
     "takeovers from another address", "reconnects to another address",
     "sessions found again at another address",
     "retained reads at another address than the publisher's")
 
 LOST, DOUBLED, OUT_OF_ORDER = "lost", "doubled at QoS 2", "out of order"
+# A message that has not arrived is overdue as long as nothing shows that it never will.
+OVERDUE = "overdue"
+TURNED_AWAY = "turned away"
 
 GroupDeliveries = dict[int, list[tuple[str, Delivery]]]
 
@@ -45,7 +53,7 @@ def owed(history: History) -> Iterator[
         if not member.durable:
             continue
         for x in member.subscriptions:
-            if x.ended != FOREVER or x.share:
+            if x.ended != FOREVER or x.share or x.qos == 0:
                 continue
             for topic in history.topics.values():
                 if matches(x.filter, topic.name):
@@ -103,8 +111,9 @@ def longest_wait(history: History) -> tuple[float, Topic, Publication] | None:
     for topic in history.topics.values():
         member = history.members.get(topic.publisher)
         for p in topic.publications:
-            if p.refused or p.accepted == FOREVER and not (member and member.durable):
-                continue  # it was answered, or went with its session
+            if topic.qos == 0 or p.refused \
+                    or p.accepted == FOREVER and not (member and member.durable):
+                continue  # it needs no answer, was answered, or went with its session
             took = min(p.accepted, now) - p.sent
             if found is None or took > found[0]:
                 found = took, topic, p
@@ -148,6 +157,13 @@ class Checker:
             self.check_retained(read)
         for will in history.wills.values():
             self.check_will(will)
+        for wait in history.long_waits:
+            self.check_wait(wait)
+        for rejection in history.rejections:
+            self.check_rejection(rejection)
+        if history.undrained:
+            history.violated("undrained", f"{history.undrained}; {history.wrong[OVERDUE]} "
+                             "deliveries are overdue, and may be late or lost")
         for kind in kinds:
             if not self.judged[kind]:
                 history.violated("nothing judged", f"there were no {kind}")
@@ -162,6 +178,10 @@ class Checker:
         for name, _ in seen:
             self.judged[f"publishes of QoS {history.topics[name].qos}"] += 1
         for member, topic, p, x in missing(history):
+            if history.undrained and not any(d.number > p.number and not d.retain
+                                             for d in member.deliveries[topic.name]):
+                history.wrong[OVERDUE] += 1
+                continue
             near = [f"{d.number} at {d}" for d in member.deliveries[topic.name]
                     if abs(d.number - p.number) <= 2]
             history.wrong[LOST] += 1
@@ -179,7 +199,7 @@ class Checker:
             if member.durable:
                 continue
             for x in member.subscriptions:
-                if x.share:
+                if x.share or x.qos == 0:
                     continue
                 until = min(x.ended, self.history.now())
                 for topic in self.history.topics.values():
@@ -205,7 +225,7 @@ class Checker:
             # nothing else, not even at the node that acknowledged the message.
             if p.number > newest and history.due(p.accepted) >= until:
                 continue
-            history.wrong[LOST] += 1
+            history.wrong[OVERDUE if p.number > newest else LOST] += 1
             history.violated(
                 "I6", f"{member.name}: {topic.name} number {p.number} never "
                 f"came: {p}; {x.filter} granted {x.granted:.3f}"
@@ -217,7 +237,7 @@ class Checker:
         history = self.history
         seen: dict[int, list[Delivery]] = {}
         for d in all_of:
-            if d.retain or d.qos == 0:
+            if d.retain:
                 continue
             self.judged[f"deliveries of QoS {d.qos}"] += 1
             before = seen.setdefault(d.number, [])
@@ -231,6 +251,8 @@ class Checker:
                     history.wrong[DOUBLED] += 1
                     history.violated("I2", text
                                      + history.describe_lives(member))
+                elif d.qos == 0 and (topic.qos != 1 or len(before) > p.resent):
+                    history.violated("I2", text + history.describe_lives(member))
                 elif first.connection == d.connection \
                         and not any(x.dup for x in [*before, d]) \
                         and (topic.qos == 2 or len(before) > p.resent):
@@ -292,6 +314,9 @@ class Checker:
         """[I9]"""
         history = self.history
         for share, topic, p in missing_of_groups(history):
+            if history.undrained:
+                history.wrong[OVERDUE] += 1
+                continue
             history.wrong[LOST] += 1
             history.violated("I9", f"group {share}: {topic.name} number "
                              f"{p.number} of {topic.publisher}, QoS "
@@ -336,6 +361,39 @@ class Checker:
                 + self.history.describe_faults(
                     topic.publications[least - 1].sent, x.asked))
 
+    def check_wait(self, x: LongWait) -> None:
+        """[I12] A fault of the client's node stops the clock, and cancels no request."""
+        history = self.history
+        if history.healthy_time(x.address, x.began, x.ended) >= history.patience:
+            history.violated(
+                "I12", f"{x.client}{at(x.address)}: the {x.request} of {x.began:.3f} had no "
+                f"answer until {x.ended:.3f}, and the connection was open; "
+                + history.describe_faults(x.began, x.ended))
+
+    def check_rejection(self, x: Rejection) -> None:
+        """Only a node with a fault may refuse or disconnect a client. After a mild fault, it
+        may disconnect only transient QoS 1 and 2 subscribers, which may have missed a message."""
+        history, member = self.history, self.history.members[x.client]
+        must_stay = x.was_connected and (
+            member.durable or not member.asked
+            or {s.qos for s in member.subscriptions} == {0})
+        if any(f.meets(x.address, x.time - AFTERMATH, x.time) and not (f.is_mild and must_stay)
+               for f in history.faults):
+            history.counts["turned away by a node with a fault"] += 1
+            return
+        history.wrong[TURNED_AWAY] += 1
+        history.violated("disconnected" if x.was_connected else "refused",
+                         f"{x.client}{at(x.address)}: {x.how} at {x.time:.3f}; "
+                         + history.describe_faults(x.time - history.patience, x.time))
+
+    def may_have_lost_disconnect(self, x: WillSet) -> bool:
+        """The exception that I7 states: the client's own node failed before the commit."""
+        committed = min(x.came[0], self.history.due(x.ended, COMMIT))
+        return any(f.meets(x.address, x.goodbye, committed)
+                   and (not f.is_mild or f.what == REFUSES_PEERS
+                        or min(x.came[0], f.ended + AFTERMATH) >= x.goodbye + OWNER_TIMEOUT)
+                   for f in self.history.faults)
+
     def check_will(self, x: WillSet) -> None:
         """[I7]"""
         history = self.history
@@ -355,14 +413,7 @@ class Checker:
             return
         if x.goodbye != FOREVER:
             self.judged["wills that were not"] += 1
-            # A broker that is killed at once may not have noted it.
-            # Nor does a takeover wait for a node that the leader cannot reach.
-            is_taken_over = x.back < x.ended + 1
-            if x.came and not any(
-                    f.meets(x.address, x.goodbye, x.ended + 1)
-                    or (is_taken_over and f.what in SINGLE_LINK_FAULTS
-                        and f.began < x.ended + 1 and f.ended > x.goodbye)
-                    for f in faults):
+            if x.came and not self.may_have_lost_disconnect(x):
                 violated("after DISCONNECT 0x00")
             return
         if x.ended == FOREVER:
@@ -382,5 +433,5 @@ class Checker:
                 by = max(by, f.ended + x.delay + LATE)
         if x.came:
             self.judged["wills that were due"] += 1
-        elif by < history.now() and (x.delay == 0 or x.back > by):
+        elif not history.undrained and by < history.now() and (x.delay == 0 or x.back > by):
             violated("never published")

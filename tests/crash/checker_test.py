@@ -14,7 +14,7 @@ from tests.crash.checker import Checker, describe_wait
 from tests.crash.history import LATE, History, WillSet, matches, payload_of
 from tests.crash.roles import Subscriber, Wills
 from tests.crash.world import World
-from tests.support.packets import PUBACK, PUBLISH, PUBREC, PUBREL, Message, packet, string
+from tests.support.packets import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, Message, packet, string
 from tests.support.session_client import Client, Observer
 
 
@@ -257,14 +257,18 @@ class HistoryTest(unittest.TestCase):
         self.will(goodbye=True).will_came("w", 1)
         self.assertEqual({"I7": 1}, self.found())
 
-    def test_only_a_takeover_across_a_broken_link_excuses_it(self) -> None:
-        for fault, back, wanted in (("certificate", 0.1, {}), ("certificate", 5, {"I7": 1}),
-                                    ("hung fsync", 0.1, {"I7": 1})):
-            with self.subTest(fault=fault, back=back):
-                self.setUp()
-                self.history.fault(fault, ["another node"])
-                self.will(goodbye=True, back=back).will_came("w", 1)
-                self.assertEqual(wanted, self.found())
+    def test_no_fault_of_another_node_excuses_it(self) -> None:
+        self.history.fault("link reset", ["b"])
+        self.will(goodbye=True, back=0.1).will_came("w", 1)
+        self.assertEqual({"I7": 1}, self.found())
+
+    def test_a_pause_of_its_node_excuses_it_only_beyond_the_timeout(self) -> None:
+        for seconds, wanted in ((1, {"I7": 1}), (checker.OWNER_TIMEOUT, {})):
+            self.history = h = Recorded()
+            h.fault("stop", ["a"], mild=True)
+            self.will(goodbye=True, back=0.1).time += seconds
+            h.will_came("w", 1)
+            self.assertEqual(wanted, self.found())
 
     def test_a_will_of_a_client_that_was_back_is_found(self) -> None:
         self.will(delay=2, back=0.1).will_came("w", 1)
@@ -367,6 +371,69 @@ class HistoryTest(unittest.TestCase):
         self.found()
         self.assertEqual({"lost": 1, "doubled at QoS 2": 1, "out of order": 1},
                          dict(h.wrong))
+
+    def test_an_undrained_run_fails_and_calls_only_gaps_lost(self) -> None:
+        for delivered, wanted, wrong in (((1,), {"undrained": 1}, (0, 5)),
+                                         ((2,), {"undrained": 1, "I1": 1}, (1, 4))):
+            self.history = h = Recorded()
+            h.subscriber("s", "t/1", 1)
+            h.subscriber("member", "t/1", 1, share="g")
+            h.publish("t/1", 3)
+            h.deliver("s", "t/1", *delivered)
+            self.will().time += 10
+            h.undrained = "a node does not start"
+            self.assertEqual(wanted, self.found())
+            self.assertEqual(wrong, (h.wrong[checker.LOST], h.wrong[checker.OVERDUE]))
+
+    def test_qos_0_may_be_lost_but_not_repeated_or_reordered(self) -> None:
+        for qos in (0, 1, 2):
+            for after_resume, wanted in ((4, {}), (2, {"I2": 1}), (1, {"I3": 1})):
+                self.history = h = Recorded()
+                h.topic("tick", "p", qos)
+                h.subscriber("s", "tick", 0)
+                h.publish("tick", 5, accepted=qos > 0)
+                h.deliver("s", "tick", 2, qos=0)
+                h.move("s", "b")
+                h.deliver("s", "tick", after_resume, qos=0)
+                self.assertEqual(wanted, self.found("deliveries of QoS 0"))
+
+    def test_only_faults_of_its_own_node_stop_the_clock_of_a_request(self) -> None:
+        for address, afterwards, wanted in (("a", 29, {}), ("a", 31, {"I12": 1}),
+                                            ("b", 0, {"I12": 1})):
+            self.history = h = Recorded()
+            h.connect("s")
+            h.fault("stop", [address])
+            h.fault("cut", [address])  # The time of overlapping faults counts once.
+            h.time += 40
+            h.healed([address])
+            h.time += afterwards
+            h.waited("s", "SUBSCRIBE", 40 + afterwards)
+            self.assertEqual(wanted, self.found("requests"))
+
+    def test_a_healthy_node_neither_disconnects_nor_refuses(self) -> None:
+        both = {"disconnected": 1, "refused": 1}
+        for address, afterwards, wanted in (("a", 0, {}), ("a", 3, both), ("b", 0, both)):
+            self.history = h = Recorded()
+            h.connect("s")
+            h.fault("cut", [address])
+            h.healed([address])
+            h.time += afterwards
+            h.rejected("s", "DISCONNECT 0x89")
+            h.closed("s", "lost")
+            h.rejected("s", "CONNACK 0x88")
+            self.assertEqual(wanted, self.found())
+
+    def test_a_mild_fault_ends_only_transient_subscribers_above_qos_0(self) -> None:
+        h = self.history
+        h.subscriber("transient", "t/1", 1, durable=False)
+        h.subscriber("qos0", "t/1", 0, durable=False)
+        h.subscriber("durable", "t/1", 1)
+        h.connect("idle", durable=False)
+        h.fault("stop", ["a"], mild=True)
+        for name in h.members:
+            h.rejected(name, "DISCONNECT 0x89")
+        self.assertEqual({"disconnected": 3}, self.found())
+        self.assertNotIn("transient", h.report())
 
     # ---- several addresses --------------------------------------------------
 
@@ -585,6 +652,21 @@ class ClientTest(unittest.TestCase):
         self.ack(PUBREC, 2)
         self.assertEqual(["protocol"] * 2, self.notes.violations)
 
+    def test_each_request_stays_open_until_its_own_answer(self) -> None:
+        for qos in (1, 2, 1, 0):
+            self.client.publish("t", b"x", qos)
+        self.ack(PUBREC, 2)
+        self.ack(PUBACK, 3)
+        self.publish(7)
+        self.assertEqual({(PUBACK, 1), (PUBCOMP, 2), (PUBREL, 7)}, set(self.client.asked))
+
+    def test_mqtt_3_1_1_has_no_properties_and_reason_codes(self) -> None:
+        self.client.version = 4
+        self.client.publish("t", b"x", 0)
+        self.client.read(b"\x34\6\0\1t\0\7y" + b"\x62\2\0\7" * 2)
+        self.assertEqual([b"y"], self.notes.messages)
+        self.assertEqual(b"\x30\4\0\1tx\x50\2\0\7" + b"\x70\2\0\7" * 2, self.wire.take())
+
     def test_what_is_unfinished_is_sent_again_in_its_order(self) -> None:
         for qos in (1, 2, 1, 2):
             self.client.publish("t", b"x", qos)
@@ -700,43 +782,40 @@ class RoleTest(unittest.IsolatedAsyncioTestCase):
         for known, wanted in ((True, []), (False, ["refused"])):
             world = self.world(a=await self.serve(Unavailable()))
             if known:
-                world.silent(("a",))
+                world.history.fault("cut", ["a"])
             role = Subscriber(world, "s", [])
             role.address, role.wanders = world.addresses[0], 0
             self.assertFalse(await role.come(clean_start=True))
-            self.assertEqual(wanted, list(world.history.violations))
+            self.assertEqual(wanted, list(Checker(world.history).check()))
 
     async def test_who_gets_no_answer_goes_elsewhere(self) -> None:
         port = await self.serve(Silent())
-        for known, wanted in ((True, []), (False, ["live"])):
+        for known, wanted in ((True, []), (False, ["I12"])):
             world = self.world(a=port, b=await self.serve(Server()))
-            world.patience = 0.1
             if known:  # the test itself is why
-                world.silent(("a",))
+                world.history.fault("stop", ["a"])
             role = Subscriber(world, "s", [])
             role.wanders = 0
+            role.timeout = world.history.patience = 0.3
             self.assertFalse(await role.come(clean_start=True))
-            world.patience = 30.0
+            self.assertEqual(wanted, list(Checker(world.history).check()))
+            role.timeout = 30.0
             self.assertTrue(await role.come())
             self.assertEqual("b", role.address.name)
             await role.leave(politely=False)
-            self.assertEqual(wanted, list(world.history.violations))
 
-    async def test_a_connect_that_was_given_up_may_take_over_late(
-            self) -> None:
+    async def test_a_connection_that_the_server_ends_is_noticed(self) -> None:
         server = Server()
-        world = self.world(a=await self.serve(server))
-        for count, wanted in ((1, []), (0, ["protocol"])):
-            role = Subscriber(world, f"s{count}", [])
-            role.address, role.wanders = world.addresses[0], 0
+        port = await self.serve(server)
+        for last_packet, wanted in ((b"", "disconnected"), (b"\xe0\1\x89", "disconnected"),
+                                    (b"\xe0\1\x8e", "protocol")):
+            world = self.world(a=port, b=port)
+            role = Subscriber(world, "s", [])
             await role.come(clean_start=True)
-            role.given_up = [True] * count
-            server.writers[-1].write(b"\xe0\1\x8e")
+            server.writers[-1].write(last_packet)
             server.writers[-1].close()
             await role.client.ended
-            self.assertEqual(wanted, list(world.history.violations))
-            # That CONNECT may have ended the session.
-            self.assertEqual(not wanted, role.client.unsure)
+            self.assertEqual([wanted], list(Checker(world.history).check()))
 
     async def test_clients_of_each_role_begin_at_every_address(self) -> None:
         world = self.world()

@@ -24,16 +24,15 @@ from tests.crash.catalog import FAULT_KINDS, settings_for
 from tests.crash.cluster_nodes import ProxiedCluster, Shape, in_memory
 from tests.crash.history import History
 from tests.crash.load import Faults, Ordeal, Workload, killing, run, tell
-from tests.crash.scene import NotInjected, Scene
+from tests.crash.scene import NotInjected, Scene, repairing
 
-# Clients go elsewhere when they have waited so long, and it is a failure if the
-# test has not troubled their node. Tests beside this one take their time, too.
+# Seconds within which a node without a fault answers. Tests beside this one take their time, too.
 PATIENCE = 10.0
 WORKLOAD = Workload(subscribers=60)  # three brokers and their links need time as well
-# These run with the default timeouts. The fault report has the other kinds.
+# The fault report has the other kinds.
 CHAOS = ["kill", "pause", "minute_away", "cut", "short_cut", "deaf", "mute", "torn_pair",
          "half_open", "slow", "stalls", "resets", "empty_disk", "old_disk", "damaged_disk",
-         "clocks"]
+         "clocks", "short_pause", "starved", "pause_at_restart", "overlap"]
 
 
 def troubling(cluster: ProxiedCluster, kills: int,
@@ -65,7 +64,7 @@ async def play_in(cluster: ProxiedCluster, history: History,
     try:
         ordeal = troubling(cluster, args.kills, args.trouble) if args.trouble else kills_alone
         await run(history, cluster.members, ordeal, PATIENCE,
-                  judges=args.kills >= 10, workload=WORKLOAD)
+                  judges=args.kills >= 10, workload=WORKLOAD, repair=repairing(cluster))
     finally:
         cluster.close()
 

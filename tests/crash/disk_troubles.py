@@ -86,6 +86,7 @@ async def empty_disk(scene: Scene) -> None:
 
 async def until_it_serves_or_exits(scene: Scene, member: Member) -> None:
     """A node may refuse its disk and exit. It then gets an empty one."""
+    began = scene.history.now()
     try:
         await scene.until_ready()
         await scene.sleep(1)
@@ -93,7 +94,8 @@ async def until_it_serves_or_exits(scene: Scene, member: Member) -> None:
         if member.child is None or member.child.poll() is None:
             raise
         scene.history.counts["disks refused"] += 1
-        scene.world.gone(member.addresses)
+        scene.faults.begins(member, processes.Fault(member.name, processes.KILL, 0, 0))
+        scene.history.faults[-1].began = began  # Its clients have noticed the exit already.
         member.end()
         scene.erase(member)
         member.start()

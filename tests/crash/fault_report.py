@@ -30,9 +30,8 @@ from tests.support.broker import PROGRAM
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 MANUAL_PAGE = "docs/reference/fault-report.md"
-# Short timeouts make short faults count, and large windows fill the log entries.
-SETTINGS = ["cluster.election_timeout=400ms", "cluster.node_timeout=3200ms",
-            "mqtt.max_inflight=250", "mqtt.max_awaiting_rel=250"]
+# Large windows fill the log entries. All timeouts have their defaults.
+SETTINGS = ["mqtt.max_inflight=250", "mqtt.max_awaiting_rel=250"]
 CLUSTERS = "3,5,5+2"
 SEEDS_PER_CLUSTER = 1_000
 ROUND_MIN = 45.0  # seconds; with less time left, no further round begins

@@ -21,10 +21,7 @@ class FaultReportTest(unittest.TestCase):
             capture_output=True, text=True, check=False)
 
     def test_a_round_counts_its_faults_and_messages(self) -> None:
-        # Other tests share the machine, so the nodes get their default timeouts.
-        done = self.report("--kind", "restore", "--kind", "recovery", "--kind", "drain",
-                           "--set", "cluster.election_timeout=1s",
-                           "--set", "cluster.node_timeout=10s")
+        done = self.report("--kind", "restore", "--kind", "recovery", "--kind", "drain")
         self.assertEqual(0, done.returncode, (self.out / "round-7/log.txt").read_text())
         result = RoundResult.load(self.out / "round-7/result.json")
         self.assertEqual({"restore": 1, "recovery": 1, "drain": 2}, result.injected)

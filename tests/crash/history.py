@@ -170,12 +170,34 @@ class RetainedRead:
 
 
 @dataclasses.dataclass(slots=True)
+class LongWait:
+    """A request that stayed without an answer on an open connection for this period."""
+    client: str
+    address: str
+    request: str
+    began: float
+    ended: float
+
+
+@dataclasses.dataclass(slots=True)
+class Rejection:
+    """A node refused a client that did nothing wrong, or closed its connection."""
+    client: str
+    address: str
+    time: float
+    how: str
+    was_connected: bool
+
+
+@dataclasses.dataclass(slots=True)
 class Fault:
     """What the test did to the broker behind some addresses; none: to all."""
     what: str
     addresses: frozenset[str]
     began: float
     ended: float = FOREVER
+    # It ends no process and costs no node its lease, so the nodes keep their clients.
+    is_mild: bool = False
 
     def meets(self, address: str, since: float, until: float) -> bool:
         return (self.began < until and self.ended > since
@@ -194,6 +216,11 @@ class History:
         self.faults: list[Fault] = []
         self.wills: dict[tuple[str, int], WillSet] = {}  # client, connection
         self.retained_reads: list[RetainedRead] = []
+        self.patience = 30.0  # seconds within which a node without a fault answers
+        self.long_waits: list[LongWait] = []
+        self.rejections: list[Rejection] = []
+        # Why messages may still have been on their way at the end; empty if none can be.
+        self.undrained = ""
         self.violations: dict[str, list[str]] = collections.defaultdict(list)
         self.counts: collections.Counter[str] = collections.Counter()
         # Operations that a check has looked at, by kind.
@@ -208,16 +235,16 @@ class History:
 
     # ---- what the test does -------------------------------------------------
 
-    def fault(self, what: str, addresses: Iterable[str] = ()) -> None:
+    def fault(self, what: str, addresses: Iterable[str] = (), mild: bool = False) -> None:
         """It begins; what was killed is down, what was stopped is silent."""
-        self.faults.append(Fault(what, frozenset(addresses), self.now()))
+        self.faults.append(Fault(what, frozenset(addresses), self.now(), is_mild=mild))
         self.life += what == "kill"
 
-    def healed(self, addresses: Iterable[str] = ()) -> None:
-        """These addresses serve again."""
+    def healed(self, addresses: Iterable[str] = (), what: str = "") -> None:
+        """The faults of these addresses are over: all of them, or those of one kind."""
         which = frozenset(addresses)
         for x in self.faults:
-            if x.addresses == which and x.ended == FOREVER:
+            if x.addresses == which and x.ended == FOREVER and what in ("", x.what):
                 x.ended = self.now()
 
     def roll_back(self, kept: Callable[[Topic, Publication], bool],
@@ -244,6 +271,15 @@ class History:
             if x.ended > since and x.began < by:
                 by = max(by, x.ended + late)
         return by
+
+    def healthy_time(self, address: str, since: float, until: float) -> float:
+        """The seconds of that period in which the address had no fault."""
+        seconds = 0.0
+        for x in self.faults:
+            if x.meets(address, since, until):
+                seconds += max(0.0, x.began - since)
+                since = x.ended
+        return seconds + max(0.0, until - since)
 
     # ---- what clients see ---------------------------------------------------
 
@@ -328,6 +364,20 @@ class History:
     def answered(self, name: str, connection: int) -> None:
         """The server still serves one that a later one has taken over."""
         self.members[name].lives[connection - 1].answered = self.now()
+
+    def waited(self, name: str, request: str, seconds: float) -> None:
+        """A request was answered, or its connection has ended."""
+        self.judged["requests"] += 1
+        if seconds >= self.patience:
+            now = self.now()
+            self.long_waits.append(
+                LongWait(name, self.address_of(name), request, now - seconds, now))
+
+    def rejected(self, name: str, how: str) -> None:
+        """Is called before `closed`."""
+        x = self.members[name]
+        self.rejections.append(Rejection(name, x.address, self.now(), how,
+                                         bool(x.lives) and x.lives[-1].ended == FOREVER))
 
     def end_session(self, member: Member) -> None:
         for x in member.subscriptions:

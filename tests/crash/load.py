@@ -8,8 +8,8 @@ import signal
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from typing import Any
 
-from tests.crash.checker import (DOUBLED, KINDS, KINDS_ELSEWHERE, LOST, OUT_OF_ORDER, Checker,
-                                 describe_wait, missing, missing_of_groups)
+from tests.crash.checker import (DOUBLED, KINDS, KINDS_ELSEWHERE, LOST, OUT_OF_ORDER, OVERDUE,
+                                 Checker, describe_wait, missing, missing_of_groups)
 from tests.crash.history import FOREVER, History, matches
 from tests.crash.node import Node
 from tests.crash.roles import Browser, Filter, Publisher, Reader, Role, Subscriber, Watcher, Wills
@@ -19,6 +19,7 @@ from tests.support import processes
 
 QUIET = 1.5  # seconds without a message at the end
 STUCK = 10.0  # seconds without a message while some are missing
+DRAIN_MAX = 120.0  # seconds
 
 DROPS = ("queue_full", "qos0_msg", "expired", "too_large", "no_local",
          "session_ended", "refused", "share_member_gone", "not_allowed")
@@ -35,6 +36,7 @@ class Workload:
     group_members: int = 6  # in each of four groups
     wills: int = 12
     readers: int = 3
+    qos0_subscribers: int = 4
     steady_streams: int = 3  # see steady.py
     steady_interval: float = 0.2
     steady_homes: tuple[str, ...] = ()  # the addresses of their clients; by default, all
@@ -62,7 +64,7 @@ class Faults(processes.Observer):
             self.world.gone(process.addresses)
         else:
             self.world.silent(process.addresses)
-        self.history.fault(fault.what, process.addresses)
+        self.history.fault(fault.what, process.addresses, mild=fault.what == processes.STOP)
         self.history.counts["killed while starting"] += fault.starting
 
     def ended(self, process: processes.Process,
@@ -74,8 +76,18 @@ class Faults(processes.Observer):
 
     def ready(self, process: processes.Process) -> None:
         assert isinstance(process, Node)
-        self.history.healed(process.addresses)
+        self.history.healed(process.addresses, processes.KILL)
         self.world.opened(process.ports())
+
+    async def restart_all(self, nodes: Sequence[Node]) -> None:
+        """Starts new processes, whatever state a failure has left the old ones in."""
+        for node in nodes:
+            self.begins(node, processes.Fault(node.name, processes.KILL, 0, 0))
+            node.end(signal.SIGKILL)
+        await processes.carry_out((), nodes, self)
+        for node in nodes:
+            self.world.silent(node.addresses, False)
+            self.history.healed(node.addresses)
 
 
 Ordeal = Callable[[Faults], Awaitable[None]]
@@ -92,6 +104,19 @@ def make_thing_clients(world: World, interval: float) -> list[Role]:
             Subscriber(world, "things-fickle", exact, fickle=True),
             Subscriber(world, "things-transient", exact, durable=False, away=(0, 0.3)),
             Subscriber(world, "things-wildcard", [("$aws/things/+/shadow/#", 1, "")])]
+
+
+def make_qos0_clients(world: World, subscribers: int, interval: float) -> list[Role]:
+    """A dense stream, whose subscribers return at once. Half of them subscribe at QoS 0."""
+    topics = [(f"ticks/{i}", 2 if i == 0 else 0, False) for i in range(8)]
+    return [Publisher(world, "ticker", True, topics, window=30, interval=interval / 8),
+            *(Subscriber(world, f"ticks{i}", [("ticks/#", i % 2, "")], durable=i % 4 != 2,
+                         away=(0, 0.01), version=version_of(i)) for i in range(subscribers))]
+
+
+def version_of(number: int) -> int:
+    """Every third client speaks MQTT 3.1.1, unless its role needs MQTT 5."""
+    return 4 if number % 3 == 1 else 5
 
 
 def make_clients(world: World, workload: Workload) -> list[Role]:
@@ -113,7 +138,7 @@ def make_clients(world: World, workload: Workload) -> list[Role]:
         topics.append((f"live/{p}", 1 + p % 2, False))
         clients.append(Publisher(world, name, durable, topics,
                                  window=pick.choice((4, 10, 30)),
-                                 interval=workload.publish_interval))
+                                 interval=workload.publish_interval, version=version_of(p)))
     for s in range(workload.subscribers):
         kind, qos = s % 10, 1 + s % 2
         filters: list[Filter]
@@ -129,6 +154,8 @@ def make_clients(world: World, workload: Workload) -> list[Role]:
             more = {"ack_delay": pick.choice((0.02, 0.3))}
         if s % 5 == 0:
             more["receive_maximum"] = pick.choice((3, 10))
+        elif s % 4 != 0:
+            more["version"] = version_of(s)
         clients.append(Subscriber(world, f"subscriber{s}", filters,
                                   fickle=s % 4 == 0, **more))
     for b in range(workload.browsers):
@@ -139,18 +166,20 @@ def make_clients(world: World, workload: Workload) -> list[Role]:
         filters = [(f"live/{pick.randrange(workload.publishers)}", 1 + t % 2, ""),
                    (f"crash/{t % 5}/+/{t % 2}", 1 + t % 2, "")]
         clients.append(Subscriber(world, f"transient{t}", filters,
-                                  durable=False, away=(0, 0.3)))
+                                  durable=False, away=(0, 0.3), version=version_of(t)))
     for g in range(4):  # QoS 1: 0 and 2, QoS 2: 1 and 3
         for m in range(workload.group_members):
             durable = g % 2 == 1 or 2 * m < workload.group_members
             clients.append(Subscriber(
                 world, f"member{g}-{m}", [(f"jobs/{g}/+", 1 + g % 2, "crew")],
-                durable=durable, away=(0, 2),
+                durable=durable, away=(0, 2), version=version_of(g + m),
                 ack_delay=pick.choice((0, 0, 0.1))))
     for w in range(workload.wills):
-        clients.append(Wills(world, f"will{w}", w % 3 != 2, w % 2))
+        clients.append(Wills(world, f"will{w}", w % 3 != 2, w % 2, 4 if w % 4 == 2 else 5))
     for r in range(workload.readers):
         clients.append(Reader(world, f"reader{r}", "state/#", retained))
+    if workload.qos0_subscribers:
+        clients += make_qos0_clients(world, workload.qos0_subscribers, workload.publish_interval)
     if workload.thing_topics:
         clients += make_thing_clients(world, workload.publish_interval)
     clients += make_streams(world, workload.steady_streams, workload.steady_homes,
@@ -174,40 +203,43 @@ async def wait_for_live_clients(history: History, nodes: Sequence[Node]) -> None
     while history.now() < until and not any(
             x.granted < p.sent and p.accepted < FOREVER
             for member in history.members.values() if not member.durable
-            for x in member.subscriptions if x.ended == FOREVER and not x.share
+            for x in member.subscriptions if x.ended == FOREVER and x.qos and not x.share
             for topic in history.topics.values() if matches(x.filter, topic.name)
             for p in topic.publications):
         await processes.sleep(nodes, 0.5)
 
 
+def unsettled(everybody: list[Role]) -> list[str]:
+    """The durable clients that still wait for a connection or an acknowledgement."""
+    return [x.name for x in everybody if x.durable and (
+        x.client.under_way or isinstance(x, (Subscriber, Watcher)) and not x.client.connected)]
+
+
 async def drain(world: World, nodes: Sequence[Node],
                 everybody: list[Role]) -> None:
-    """Until all that is owed has come, or nothing comes any more."""
+    """Waits until all that is owed has come, or all clients are served and get nothing more.
+
+    Raises Failed if neither happens.
+    """
     history = world.history
     world.draining = True
     began = last_change = history.now()
-    last_received = -1
+    last_state = None
     while True:
         await processes.sleep(nodes, 0.25)
-        now = history.now()
-        if history.counts["received"] != last_received:
-            last_received = history.counts["received"]
-            last_change = now
-        publishing = any(isinstance(x, Publisher) and x.client.under_way
-                         and x.durable for x in everybody)
-        away = any(x.durable and not x.client.connected for x in everybody
-                   if isinstance(x, (Subscriber, Watcher)))
+        now, waiting = history.now(), unsettled(everybody)
+        if (state := (history.counts["received"], waiting)) != last_state:
+            last_state, last_change = state, now
+        is_stuck = now > last_change + STUCK + world.patience
+        if now > began + DRAIN_MAX or is_stuck and waiting:
+            raise processes.Failed(f"the drain is not complete after {now - began:.0f} s; "
+                                   f"clients that wait: {', '.join(waiting) or 'none'}")
         # What was a will's to come has come by then.
-        if now < began + 5 or now < last_change + QUIET:
+        if now < began + 5 or now < last_change + QUIET or waiting:
             continue
-        waits = (publishing or away or any(True for _ in missing(history))
-                 or any(True for _ in missing_of_groups(history)))
-        if not waits or now > last_change + STUCK:
+        if is_stuck or not (any(missing(history)) or any(missing_of_groups(history))):
             break
-    for x in everybody:
-        if isinstance(x, Publisher) and x.durable and x.client.under_way:
-            history.violated("live", f"{x.name}: {x.client.under_way} of its "
-                             "publications are not answered at the end")
+    history.undrained = ""
     topics = next(x.topics for x in everybody if isinstance(x, Reader))
     served = {x for node in nodes for x in node.addresses}
     for address in (x for x in world.addresses if x.name in served):
@@ -279,12 +311,13 @@ async def end_all(tasks: Collection[asyncio.Future[Any]]) -> None:
 
 async def run(history: History, nodes: Sequence[Node], ordeal: Ordeal,
               patience: float = 30.0, judges: bool = True,
-              workload: Workload = Workload()) -> None:
+              workload: Workload = Workload(), repair: Ordeal | None = None) -> None:
     """All that one set of clients sees of nodes that are one broker.
 
     @param ordeal    what befalls them meanwhile; it starts them
     @param patience  of the clients, see `World`
     @param judges    whether there has to be something of every kind
+    @param repair    heals all faults after a failure; by default, the nodes are restarted
     """
     pick = random.Random(history.seed)
     names = tuple(x for node in nodes for x in node.addresses)
@@ -319,13 +352,27 @@ async def run(history: History, nodes: Sequence[Node], ordeal: Ordeal,
 
     tasks.append(asyncio.ensure_future(measure()))
     beginning = asyncio.ensure_future(begin())
+    faults = Faults(world, everybody, pick)
+    history.undrained = "the broker did not recover"
+
+    def running() -> list[Node]:
+        return [x for x in nodes if x.child is not None]  # Others have left the cluster.
+
     try:
-        await ordeal(Faults(world, everybody, pick))
-        await beginning
-        nodes = [x for x in nodes if x.child is not None]  # Others have left the cluster.
-        if judges:
-            await wait_for_live_clients(history, nodes)
-        await drain(world, nodes, everybody)
+        try:
+            await ordeal(faults)
+            await beginning
+            if judges:
+                await wait_for_live_clients(history, running())
+            await drain(world, running(), everybody)
+        except processes.Failed as e:
+            if not beginning.done():  # No client has begun, so nothing is owed.
+                raise
+            history.violated("broker", str(e))
+            judges = False
+            await (repair(faults) if repair else faults.restart_all(nodes))
+            await drain(world, running(), everybody)
+        nodes = running()
         for _ in range(20):
             if not (unbalanced := ledger(nodes)):
                 break
@@ -333,6 +380,8 @@ async def run(history: History, nodes: Sequence[Node], ordeal: Ordeal,
         if unbalanced:
             history.violated("I11", unbalanced)
         world.finished = True
+        for role in everybody:
+            role.client.end_all_waits()
         for node in nodes:  # all at once: the last ones have nobody to ask
             node.send(signal.SIGTERM)
         for node in nodes:
@@ -344,6 +393,8 @@ async def run(history: History, nodes: Sequence[Node], ordeal: Ordeal,
         history.violated("broker", str(e))
     finally:
         world.finished = True
+        for role in everybody:
+            role.client.end_all_waits()
         beginning.cancel()
         await end_all(tasks)
         for node in nodes:
@@ -363,7 +414,7 @@ def tell(history: History) -> bool:
     print(f"in {history.now():.1f} s: {numbers(history.counts)}")
     print(f"judged: {numbers(history.judged)}")
     print(", ".join(f"{x} {history.wrong[x]}"
-                    for x in (LOST, DOUBLED, OUT_OF_ORDER)))
+                    for x in (LOST, OVERDUE, DOUBLED, OUT_OF_ORDER)))
     print(describe_wait(history))
     print(f"the test itself was late by {history.own_delay:.3f} s at most")
     report = history.report()

@@ -85,7 +85,7 @@ async def certificate(scene: Scene) -> None:
     async def presents_it() -> bool:
         return await asyncio.to_thread(presented_certificate, member) == wanted
 
-    async with scene.trouble("certificate", member):
+    async with scene.trouble("certificate", member, mild=True):
         for x in (member, *scene.cluster.others(member)):
             await scene.ctl(x, "reload")
         await scene.expect(f"{member.name} presents its new certificate", presents_it)

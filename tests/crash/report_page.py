@@ -20,9 +20,8 @@ A cluster of N+E nodes has N storing nodes in three zones, three replicas of eac
 nodes. In the others, every node has every shard."""
 
 NOT_TESTED = """\
-Power loss and real disks (data is in memory where possible), separate machines, the default
-timeouts, overlapping kinds of fault, large fleets or backlogs, MQTT 3.1.1, QoS 0, client TLS,
-rules and upgrades."""
+Power loss and real disks (data is in memory where possible), separate machines, large fleets or
+backlogs, client TLS, rules and upgrades."""
 
 
 class Incompatible(Exception):
@@ -73,10 +72,11 @@ def totals(rounds: Sequence[RoundResult]) -> str:
         ("Operations judged", f"{sum(x.judged for x in rounds):,}"),
         ("Deliveries to transient subscribers", f"{sum(x.live_deliveries for x in rounds):,}"),
         ("Lost", f"{sum(x.lost for x in rounds):,}"),
+        ("Overdue", f"{sum(x.overdue for x in rounds):,}"),
         ("Doubled at QoS 2", f"{sum(x.doubled for x in rounds):,}"),
         ("Out of order", f"{sum(x.out_of_order for x in rounds):,}"),
         ("Longest pause, s", longest_pause(rounds)),
-        ("Refusals by unaffected nodes", f"{sum(x.turned_away for x in rounds):,}"),
+        ("Wrongly refused or disconnected", f"{sum(x.turned_away for x in rounds):,}"),
         ("Failed rounds", f"{sum(bool(x.failures) for x in rounds)} of {len(rounds)}")))
 
 

@@ -16,14 +16,14 @@ import sys
 import time
 
 from tests.crash.catalog import FAULT_KINDS, FaultKind
-from tests.crash.checker import DOUBLED, KINDS, LOST, OUT_OF_ORDER
+from tests.crash.checker import DOUBLED, KINDS, LOST, OUT_OF_ORDER, OVERDUE, TURNED_AWAY
 from tests.crash.cluster_nodes import ProxiedCluster
 from tests.crash.history import History
 from tests.crash.load import Faults, Workload, run, tell
 from tests.crash.round_result import Plan, RoundResult
-from tests.crash.scene import NotInjected, Scene, Timing
+from tests.crash.scene import NotInjected, Scene, Timing, repairing
 from tests.crash.volume_client import Stream, VolumeClient
-from tests.crash.world import TURNED_AWAY, World
+from tests.crash.world import World
 from tests.support import processes
 
 # Seconds that the clients of the history wait for an answer.
@@ -47,7 +47,9 @@ def make_schedule(plan: Plan) -> list[FaultKind]:
 
 def node_timeout_of(settings: list[str]) -> float:
     """The last value counts. fault_report.py has checked that it ends with s or ms."""
-    value = dict(x.split("=", 1) for x in settings)["cluster.node_timeout"]
+    value = dict(x.split("=", 1) for x in settings).get("cluster.node_timeout")
+    if value is None:
+        return Timing.node_timeout
     return float(value[:-2]) / 1000 if value.endswith("ms") else float(value[:-1])
 
 
@@ -70,7 +72,7 @@ class Round:
                 await self.roll_back(self.schedule.popleft())
             self.forget_readiness()
             await run(self.history, self.cluster.members, self.inject_all, PATIENCE,
-                      judges=False, workload=WORKLOAD)
+                      judges=False, workload=WORKLOAD, repair=repairing(self.cluster))
         except processes.Failed as failure:
             self.history.violated("broker", str(failure))
         finally:
@@ -112,7 +114,6 @@ class Round:
         history = History(self.plan.seed, self.history.now)
         pick = random.Random(f"{self.plan.seed} {kind.name}")
         world = World(history, pick, tuple(x.name for x in self.cluster.members), PATIENCE)
-        world.counts_outages = True
         scene = Scene(self.cluster, Faults(world, [], pick), self.timing)
         self.forget_readiness()
         await scene.start_cluster()
@@ -123,7 +124,6 @@ class Round:
 
     async def inject_all(self, faults: Faults) -> None:
         members = self.cluster.members
-        faults.world.counts_outages = True
         await Scene(self.cluster, faults).start_cluster()
         volume = VolumeClient([x.mqtt_port for x in members], self.plan.seed, self.plan.rate)
         try:
@@ -153,7 +153,8 @@ class Round:
         result.lost += history.wrong[LOST]
         result.doubled += history.wrong[DOUBLED]
         result.out_of_order += history.wrong[OUT_OF_ORDER]
-        result.turned_away += history.counts[TURNED_AWAY]
+        result.turned_away += history.wrong[TURNED_AWAY]
+        result.overdue += history.wrong[OVERDUE]
         for invariant, texts in history.violations.items():
             result.failures[invariant] = result.failures.get(invariant, 0) + len(texts)
 

@@ -7,15 +7,17 @@ from tests.crash.history import LATE, WillSet, payload_of
 from tests.crash.world import World
 from tests.support.packets import Message, Will
 from tests.support.session_client import (SERVER_BUSY, SERVER_SHUTTING_DOWN, SERVER_UNAVAILABLE,
-                                          SESSION_TAKEN_OVER, USE_ANOTHER_SERVER, Client, Observer,
-                                          Refused)
+                                          USE_ANOTHER_SERVER, Client, Observer, Refused)
 
 EXPIRY = 3600
+# Some clients wait for this multiple of the deadline, to tell a late answer from a missing one.
+PERSISTENCE = 6
 WANDERS = 0.3  # how often a client goes to another address for no reason
 
 # What a node says that the test keeps from the others.
 NOT_NOW = (SERVER_UNAVAILABLE, SERVER_BUSY, SERVER_SHUTTING_DOWN)
 QUOTA_EXCEEDED = 0x97
+FAILURE = 0x80  # the only refusal in a SUBACK of MQTT 3.1.1
 
 Filter = tuple[str, int, str]  # filter, QoS, share name
 
@@ -38,8 +40,8 @@ class Role(Observer):
         self.address = world.home_of(type(self).__name__)
         self.failed = False  # there, and so it tries another one
         self.wanders = WANDERS
-        # Of each CONNECT that was given up without an answer: Clean Start.
-        self.given_up: list[bool] = []
+        # Half of the clients wait beyond the end of a fault, and so notice a forgotten request.
+        self.timeout = world.patience * (1, PERSISTENCE)[len(self.history.members) % 2]
         self.last_refusal = "none"  # its claim may still be on its way
         self.heard = 0.0  # when the last answer came
         self.filters: list[Filter] = []  # it wants to have
@@ -81,19 +83,8 @@ class Role(Observer):
         self.history.resent(*context)
 
     def on_closed(self) -> None:
-        reason = self.client.reason_of_end
-        if reason == SESSION_TAKEN_OVER and self.given_up:
-            # The server has come to that CONNECT only now.
-            self.client.unsure |= any(self.given_up)
-            self.given_up.clear()
-            self.history.counts["taken over by a CONNECT given up"] += 1
-        elif (reason in (*NOT_NOW, USE_ANOTHER_SERVER)
-              and self.world.allows_outage(self.address)):
-            self.history.counts["disconnected by a node in trouble"] += 1
-        elif reason is not None and not self.world.finished:
-            self.history.violated(
-                "protocol", f"{self.name}: DISCONNECT {reason:#04x} of the server "
-                f"at {self.address.name}; its last refusal: {self.last_refusal}")
+        if not self.world.finished:  # The final shutdown disconnects all clients.
+            self.note_end(self.client.reason_of_end)
         gone = self.address.port is None
         how = self.leaving or ("killed" if gone else "lost")
         self.failed = self.leaving is None
@@ -106,8 +97,11 @@ class Role(Observer):
     def on_answered(self, connection: int) -> None:
         self.history.answered(self.name, connection)
 
+    def on_waited(self, request: str, seconds: float) -> None:
+        self.history.waited(self.name, request, seconds)
+
     def on_violation(self, invariant: str, text: str) -> None:
-        if invariant == "live" and self.world.explains(self.address):
+        if invariant == "live":  # The checker judges the wait.
             self.history.counts["answers given up"] += 1
             return
         self.history.violated(invariant, f"{self.name}: {text}, at "
@@ -115,9 +109,21 @@ class Role(Observer):
 
     # ---- what roles are made of ---------------------------------------------
 
+    def note_end(self, reason: int | None) -> None:
+        """Records it if the server has ended the connection of its own accord."""
+        if reason in (*NOT_NOW, USE_ANOTHER_SERVER):
+            self.history.rejected(self.name, f"DISCONNECT {reason:#04x}")
+        elif reason is not None:
+            self.history.violated(
+                "protocol", f"{self.name}: DISCONNECT {reason:#04x} of the server "
+                f"at {self.address.name}; its last refusal: {self.last_refusal}")
+        elif self.client.closed_by_server and self.leaving is None:
+            self.history.rejected(self.name, "the server closed the connection")
+
     def is_out_of_space(self, reason: int) -> bool:
         """Only the node whose disk is full may refuse with this reason."""
-        return reason == QUOTA_EXCEEDED and self.address.disk_full
+        return self.address.disk_full and reason == (
+            QUOTA_EXCEEDED if self.client.version == 5 else FAILURE)
 
     def choose_address(self) -> None:
         # A takeover is worth most when it comes from another address.
@@ -146,27 +152,22 @@ class Role(Observer):
         self.leaving = None
         try:
             await self.client.connect(address.host, address.port, clean_start,
-                                      will, world.patience)
+                                      will, self.timeout)
         except Refused as e:
             self.failed = True
             self.last_refusal = (f"{e.reason:#04x} at {address.name} "
                                  f"{history.now():.3f}")
-            if e.reason == SERVER_BUSY and self.given_up and not world.explains(address):
-                # That CONNECT came later, from another node.
-                self.client.unsure |= any(self.given_up)
-                self.given_up.clear()
-                history.counts["superseded by a CONNECT given up"] += 1
-            elif (e.reason in (*NOT_NOW, USE_ANOTHER_SERVER) and world.allows_outage(address)
-                  or self.is_out_of_space(e.reason)):
-                history.counts["refused by a node in trouble"] += 1
+            if e.reason in (*NOT_NOW, USE_ANOTHER_SERVER) or self.is_out_of_space(e.reason):
+                if not world.finished:
+                    history.rejected(self.name, f"CONNACK {e.reason:#04x}")
             else:
                 history.violated("refused", f"{self.name}: CONNACK "
                                  f"{e.reason:#04x} at {address.name}")
             return False
-        except (OSError, asyncio.TimeoutError):
+        except (OSError, asyncio.TimeoutError) as e:
             self.failed = True
-            if address.port is not None:  # nobody has killed it
-                self.given_up.append(clean_start)
+            if isinstance(e, ConnectionRefusedError) and not world.finished:
+                history.rejected(self.name, "the port is closed")
             return False
         return await self.subscribe()
 
@@ -194,7 +195,7 @@ class Role(Observer):
             codes = await self.client.subscribe(
                 [(f"$share/{share}/{x}" if share else x, qos)
                  for x, qos, share in wanted], self.retain_handling,
-                self.world.patience)
+                self.timeout)
         except (OSError, asyncio.TimeoutError):
             return False
         for (topic_filter, qos, share), code in zip(wanted, codes):
@@ -215,7 +216,7 @@ class Role(Observer):
         try:
             await self.client.unsubscribe(
                 [f"$share/{share}/{topic_filter}" if share else topic_filter],
-                self.world.patience)
+                self.timeout)
         except (OSError, asyncio.TimeoutError):
             return
 
@@ -224,11 +225,12 @@ class Role(Observer):
             return
         # A broker that was killed a moment ago hears no goodbye.
         politely = politely and self.address.port is not None
+        politely &= reason == 0 or self.client.version == 5
         self.leaving = "disconnected" if politely else "died"
         if politely:
             if self.will and reason == 0:
                 self.will.goodbye = self.history.now()
-            await self.client.disconnect(reason, min(10, self.world.patience))
+            await self.client.disconnect(reason, self.timeout)
         else:
             self.client.abort()
 
@@ -270,7 +272,7 @@ class Role(Observer):
         if self.history.now() < self.heard + min(3, self.world.patience):
             return
         try:
-            await self.client.ping(self.world.patience)
+            await self.client.ping(self.timeout)
             self.heard = self.history.now()
         except (OSError, asyncio.TimeoutError):
             self.failed = True
@@ -281,8 +283,8 @@ class Publisher(Role):
 
     def __init__(self, world: World, name: str, durable: bool,
                  topics: list[tuple[str, int, bool]], window: int,
-                 interval: float) -> None:
-        super().__init__(world, name, durable)
+                 interval: float, version: int = 5) -> None:
+        super().__init__(world, name, durable, version=version)
         self.topics = topics
         self.window = window
         self.interval = interval
@@ -308,10 +310,8 @@ class Publisher(Role):
                 if self.client.under_way < self.window:
                     self.publish()
             await asyncio.sleep(world.between(0.2, 1.8) * self.interval)
-            if self.client.under_way \
-                    and self.history.now() > self.heard + world.patience:
-                self.on_violation("live", "no acknowledgement within "
-                                          f"{world.patience} s")
+            if self.client.longest_wait() > self.timeout:
+                self.history.counts["answers given up"] += 1
                 self.client.abort()
 
     async def life(self) -> None:
@@ -401,8 +401,8 @@ class Wills(Role):
     """Has a will, and ends in every way there is."""
 
     def __init__(self, world: World, name: str, durable: bool,
-                 delay: int) -> None:
-        super().__init__(world, name, durable)
+                 delay: int, version: int = 5) -> None:
+        super().__init__(world, name, durable, version=version)
         self.will_delay = delay
 
     async def life(self) -> None:
@@ -481,10 +481,12 @@ class Reader(Role):
             await asyncio.sleep(0.05)
             return False
         # A read waits for as long as its shard has no leader.
-        until = history.now() + max(8.0, self.world.patience)
+        granted = history.now()
+        until = granted + PERSISTENCE * self.world.patience
         while self.client.connected and history.now() < until \
                 and not all(x in self.seen for x in expected):
             await asyncio.sleep(0.05)
+        self.on_waited("read of retained messages", history.now() - granted)
         # The test may keep the rest from coming.
         whole = self.client.connected and self.address.silent_until < asked
         await self.leave(politely=True)

@@ -28,7 +28,8 @@ UNLOGGED_SINCE = 6  # the cluster version with which messages avoid the log
 class RollingUpgrade(Scenario):
     shape = Shape(3)
     settings = ("cluster.drain_wait=0s", *device_load.SETTINGS)
-    workload = dataclasses.replace(WORKLOAD, thing_topics=True)
+    # The programs up to cluster version 8 may repeat a QoS 0 message to a resumed session.
+    workload = dataclasses.replace(WORKLOAD, thing_topics=True, qos0_subscribers=0)
 
     def prepare(self, cluster: ProxiedCluster) -> None:
         self.steps: list[tuple[str, float, float, str]] = []  # name, beginning, end, node

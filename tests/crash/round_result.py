@@ -39,7 +39,8 @@ class RoundResult:
     lost: int = 0
     doubled: int = 0
     out_of_order: int = 0
-    turned_away: int = 0  # refusals and disconnections by nodes without a recent fault
+    turned_away: int = 0  # refusals and disconnections that no fault justifies
+    overdue: int = 0  # deliveries that may be late or lost
     # The number of violations of each invariant. The round's log has the details.
     failures: dict[str, int] = dataclasses.field(default_factory=dict)
 

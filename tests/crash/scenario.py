@@ -16,7 +16,7 @@ import tempfile
 from tests.crash.cluster_nodes import ProxiedCluster, Shape, in_memory
 from tests.crash.history import History
 from tests.crash.load import Faults, Workload, run, tell
-from tests.crash.scene import NotInjected, Scene
+from tests.crash.scene import NotInjected, Scene, repairing
 from tests.crash.steady import acknowledged_by_publisher
 from tests.support import processes
 from tests.support.cluster import TOLERATE_SLOW_DISKS
@@ -79,7 +79,7 @@ class Scenario(abc.ABC):
             finished = True
 
         await run(self.history, cluster.all, ordeal, PATIENCE, judges=False,
-                  workload=self.workload)
+                  workload=self.workload, repair=repairing(cluster))
         if finished:
             self.judge()
 

@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from typing import Any
 
 from tests.crash.cluster_nodes import Member, ProxiedCluster
-from tests.crash.load import Faults
+from tests.crash.load import Faults, Ordeal
 from tests.support import placement, processes
 from tests.support.broker import troupe
 from tests.support.disk_faults import DiskFaults
@@ -119,6 +119,10 @@ class Scene:
     def within_timeout(self) -> float:
         """A length of a fault that can cause an election, but not the death of a node."""
         return self.random.uniform(0.05, 0.3) * self.timing.node_timeout
+
+    def is_mild(self, seconds: float) -> bool:
+        """Whether a node that is silent for so long keeps its lease."""
+        return seconds <= 0.4 * self.timing.node_timeout
 
     def beyond_timeout(self) -> float:
         return self.random.uniform(1.2, 1.5) * self.timing.node_timeout
@@ -291,15 +295,18 @@ class Scene:
     # ---- faults -------------------------------------------------------------
 
     @contextlib.asynccontextmanager
-    async def trouble(self, what: str, *members: Member) -> AsyncIterator[None]:
+    async def trouble(self, what: str, *members: Member, mild: bool = False) -> AsyncIterator[None]:
         """Clients of these nodes may be left without an answer until all nodes
-        serve again; the others have to go on. Links and disks are healed at the end."""
+        serve again; the others have to go on. Links and disks are healed at the end.
+
+        @param mild  these nodes have to keep their clients, too
+        """
         names = tuple(x.name for x in members)
         self.burst()
         await asyncio.sleep(self.random.choice((0, 0.001, 0.002, 0.005, 0.01)))
         self.note(f"{what} at {' '.join(names)}")
         self.world.silent(names)
-        self.history.fault(what, names)
+        self.history.fault(what, names, mild)
         missed = None
         try:
             yield
@@ -382,6 +389,8 @@ class Scene:
         self.history.fault("repair", names)
         self.world.gone(names)
         self.heal()
+        for proxy in self.cluster.mesh.proxies():  # also those to nodes that are down
+            proxy.call("heal")
         for x in self.cluster.members:
             x.end(signal.SIGKILL)
             x.set_clock(0)
@@ -392,3 +401,7 @@ class Scene:
         for fault in self.history.faults:
             self.history.healed(fault.addresses)
         self.world.silent(names, False)
+
+
+def repairing(cluster: ProxiedCluster) -> Ordeal:
+    return lambda faults: Scene(cluster, faults).repair()

@@ -49,10 +49,28 @@ async def pause(scene: Scene) -> None:
 
 
 async def stop_for(scene: Scene, member: Member, seconds: float) -> None:
-    async with scene.trouble("stop", member):
+    async with scene.trouble("stop", member, mild=scene.is_mild(seconds)):
         member.stop()
         await scene.sleep(seconds)
         member.go_on()
+
+
+async def starved(scene: Scene) -> None:
+    """A node gets only a small share of the time, as on an overloaded host."""
+    member = scene.next_of_any_role()
+    async with scene.trouble("starved", member):
+        await starve(scene, member, scene.beyond_timeout())
+
+
+async def starve(scene: Scene, member: Member, seconds: float) -> None:
+    share, period = scene.random.choice((0.01, 0.03, 0.1)), scene.random.choice((0.1, 0.3, 0.8))
+    scene.note(f"{member.name} runs for {share:.0%} of every {period} s")
+    until = scene.history.now() + seconds
+    while scene.history.now() < until:
+        member.stop()
+        await asyncio.sleep(period * (1 - share))
+        member.go_on()
+        await asyncio.sleep(period * share)
 
 
 async def minute_away(scene: Scene) -> None:
@@ -92,7 +110,7 @@ def total(ways: list[Part], counter: str) -> int:
 
 async def swallow(scene: Scene, what: str, member: Member, ways: list[Part],
                   seconds: float) -> None:
-    async with scene.trouble(what, member):
+    async with scene.trouble(what, member, mild=scene.is_mild(seconds)):
         before = total(ways, "swallowed")
         for way in ways:
             way.call("swallow")
@@ -162,7 +180,7 @@ async def slow(scene: Scene) -> None:
     """All links of a node have a high latency and a low bandwidth."""
     member = scene.next()
     ways = scene.ways_of(member)
-    async with scene.trouble("slow", member):
+    async with scene.trouble("slow", member, mild=True):
         for way in ways:
             way.call("set_delay", scene.random.uniform(0.02, 0.1))
             way.call("set_rate", 2e6)
@@ -175,7 +193,7 @@ async def stalls(scene: Scene) -> None:
     """Links stall in turn, which is how TCP shows packet loss."""
     mesh = scene.cluster.mesh
     ways = [Part(mesh, *x.path, side) for x in mesh.proxies() for side in (THERE, BACK)]
-    async with scene.trouble("stalls", *scene.cluster.members):
+    async with scene.trouble("stalls", *scene.cluster.members, mild=True):
         held, until = 0, scene.history.now() + scene.briefly(5, 10)
         while scene.history.now() < until:
             chosen = scene.random.sample(ways, len(ways) // 3)
@@ -190,7 +208,7 @@ async def stalls(scene: Scene) -> None:
 
 async def resets(scene: Scene) -> None:
     """Single connections between nodes break, and can be opened again at once."""
-    async with scene.trouble("resets", *scene.cluster.members):
+    async with scene.trouble("resets", *scene.cluster.members, mild=True):
         # Nobody dials an edge node.
         links = [x for member in scene.cluster.storing
                  for x in scene.cluster.mesh.proxies_to(member.name)]
@@ -206,7 +224,7 @@ async def link_reset(scene: Scene) -> None:
     member, probe = scene.next_of_any_role(), Probe("probe-kept")
     proxies = scene.cluster.mesh.proxies_of(member.name)
     served = await probe.connect(member, REACTION) and await probe.stores(REACTION)
-    async with scene.trouble("link reset", member):
+    async with scene.trouble("link reset", member, mild=True):
         for proxy in proxies:
             proxy.call("refuse")
         count = sum(proxy.call("reset") for proxy in proxies)
@@ -223,7 +241,7 @@ async def corrupt(scene: Scene) -> None:
     """Bytes change on the links of a node."""
     member = scene.next()
     ways = scene.ways_of(member)
-    async with scene.trouble("corrupt", member):
+    async with scene.trouble("corrupt", member, mild=True):
         for way in ways:
             way.call("change_byte")
         await scene.sleep(0.3)

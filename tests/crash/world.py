@@ -8,8 +8,6 @@ import random
 
 from tests.crash.history import FOREVER, History
 
-TURNED_AWAY = "turned away by a node without a fault"
-
 
 @dataclasses.dataclass(eq=False)
 class Address:
@@ -22,10 +20,7 @@ class Address:
 
 
 class World:
-    """@param patience  seconds that clients wait for an answer. Longer than
-                     that is a violation, unless the test made the address
-                     silent; the client goes to another one.
-    """
+    """@param patience  seconds within which a node without a fault has to answer (I12)"""
 
     def __init__(self, history: History, pick: random.Random,
                  names: tuple[str, ...] = ("a",),
@@ -33,10 +28,7 @@ class World:
         self.history = history
         self.random = pick
         self.addresses = [Address(x) for x in names]
-        self.patience = patience
-        # With short timeouts on a busy machine, a node without a fault can lose its lease.
-        # The fault report counts the clients that such a node turns away, and goes on.
-        self.counts_outages = False
+        self.patience = history.patience = patience
         self.draining = False
         self.finished = False
         self.up = asyncio.Event()  # somewhere
@@ -61,19 +53,6 @@ class World:
         for x in self.addresses:
             if x.name in names:
                 x.silent_until = FOREVER if silent else self.history.now()
-
-    def explains(self, address: Address) -> bool:
-        """Whether the test is why a client has no answer from there."""
-        return (address.port is None or self.history.now()
-                < address.silent_until + self.patience)
-
-    def allows_outage(self, address: Address) -> bool:
-        """Whether that node may refuse or disconnect a client because it cannot serve."""
-        if self.explains(address):
-            return True
-        if not self.finished:  # The final shutdown disconnects all clients.
-            self.history.counts[TURNED_AWAY] += self.counts_outages
-        return self.counts_outages
 
     def home_of(self, role: str) -> Address:
         """Where the next client of a role begins: each role is everywhere."""

@@ -1,4 +1,4 @@
-"""An MQTT 5 client on asyncio that keeps its session as the standard asks.
+"""An MQTT 5 or 3.1.1 client on asyncio that keeps its session as the standard asks.
 
 What it has sent and what it has received but not finished survives its
 connections, and is taken up again when the server says Session Present. It is
@@ -8,13 +8,14 @@ strict: whatever a server must not send is reported to its observer.
 import asyncio
 import dataclasses
 import struct
+import time
 from typing import Any
 
 from tests.support.packets import (CONNACK, DISCONNECT, PINGREQ, PINGRESP, PUBACK, PUBCOMP, PUBLISH,
                                    PUBREC, PUBREL, RECEIVE_MAXIMUM, SESSION_EXPIRY, SUBACK,
                                    SUBSCRIBE, UNSUBACK, UNSUBSCRIBE, Message, Will, acknowledgement,
-                                   connect_packet, numbers_of, packet, publish_packet, read_packet,
-                                   read_publish, read_variable, string)
+                                   connect_packet, numbers_of, packet, property_list,
+                                   publish_packet, read_packet, read_publish, read_variable, string)
 
 SERVER_UNAVAILABLE, SERVER_BUSY, SERVER_SHUTTING_DOWN = 0x88, 0x89, 0x8B
 USE_ANOTHER_SERVER = 0x9C
@@ -22,6 +23,10 @@ SESSION_TAKEN_OVER = 0x8E
 PACKET_IDENTIFIER_NOT_FOUND = 0x92
 NO_MORE = 65_535
 GIVES_WAY = 5.0  # seconds that a connection is watched which was taken over
+#: Requests by the type of their answer. The server answers DISCONNECT by closing the connection.
+REQUESTS = {CONNACK: "CONNECT", PUBACK: "PUBLISH", PUBREC: "PUBLISH", PUBREL: "PUBREC",
+            PUBCOMP: "PUBREL", SUBACK: "SUBSCRIBE", UNSUBACK: "UNSUBSCRIBE", PINGRESP: "PINGREQ",
+            DISCONNECT: "DISCONNECT"}
 
 
 class Refused(Exception):
@@ -53,6 +58,9 @@ class Observer:
     def on_answered(self, connection: int) -> None:
         """A connection that was taken over still gets something; they count
         from 1, those without a CONNACK left out."""
+
+    def on_waited(self, request: str, seconds: float) -> None:
+        """A request was answered, or its connection ended, so long after it was sent."""
 
     def on_violation(self, invariant: str, text: str) -> None:
         """The server did what it must not."""
@@ -89,6 +97,7 @@ class Connection(asyncio.Protocol):
     def connection_lost(self, _: Exception | None) -> None:
         self.closed = True
         if self.client.link is self:
+            self.client.closed_by_server = True
             self.client.lost()
 
     def give_way(self, until: float) -> None:
@@ -111,11 +120,13 @@ class Client:
     @param expiry           Session Expiry Interval in seconds.
     @param receive_maximum  how many PUBLISH the server may have open.
     @param ack_delay        seconds that acknowledgements wait, in order.
+    @param version          5, or 4 for MQTT 3.1.1, where Clean Start makes a transient session.
     """
 
     def __init__(self, client_id: str, observer: Observer, expiry: int = 0,
                  receive_maximum: int = NO_MORE,
-                 ack_delay: float = 0.0) -> None:
+                 ack_delay: float = 0.0, version: int = 5) -> None:
+        self.version = version
         self.client_id = client_id
         self.observer = observer
         self.expiry = expiry
@@ -127,6 +138,9 @@ class Client:
         self.connections = 0
         self.acknowledged = 0  # of them
         self.reason_of_end: int | None = None  # of the server's DISCONNECT
+        self.closed_by_server = False  # the last connection
+        # When each open request was sent, by the type and identifier of its answer.
+        self.asked: dict[tuple[int, int], float] = {}
         # By packet type and identifier.
         self.answers: dict[tuple[int, int], asyncio.Future[Any]] = {}
         self.output: list[bytes] = []
@@ -179,12 +193,13 @@ class Client:
         self.output = []
         self.delayed = []
         self.reason_of_end = None
+        self.closed_by_server = False
         self.ended = loop.create_future()
         before = self.acknowledged
         answer = self.expect(CONNACK, 0)
         properties = struct.pack(">BIBH", SESSION_EXPIRY, self.expiry,
                                  RECEIVE_MAXIMUM, self.receive_maximum)
-        self.write(connect_packet(5, self.client_id, clean_start, 0, properties, will,
+        self.write(connect_packet(self.version, self.client_id, clean_start, 0, properties, will,
                                   *self.credentials))
         try:
             return bool(await asyncio.wait_for(answer, timeout))
@@ -205,6 +220,9 @@ class Client:
 
     def on_connack(self, body: bytes) -> None:
         present, reason = body[0] & 1, body[1]
+        if self.version == 4 and reason == 3:
+            reason = SERVER_UNAVAILABLE
+        self.end_wait(CONNACK, 0)
         answer = self.answers.pop((CONNACK, 0), None)
         if answer is None:
             self.violated("protocol", "a second CONNACK")
@@ -214,8 +232,8 @@ class Client:
         if reason != 0:
             answer.set_exception(Refused(reason))
             return
-        most = numbers_of(body, 2).get(RECEIVE_MAXIMUM, NO_MORE)
-        self.send_quota = most
+        if self.version == 5:
+            self.send_quota = numbers_of(body, 2).get(RECEIVE_MAXIMUM, NO_MORE)
         self.connected = True
         self.unsure = False
         self.acknowledged += 1
@@ -232,7 +250,9 @@ class Client:
         """[MQTT-4.4.0-1]: with the original identifiers, in order."""
         for identifier in self.unreleased:
             self.output.append(acknowledgement(PUBREL, identifier))
-        for x in self.unacknowledged.values():
+            self.begin_wait(PUBCOMP, identifier)
+        for identifier, x in self.unacknowledged.items():
+            self.begin_wait(PUBACK if x.qos == 1 else PUBREC, identifier)
             self.observer.on_resent(x.context)
             self.output.append(x.repetition)
 
@@ -242,6 +262,7 @@ class Client:
             return
         self.flush_delayed()
         ended = self.ended
+        self.begin_wait(DISCONNECT, 0)
         self.write(packet(DISCONNECT << 4, bytes([reason]) if reason else b""))
         try:
             await asyncio.wait_for(asyncio.shield(ended), timeout)
@@ -277,13 +298,31 @@ class Client:
                 x.set_exception(ConnectionResetError())
                 x.exception()  # nobody may be waiting
         self.answers.clear()
+        self.end_all_waits()
         if not self.ended.done():
             self.ended.set_result(None)
         self.observer.on_closed()
 
     # ---- requests -----------------------------------------------------------
 
+    def begin_wait(self, answer: int, identifier: int) -> None:
+        if self.link is not None:
+            self.asked[answer, identifier] = time.monotonic()
+
+    def end_wait(self, answer: int, identifier: int) -> None:
+        if (sent := self.asked.pop((answer, identifier), None)) is not None:
+            self.observer.on_waited(REQUESTS[answer], time.monotonic() - sent)
+
+    def end_all_waits(self) -> None:
+        for key in list(self.asked):
+            self.end_wait(*key)
+
+    def longest_wait(self) -> float:
+        """The age of the oldest open request, in seconds."""
+        return time.monotonic() - min(self.asked.values()) if self.asked else 0.0
+
     def expect(self, kind: int, identifier: int) -> asyncio.Future[Any]:
+        self.begin_wait(kind, identifier)
         answer: asyncio.Future[Any] = \
             asyncio.get_running_loop().create_future()
         self.answers[kind, identifier] = answer
@@ -305,7 +344,7 @@ class Client:
         identifier = self.free_identifier()
         waiting = self.expect(answer, identifier)
         self.write(packet(kind << 4 | 2,
-                          struct.pack(">HB", identifier, 0) + rest))
+                          struct.pack(">H", identifier) + property_list(self.version) + rest))
         try:
             return list(await asyncio.wait_for(waiting, timeout))
         except asyncio.TimeoutError:
@@ -318,8 +357,8 @@ class Client:
                         retain_handling: int = 2,
                         timeout: float = 30) -> list[int]:
         """@param filters  pairs of filter and QoS. @returns Reason Codes."""
-        rest = b"".join(string(x) + bytes([qos | retain_handling << 4])
-                        for x, qos in filters)
+        options = retain_handling << 4 if self.version == 5 else 0
+        rest = b"".join(string(x) + bytes([qos | options]) for x, qos in filters)
         return await self.request(SUBSCRIBE, SUBACK, rest, timeout)
 
     async def unsubscribe(self, filters: list[str],
@@ -344,8 +383,9 @@ class Client:
                 context: Any = None, retain: bool = False) -> None:
         """@param context  what the observer is told later."""
         identifier = self.free_identifier() if qos else 0
-        data = publish_packet(5, topic, payload, qos, identifier, retain)
+        data = publish_packet(self.version, topic, payload, qos, identifier, retain)
         if qos:
+            self.begin_wait(PUBACK if qos == 1 else PUBREC, identifier)
             self.unacknowledged[identifier] = Outgoing(
                 qos, context, bytes([data[0] | 8]) + data[1:])
         self.write(data)
@@ -378,30 +418,34 @@ class Client:
         elif kind in (PUBACK, PUBREC, PUBREL, PUBCOMP):
             identifier = body[0] << 8 | body[1]
             reason = body[2] if len(body) > 2 else 0
+            self.end_wait(kind, identifier)
             (self.on_puback, self.on_pubrec, self.on_pubrel,
              self.on_pubcomp)[kind - PUBACK](identifier, reason)
         elif kind == CONNACK:
             self.on_connack(body)
         elif kind in (SUBACK, UNSUBACK):
-            answer = self.answers.pop((kind, body[0] << 8 | body[1]), None)
+            identifier = body[0] << 8 | body[1]
+            self.end_wait(kind, identifier)
+            answer = self.answers.pop((kind, identifier), None)
             if answer is None:
                 self.violated("protocol", "SUBACK or UNSUBACK for nothing")
             elif not answer.done():
-                length, at = read_variable(body, 2)
+                length, at = read_variable(body, 2) if self.version == 5 else (0, 2)
                 answer.set_result(list(body[at + length:]))
         elif kind == PINGRESP:
+            self.end_wait(kind, 0)
             answer = self.answers.pop((kind, 0), None)
             if answer is None:
                 self.violated("protocol", "PINGRESP for nothing")
             elif not answer.done():
                 answer.set_result(None)
-        elif kind == DISCONNECT:
+        elif kind == DISCONNECT and self.version == 5:
             self.reason_of_end = body[0] if body else 0
         else:
             self.violated("protocol", f"packet {first_byte:#04x}")
 
     def on_publish(self, first_byte: int, body: bytes) -> None:
-        message = read_publish(5, first_byte, body)
+        message = read_publish(self.version, first_byte, body)
         qos, identifier, payload = message.qos, message.identifier, message.payload
         if qos == 0:
             self.observer.on_message(message)
@@ -457,6 +501,8 @@ class Client:
     def answer_now(self, kind: int, identifier: int) -> None:
         if kind == PUBACK:
             self.open.pop(identifier, None)
+        else:
+            self.begin_wait(PUBREL, identifier)
         self.output.append(acknowledgement(kind, identifier))
 
     def on_pubrel(self, identifier: int, _: int) -> None:
@@ -464,7 +510,7 @@ class Client:
         self.open.pop(identifier, None)
         if identifier not in self.recorded:
             self.violated("I4", f"PUBREL {identifier} without a PUBREC")
-        if known:
+        if known or self.version == 4:
             self.output.append(acknowledgement(PUBCOMP, identifier))
         else:
             self.output.append(struct.pack(">BBHB", PUBCOMP << 4, 3, identifier,
@@ -484,7 +530,9 @@ class Client:
             known = identifier in self.unreleased
             if not known:
                 self.violated("protocol", f"PUBREC {identifier} for nothing")
-            if reason < 0x80:
+            if self.version == 4:
+                self.output.append(acknowledgement(PUBREL, identifier))
+            elif reason < 0x80:
                 self.output.append(struct.pack(
                     ">BBHB", PUBREL << 4 | 2, 3, identifier,
                     0 if known else PACKET_IDENTIFIER_NOT_FOUND))
@@ -492,6 +540,7 @@ class Client:
         del self.unacknowledged[identifier]
         if reason < 0x80:
             self.unreleased[identifier] = x
+            self.begin_wait(PUBCOMP, identifier)
             self.output.append(acknowledgement(PUBREL, identifier))
         self.observer.on_accepted(x.context, reason)
 
