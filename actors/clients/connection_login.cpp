@@ -35,8 +35,7 @@ bool is_locked_elsewhere(reactor& on, const auth::identity& who) {
 }
 
 /// @param has_more  Bytes behind the CONNECT have been read.
-shard::connect_arrival arrival_of_connect(const reactor& on, int fd,
-                                          bool has_more) {
+shard::connect_arrival arrival_of_connect(reactor& on, int fd, bool has_more) {
   if (const auto& model = on.shared().options.world.connect_age)
     return {on.now() - model(fd)};
   // The thread may stall between any two of these lines.
