@@ -95,7 +95,8 @@ term_proof::take_voters_to_ask(std::span<const std::uint32_t> reachable) {
 
 void term_proof::tick() noexcept {
   // A voter that was asked may have died or paused since it last answered.
-  asks_all_ = is_awaited();
+  // After a tick without a round, so may the one that would be asked next.
+  asks_all_ = is_awaited() || round_at_tick_ == round_;
   wanted_ = std::max(wanted_, std::exchange(round_at_tick_, round_));
 }
 

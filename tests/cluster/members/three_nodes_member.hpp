@@ -24,8 +24,10 @@ struct three_nodes::member final : cluster::members::post {
     for (auto& x : letters) {
       if (all.loses_ && all.loses_(number, x))
         continue;
-      const bool late = cluster::members::kind_in(x.channel)
-                        == cluster::members::letter_kind::proposal;
+      using cluster::members::letter_kind;
+      const auto kind = cluster::members::kind_in(x.channel);
+      const bool late =
+        kind == letter_kind::proposal || kind == letter_kind::feed_publications;
       all.on_its_way_.push_back({static_cast<shard::node_id>(number),
                                  std::move(x),
                                  all.now_ + (late ? slow_by : 0ms)});
