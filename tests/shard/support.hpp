@@ -358,7 +358,7 @@ struct test_shard {
     return effects.take();
   }
   /// Time passes, and timers with it.
-  std::vector<std::string> wait(std::chrono::seconds time) {
+  std::vector<std::string> wait(std::chrono::milliseconds time) {
     now += time;
     return (*this)(shard::time_command{});
   }
