@@ -18,7 +18,7 @@ target_link_libraries(troupe_actor_messages PUBLIC troupe_records)
 target_link_libraries(troupe_actor_logic PRIVATE troupe_actor_messages)
 troupe_batch(troupe_actor_logic feed/feed_client.cpp feed/feed_items.cpp
   feed/feed_server.cpp feed/feed_stream.cpp feed/feed_window.cpp feed/frame_queue.cpp
-  feed/group_arrivals.cpp feed/routes.cpp feed/waiters.cpp)
+  feed/group_arrivals.cpp feed/routes.cpp feed/waiters.cpp feed/held_leases.cpp)
 troupe_batch(troupe_actor_logic feed/copy_queue.cpp feed/publication_order.cpp
   feed/publication_relay.cpp feed/publication_sender.cpp feed/repetition_filter.cpp
   feed/term_proof.cpp)
@@ -28,7 +28,8 @@ troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries
   queries/session_scan.cpp queries/shard_query.cpp queries/device_scan.cpp)
 troupe_batch(troupe_actor_logic backup/backup_messages.cpp backup/captured_rows.cpp
   backup/fetched_rows.cpp)
-troupe_batch(troupe_actor_logic claims/early_claimant.cpp claims/early_claim_table.cpp)
+troupe_batch(troupe_actor_logic claims/early_claimant.cpp claims/early_claim_table.cpp
+  claims/owner_audit.cpp)
 troupe_batch(troupe_actor_logic tenants/tenant_state.cpp tenants/tenant_table.cpp)
 troupe_batch(troupe_actor_logic devices/request_limiter.cpp devices/topic_access.cpp)
 
@@ -76,7 +77,8 @@ troupe_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
 troupe_batch(troupe_actors shards/replica_driver.cpp shards/replica_eraser.cpp
   shards/indexed_filters.cpp shards/shard_access.cpp)
 troupe_batch(troupe_actors shards/shard_feed.cpp shards/feed_consumer.cpp
-  shards/feed_source.cpp shards/relay_source.cpp shards/unlogged_publisher.cpp)
+  shards/feed_source.cpp shards/relay_source.cpp shards/unlogged_publisher.cpp
+  shards/gap_repair.cpp clients/gap_visit.cpp)
 troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sender.cpp
   clients/connection_claim.cpp clients/connection_tenant.cpp
   clients/connection_device_topics.cpp clients/session_device_topics.cpp

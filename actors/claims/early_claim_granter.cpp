@@ -5,6 +5,38 @@
 
 namespace troupe::actors {
 
+namespace {
+
+/// Answers a read of an `owner_audit`. The session's row must be in memory.
+client_event audit_owner(const shard::shard_state_machine& state,
+                         const claim_read& read, shard::time_point now) {
+  const auto& claim = read.claim;
+  const auto* row = state.resident_session(claim.client_id).value_or(nullptr);
+  const bool owns = row != nullptr && row->owned && row->owner == claim.who;
+  const auto* waiting = row != nullptr ? row->claim.get() : nullptr;
+  if (read.what == claim_read::step::verify) {
+    if (owns && waiting == nullptr)
+      return subscription_committed{};
+    return eviction{owns && waiting->clean_start};
+  }
+  if (waiting != nullptr && waiting->who == claim.who)
+    return subscription_committed{};
+  if (!owns)
+    return claim_superseded{};
+  // Only its owner changes a session, so the row is as it was at the grant.
+  auto grant = std::make_shared<shard::claim_granted>();
+  grant->epoch = row->epoch;
+  grant->incarnation = row->incarnation;
+  grant->session_present = row->incarnation != row->epoch;
+  if (grant->session_present)
+    grant->record = std::make_shared<shard::session_record>(*row->record);
+  grant->former = shard::former_owners{state.former()}.before(claim.client_id,
+                                                              claim.who, now);
+  return claim_granted_ptr{std::move(grant)};
+}
+
+} // namespace
+
 void early_claim_granter::state_loaded() {
   table_.restart(replica_.applied());
   waiting_.clear();
@@ -59,6 +91,8 @@ early_claim_granter::decide(const claim_read& read) {
   const auto has_row = state.keeps_session(read.claim.client_id);
   if (!has_row)
     return std::nullopt;
+  if (read.what >= claim_read::step::verify)
+    return audit_owner(state, read, replica_.time());
   auto grant = std::make_shared<shard::claim_granted>();
   const bool is_watched =
     !read.event_topic.empty() && relay_.may_have_subscriber(read.event_topic);

@@ -1,5 +1,6 @@
 #include "actors/claims/early_claimant.hpp"
 
+#include "actors/feed/feed_items.hpp"
 #include "protocol/hash.hpp"
 
 #include <utility>
@@ -88,6 +89,8 @@ void early_claimant::answered(const claim_read& asked,
       actions_.tell(who, claim_superseded{});
     finish(found);
   } else if (grant->epoch != 0) { // The log's grant was in a gap of the feed.
+    // So were the former owners in it, and perhaps an eviction.
+    actions_.tell(who, lost_in_gap);
     if (!committed(client, who, grant))
       actions_.tell(who, grant);
   } else {

@@ -16,6 +16,17 @@ constexpr std::size_t borrow_from = 8'192;
 /// waiting for more would save no call worth saving.
 constexpr std::size_t write_early = 128 * 1'024;
 
+/// The session is in the middle of the request, so this closes a moment later.
+void close_without_answer(reactor& on, client_ref who) {
+  on.post([&on, who] {
+    on.router().to_client(
+      who,
+      kick{
+        protocol::reason_code::packet_too_large, false,
+        "the answer to its request exceeds the client's Maximum Packet Size"});
+  });
+}
+
 } // namespace
 
 void client_link::send(const protocol::message& message,
@@ -107,7 +118,8 @@ void client_link::send_suback(std::uint16_t packet_identifier,
   protocol::suback_packet packet;
   packet.packet_identifier = packet_identifier;
   packet.reasons = reasons;
-  protocol::encode_suback(out().bytes(), packet, version_, packet_limit_);
+  if (!protocol::encode_suback(out().bytes(), packet, version_, packet_limit_))
+    return close_without_answer(here(), self_);
   count(here().numbers().suback_sent);
   if (here().tracing())
     trace_out(packet_type::suback, packet_identifier, reasons);
@@ -120,7 +132,9 @@ void client_link::send_unsuback(std::uint16_t packet_identifier,
   protocol::unsuback_packet packet;
   packet.packet_identifier = packet_identifier;
   packet.reasons = reasons;
-  protocol::encode_unsuback(out().bytes(), packet, version_, packet_limit_);
+  if (!protocol::encode_unsuback(out().bytes(), packet, version_,
+                                 packet_limit_))
+    return close_without_answer(here(), self_);
   if (here().tracing())
     trace_out(packet_type::unsuback, packet_identifier, reasons);
   count(here().numbers().unsuback_sent);

@@ -74,6 +74,12 @@ public:
   /// Gives buffers back that a quiet client does not need.
   /// @returns false if it was not quiet for `actors.idle_buffer_release`.
   bool release_buffers();
+  /// Whether it has its grant, and the ACL has yet to allow the session.
+  bool is_resuming() const noexcept {
+    return login_ && login_->resuming() != nullptr;
+  }
+  /// If a request waits for a shard, a number that changes with any progress.
+  std::optional<std::uint64_t> awaited_answer() const;
   /// Runs `f` for the client: what it throws ends this one and no other.
   template <class F>
   void guarded(F&& f) {

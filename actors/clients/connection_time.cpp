@@ -41,6 +41,17 @@ void connection::take_what_waited() {
   }
 }
 
+std::optional<std::uint64_t> connection::awaited_answer() const {
+  if (fd_ < 0)
+    return std::nullopt;
+  if ((login_ && login_->claims()) || behind_publications_
+      || claim_ == claim_state::awaited
+      || (catch_up_ && catch_up_->pending != 0))
+    return std::uint64_t{1} << 63 | (bytes_received_ - input_.size());
+  return session_ != nullptr ? session_->awaited_answer(publishes_received_)
+                             : std::nullopt;
+}
+
 void connection::let_others_in() {
   behind_others_ = true;
   here().read_later(self_);

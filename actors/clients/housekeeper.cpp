@@ -19,8 +19,32 @@ void housekeeper::on_timer() {
   });
   if (to_release_.empty() && to_release_.capacity() > 1'024)
     to_release_.shrink_to_fit();
+  if (on_.shared().clustered())
+    close_stalled();
   on_.give_memory_back();
   start();
+}
+
+void housekeeper::close_stalled() {
+  static constexpr kick no_answer{
+    protocol::reason_code::server_busy, false,
+    "a shard has not answered the client's request for a minute"};
+  const auto check = [this](connection& client) {
+    const auto awaited = client.awaited_answer();
+    if (!awaited
+        || !stalled_.is_stalled(shard::connection_number(client.self()),
+                                *awaited))
+      return;
+    count(on_.numbers().requests_stalled);
+    on_.log({.level = log_level::warning,
+             .cause = "cluster.request_stalled",
+             .text = no_answer.cause,
+             .client = client.identity().client_id});
+    client.guarded([&] { client.handle(no_answer); });
+  };
+  auto slot = stalled_.next_step();
+  while (on_.clients().for_each_connection(slot, 1, check))
+    slot += stalled_requests::steps_per_round;
 }
 
 } // namespace troupe::actors

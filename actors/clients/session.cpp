@@ -137,6 +137,43 @@ void session::fetch_after_catch_up(shard_progress& progress) {
   here().after_catch_up(progress.shard(), std::move(fetch));
 }
 
+bool session::bridge_gap(std::uint16_t shard, bool has_entries) {
+  // Other shards forward these commands, so no entry of this node shows whether
+  // their answers are lost or still to come.
+  if (has_entries && extras_
+      && (!extras_->requests.empty() || extras_->open_releases != 0))
+    return false;
+  if (durable_) {
+    if (auto* progress = more().backlog.find(shard);
+        progress != nullptr && has_entries) {
+      progress->fall_behind();
+      pump();
+    }
+    return true;
+  }
+  bool may_have_missed = false;
+  for (const auto& one : describe_subscriptions())
+    if (one.share_name.empty()
+        && one.options.maximum_qos != protocol::qos::at_most_once)
+      here().for_each_feed_of(one.filter, [&](std::uint16_t source) {
+        may_have_missed = may_have_missed || source == shard;
+      });
+  return !may_have_missed;
+}
+
+std::optional<std::uint64_t>
+session::awaited_answer(std::uint64_t publishes) const {
+  if (!extras_)
+    return std::nullopt;
+  if (!extras_->requests.empty())
+    return std::uint64_t{1} << 62 | extras_->requests.oldest_token();
+  const auto open = extras_->unacknowledged_qos1
+                    + extras_->uncommitted_qos2.size() + extras_->open_releases;
+  if (open == 0)
+    return std::nullopt;
+  return publishes << 20 | (open + rules_.awaiting_release().size());
+}
+
 void session::resume_delivery() {
   if (recovering())
     return; // with `end_recovery`

@@ -14,6 +14,7 @@
 #include "protocol/publish_rules.hpp"
 
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -176,6 +177,12 @@ public:
   /// Moves the messages out of the page.
   void handle(const fetched_page_ptr& found);
   void handle(const retained_page_ptr& found);
+  /// The node has missed unlogged messages of the shard, or also entries.
+  /// @returns false if a message or an answer may be lost for this connection.
+  bool bridge_gap(std::uint16_t shard, bool has_entries);
+  /// See `connection::awaited_answer`.
+  /// @param publishes  that the client has sent so far.
+  std::optional<std::uint64_t> awaited_answer(std::uint64_t publishes) const;
   /// Tells shards how far messages are done with.
   void checkpoint();
 
@@ -236,6 +243,7 @@ private:
     bool keeps = false; ///< its shard has messages kept by its record
     std::uint32_t unacknowledged_qos1 = 0; ///< inbound, in shards
     std::uint32_t settled = 0;             ///< since the last checkpoint
+    std::uint32_t open_releases = 0;       ///< PUBREL packets without PUBCOMP
     bool checkpoint_due = false;
   };
   extras& more() {

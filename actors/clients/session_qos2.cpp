@@ -116,6 +116,8 @@ void session::send_in_flight(const sent_message& x, bool again) {
 
 void session::note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
                            bool begins) {
+  if (!begins)
+    ++more().open_releases;
   here().outboxes().to_shard(here().shard_of(client_id_),
                              shard::inbound_command{client_id_, epoch_,
                                                     packet_identifier, shard,
@@ -124,6 +126,7 @@ void session::note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
 
 void session::handle(const inbound_noted& in) {
   if (!in.begun) {
+    --more().open_releases;
     connection_->send_ack(packet_type::pubcomp, in.packet_identifier,
                           reason_code::success);
     return;

@@ -37,6 +37,8 @@ public:
   };
 
   bool empty() const noexcept { return requests_.empty(); }
+  /// There must be a request.
+  std::uint32_t oldest_token() const { return requests_.front().token; }
   bool any_forgets() const noexcept;
   bool any_raises_qos() const noexcept;
   /// Whether some filters of the latest packet are still to be handled.

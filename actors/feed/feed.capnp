@@ -76,6 +76,9 @@ enum ClaimStep {
   grant @0;
   logNow @1;
   withdraw @2;
+  # From cluster version 9 on:
+  verify @3;
+  recall @4;
 }
 
 struct EarlyClaim {
@@ -207,6 +210,8 @@ struct Event {
     # From cluster version 8 on:
     deviceReply @23 :Devices.Reply;
     deviceRevoked @24 :Void;
+    # From cluster version 9 on:
+    recalledGrant @25 :Grant; # without `who` and `client`
   }
 }
 
@@ -263,6 +268,9 @@ struct Reset {
   fences @1 :UInt16;
   gap @2 :Bool;
   ended @3 :Bool;
+  # From cluster version 9 on:
+  fenced @4 :List(UInt64);
+  forwarded @5 :List(Common.Cursor);
 }
 
 struct OutboxPlace {

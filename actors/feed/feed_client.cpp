@@ -98,6 +98,16 @@ feed_client::finish_read(std::uint32_t id) {
   return std::move(found.mapped());
 }
 
+void feed_client::renew_reads() {
+  std::vector<std::uint32_t> outdated;
+  for (const auto& entry : reads_)
+    if (!std::holds_alternative<shard_query>(entry.second.query))
+      outdated.push_back(entry.first);
+  for (const auto id : outdated)
+    if (auto open = finish_read(id))
+      read(open->who, std::move(open->query));
+}
+
 // ---- requests --------------------------------------------------------------
 
 void feed_client::put_routes(feed_request& request) {

@@ -57,6 +57,9 @@ public:
   std::uint32_t read(client_ref who, feed_query&& query);
   /// Nullopt if the read has had its answer.
   std::optional<open_read> finish_read(std::uint32_t id);
+  /// After a gap, an answer may be older than the summary before it. This asks
+  /// again under new ids for all but `shard_query`s, which have no place.
+  void renew_reads();
 
   void receive(feed_frame&& frame);
   bool has_items() const noexcept { return !frames_.empty(); }

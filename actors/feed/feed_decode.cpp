@@ -25,7 +25,7 @@ shard::node_life read_feed_life(std::uint32_t from) {
 }
 
 claim_read read_early_claim(feed_wire::EarlyClaim::Reader from) {
-  if (from.getStep() > feed_wire::ClaimStep::WITHDRAW)
+  if (from.getStep() > feed_wire::ClaimStep::RECALL)
     throw shard::record_error{"an early claim has an unknown step"};
   claim_read x;
   x.what = static_cast<claim_read::step>(from.getStep());
@@ -97,6 +97,21 @@ retained_page_ptr read_retained_page(feed_wire::RetainedPage::Reader from,
   return page;
 }
 
+claim_granted_ptr read_grant(feed_wire::Grant::Reader from,
+                             const shard::source& in) {
+  auto grant = std::make_shared<shard::claim_granted>();
+  grant->epoch = from.getEpoch();
+  grant->incarnation = from.getIncarnation();
+  grant->session_present = from.getSessionPresent();
+  if (from.hasRecord())
+    grant->record = shard::read(from.getRecord(), in);
+  const auto former = shard::checked(from.getFormer(), in);
+  grant->former.reserve(former.size());
+  for (const auto one : former)
+    grant->former.push_back(shard::read(one));
+  return grant;
+}
+
 client_event read_event(feed_wire::Event::Reader from,
                         const shard::source& in) {
   switch (from.which()) {
@@ -110,6 +125,8 @@ client_event read_event(feed_wire::Event::Reader from,
     grant->epoch = from.getEarlyGrant();
     return claim_granted_ptr{std::move(grant)};
   }
+  case feed_wire::Event::RECALLED_GRANT:
+    return read_grant(from.getRecalledGrant(), in);
   case feed_wire::Event::CLAIM_LATE:
     return claim_late{};
   case feed_wire::Event::CLAIM_REFUSED:
@@ -152,21 +169,6 @@ client_event read_event(feed_wire::Event::Reader from,
     return read_retained_page(from.getRetainedPage(), in);
   }
   throw shard::record_error{"a feed frame has an event of an unknown kind"};
-}
-
-session_grant read_grant(feed_wire::Grant::Reader from,
-                         const shard::source& in) {
-  auto grant = std::make_shared<shard::claim_granted>();
-  grant->epoch = from.getEpoch();
-  grant->incarnation = from.getIncarnation();
-  grant->session_present = from.getSessionPresent();
-  if (from.hasRecord())
-    grant->record = shard::read(from.getRecord(), in);
-  const auto former = shard::checked(from.getFormer(), in);
-  grant->former.reserve(former.size());
-  for (const auto one : former)
-    grant->former.push_back(shard::read(one));
-  return {shard::read(from.getWho()), from.getClient(), std::move(grant)};
 }
 
 group_message read_group_message(feed_wire::GroupMessage::Reader from,
@@ -271,8 +273,11 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
                        std::make_shared<shard_answer>(
                          read_shard_answer(event.getQueryAnswer(), in))};
   }
-  case feed_wire::Item::GRANT:
-    return read_grant(from.getGrant(), in);
+  case feed_wire::Item::GRANT: {
+    const auto at = from.getGrant();
+    return session_grant{shard::read(at.getWho()), at.getClient(),
+                         read_grant(at, in)};
+  }
   case feed_wire::Item::GROUP_MESSAGE:
     return read_group_message(from.getGroupMessage(), in);
   case feed_wire::Item::UNCLAIMED: {
@@ -299,8 +304,12 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
   }
   case feed_wire::Item::RESET: {
     const auto at = from.getReset();
-    return feed_reset{at.getNumber(), at.getFences(), at.getGap(),
-                      at.getEnded()};
+    feed_reset reset{at.getNumber(), at.getFences(), at.getGap(),
+                     at.getEnded()};
+    for (const auto connection : shard::checked(at.getFenced(), in))
+      reset.fenced.push_back(connection);
+    reset.forwarded = shard::read(at.getForwarded(), in);
+    return reset;
   }
   case feed_wire::Item::METADATA_SNAPSHOT:
     return read_metadata_snapshot(from.getMetadataSnapshot(), in);

@@ -54,6 +54,19 @@ struct query_writer {
   }
 };
 
+void write_grant(feed_wire::Grant::Builder at,
+                 const shard::claim_granted& grant,
+                 const shard::time_base& times) {
+  at.setEpoch(grant.epoch);
+  at.setIncarnation(grant.incarnation);
+  at.setSessionPresent(grant.session_present);
+  if (grant.record)
+    shard::write(at.initRecord(), *grant.record, times);
+  auto former = at.initFormer(size_of(grant.former));
+  for (unsigned i = 0; i < former.size(); ++i)
+    shard::write(former[i], grant.former[i]);
+}
+
 struct event_writer {
   feed_wire::Event::Builder to;
   const shard::time_base& times;
@@ -116,7 +129,12 @@ struct event_writer {
     at.setNext(feed_data(page->next));
   }
   // The grants of the log are `session_grant`s.
-  void operator()(const claim_granted_ptr& x) { to.setEarlyGrant(x->epoch); }
+  void operator()(const claim_granted_ptr& x) {
+    if (x->incarnation == 0)
+      to.setEarlyGrant(x->epoch);
+    else
+      write_grant(to.initRecalledGrant(), *x, times);
+  }
   void operator()(const device_reply_ptr& x) {
     shard::write_device_part(to.initDeviceReply(), *x);
   }
@@ -209,18 +227,10 @@ struct item_writer {
       std::visit(event_writer{at.initEvent(), times}, x.what);
   }
   void operator()(const session_grant& x) {
-    const auto& grant = *x.grant;
     auto at = to.initGrant();
     shard::write(at.initWho(), x.who);
     at.setClient(x.client);
-    at.setEpoch(grant.epoch);
-    at.setIncarnation(grant.incarnation);
-    at.setSessionPresent(grant.session_present);
-    if (grant.record)
-      shard::write(at.initRecord(), *grant.record, times);
-    auto former = at.initFormer(size_of(grant.former));
-    for (unsigned i = 0; i < former.size(); ++i)
-      shard::write(former[i], grant.former[i]);
+    write_grant(at, *x.grant, times);
   }
   void operator()(const group_message& x) {
     auto at = to.initGroupMessage();
@@ -258,6 +268,10 @@ struct item_writer {
     at.setNumber(x.number);
     at.setFences(x.fences);
     at.setGap(x.is_gap);
+    shard::write_sequences(x.fenced,
+                           [&](unsigned n) { return at.initFenced(n); });
+    if (!x.forwarded.empty())
+      shard::write(at.initForwarded(size_of(x.forwarded)), x.forwarded);
     at.setEnded(x.is_over);
   }
   void operator()(const metadata_snapshot& x) {

@@ -36,6 +36,10 @@ struct referenced_bytes {
              ? 0
              : (*reply)->outcomes.size() + (*reply)->document.size();
   }
+  std::size_t operator()(const feed_reset& x) const {
+    return x.fenced.size() * sizeof(std::uint64_t)
+           + x.forwarded.size() * sizeof(shard::cursor);
+  }
   std::size_t operator()(const session_grant& x) const {
     std::size_t sum = sizeof(shard::claim_granted);
     if (const auto& record = x.grant->record) {
@@ -54,6 +58,8 @@ struct referenced_bytes {
   }
   std::size_t operator()(const read_answer& x) const {
     std::size_t sum = x.of_query ? size_in_bytes(*x.of_query) : 0;
+    if (const auto* grant = std::get_if<claim_granted_ptr>(&x.what))
+      sum += (*this)(session_grant{{}, 0, *grant});
     if (const auto* page = std::get_if<fetched_page_ptr>(&x.what))
       for (const auto& one : (*page)->messages)
         sum += message_bytes(one.message);

@@ -77,7 +77,7 @@ struct group_message {
 struct unclaimed_message {
   shard::group_place place;
 };
-/// In the summary after a gap; see `doubted_leases`.
+/// In the summary after a gap; see `held_leases`.
 struct doubted_lease {
   shard::group_place place;
 };
@@ -120,6 +120,9 @@ struct feed_reset {
   std::uint16_t fences = 0;
   bool is_gap = false; ///< false: it is the first item of this incarnation
   bool is_over = false;
+  /// The `connection_number`s of the latest of those fences, the oldest first.
+  std::vector<std::uint64_t> fenced{};
+  std::vector<shard::cursor> forwarded{}; ///< the ends of the shard's outbox
 };
 /// The node's unlogged messages up to `up_to` need no repetition. Each one has
 /// reached all its receivers, unless it is listed.
@@ -170,6 +173,10 @@ using feed_item =
                metadata_change, forward_applied, lost_connection,
                shard_totals_ptr, repeated_copy, relayed_copies,
                publications_finished, copies_missed, doubted_lease>;
+
+/// Ends a connection that may have missed a message or an answer in a gap.
+inline constexpr kick lost_in_gap{protocol::reason_code::server_busy, false,
+                                  "the node was behind the others"};
 
 /// The same for all messages of one publisher on one topic, whose order counts.
 std::uint64_t order_key(const protocol::message& message) noexcept;

@@ -74,4 +74,32 @@ bool resolve_waiter(const shard::log_entry& pending, client_answer& answer) {
   return true;
 }
 
+std::vector<client_answer> implied_answers(const shard::log_entry& entry) {
+  using protocol::reason_code;
+  std::vector<client_answer> answers;
+  bool has_full_filters = false;
+  for (const auto& command : entry.commands)
+    if (const auto* limits = std::get_if<shard::limits_command>(&command)) {
+      has_full_filters = !limits->full_filters.empty();
+    } else if (const auto* done =
+                 std::get_if<shard::group_done_command>(&command);
+               done != nullptr && done->who) {
+      answers.push_back({done->who, group_taken{done->packet_identifier}});
+    } else if (const auto* publish =
+                 std::get_if<shard::publish_command>(&command);
+               publish != nullptr && publish->publisher) {
+      const bool is_doubted = publish->requester != nullptr
+                              || publish->delay_seconds != 0
+                              || has_full_filters;
+      if (is_doubted)
+        answers.push_back({publish->publisher, lost_in_gap});
+      answers.push_back(
+        {publish->publisher,
+         publish_acked{publish->token, is_doubted
+                                         ? reason_code::unspecified_error
+                                         : reason_code::success}});
+    }
+  return answers;
+}
+
 } // namespace troupe::actors

@@ -18,4 +18,9 @@ bool names_command(client_ref who) noexcept;
 /// @returns false if nobody waits, or the answer is not for `pending`.
 bool resolve_waiter(const shard::log_entry& pending, client_answer& answer);
 
+/// The answers that follow from the mere fact that the node's entry has
+/// counted. A publish that the shard may have refused ends its connection and
+/// fails.
+std::vector<client_answer> implied_answers(const shard::log_entry& entry);
+
 } // namespace troupe::actors

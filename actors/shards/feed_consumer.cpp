@@ -4,8 +4,9 @@
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/local_delivery.hpp"
 #include "protocol/hash.hpp"
-#include "shard/rules.hpp"
 #include "shard/version_record.hpp"
+
+#include <span>
 
 namespace troupe::actors {
 
@@ -13,6 +14,8 @@ namespace {
 
 /// A claim waits no longer than this for the release of its session.
 constexpr std::chrono::seconds hand_over_max{3};
+/// Tells the reads of `held_leases` from those of `group_arrivals`.
+constexpr client_ref lease_checker{0, 1};
 
 } // namespace
 
@@ -31,7 +34,7 @@ void feed_consumer::receive(const command_batch& in) {
 
 bool feed_consumer::propose() {
   // The first summary would skip the answers of an earlier entry.
-  if (!has_started_)
+  if (!has_started_ || repair_.owners().holds_answers())
     return false;
   const bool has_entry = proposer_.propose(wills_.has_wills());
   const bool has_unlogged = publisher_.note_proposal();
@@ -45,6 +48,7 @@ void feed_consumer::finish_pending() {
   const auto entry = proposer_.accepted();
   proposer_.return_credit();
   publisher_.note_commit();
+  repair_.owners().note_entry(*entry);
   departed_.sweep();
   for (auto& command : entry->commands)
     if (auto* fetch = std::get_if<shard::fetch_read>(&command)) {
@@ -55,7 +59,10 @@ void feed_consumer::finish_pending() {
       client_.read(who, std::move(*scan));
     } else if (const auto* back =
                  std::get_if<shard::group_return_command>(&command)) {
-      doubted_.remove(back->share_name, back->filter, back->sequence);
+      leases_.remove(back->share_name, back->filter, back->sequence);
+    } else if (const auto* done =
+                 std::get_if<shard::group_done_command>(&command)) {
+      leases_.remove(done->share_name, done->filter, done->sequence);
     }
 }
 
@@ -65,18 +72,22 @@ void feed_consumer::tick() {
                                                    : reactor_.now());
   client_.tick(proposer_.pending() != nullptr, reactor_.now());
   publisher_.tick();
-  for (auto& place : doubted_.take_due(access_.number(), reactor_.now()))
-    take(unclaimed_message{std::move(place)});
+  for (auto& check : leases_.take_checks())
+    client_.read(lease_checker, std::move(check));
+  if (!client_.has_items())
+    for (auto& place : repair_.takes().take_due())
+      take(unclaimed_message{std::move(place)});
   claims_.claimant().tick(reactor_.now());
 }
 
 bool feed_consumer::deliver() {
   auto& slice = reactor_.slice();
-  while (client_.has_items()) {
-    if ((closing_ != nullptr && closing_->load() != 0) || slice.over()
-        || reactor_.router().is_congested())
+  while (!repair_.is_visiting()
+         && (repair_.has_items() || client_.has_items())) {
+    if (slice.over() || reactor_.router().is_congested())
       return false;
-    if (auto item = client_.next_item())
+    if (auto item =
+          repair_.has_items() ? repair_.next_item() : client_.next_item())
       std::visit([this](auto& x) { take(x); }, *item);
     slice.did(1);
   }
@@ -126,13 +137,15 @@ void feed_consumer::take(const relayed_copies& x) {
       route(one.message, {});
 }
 
-void feed_consumer::take(const copies_missed&) {
-  if (shard::holds(shard::rule::gaps_end_clients))
-    end_clients("unlogged messages");
+void feed_consumer::take(const doubted_lease& x) {
+  if (leases_.add_missed(x.place))
+    pass_on(
+      groups_.add({x.place.share_name, x.place.filter, {}, x.place.position}));
 }
 
 void feed_consumer::take(group_message& x) {
-  doubted_.remove(x.share_name, x.filter, x.position.sequence);
+  if (x.position && !leases_.add(x))
+    return;
   if (x.message && groups_.empty())
     deliver_to_group(reactor_, access_.number(), x.share_name, x.filter,
                      x.message, x.position, x.failures);
@@ -154,6 +167,7 @@ void feed_consumer::pass_on(group_arrivals::progress&& next) {
 }
 
 void feed_consumer::take(const unclaimed_message& x) {
+  repair_.takes().remove(x.place);
   // Its shard has the message itself, and takes only its place from here.
   reactor_.outboxes().to_shard(
     x.place.position.shard,
@@ -191,6 +205,10 @@ void feed_consumer::take(client_answer& x) {
     acknowledge_publish(reactor_, x.who, *acked);
     return;
   }
+  if (std::holds_alternative<claim_superseded>(x.what)
+      || std::holds_alternative<claim_late>(x.what)
+      || std::holds_alternative<claim_refused>(x.what))
+    repair_.owners().note_answer(x.who, proposer_.pending() != nullptr);
   if (const auto* evicted = std::get_if<eviction>(&x.what)) {
     proposer_.note_eviction();
     hands_over_until_ = reactor_.now() + hand_over_max;
@@ -206,12 +224,18 @@ void feed_consumer::take(read_answer& x) {
     return;
   const auto who = asked->who;
   const auto* fetch = std::get_if<shard::fetch_read>(&asked->query);
-  if (fetch != nullptr && !fetch->share_name.empty())
+  const auto* claim = std::get_if<claim_read>(&asked->query);
+  const bool is_of_group = fetch != nullptr && !fetch->share_name.empty();
+  if (is_of_group && who == lease_checker)
+    leases_.checked(*fetch, *std::get<fetched_page_ptr>(x.what));
+  else if (is_of_group)
     pass_on(groups_.supply(*fetch, *std::get<fetched_page_ptr>(x.what)));
-  else if (const auto* early = std::get_if<claim_read>(&asked->query))
+  else if (claim != nullptr && claim->what >= claim_read::step::verify)
+    repair_.answered(*claim, std::move(x.what));
+  else if (claim != nullptr)
     claims_.answered(
-      *early, x.what,
-      !wills_.has_will(protocol::hash64(early->claim.client_id)));
+      *claim, x.what,
+      !wills_.has_will(protocol::hash64(claim->claim.client_id)));
   else if (std::holds_alternative<shard_query>(asked->query))
     queries_.finish(x.id, std::move(x.of_query));
   else
@@ -231,6 +255,7 @@ void feed_consumer::take(const metadata_answer& x) {
 
 void feed_consumer::take(session_grant& x) {
   proposer_.share_incarnations();
+  repair_.owners().note_answer(x.who, proposer_.pending() != nullptr);
   if (claims_.claimant().committed(x.client, x.who, x.grant))
     return;
   if (wills_.has_will(x.client))
@@ -244,6 +269,7 @@ void feed_consumer::take(const will_forwarded& x) {
 }
 
 void feed_consumer::take(const outbox_confirmed& x) {
+  repair_.takes().confirm(x.up_to);
   if (!wills_.has_wills())
     return;
   const auto is_committed = [&x](shard::cursor will) {
@@ -310,36 +336,28 @@ void feed_consumer::take(const feed_reset& x) {
     return;
   if (x.is_over)
     reactor_.shared().given_up();
-  publisher_.reconcile_with_gap();
+  const bool can_repair = repair_.can_repair(x, proposer_.fences());
+  shard::entry_ptr missed;
   if (const auto& pending = proposer_.pending();
       pending != nullptr && (x.is_over || pending->number <= x.number)) {
-    for (const auto& command : pending->commands)
-      if (const auto* publish = std::get_if<shard::publish_command>(&command);
-          publish != nullptr && publish->publisher && !x.is_over)
-        count(reactor_.numbers().accepted_routed);
+    missed = pending;
     own_index_ = client_.position();
     finish_pending();
   }
-  proposer_.reconcile_with_gap(x.fences);
-  if (shard::holds(shard::rule::gaps_end_clients))
-    end_clients("entries");
-}
-
-void feed_consumer::end_clients(std::string_view missed) {
-  count(reactor_.numbers().feed_gaps);
-  const auto text = "this node has missed " + std::string{missed} + " of shard "
-                    + std::to_string(access_.number())
-                    + " that its leader no longer has in memory, so it "
-                      "disconnects its clients";
-  reactor_.log(
-    {.level = log_level::warning, .cause = "cluster.feed_gap", .text = text});
-  auto& node = reactor_.shared();
-  node.end_clients({.reason = protocol::reason_code::server_busy,
-                    .cause = "the node was behind the others"});
-  // A session that took a later message would move its cursor past the gap.
-  closing_ = std::make_shared<std::atomic<std::size_t>>(node.reactors.size());
-  for (const auto& x : node.reactors)
-    x->post([left = closing_] { --*left; });
+  if (!can_repair) {
+    if (missed != nullptr && !x.is_over)
+      for (auto& answer : implied_answers(*missed))
+        take(answer);
+    publisher_.reconcile_with_gap();
+    proposer_.reconcile_with_gap(x.fences);
+    return repair_.visit(gap_kind::unknown);
+  }
+  for (const auto fenced : std::span{x.fenced}.last(
+         static_cast<std::uint16_t>(x.fences - proposer_.fences())))
+    take(client_fenced{shard::connection_at(fenced, access_.life())});
+  if (proposer_.pending() != nullptr && proposer_.pending()->fences != x.fences)
+    proposer_.refused(); // it was, or it will be
+  repair_.repair(x, missed.get());
 }
 
 // ---- the cluster metadata and the local replica ----------------------------

@@ -2,18 +2,18 @@
 // Carries out a shard's feed on this node.
 
 #include "actors/claims/early_claim_sender.hpp"
-#include "actors/feed/doubted_leases.hpp"
 #include "actors/feed/feed_client.hpp"
 #include "actors/feed/group_arrivals.hpp"
+#include "actors/feed/held_leases.hpp"
 #include "actors/feed/open_queries.hpp"
 #include "actors/feed/repetition_filter.hpp"
 #include "actors/shards/departed_clients.hpp"
+#include "actors/shards/gap_repair.hpp"
 #include "actors/shards/proposer.hpp"
 #include "actors/shards/shard_access.hpp"
 #include "actors/shards/unlogged_publisher.hpp"
 #include "actors/shards/will_barrier.hpp"
 
-#include <atomic>
 #include <functional>
 #include <limits>
 #include <memory>
@@ -40,7 +40,7 @@ public:
   /// @returns whether reads or unlogged messages wait to be sent now.
   bool propose();
   /// Delivers items until the reactor has to do something else.
-  /// @returns whether none is left.
+  /// @returns false if it has to be called again soon.
   bool deliver();
   /// Whether a logged entry has stopped being pending since the last call.
   bool take_settled() noexcept { return std::exchange(has_settled_, false); }
@@ -66,7 +66,7 @@ public:
   /// entries.
   bool is_busy() const noexcept {
     return client_.has_items() || wills_.holds_grants() || publisher_.is_busy()
-           || claims_.is_busy()
+           || claims_.is_busy() || repair_.has_items()
            || (replica_index_ < own_index_
                && !reactor_.shared().replicas_suspended.load());
   }
@@ -97,13 +97,13 @@ private:
     publisher_.finish(x);
     departed_.sweep();
   }
-  void take(const copies_missed& x);
+  void take(const copies_missed&) { repair_.visit(gap_kind::copies); }
   void take(client_answer& x);
   void take(session_grant& x);
   void take(read_answer& x);
   void take(group_message& x);
   void take(const unclaimed_message& x);
-  void take(const doubted_lease& x) { doubted_.add(x.place, reactor_.now()); }
+  void take(const doubted_lease& x);
   void take(const client_fenced& x);
   void take(const metadata_answer& x);
   void take(const entry_outcome& x);
@@ -124,8 +124,6 @@ private:
   void note_version();
   void pass_on(group_arrivals::progress&& next);
   void route(message_ptr message, shard_position position);
-  /// @param missed  what this node has missed, for the log.
-  void end_clients(std::string_view missed);
 
   reactor& reactor_;
   shard_access& access_;
@@ -138,12 +136,11 @@ private:
   repetition_filter repetitions_;
   will_barrier wills_;
   group_arrivals groups_;
-  doubted_leases doubted_;
+  held_leases leases_;
+  gap_repair repair_{access_, client_, wills_};
   bool has_started_ = false; ///< the first summary has been delivered
   bool has_settled_ = false;
   bool has_totals_ = false;
-  /// After a gap: the reactors that have not closed their connections yet.
-  std::shared_ptr<std::atomic<std::size_t>> closing_;
   /// The entry and number of the first change that the metadata lacks.
   std::pair<shard::log_index, std::uint32_t> next_metadata_{0, 0};
   shard::log_index own_index_ = 0;              ///< of this node's last entry

@@ -7,6 +7,7 @@
 #include "shard/rules.hpp"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -152,19 +153,27 @@ std::vector<feed_item> feed_source::summarize(shard::node_life of,
   const auto& state = replica_.state();
   feed_reset reset{0, state.fences_of(of), is_gap, state.is_over(of)};
   for (const auto& x : state.proposers())
-    if (x.life == of)
+    if (x.life == of) {
       reset.number = x.number;
+      reset.fenced = x.unheard_fences;
+    }
+  if (state.has(base::features::feed_repair))
+    reset.forwarded = state.forwarded();
   std::vector<feed_item> items;
   items.emplace_back(reset);
   for (const auto& x : state.proposers())
     items.emplace_back(incarnation_seen{x.life});
   items.emplace_back(retained_presence{state.retained_count() != 0});
-  if (is_gap && state.has(base::features::unlogged_publications))
+  if (is_gap && state.has(base::features::unlogged_publications)) {
+    std::multimap<std::uint64_t, const shard::filter_name*> leases;
     state.for_each_lease(
       of, [&](const shard::filter_name& group, std::uint64_t sequence) {
-        items.emplace_back(doubted_lease{
-          {group.share_name, group.filter, {replica_.number(), sequence}}});
+        leases.emplace(sequence, &group);
       });
+    for (const auto& [sequence, group] : leases) // in the order of delivery
+      items.emplace_back(doubted_lease{
+        {group->share_name, group->filter, {replica_.number(), sequence}}});
+  }
   auto confirmed = state.forwarded();
   state.for_each_forward(
     [&](std::uint16_t to, const shard::forward_command& x) {

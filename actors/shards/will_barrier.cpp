@@ -27,6 +27,10 @@ void will_barrier::hold(std::uint64_t client, client_ref who,
   clients_[slot_key(who)] = client;
 }
 
+bool will_barrier::holds_grant(client_ref who) const {
+  return clients_.contains(slot_key(who));
+}
+
 bool will_barrier::hold_eviction(client_ref who, eviction what) {
   const auto client = clients_.find(slot_key(who));
   if (client == clients_.end())

@@ -43,6 +43,7 @@ public:
   release(const std::function<bool(shard::cursor)>& is_committed);
 
   bool has_wills() const noexcept { return !open_wills_.empty(); }
+  bool holds_grant(client_ref who) const;
   bool holds_grants() const noexcept { return !grants_.empty(); }
 
 private:

@@ -15,13 +15,23 @@ bool node_incarnations::admit(const log_entry& x) {
       || x.fences != at->fences)
     return false; // of a life that is over, or applied already, or to be mended
   at->number = x.number;
+  at->unheard_fences.clear();
   return true;
 }
 
 void node_incarnations::on(fence_command& x, time_point) {
   if (!is_live(x.former))
     return;
-  ++proposer_of(x.former.life).fences;
+  auto& node = proposer_of(x.former.life);
+  ++node.fences;
+  if (context_.has(base::features::feed_repair)) {
+    // A node that misses more than these disconnects all its clients.
+    constexpr std::size_t unheard_max = 16'384;
+    auto& unheard = node.unheard_fences;
+    if (unheard.size() == unheard_max)
+      unheard.erase(unheard.begin());
+    unheard.push_back(connection_number(x.former));
+  }
   context_.effects.fenced(x.former);
 }
 
@@ -49,6 +59,7 @@ applied_row::proposer& node_incarnations::proposer_of(node_life life) {
     at->life = life;
     at->number = 0;
     at->fences = 0;
+    at->unheard_fences.clear();
     at->slow = false;
     at->behind_term = 0;
     context_.applied.former.end_before(life);

@@ -93,12 +93,15 @@ applied_row read_applied(std::string_view value, const time_base& times) {
       x.next_delayed = from.getNextDelayed();
       x.forwarded = read(from.getForwarded(), in);
       x.applied_from = read(from.getAppliedFrom(), in);
-      for (const auto one : checked(from.getProposers(), in))
+      for (const auto one : checked(from.getProposers(), in)) {
         x.proposers.push_back(
           {node_life{one.getLife()}, one.getNumber(),
            one.hasEnding() ? std::optional{std::string{view(one.getEnding())}}
                            : std::nullopt,
            one.getFences(), one.getSlow(), one.getBehindTerm()});
+        for (const auto connection : checked(one.getUnheardFences(), in))
+          x.proposers.back().unheard_fences.push_back(connection);
+      }
       std::vector<former_owners::one> former;
       for (const auto one : checked(from.getFormer(), in))
         former.push_back({one.getClient(), read(one.getWho()),

@@ -145,7 +145,8 @@ std::string inbound_key(std::uint16_t shard, std::string_view client_id,
 std::string encode_row(const applied_row& x, const time_base& times) {
   std::size_t endings = 0;
   for (const auto& one : x.proposers)
-    endings += one.ending ? text_words(one.ending->size()) : 0;
+    endings += (one.ending ? text_words(one.ending->size()) : 0)
+               + one.unheard_fences.size();
   const auto& former = x.former.all();
   return build<wire::AppliedRow>(
     list_words<wire::Cursor>(x.forwarded)
@@ -189,6 +190,9 @@ std::string encode_row(const applied_row& x, const time_base& times) {
         proposers[i].setFences(x.proposers[i].fences);
         proposers[i].setSlow(x.proposers[i].slow);
         proposers[i].setBehindTerm(x.proposers[i].behind_term);
+        write_sequences(x.proposers[i].unheard_fences, [&](unsigned size) {
+          return proposers[i].initUnheardFences(size);
+        });
         if (const auto& ending = x.proposers[i].ending)
           copy_to(proposers[i].initEnding(size_of(*ending)), *ending);
       }

@@ -188,6 +188,16 @@ BOOST_FIXTURE_TEST_CASE(a_client_is_superseded_if_its_claim_is_refused_later,
   BOOST_TEST(proposed.empty());
 }
 
+BOOST_FIXTURE_TEST_CASE(a_commit_within_a_gap_ends_the_connection,
+                        claiming_node) {
+  answer(grant(0));
+  claimant.repeat_all();
+  answer(grant(5));
+  BOOST_TEST(std::holds_alternative<kick>(told.at(1)));
+  BOOST_TEST(release());
+  BOOST_TEST(released_epoch() == 5U);
+}
+
 BOOST_FIXTURE_TEST_CASE(an_open_will_makes_the_client_wait_for_the_log,
                         claiming_node) {
   answer(grant(0), false);

@@ -86,7 +86,7 @@ feed_frame sample_frame() {
   items.emplace_back(client_fenced{somebody});
   items.emplace_back(metadata_answer{1, true, 37});
   items.emplace_back(entry_outcome{41, 5, 2, true, false, feed_start});
-  items.emplace_back(feed_reset{5, 2, true, false});
+  items.emplace_back(feed_reset{5, 2, true, false, {9, 8}, {{1, 40}}});
   auto records = std::make_shared<shard::shared_records::table>();
   (*records)["key"] = {38, "value"};
   items.emplace_back(metadata_snapshot{41, records});

@@ -1,7 +1,9 @@
 // Routes, waiters, the window and the queue of groups, each by itself.
 
+#include "actors/feed/feed_client.hpp"
 #include "actors/feed/feed_window.hpp"
 #include "actors/feed/group_arrivals.hpp"
+#include "actors/feed/held_leases.hpp"
 #include "actors/feed/routes.hpp"
 #include "actors/feed/waiters.hpp"
 #include "protocol/topic.hpp"
@@ -201,6 +203,30 @@ BOOST_AUTO_TEST_CASE(messages_of_a_group_wait_behind_those_that_are_read) {
   // The shard no longer has message 4.
   BOOST_TEST(ready_in(arrivals.supply(*second.read, {})) == sequences{0}, each);
   BOOST_TEST(arrivals.empty());
+}
+
+BOOST_AUTO_TEST_CASE(leases_that_other_entries_have_ended_are_forgotten) {
+  held_leases leases;
+  for (std::uint64_t i = 1; i <= held_leases::check_from; ++i)
+    leases.add({"g", "f", {}, {0, i}});
+  shard::fetched_page unfinished;
+  unfinished.messages.emplace_back().position = {0, 7};
+  const auto checks = leases.take_checks();
+  BOOST_TEST(leases.take_checks().empty());
+  for (const auto& read : checks)
+    leases.checked(read, unfinished);
+  BOOST_TEST(leases.size() == 1U);
+  BOOST_TEST(!leases.add_missed({"g", "f", {0, 7}}));
+}
+
+BOOST_AUTO_TEST_CASE(a_page_from_before_a_gap_is_read_again) {
+  feed_client client{this_life, 0};
+  client.follow(1, 1);
+  const auto outdated = client.read({}, shard::fetch_read{});
+  client.take_requests(feed_start);
+  client.renew_reads();
+  BOOST_TEST(!client.finish_read(outdated).has_value());
+  BOOST_TEST(client.take_requests(feed_start).at(0).reads.size() == 1U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -426,9 +426,13 @@ public:
     x.delayed = number();
     x.backlog = number();
     for (auto left = below(4); left != 0; --left)
-      x.proposers.push_back({life(), number(),
+      x.proposers.push_back({life(),
+                             number(),
                              coin() ? std::optional{client_id()} : std::nullopt,
-                             coin(), coin(), number()});
+                             coin(),
+                             coin(),
+                             number(),
+                             {number(), number()}});
     std::vector<shard::former_owners::one> former;
     for (auto left = below(3); left != 0; --left)
       former.push_back({number(), client(), time_or_never(), number()});

@@ -268,8 +268,8 @@ public:
   }
   record_text& operator<<(const shard::applied_row::proposer& x) {
     return *this << x.life << x.number << (x.ending ? "ending" : "")
-                 << x.ending.value_or("") << x.fences << x.slow
-                 << x.behind_term;
+                 << x.ending.value_or("") << x.fences << x.slow << x.behind_term
+                 << x.unheard_fences;
   }
   record_text& operator<<(const shard::shared_record& x) {
     return *this << x.revision << x.value;

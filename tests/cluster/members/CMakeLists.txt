@@ -16,7 +16,7 @@ troupe_suites(cluster_members backup_test.cpp)
 troupe_suites(cluster_members queries_test.cpp)
 troupe_suites(cluster_members versions_test.cpp)
 troupe_suites(cluster_members subscriptions_test.cpp)
-troupe_suites(cluster_members feed_test.cpp)
+troupe_suites(cluster_members feed_test.cpp gaps_test.cpp)
 troupe_suites(cluster_members edge_test.cpp)
 troupe_suites(cluster_policies cut_edge_test.cpp edge_policies_test.cpp
   slow_node_test.cpp)

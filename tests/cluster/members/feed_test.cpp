@@ -143,8 +143,11 @@ BOOST_AUTO_TEST_CASE(an_exact_filter_gets_client_events_from_any_shard) {
   BOOST_TEST(watcher.got.size() == 8U);
 }
 
-BOOST_AUTO_TEST_CASE(a_gap_ends_the_clients_and_loses_no_stored_message) {
-  three_nodes all{small_windows()};
+BOOST_AUTO_TEST_CASE(before_version_9_a_gap_ends_all_clients_without_a_loss) {
+  three_nodes all{small_windows(), 0ms,
+                  [](std::uint32_t, troupe::actors::node_options& to) {
+                    to.max_version = 8;
+                  }};
   const auto topic = in_shard_0("t");
   const connect_shape device{
     .id = "device", .clean_start = false, .expiry = 100};
@@ -159,22 +162,6 @@ BOOST_AUTO_TEST_CASE(a_gap_ends_the_clients_and_loses_no_stored_message) {
   auto& after = all.connect(2, device);
   all.advance(1s);
   BOOST_TEST(after.payloads() == expected, each);
-}
-
-BOOST_AUTO_TEST_CASE(the_messages_of_a_group_within_a_gap_reach_a_member) {
-  three_nodes all{small_windows()};
-  const auto topic = in_shard_0("t");
-  all.subscribe(all.connect(2, {.id = "lost"}), "$share/g/" + topic);
-  auto& left = all.connect(3, {.id = "left"});
-  all.subscribe(left, "$share/g/" + topic);
-  lose_frames_for(all, 2);
-  const auto expected = publish_numbers(all, topic);
-  BOOST_TEST(left.got.size() == expected.size() / 2);
-  all.lose({});
-  all.advance(3s);
-  auto got = left.payloads();
-  std::sort(got.begin(), got.end());
-  BOOST_TEST(got == expected, each);
 }
 
 BOOST_AUTO_TEST_CASE(a_snapshot_for_a_replica_ends_no_client) {

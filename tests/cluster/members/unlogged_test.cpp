@@ -224,7 +224,7 @@ BOOST_FIXTURE_TEST_CASE(a_node_that_was_behind_gets_its_copies, relaying) {
   BOOST_TEST(device.live());
 }
 
-BOOST_FIXTURE_TEST_CASE(a_change_of_leader_under_the_mark_ends_the_clients,
+BOOST_FIXTURE_TEST_CASE(a_change_of_leader_under_the_mark_ends_subscribers,
                         relaying) {
   auto& device = subscriber(4);
   auto& by = publisher(2);
@@ -269,7 +269,7 @@ BOOST_FIXTURE_TEST_CASE(a_new_leader_sends_no_message_past_the_missed_ones,
 }
 
 BOOST_AUTO_TEST_CASE(
-  too_many_copies_for_a_node_that_is_behind_end_its_clients) {
+  too_many_copies_for_a_node_that_is_behind_end_its_subscribers) {
   troupe::cluster::members::replica_options how;
   how.feed_bytes = 20'000;
   relaying on{how};
@@ -300,9 +300,9 @@ BOOST_FIXTURE_TEST_CASE(a_group_gets_the_messages_that_no_window_has_any_more,
   all.start(1);
   all.lead(1, 1);
   all.lose({});
-  all.advance(15s);
-  BOOST_TEST((lost.disconnected == reason_code::server_busy));
-  BOOST_TEST(left.payloads() == sent, each);
+  all.advance(3s);
+  BOOST_TEST(lost.payloads() == sent, each);
+  BOOST_TEST(left.got.empty());
 }
 
 BOOST_FIXTURE_TEST_CASE(a_leader_without_a_majority_acknowledges_nothing,

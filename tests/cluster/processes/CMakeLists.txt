@@ -58,6 +58,7 @@ troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS te
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS placement)
 also_with_long_cases(cluster_processes_placement)
 troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS unlogged)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_feed)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS devices)
 also_with_long_cases(cluster_processes_devices)
 if(TROUPE_CURL)

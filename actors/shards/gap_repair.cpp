@@ -1,0 +1,105 @@
+#include "actors/shards/gap_repair.hpp"
+
+#include "actors/feed/waiters.hpp"
+#include "actors/operations/cluster_versions.hpp"
+#include "actors/shards/shard_actor.hpp"
+#include "protocol/hash.hpp"
+#include "shard/rules.hpp"
+
+#include <string>
+#include <utility>
+
+namespace troupe::actors {
+
+bool gap_repair::can_repair(const feed_reset& gap,
+                            std::uint16_t known_fences) const {
+  const std::size_t missed =
+    static_cast<std::uint16_t>(gap.fences - known_fences);
+  return !gap.is_over && missed <= gap.fenced.size()
+         && has_feature(access_.here().shared(), base::features::feed_repair);
+}
+
+void gap_repair::repair(const feed_reset& gap, const shard::log_entry* missed) {
+  client_.renew_reads();
+  owners_.begin(missed);
+  if (missed != nullptr) {
+    for (auto& answer : implied_answers(*missed))
+      if (!std::holds_alternative<kick>(answer.what)
+          || !operator_questions::is_one(answer.who))
+        items_.emplace_back(std::move(answer));
+    auto forwarded = gap.forwarded;
+    for (const auto& command : missed->commands)
+      if (const auto* sent = std::get_if<shard::outbound_command>(&command))
+        for (const auto& place : sent->taken)
+          takes_.add(place,
+                     shard::sequence_of(forwarded, place.position.shard));
+  }
+  ask();
+  visit(gap_kind::entries);
+}
+
+void gap_repair::visit(gap_kind kind) {
+  if (!shard::holds(shard::rule::gaps_end_clients))
+    return;
+  auto& home = access_.here();
+  const auto number = access_.number();
+  count(home.numbers().feed_gaps);
+  const auto text =
+    std::string{"this node has missed "}
+    + (kind == gap_kind::copies ? "unlogged messages" : "entries")
+    + " of shard " + std::to_string(number)
+    + " that its leader no longer has in memory, so it disconnects "
+    + (kind == gap_kind::unknown
+         ? "its clients"
+         : "the clients that may have missed a message or an answer");
+  home.log(
+    {.level = log_level::warning, .cause = "cluster.feed_gap", .text = text});
+  is_visiting_ = true;
+  const auto resume = [this, &home, number](std::vector<visited_client> found) {
+    auto* const actor = home.shared().shard_actors[number];
+    if (actor == nullptr || actor->ended())
+      return;
+    for (auto& client : found)
+      if (client.has_grant || wills_.holds_grant(client.who))
+        owners_.verify(client.who, std::move(client.client_id));
+    ask();
+    is_visiting_ = false;
+    actor->feed().run();
+  };
+  visit_after_gap(home, number, kind, resume);
+}
+
+void gap_repair::ask() {
+  while (auto read = owners_.next_read())
+    client_.read({}, std::move(*read));
+}
+
+void gap_repair::answered(const claim_read& asked, client_event&& answer) {
+  const auto who = asked.claim.who;
+  const auto& client_id = asked.claim.client_id;
+  const bool verifies = asked.what == claim_read::step::verify;
+  auto held = owners_.finish(asked);
+  if (std::holds_alternative<subscription_committed>(answer)) {
+    for (auto& one : held)
+      items_.emplace_back(client_answer{who, std::move(one)});
+    if (verifies)
+      check_device_after_gap(access_.here(), who, client_id);
+  } else if (verifies || owners_.is_open(who)) { // else the feed has answered
+    if (const auto* grant = std::get_if<claim_granted_ptr>(&answer)) {
+      items_.emplace_back(
+        session_grant{who, protocol::hash64(client_id), *grant});
+      owners_.verify(who, client_id); // another claim may wait already
+    } else {
+      items_.emplace_back(client_answer{who, std::move(answer)});
+    }
+  }
+  ask();
+}
+
+feed_item gap_repair::next_item() {
+  auto item = std::move(items_.front());
+  items_.pop_front();
+  return item;
+}
+
+} // namespace troupe::actors
