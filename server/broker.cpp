@@ -162,7 +162,7 @@ void broker::start(operator_interfaces& operators) {
     throw start_error(exit_storage, e.what());
   }
   if (settings_.cluster.enable)
-    bans_.share(node_->shared().records);
+    bans_.share(node_->shared());
   shared_access_.emplace(node_->shared().records, access_, log_, control_,
                          [this](access::shared_part now) {
                            node_->set_access(

@@ -1,5 +1,7 @@
 #include "server/access/bans.hpp"
 
+#include "actors/routing/shared_state.hpp"
+#include "actors/rules/origins.hpp"
 #include "auth/address.hpp"
 #include "auth/ban_file.hpp"
 #include "auth/lockout_name.hpp"
@@ -9,6 +11,7 @@
 
 #include <boost/asio/post.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <stdexcept>
 #include <unordered_set>
@@ -58,8 +61,9 @@ void bans::load(actors::admission& into) {
   write_whole_ = !read.can_grow;
 }
 
-void bans::share(actors::record_board& records) {
-  shared_.emplace(records, *table_, log_, control_);
+void bans::share(actors::shared_state& node) {
+  node_ = &node;
+  shared_.emplace(node.records, *table_, log_, control_);
   shared_->watch();
 }
 
@@ -171,8 +175,9 @@ void bans::watch() {
     if (error)
       return;
     table_->expire(base::wall_ms());
-    if (shared_)
-      shared_->expire(base::wall_ms());
+    if (shared_) // One clock that is ahead must not lift bans on all nodes.
+      shared_->expire(std::min(
+        base::wall_ms(), actors::shard_ms(*node_, node_->options.world.now())));
     watch();
   });
 }

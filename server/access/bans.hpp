@@ -15,6 +15,10 @@
 #include <string>
 #include <string_view>
 
+namespace troupe::actors {
+struct shared_state;
+} // namespace troupe::actors
+
 namespace troupe::server {
 
 /// In a cluster `shared_bans` keeps them, on all nodes. Alone they are in a
@@ -32,7 +36,7 @@ public:
   /// @throws std::runtime_error with every mistake of the file, a line each
   void load(actors::admission& into);
   /// From now on the cluster has them. After `load`, before the node starts.
-  void share(actors::record_board& records);
+  void share(actors::shared_state& node);
   /// The node has started: what the file has is everybody's.
   void hand_over();
 
@@ -72,6 +76,7 @@ private:
   std::size_t lines_ = 0;                         ///< of the file
   bool write_whole_ = true; ///< it may end within a line, or is missing
   std::optional<shared_bans> shared_;
+  const actors::shared_state* node_ = nullptr; ///< set with `shared_`
 };
 
 } // namespace troupe::server

@@ -4,6 +4,7 @@
 usage: promise_clocks_test.py [TEST...]
 """
 
+import time
 import unittest
 
 from tests.cluster.processes.promise_case import DURABLE, PromiseCase
@@ -88,6 +89,14 @@ class Restart(ClockCase):
         self.cluster.end()
         self.start(*self.nodes)
         self.assertTrue(self.has_order())
+
+
+class Bans(ClockCase):
+    def test_one_clock_that_jumps_lifts_no_ban_on_the_other_nodes(self) -> None:
+        self.b.ask("ban", "add", "clientid", "thief", "--for", "1h")
+        self.set_clock(self.edge, 8 * HOUR)
+        time.sleep(65)  # Each node deletes expired bans once a minute, without a sign.
+        self.assertEqual([x["who"] for x in self.b.ask("ban", "list")], ["thief"])
 
 
 class LateFounder(ClockCase):
