@@ -56,6 +56,8 @@ struct reporting_nodes : troupe::test::seen_cluster {
       auto& entry = seen.nodes.emplace_back();
       entry.number = node_id{other};
       entry.is_edge = other == edge;
+      for (auto& lane : entry.link.of)
+        lane.up = !cut.contains({other, node});
     }
     heard[node - 1].describe(seen, now);
     if (node == edge) {
