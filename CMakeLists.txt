@@ -11,6 +11,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 # packaged CAF is not instrumented, so the thread sanitizer cannot see into it.
 option(TROUPE_WITHOUT_CAF "Build only what does not link CAF" OFF)
 option(TROUPE_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
+option(TROUPE_PLANTED_FAULTS "Compile the faults that the simulators switch on" ON)
 set(TROUPE_OPENSSL_DIR "" CACHE PATH
   "An installation of OpenSSL 4 to use instead of the system's OpenSSL")
 

@@ -22,6 +22,14 @@ target_compile_definitions(troupe_options INTERFACE
 # The version is in a header, so that a new one rebuilds only the sources that name it.
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/base/version.hpp
   CONTENT "#pragma once\n#define TROUPE_VERSION \"${PROJECT_VERSION}\"\n")
+# A header too, so that the package shares most compiler results with the release build.
+file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/base/planted_faults.hpp
+  CONTENT "#pragma once
+#cmakedefine01 TROUPE_PLANTED_FAULTS
+namespace troupe::base {
+inline constexpr bool has_planted_faults = TROUPE_PLANTED_FAULTS != 0;
+}
+")
 target_include_directories(troupe_options SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/generated)
 
 # A warning of a compiler that the project is not tested with must not stop a

@@ -53,6 +53,11 @@ set(CPACK_DEBIAN_PACKAGE_PROVIDES "mqtt-broker")
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "logrotate, mosquitto-clients")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
+set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_SOURCE_DIR}/refuse_planted_faults.cmake)
+set(CPACK_TROUPE_PLANTED_FAULTS ${TROUPE_PLANTED_FAULTS})
+set(CPACK_TROUPE_PROGRAM ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/troupe) # It still has its symbols.
+set(CPACK_TROUPE_NM ${CMAKE_NM})
+
 # The package troupe-sm has the same files, and its own OpenSSL.
 if(TROUPE_OPENSSL_DIR)
   set(CPACK_PACKAGE_NAME troupe-sm)

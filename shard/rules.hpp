@@ -1,6 +1,8 @@
 #pragma once
 // Rules of a cluster that tests break on purpose, to see that it is noticed.
 
+#include "base/planted_faults.hpp"
+
 #include <cstdint>
 
 namespace troupe::shard {
@@ -47,8 +49,8 @@ enum class rule : std::uint8_t {
   refusals_return_to_group, ///< a message that a member may not or cannot take
 };
 
-// Whoever releases a program defines NDEBUG: nothing is left of it there.
-#ifdef NDEBUG
+// packaging/refuse_planted_faults.cmake looks for the symbol `broken_rule`.
+#if defined(NDEBUG) || !TROUPE_PLANTED_FAULTS
 inline constexpr bool rules_can_break = false;
 constexpr bool holds(rule /*x*/) noexcept { return true; }
 #else

@@ -1,5 +1,6 @@
 #include "storage/log_writer.hpp"
 
+#include "base/planted_faults.hpp"
 #include "storage/disk_probe.hpp"
 #include "storage/keys.hpp"
 
@@ -97,7 +98,7 @@ bool log_writer::write_group() {
     add_trims(batch);
     look_at_memtables();
   }
-  if (options_.how.broken.tells_before_it_writes)
+  if (base::has_planted_faults && options_.how.broken.tells_before_it_writes)
     std::swap(batch, late_); // the group before this one
   else if (batch.Count() == 0)
     return true;

@@ -1,5 +1,6 @@
 #include "storage/state_writer.hpp"
 
+#include "base/planted_faults.hpp"
 #include "storage/keys.hpp"
 #include "storage/row_files.hpp"
 
@@ -129,7 +130,8 @@ bool state_writer::write(const state_task& task) {
     bytes += row.key.size() + (row.value ? row.value->size() : 0);
   rocksdb::WriteBatch batch{bytes + (task.rows.size() + 1) * overhead};
   for (const auto& row : task.rows) {
-    if (row.family == options_.how.broken.loses_family)
+    if (base::has_planted_faults
+        && row.family == options_.how.broken.loses_family)
       continue;
     auto* family = db_.family(row.family);
     if (row.value)
@@ -149,7 +151,7 @@ bool state_writer::write(const state_task& task) {
   unsynced_bytes_ += batch.GetDataSize();
   if (!sync_due_)
     sync_due_ = options_.how.now() + options_.sync_interval;
-  if (options_.how.broken.tells_before_it_syncs)
+  if (base::has_planted_faults && options_.how.broken.tells_before_it_syncs)
     told_(task.shard, task.applied_index);
   // Here and not after the queue is empty, which under load may be never.
   if (sync_is_due() && !sync())

@@ -28,6 +28,11 @@ class PackageTest(unittest.TestCase):
         cls.control = pathlib.Path(folder.name, "control")
         run("dpkg-deb", "-e", cls.package, cls.control)
 
+    def test_a_program_with_planted_faults_is_refused_whatever_the_option_says(self):
+        with self.assertRaisesRegex(AssertionError, "-DTROUPE_PLANTED_FAULTS=OFF"):
+            make_package(self.root.parent, "0.2.0", "CPACK_TROUPE_PLANTED_FAULTS=OFF")
+        self.assertEqual([], list(self.root.parent.glob("0.2.0/*.deb")))
+
     def test_it_has_these_files_and_no_others(self):
         files = {"/" + str(x.relative_to(self.root)): x.stat().st_mode & 0o777
                  for x in self.root.rglob("*") if x.is_file()}

@@ -41,7 +41,7 @@ struct backup_cluster {
   backup_cluster& operator=(const backup_cluster&) = delete;
 
   static void set_broken([[maybe_unused]] troupe::shard::rule rule) {
-#ifndef NDEBUG
+#if !defined(NDEBUG) && TROUPE_PLANTED_FAULTS
     troupe::shard::broken_rule = rule;
 #endif
   }

@@ -30,7 +30,7 @@ struct claiming_cluster {
   claiming_cluster& operator=(const claiming_cluster&) = delete;
 
   static void set_broken([[maybe_unused]] troupe::shard::rule rule) {
-#ifndef NDEBUG
+#if !defined(NDEBUG) && TROUPE_PLANTED_FAULTS
     troupe::shard::broken_rule = rule;
 #endif
   }

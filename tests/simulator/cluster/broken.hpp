@@ -15,7 +15,7 @@ public:
 
 private:
   static void set([[maybe_unused]] shard::rule x) {
-#ifndef NDEBUG
+#if !defined(NDEBUG) && TROUPE_PLANTED_FAULTS
     shard::broken_rule = x;
 #endif
   }

@@ -1,0 +1,13 @@
+# CPack runs this before it makes a package. Only tests/packaging sets CPACK_TROUPE_FOR_TESTS,
+# because it packages the program of the other tests.
+if(CPACK_TROUPE_FOR_TESTS)
+  return()
+endif()
+
+execute_process(COMMAND ${CPACK_TROUPE_NM} ${CPACK_TROUPE_PROGRAM}
+  OUTPUT_VARIABLE symbols COMMAND_ERROR_IS_FATAL ANY)
+string(FIND "${symbols}" _ZN6troupe5shard11broken_ruleE position)
+if(CPACK_TROUPE_PLANTED_FAULTS OR NOT position EQUAL -1)
+  message(FATAL_ERROR "${CPACK_TROUPE_PROGRAM} has the faults that tests plant. "
+    "Use ./dev package, or build with -DTROUPE_PLANTED_FAULTS=OFF.")
+endif()
