@@ -272,7 +272,7 @@ class RestoreTest(InFolder):
         self.ended(troupe("serve", "--data-dir", new, "--set", "cluster.max_version=8",
                           "--set", "listeners.tcp.default.bind=127.0.0.1:0",
                           "--set", "http.enable=false"), EXIT_STORAGE, "max_version")
-        with Broker(data_dir=new) as broker:
+        with Broker("shards.count=2", data_dir=new) as broker:
             self.assertIn("restore_drill", [x["name"] for x in broker.ask("alarms")])
 
 

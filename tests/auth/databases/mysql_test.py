@@ -4,7 +4,7 @@ import unittest
 
 from tests.auth.databases import sql_suite
 from tests.auth.databases.suite import BAD_PASSWORD, UNAVAILABLE, new_name
-from tests.support.targets.mysql import mysql_or_mariadb
+from tests.support.targets.mysql import Mysql, mysql_or_mariadb
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
@@ -22,7 +22,8 @@ class Tests(sql_suite.SqlSuite):
     def test_the_returned_user_name_replaces_a_spelling_that_mysql_matches(self) -> None:
         self.use(self.authenticator(query=sql_suite.LOGIN.replace("SELECT", "SELECT username,")))
         name, client_id = self.new_user(), new_name("id")
-        self.connected(name.upper() + " ", client_id)
+        padding = "" if self.database_class is Mysql else " "  # Only MariaDB ignores it.
+        self.connected(name.upper() + padding, client_id)
         self.assertEqual(name, self.api().get(f"/clients/{client_id}")["username"])
         self.assertEqual(BAD_PASSWORD, self.log_in("0"))  # As a number, it would equal any name.
 
