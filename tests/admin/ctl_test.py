@@ -8,9 +8,8 @@ import stat
 import tempfile
 import unittest
 
-from tests.support.broker import Broker, troupe
+from tests.support.broker import IS_SANITIZED, Broker, troupe
 from tests.support.client import Client
-from tests.support.tiers import IS_SANITIZED
 from tests.support.waiting import wait_until
 
 

@@ -11,9 +11,10 @@ import time
 import unittest
 
 from tests.server.faults_case import LIBRARY, YEAR, WithFaults
+from tests.support.broker import IS_SANITIZED
 from tests.support.client import Client
 from tests.support.packets import PUBACK, packet, string
-from tests.support.tiers import IS_SANITIZED, long_tier
+from tests.support.tiers import long_tier
 from tests.support.waiting import wait_until
 
 HOUR, DAY = 3_600, 86_400

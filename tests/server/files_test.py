@@ -13,9 +13,8 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.support.broker import PROGRAM, ConfiguredBroker, troupe
+from tests.support.broker import IS_SANITIZED, PROGRAM, ConfiguredBroker, troupe
 from tests.support.client import Client
-from tests.support.tiers import IS_SANITIZED
 
 EXIT_CONFIGURATION, EXIT_UNAVAILABLE = 3, 4
 BANNED, NOT_AUTHORIZED = 0x8A, 0x87

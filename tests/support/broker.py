@@ -14,6 +14,8 @@ import urllib.request
 from tests.support.waiting import LATE_NODE, LATE_NODE_ATTEMPTS, PATIENCE, wait_until
 
 PROGRAM = os.environ.get("TROUPE_PROGRAM", "troupe")
+#: AddressSanitizer keeps freed memory, so the size of a process proves nothing.
+IS_SANITIZED = os.environ.get("TROUPE_TEST_SANITIZED") == "1"
 
 
 def troupe(*words, env=None, timeout=2 * PATIENCE):

@@ -8,8 +8,6 @@ import time
 import unittest
 
 IS_LONG = os.environ.get("TROUPE_TEST_LONG") == "1"
-#: AddressSanitizer keeps freed memory, so the size of a process proves nothing.
-IS_SANITIZED = os.environ.get("TROUPE_TEST_SANITIZED") == "1"
 
 #: Decorates a case or a class that is slow, or that a loaded machine could fail.
 long_tier = unittest.skipUnless(IS_LONG, "belongs to the tier long: set TROUPE_TEST_LONG=1")
