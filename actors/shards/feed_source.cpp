@@ -209,7 +209,7 @@ void feed_source::announce_totals(bool is_tick) {
   shard_totals next{counts};
   next.tenant_sessions = tenant_sessions;
   if (auto* disk = replica_.storage();
-      disk->space() != storage::space_level::enough)
+      disk->space() == storage::space_level::low)
     next.full_filters = disk->shares().full_in(replica_.number());
   if (known == nullptr || (is_tick && groups_seen_at_ != replica_.applied())) {
     next.has_event_group = has_event_group(replica_.state());

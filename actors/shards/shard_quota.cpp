@@ -16,6 +16,11 @@ std::vector<std::uint32_t> shard_quota::full_filters() const {
   if (disk == nullptr || disk->space() == storage::space_level::enough
       || reactor_.shared().replicas_suspended.load())
     return full;
+  // A full disk leaves no room for any quota. In a cluster, either the other
+  // nodes store the messages, or all nodes refuse them.
+  if (disk->space() == storage::space_level::full
+      && reactor_.shared().clustered())
+    return full;
   const auto own = disk->shares().full_in(access_.number());
   full.insert(full.end(), own.begin(), own.end());
   std::sort(full.begin(), full.end());

@@ -9,7 +9,8 @@ troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS li
 set_tests_properties(cluster_processes_lives PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS audit)
 troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS operator_logins)
-troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_sessions)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS
+  promise_disk promise_sessions)
 set_tests_properties(cluster_processes_promise_sessions PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS any_node)
 also_with_long_cases(cluster_processes_any_node)
