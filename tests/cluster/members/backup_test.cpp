@@ -171,7 +171,7 @@ BOOST_FIXTURE_TEST_CASE(a_pause_that_nobody_ends_lasts_less_than_a_second,
       + " paused",
     0, {});
   all.advance(10ms);
-  publisher.publish("t", "late");
+  publisher.publish("t", "late", {.retain = true}); // needs the log
   all.advance(700ms);
   BOOST_TEST(publisher.completed == 0U);
   all.advance(200ms);

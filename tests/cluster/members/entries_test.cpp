@@ -42,7 +42,9 @@ BOOST_AUTO_TEST_CASE(a_release_leaves_with_the_next_claim_of_its_shard) {
   const auto before = all.logged(1);
   constexpr std::size_t connects = 40;
   for (std::size_t i = 0; i < connects; ++i) {
-    connect_at_once(all, 1, {.id = "c" + std::to_string(i)}).disconnect();
+    // The claim of a transient session would not be logged at all.
+    connect_at_once(all, 1, {.id = "c" + std::to_string(i), .expiry = 100})
+      .disconnect();
     all.run_until_idle();
   }
   BOOST_TEST(all.logged(1) - before == connects);

@@ -46,7 +46,7 @@ lines publish_numbers(three_nodes& all, const std::string& topic) {
   lines payloads;
   for (int i = 10; i < 40; ++i) {
     payloads.push_back(std::to_string(i) + std::string(500, '.'));
-    publisher.publish(topic, payloads.back());
+    publisher.publish(topic, payloads.back(), {.retain = true}); // is logged
     all.advance(20ms);
   }
   all.advance(3s);

@@ -146,7 +146,7 @@ BOOST_AUTO_TEST_CASE(an_entry_that_a_fence_refuses_outlasts_a_snapshot) {
   // The entry reaches the leader behind the fence of the next connection.
   all.hold_back(late);
   all.slow_down(late, 400ms);
-  before.publish(topic, "old");
+  before.publish(topic, "old", {.retain = true});
   all.advance(20ms);
   all.slow_down(late, 0ms);
   before.drop();

@@ -188,7 +188,7 @@ bool gets_state_after_missing(const std::string& topic, bool dies) {
   all.advance(5s);
   auto& x = all.connect(1, {.id = "publisher"});
   for (int i = 0; i < 100; ++i) {
-    x.publish(topic, std::string(30'000, '.'));
+    x.publish(topic, std::string(30'000, '.'), {.retain = true}); // is logged
     all.advance(50ms);
   }
   all.advance(1s);

@@ -27,7 +27,8 @@ struct lagging_node {
     all.advance(200ms);
     all.hold_back(lagging);
     publisher.publish(topic, "old", shape);
-    all.advance(50ms);
+    // A leader that asks the lagging node to prove its term loses one tick.
+    all.advance(250ms);
     BOOST_TEST_REQUIRE(publisher.completed == 1U);
   }
   void catch_up() {
