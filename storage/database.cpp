@@ -100,6 +100,8 @@ rocksdb::DBOptions common_options(rocksdb::Env* env) {
   options.file_checksum_gen_factory =
     rocksdb::GetFileChecksumGenCrc32cFactory();
   options.max_background_jobs = 2; // one flushes, one compacts
+  // The default starts 15 threads for each column family, even an empty one.
+  options.max_file_opening_threads = 1;
   // Spreads the writing of sorted files, so that an fsync of a log beside them
   // does not wait for all of it.
   options.bytes_per_sync = 1 << 20;

@@ -94,7 +94,8 @@ void history::check_groups() {
     auto& its = all[x.share];
     its.ended = std::max(its.ended, x.session_ended);
     for (const auto& s : x.subscriptions)
-      if (x.durable && s.granted < its.since && s.withdrawn == not_yet) {
+      if (x.durable && !x.is_limited && s.granted < its.since
+          && s.withdrawn == not_yet) {
         its.since = s.granted;
         its.filter = s.filter;
         its.qos = s.qos;
@@ -177,7 +178,9 @@ void history::will_came(std::size_t number) {
     violated("I7", "published twice: " + say(x));
   if (!x.ended)
     violated("I7", "its client is connected: " + say(x));
-  else if (x.goodbye_is_certain)
+  else if (x.goodbye_is_certain
+           || (x.certain && x.said_goodbye && !x.goodbye_is_unheard
+               && !may_close()))
     violated("I7", "its client said goodbye: " + say(x));
   else if (x.resumed_in_time)
     violated("I7", "its client was back in time: " + say(x));

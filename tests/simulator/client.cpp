@@ -1,7 +1,6 @@
 #include "tests/simulator/client.hpp"
 
 #include <algorithm>
-#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -11,6 +10,9 @@ using protocol::byte_buffer;
 using protocol::packet_type;
 
 namespace {
+
+/// The broker may take CONNECTs that are closer together for simultaneous.
+constexpr milliseconds claim_resolution{25};
 
 protocol::bytes_view view(std::string_view x) {
   return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
@@ -24,6 +26,13 @@ client::client(history& seen, trace& notes, const client_shape& shape)
     shape_(shape),
     who_(seen.add_member(shape.id, shape.expiry != 0)) {
   seen.members[who_].share = shape.share;
+  seen.members[who_].is_limited = shape.packet_size_max != 0;
+}
+
+client::~client() {
+  drop();
+  for (const auto fd : ghosts_)
+    ::close(fd);
 }
 
 void client::violated(const char* invariant, const std::string& text) {
@@ -31,6 +40,22 @@ void client::violated(const char* invariant, const std::string& text) {
 }
 
 // ---- connections -----------------------------------------------------------
+
+bool client::backs_off() const noexcept {
+  return changes_session_ && !connected_ && age() < claim_resolution;
+}
+
+bool client::may_pipeline() const noexcept {
+  return outgoing_.empty()
+         && (!durable()
+             || (expiry() >= std::chrono::hours{1}
+                 && (clean_start_ || session_ == belief::there)));
+}
+
+bool client::may_be_closed() const noexcept {
+  // A session that has lost a subscription to the ACL is disconnected.
+  return seen_.may_close() || overtaken_ || !record().denied.empty();
+}
 
 void client::connect(int fd, bool clean_start,
                      std::optional<std::uint32_t> will_delay) {
@@ -41,6 +66,7 @@ void client::connect(int fd, bool clean_start,
     closed("taken over");
   }
   fd_ = fd;
+  dialed_at_ = seen_.time;
   clean_start_ = clean_start || unsure_ || !durable();
   notes_.note(shape_.id + (clean_start_ ? " connects anew" : " connects"));
   seen_.connecting(who_, clean_start_);
@@ -56,6 +82,8 @@ void client::connect(int fd, bool clean_start,
   packet.clean_start = clean_start_;
   if (shape_.version == protocol_version::mqtt_5_0) {
     packet.receive_maximum = shape_.receive_maximum;
+    if (shape_.packet_size_max != 0)
+      packet.maximum_packet_size = shape_.packet_size_max;
     if (durable())
       packet.session_expiry_interval = shape_.expiry;
   }
@@ -78,6 +106,43 @@ void client::connect(int fd, bool clean_start,
   byte_buffer bytes;
   protocol::encode_connect(bytes, packet);
   put(bytes);
+  changes_session_ = clean_start_ && durable();
+}
+
+void client::note_connack() {
+  changes_session_ = false;
+  if (abandoned_at_ && dialed_at_ >= *abandoned_at_ + claim_resolution
+      && !seen_.has_old_version)
+    overtaken_ = false;
+}
+
+void client::abandon(departure how) {
+  if (how == departure::disconnect)
+    disconnect(reason_code::normal_disconnection);
+  flush();
+  if (how == departure::reset)
+    return drop();
+  if (how != departure::left_open)
+    ::shutdown(fd_, SHUT_WR);
+  ghosts_.push_back(std::exchange(fd_, -1));
+  numbers.lost = true;
+  closed(how == departure::left_open ? "left open" : "FIN");
+}
+
+void client::deny(const std::string& filter) {
+  notes_.note(shape_.id + " is denied "
+              + (filter.empty() ? "nothing" : filter));
+  record().denied = filter;
+  seen_.withdraws(who_, filter);
+}
+
+void client::ping() {
+  byte_buffer bytes;
+  auto* packet = bytes.extend(2);
+  packet[0] = 0xC0;
+  packet[1] = 0;
+  put(bytes);
+  ++pings_;
 }
 
 void client::disconnect(reason_code reason) {
@@ -109,11 +174,14 @@ void client::closed(std::string_view how) {
       && seen_.time >= closed_at_ + seen_.shortest(expiry()))
     unsure_ = true;
   overtaken_ |= !connected_;
-  overtaken_clean_ |= !connected_ && clean_start_;
+  overtaken_clean_ |= !connected_ && clean_start_ && seen_.has_old_version;
+  if (!connected_)
+    abandoned_at_ = dialed_at_;
   if (will_ && !out_.empty()) // a goodbye in there was not said
     seen_.wills[*will_].said_goodbye = false;
   connected_ = false;
-  slow_ = false;
+  slow_ = was_idle_ = false;
+  pings_ = 0;
   said_goodbye_ = false;
   out_.clear();
   in_.clear();
@@ -130,18 +198,13 @@ void client::closed(std::string_view how) {
     || (shape_.version != protocol_version::mqtt_5_0 && clean_start_);
   seen_.closed(who_, ends);
   if (ends) {
-    session_ = belief::none;
+    // A CONNECT that is read late finds no session, and begins one.
+    session_ = durable() && abandoned_at_ ? belief::nobody_knows : belief::none;
     forget_session();
   }
 }
 
-void client::close_ghosts() {
-  for (const auto fd : std::exchange(ghosts_, {}))
-    ::close(fd);
-}
-
 void client::drop() {
-  close_ghosts();
   if (!open())
     return;
   ::close(fd_);
@@ -162,9 +225,7 @@ void client::closed_by_node() {
   ::close(fd_);
   fd_ = -1;
   numbers.lost = true;
-  if (!connected_) // A refused CONNECT has taken nothing over.
-    close_ghosts();
-  if (!said_goodbye_ && !seen_.may_close() && !overtaken_)
+  if (!said_goodbye_ && !may_be_closed())
     violated("protocol", "the node closed the connection");
   if (overtaken_clean_ && session_ == belief::there) {
     session_ = belief::nobody_knows;
@@ -187,7 +248,11 @@ void client::node_starts() {
 
 void client::node_is_idle() {
   overtaken_ = overtaken_clean_ = false;
-  if (!open() && !noticed_)
+  abandoned_at_.reset();
+  changes_session_ = false;
+  was_idle_ = connected_;
+  record().has_old_socket = has_old_socket();
+  if (!open() && !has_old_socket() && !noticed_)
     noticed_ = seen_.time;
   if (!ghosts_.empty() && connected_)
     violated("I5", "its connection before this one is still open");
@@ -196,13 +261,18 @@ void client::node_is_idle() {
 
 void client::check_answered() {
   if (open() && !connected_)
-    violated("live", "CONNECT was not answered");
-  if (connected_ && !slow_)
+    violated("I12", "CONNECT was not answered");
+  if (connected_)
     for (const auto& x : outgoing_)
-      violated("live",
+      violated("I12",
                "publication " + std::to_string(x.index) + " is not answered");
   if (connected_ && (!asked_.empty() || !withdrawn_.empty()))
-    violated("live", "SUBSCRIBE or UNSUBSCRIBE is not answered");
+    violated("I12", "SUBSCRIBE or UNSUBSCRIBE is not answered");
+  if (pings_ != 0)
+    violated("I12", "PINGREQ is not answered");
+  for (const auto& [identifier, payload] : received_)
+    if (connected_ && !slow_ && confirmed_.contains(identifier))
+      violated("I12", "PUBREC for " + payload + " is not answered");
 }
 
 // ---- what it sends ---------------------------------------------------------
@@ -210,6 +280,7 @@ void client::check_answered() {
 void client::put(const byte_buffer& x) {
   if (said_goodbye_)
     return; // nothing follows DISCONNECT
+  changes_session_ |= !connected_;
   const auto bytes = x.view();
   out_.append(reinterpret_cast<const char*>(bytes.data()), bytes.size());
 }
@@ -324,9 +395,7 @@ void client::subscribe(const std::string& filter, protocol::qos most,
 
 void client::unsubscribe(const std::string& filter) {
   notes_.note(shape_.id + " unsubscribes from " + filter);
-  for (auto& x : seen_.members[who_].subscriptions)
-    if (x.filter == filter && x.withdrawn == not_yet)
-      x.withdrawn = seen_.now;
+  seen_.withdraws(who_, filter);
   const auto text =
     shape_.share.empty() ? filter : "$share/" + shape_.share + '/' + filter;
   const std::string_view one = text;
@@ -405,12 +474,6 @@ bool client::watch_ghosts() {
              return ended;
            })
          != 0;
-}
-
-void client::notice_close() {
-  pollfd watched{fd_, POLLRDHUP, 0};
-  if (open() && ::poll(&watched, 1, 0) == 1)
-    pump();
 }
 
 bool client::pump() {

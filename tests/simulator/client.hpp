@@ -23,6 +23,15 @@ struct client_shape {
   std::uint32_t expiry = 0; ///< seconds; 0: its session ends with a connection
   std::uint16_t receive_maximum = 65'535; ///< MQTT 5.0
   std::string share{};                    ///< the group it is in, if any
+  std::uint32_t packet_size_max = 0;      ///< MQTT 5.0; 0: no limit
+};
+
+/// How a client gives up a connection that does not answer.
+enum class departure : std::uint8_t {
+  fin,        ///< The node reads the end of the stream, and can still write.
+  reset,      ///< The node sees a hang-up, and its writes fail.
+  disconnect, ///< DISCONNECT, and then FIN
+  left_open,  ///< The node notices nothing.
 };
 
 struct publish_shape {
@@ -38,7 +47,7 @@ struct publish_shape {
 class client {
 public:
   client(history& seen, trace& notes, const client_shape& shape);
-  ~client() { drop(); }
+  ~client();
   client(const client&) = delete;
   client& operator=(const client&) = delete;
 
@@ -54,6 +63,22 @@ public:
   /// Publications that are not complete.
   std::size_t under_way() const noexcept { return outgoing_.size(); }
 
+  /// What the history knows of this client.
+  member& record() const { return seen_.members[who_]; }
+  bool has_old_socket() const noexcept { return !ghosts_.empty(); }
+  /// CONNECT, PINGREQ or a change of its subscriptions has no answer yet.
+  bool awaits_answer() const noexcept {
+    return !connected_ || pings_ != 0 || !asked_.empty() || !withdrawn_.empty();
+  }
+  /// The time since its last CONNECT.
+  milliseconds age() const noexcept { return seen_.time - dialed_at_; }
+  /// Two CONNECTs within a few milliseconds have no order. A client therefore
+  /// waits after it has abandoned one that would change its session.
+  bool backs_off() const noexcept;
+  /// Whether packets may follow its CONNECT at once: it knows which session it
+  /// will get, and has nothing to repeat first.
+  bool may_pipeline() const noexcept;
+
   // ---- what it does --------------------------------------------------------
   /// With an open connection: from another place, under the same name.
   void connect(int fd, bool clean_start,
@@ -62,14 +87,24 @@ public:
   void subscribe(const std::string& filter, protocol::qos most,
                  protocol::retain_handling handling);
   void unsubscribe(const std::string& filter);
+  void ping();
   void disconnect(reason_code reason);
+  /// Sends its output, and never reads from this connection again.
+  void abandon(departure how);
+  /// The ACL denies it this filter from its next connection on; empty: none.
+  void deny(const std::string& filter);
+  /// Sends its output without reading.
+  void flush() { send_some(out_.size()); }
   /// While it is slow, it reads and does not acknowledge.
   void be_slow(bool slow);
   /// Moves bytes both ways. @returns whether there were any.
   bool pump();
-  /// Pumps if the node has closed the connection, so that the client knows it
-  /// before another client can receive its Will.
-  void notice_close();
+  /// For poll(2); -1 without a connection.
+  int socket() const noexcept { return fd_; }
+  /// Whether `pump` has work even if its socket has no input.
+  bool needs_pump() const noexcept {
+    return !out_.empty() || said_goodbye_ || has_old_socket();
+  }
   /// The connection breaks.
   /// @param sent  bytes of its output that still reach the node.
   /// @param reads  whether it reads what the node has sent.
@@ -89,7 +124,8 @@ public:
   void node_starts();
   /// The node is idle, and had time to notice all that the client did.
   void node_is_idle();
-  /// Whatever it asked for has been answered.
+  /// Whatever it asked for has been answered, or its connection is closed
+  /// (I12).
   void check_answered();
 
 private:
@@ -108,15 +144,18 @@ private:
   bool send_some(std::size_t most);
   bool read_all();
   bool watch_ghosts();
-  void close_ghosts();
   void take(const protocol::frame& in);
   void on_connack(const protocol::frame& in);
   void on_publish(const protocol::frame& in);
   void on_ack(const protocol::frame& in);
   void on_suback(const protocol::frame& in);
   void on_unsuback(const protocol::frame& in);
+  void on_disconnect(const protocol::frame& in);
+  bool may_be_closed() const noexcept;
   void closed_by_node();
   void closed(std::string_view how);
+  /// From now on, an earlier CONNECT must not take the session.
+  void note_connack();
   void resume();
   void forget_session();
   std::uint16_t free_identifier();
@@ -132,14 +171,21 @@ private:
   bool connected_ = false; ///< CONNACK came
   bool clean_start_ = false;
   bool said_goodbye_ = false;
-  /// A CONNECT of an earlier connection may still be read, and take this one
-  /// over; perhaps with Clean Start.
+  milliseconds dialed_at_{0};
+  /// Its CONNECT ends a durable session, or has packets behind it.
+  bool changes_session_ = false;
+  /// When it sent the last CONNECT that got no answer and may still be read.
+  std::optional<milliseconds> abandoned_at_;
+  /// Such a CONNECT may take this connection over; before the newest cluster
+  /// version also with Clean Start.
   bool overtaken_ = false;
   bool overtaken_clean_ = false;
+  bool was_idle_ = false; ///< The nodes were idle, so its claim is committed.
+  std::size_t pings_ = 0; ///< unanswered ones
   bool slow_ = false;
   std::string out_;
   std::string in_;
-  std::vector<int> ghosts_; ///< of connections that were taken over
+  std::vector<int> ghosts_; ///< old sockets, until the node closes them
   std::map<std::uint16_t, std::string> unanswered_; ///< PUBLISH in this one
   std::vector<std::uint16_t> leaving_; ///< of these, answered in `out_`
   struct withheld {

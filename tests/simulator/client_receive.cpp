@@ -21,6 +21,8 @@ std::string text_of(protocol::bytes_view x) {
 void client::take(const protocol::frame& in) {
   notes_.note(shape_.id + " < " + std::to_string(in.first_byte) + ' '
               + text_of(in.body));
+  if (shape_.packet_size_max != 0 && in.size > shape_.packet_size_max)
+    violated("protocol", "a packet exceeds its Maximum Packet Size");
   switch (in.type()) {
   case packet_type::connack:
     on_connack(in);
@@ -41,12 +43,37 @@ void client::take(const protocol::frame& in) {
     on_unsuback(in);
     break;
   case packet_type::disconnect:
-    if (!seen_.may_close() && !overtaken_)
-      violated("protocol", "the node sent DISCONNECT");
+    on_disconnect(in);
+    break;
+  case packet_type::pingresp:
+    if (pings_-- == 0)
+      violated("protocol", "PINGRESP without a PINGREQ");
     break;
   default:
     violated("protocol", "the node sent what only clients send");
   }
+}
+
+void client::on_disconnect(const protocol::frame& in) {
+  if (!may_be_closed())
+    violated("protocol", "the node sent DISCONNECT");
+  // Only a gap in its feed makes a simulated node say that it is busy.
+  if (in.body.empty()
+      || static_cast<reason_code>(in.body[0]) != reason_code::server_busy
+      || seen_.has_old_version)
+    return;
+  const auto& all = record().subscriptions;
+  const bool may_miss_message =
+    !durable()
+    && std::any_of(all.begin(), all.end(), [](const subscription& x) {
+         return x.qos != qos::at_most_once;
+       });
+  const bool may_miss_answer =
+    !asked_.empty() || !withdrawn_.empty() || (!durable() && !was_idle_)
+    || std::any_of(outgoing_.begin(), outgoing_.end(),
+                   [](const outgoing& x) { return x.released; });
+  if (!may_miss_message && !may_miss_answer)
+    violated("gap", "it was disconnected, although it has missed nothing");
 }
 
 void client::on_connack(const protocol::frame& in) {
@@ -73,6 +100,7 @@ void client::on_connack(const protocol::frame& in) {
   }
   connected_ = true;
   unsure_ = false;
+  note_connack();
   session_ = durable() ? belief::there : belief::none;
   seen_.connected(who_, present);
   if (will_)
@@ -89,7 +117,7 @@ void client::resume() {
   for (const auto& x : outgoing_)
     if (x.released) {
       put_ack(packet_type::pubrel, x.identifier);
-    } else {
+    } else if (seen_.publications[x.index].connection != record().connection) {
       seen_.resent(x.index);
       put_publish(x, true);
     }
@@ -197,7 +225,11 @@ void client::on_suback(const protocol::frame& in) {
   auto& all = seen_.members[who_].subscriptions;
   if (at->second < all.size() && all[at->second].withdrawn == not_yet) {
     auto& x = all[at->second];
-    if (static_cast<int>(reasons[0]) != static_cast<int>(x.qos))
+    if (x.filter == record().denied) {
+      if (reasons[0] != reason_code::not_authorized)
+        violated("rights", "the ACL denies its SUBSCRIBE to " + x.filter);
+      x.withdrawn = seen_.now;
+    } else if (static_cast<int>(reasons[0]) != static_cast<int>(x.qos))
       violated("refused", "SUBSCRIBE to " + x.filter);
     if (x.granted == not_yet)
       x.granted = seen_.now;

@@ -3,6 +3,7 @@
 #include "tests/simulator/crowd.hpp"
 
 #include <array>
+#include <poll.h>
 
 namespace troupe::simulator {
 
@@ -20,6 +21,8 @@ protocol::qos qos_of(const client& x, std::string_view filter) {
 }
 
 constexpr std::uint32_t hours = 3'600;
+/// The Maximum Packet Size of some group members.
+constexpr std::uint32_t small_packet = 150;
 
 } // namespace
 
@@ -29,7 +32,8 @@ crowd::crowd(random_source& random, history& seen, trace& notes,
     seen_(seen),
     notes_(notes),
     attach_(std::move(attach)),
-    large_(shape.large) {
+    large_(shape.large),
+    has_acl_(shape.has_acl) {
   const auto add = [&](const client_shape& one) {
     clients_.push_back(std::make_unique<client>(seen_, notes_, one));
     return clients_.size() - 1;
@@ -49,37 +53,61 @@ crowd::crowd(random_source& random, history& seen, trace& notes,
     add({.id = "o", .share = "one"});
     add({.id = "p", .expiry = hours, .receive_maximum = 4, .share = "two"});
     add({.id = "q", .version = old, .expiry = 40, .share = "two"});
+    add({.id = "r", .expiry = hours, .share = "one"});
+    seen_.members.back().is_limited = true; // Its rights change.
+    add({.id = "s", .share = "one", .packet_size_max = small_packet});
+    add({.id = "t",
+         .expiry = hours,
+         .share = "two",
+         .packet_size_max = small_packet});
   }
+  idler_ = add({.id = "idler"});
   reader_ = add({.id = "reader"});
   if (large_) {
     hoarder_ = add({.id = "hoarder", .expiry = hours});
     seen_.members.back().may_lose = true;
   }
   watcher_ = add({.id = "watcher", .expiry = hours});
-  if (!shape.transient)
-    return;
-  for (const auto* id : {"listener0", "listener1", "listener2"}) {
-    add({.id = id});
-    seen_.members.back().keeps_up = true;
+  if (shape.transient) {
+    for (const auto* id : {"listener0", "listener1", "listener2"}) {
+      add({.id = id});
+      seen_.members.back().keeps_up = true;
+    }
+    first_sender_ = add({.id = "sender0"});
+    add({.id = "sender1"});
+    add({.id = "sender2", .expiry = hours});
+    visitor_ = add({.id = "visitor", .expiry = hours});
   }
-  first_sender_ = add({.id = "sender0"});
-  add({.id = "sender1"});
-  add({.id = "sender2", .expiry = hours});
-  visitor_ = add({.id = "visitor", .expiry = hours});
+  for (const auto* id : {"roamer0", "roamer1", "roamer2", "roamer3"})
+    roamers_.emplace_back(
+      random, *clients_[add({.id = id, .expiry = hours})], has_acl_,
+      [this](client& x, bool clean_start) { dial(x, clean_start); });
 }
 
 void crowd::act() {
-  const auto size = static_cast<std::uint32_t>(clients_.size());
+  if (chance(5))
+    return roam();
+  const auto size =
+    static_cast<std::uint32_t>(clients_.size() - roamers_.size());
   const auto added = size - static_cast<std::uint32_t>(watcher_) - 1;
   const auto at =
     added != 0 && chance(25) ? size - 1 - one_of(added) : one_of(size);
   auto& x = *clients_[at];
   if (!x.open()) {
     if (at >= watcher_ || chance(50))
-      come(x);
+      come_hastily(at);
   } else if (!x.connected() || x.leaves()) {
     if (chance(10))
       break_connection(x);
+  } else {
+    connected_acts(at);
+  }
+}
+
+void crowd::connected_acts(std::size_t at) {
+  auto& x = *clients_[at];
+  if (at == idler_) {
+    x.ping();
   } else if (at == watcher_) {
     if (chance(5))
       break_connection(x);
@@ -101,25 +129,84 @@ void crowd::act() {
   }
 }
 
-void crowd::transient_clients_come() {
-  for (auto at = watcher_ + 1; at < clients_.size(); ++at)
-    if (!clients_[at]->open())
-      come(*clients_[at]);
+void crowd::roam() {
+  if (seen_.has_old_version)
+    return;
+  for (auto& x : roamers_)
+    x.act();
+  auto& publisher =
+    *clients_[one_of(static_cast<std::uint32_t>(first_member_))];
+  if (publisher.connected() && !publisher.leaves())
+    roamers_.front().publish_for(publisher);
 }
 
+void crowd::everybody_comes() {
+  for (std::size_t at = 0; at < clients_.size(); ++at) {
+    auto& x = *clients_[at];
+    x.be_slow(false);
+    if (!x.open()
+        && (x.durable() || x.has_old_socket() || at == idler_ || at > watcher_))
+      come(x);
+  }
+}
+
+bool crowd::pump_ready(short events) {
+  std::vector<pollfd> sockets(clients_.size());
+  for (std::size_t at = 0; at < sockets.size(); ++at)
+    sockets[at] = {clients_[at]->socket(), events, 0};
+  bool moved = false;
+  if (::poll(sockets.data(), sockets.size(), 0) != 0)
+    for (std::size_t at = 0; at < sockets.size(); ++at)
+      if (sockets[at].revents != 0)
+        moved |= clients_[at]->pump();
+  return moved;
+}
+
+bool crowd::pump() {
+  bool moved = false;
+  for (auto& x : clients_)
+    if (x->needs_pump())
+      moved |= x->pump();
+  return pump_ready(POLLIN) || moved;
+}
+
+void crowd::notice_closes() { pump_ready(POLLRDHUP); }
+
 void crowd::come(client& x) {
+  const auto& id = x.shape().id;
+  dial(x, (id == "a" || id == "d") && chance(20));
+}
+
+void crowd::dial(client& x, bool clean_start) {
+  if (x.backs_off())
+    return;
   std::optional<std::uint32_t> will_delay;
   if (clients_[watcher_].get() != &x && chance(40))
     will_delay = one_of(3);
-  const auto& id = x.shape().id;
-  const bool clean = (id == "a" || id == "d") && chance(20);
-  if (const auto fd = attach_(x); fd >= 0)
-    x.connect(fd, clean, will_delay);
+  if (const auto fd = attach_(x); fd >= 0) {
+    x.connect(fd, clean_start, will_delay);
+    x.flush(); // The machine takes this moment for the arrival of CONNECT.
+  }
+}
+
+void crowd::come_hastily(std::size_t at) {
+  auto& x = *clients_[at];
+  if (has_acl_ && x.shape().id == "r")
+    x.deny(chance(40) ? "jobs/0/+" : "");
+  come(x);
+  if (seen_.has_old_version || at == reader_)
+    return;
+  while (x.open() && !x.leaves() && x.may_pipeline() && chance(35))
+    connected_acts(at);
+  x.flush();
 }
 
 void crowd::break_connection(client& x) {
   notes_.note(x.shape().id + " breaks");
-  x.cut(one_of(80), chance(50));
+  if (!seen_.has_old_version && !x.leaves() && chance(40))
+    return x.abandon(static_cast<departure>(one_of(4)));
+  const auto sent = one_of(80);
+  x.cut(sent, chance(50));
 }
 
 void crowd::member_acts(client& x) {
@@ -231,8 +318,10 @@ void crowd::publish(client& x) {
       topic = "r/" + std::to_string(one_of(3));
       how.retain = true;
     } else if (dice < 95) {
-      topic =
-        "jobs/" + std::to_string(one_of(2)) + '/' + std::to_string(one_of(2));
+      topic = "jobs/" + std::to_string(one_of(2));
+      topic += '/' + std::to_string(one_of(2));
+      if (!seen_.has_old_version && chance(30))
+        how.padding = small_packet;
     } else {
       topic = "d/" + std::to_string(one_of(2));
       how.delay = 1 + one_of(3);

@@ -3,6 +3,7 @@
 
 #include "tests/simulator/client.hpp"
 #include "tests/simulator/draws.hpp"
+#include "tests/simulator/roamer.hpp"
 
 #include <functional>
 #include <memory>
@@ -17,6 +18,8 @@ struct crowd_shape {
   /// Adds transient clients that seldom leave: subscribers at each QoS, and
   /// publishers. Durable filters for some of their topics come and go.
   bool transient = false;
+  /// The nodes have the `model_acl`, so the rights of clients can change.
+  bool has_acl = false;
 };
 
 /// Clients that publish, subscribe, are slow, and come and go as they like;
@@ -31,12 +34,26 @@ public:
   client& watcher() noexcept { return *clients_[watcher_]; }
   /// One of them does something.
   void act();
-  /// The clients of `crowd_shape::transient` connect unless they are connected.
-  void transient_clients_come();
+  /// Each roamer takes a step, and some client publishes for them.
+  void roam();
+  /// All clients acknowledge again. Those with a session or an old socket
+  /// connect, and so do those that seldom leave.
+  void everybody_comes();
+  /// Moves the bytes of all clients. @returns whether there were any.
+  bool pump();
+  /// Pumps the clients whose connections a node has closed, so that they know
+  /// it before another client can receive their Wills.
+  void notice_closes();
   /// It connects, perhaps while it is connected.
   void come(client& x);
 
 private:
+  void dial(client& x, bool clean_start);
+  /// Connects, and may send more without waiting for CONNACK.
+  void come_hastily(std::size_t at);
+  void connected_acts(std::size_t at);
+  /// Pumps the clients whose sockets have one of these events of poll(2).
+  bool pump_ready(short events);
   void member_acts(client& x);
   void hoarder_acts(client& x);
   void reader_acts(client& x);
@@ -51,7 +68,10 @@ private:
   trace& notes_;
   std::function<int(const client&)> attach_;
   std::vector<std::unique_ptr<client>> clients_;
+  std::vector<roamer> roamers_; ///< Their clients are the last ones.
   bool large_;
+  bool has_acl_;
+  std::size_t idler_ = 0;   ///< It only sends PINGREQ.
   std::size_t hoarder_ = 0; ///< it gets what is large; or the first client
   std::size_t watcher_ = 0;
   std::size_t reader_ = 0;

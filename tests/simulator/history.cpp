@@ -99,6 +99,9 @@ void history::connecting(std::size_t who, bool clean_start) {
 void history::connected(std::size_t who, bool session_present) {
   auto& x = members[who];
   x.connected = true;
+  for (auto& sent : publications)
+    if (sent.publisher == who && sent.connection == x.connection)
+      sent.lacks_connack = false;
   x.reads = not_yet;
   for (auto& w : wills) {
     if (w.client != who || !w.ended)
@@ -142,6 +145,12 @@ subscription& history::subscribes(std::size_t who, std::string filter,
   return x;
 }
 
+void history::withdraws(std::size_t who, std::string_view filter) {
+  for (auto& x : members[who].subscriptions)
+    if (x.filter == filter && x.withdrawn == not_yet)
+      x.withdrawn = now;
+}
+
 void history::node_ended() {
   node_stops = false;
   for (auto& x : wills)
@@ -150,7 +159,8 @@ void history::node_ended() {
 
 void history::node_is_idle() {
   for (auto& x : wills) {
-    if (x.ended && x.noticed_at < milliseconds{0})
+    if (x.ended && x.noticed_at < milliseconds{0}
+        && !members[x.client].has_old_socket)
       x.noticed_at = time;
     x.goodbye_is_certain |= x.said_goodbye && !x.goodbye_is_unheard;
   }
@@ -163,6 +173,7 @@ publication& history::publish(std::size_t publisher, std::string topic) {
   x.index = publications.size() - 1;
   x.publisher = publisher;
   x.connection = members[publisher].connection;
+  x.lacks_connack = !members[publisher].connected;
   x.topic = std::move(topic);
   x.sent = x.last_sent = now;
   x.at = time;
@@ -200,6 +211,8 @@ void history::received(std::size_t who, std::string_view topic,
                 });
   if (!wanted)
     violated("I6", to.name + " got what it has no subscription for: " + say(x));
+  if (!to.denied.empty() && matches(to.denied, topic))
+    violated("rights", to.name + " got what the ACL denies it: " + say(x));
   if (topic.starts_with("will/")) {
     auto& since = members[x.publisher].online_since;
     since = std::max(since, x.connection);
@@ -232,12 +245,12 @@ void history::check_group_repeats(const publication& x,
     std::any_of(all.arrivals.begin(), all.arrivals.end(), [](const auto& one) {
       return one.second.qos == qos::exactly_once;
     });
-  if (!once || all.arrivals.size() == 1)
+  if ((!once && x.qos != qos::at_most_once) || all.arrivals.size() == 1)
     return;
   std::string who;
   for (const auto& [name, how] : all.arrivals)
     who += ", " + members[name].name + " at " + std::to_string(how.at);
-  violated("I9", "a group got it twice" + who + ": " + say(x));
+  violated(once ? "I9" : "I2", "a group got it twice" + who + ": " + say(x));
 }
 
 void history::check_repeats(const member& to, const publication& x,
@@ -245,6 +258,7 @@ void history::check_repeats(const member& to, const publication& x,
                             const std::vector<arrival>& all) {
   const arrival* first = nullptr;
   std::size_t here = 0; // in this connection
+  std::size_t anywhere = 0;
   bool dup = how.dup;
   for (const auto& one : all) {
     // A copy for an overlapping subscription at QoS 0 is one of its own
@@ -253,6 +267,7 @@ void history::check_repeats(const member& to, const publication& x,
         || (one.qos == qos::at_most_once) != (how.qos == qos::at_most_once))
       continue;
     first = first == nullptr ? &one : first;
+    ++anywhere;
     if (one.connection == how.connection) {
       ++here;
       dup |= one.dup;
@@ -266,8 +281,10 @@ void history::check_repeats(const member& to, const publication& x,
   if (x.qos == qos::exactly_once
       && (how.qos == qos::exactly_once || first->qos == qos::exactly_once))
     violated("I2", text);
-  else if (how.qos == qos::at_most_once ? here > x.resent
-                                        : here > 0 && !dup && here > x.resent)
+  // Each repetition by its publisher may count as another message.
+  else if (how.qos == qos::at_most_once && anywhere > x.resent)
+    violated("I2", text + "; QoS 0 arrives at most once");
+  else if (!dup && here > x.resent)
     violated("I2", text + "; no reconnect, no DUP");
 }
 
@@ -278,6 +295,9 @@ void history::check_order(member& to, const publication& x,
   if (std::any_of(to.got[x.index].begin(), to.got[x.index].end(),
                   [](const arrival& one) { return !one.retain; }))
     return; // not the first time
+  // Without a session, no broker can order two connections that it reads late.
+  if (x.lacks_connack && members[x.publisher].session_ended >= x.sent)
+    return;
   ++judged.ordered;
   auto& newest = to.newest[{x.publisher, x.topic, how.qos}];
   const bool owed_at_first =
@@ -286,20 +306,9 @@ void history::check_order(member& to, const publication& x,
                   return s.granted < x.sent && s.withdrawn == not_yet
                          && matches(s.filter, x.topic);
                 });
-  // A node stops delivering at an UNSUBSCRIBE. If it fails before that is
-  // committed, the resumed session gets what was left out, however late.
-  const bool was_left_out =
-    to.durable && to.got.contains(newest - 1) && !to.got[newest - 1].empty()
-    && to.got[newest - 1].front().connection != how.connection
-    && std::any_of(to.subscriptions.begin(), to.subscriptions.end(),
-                   [&](const subscription& s) {
-                     return s.withdrawn != not_yet && s.ended >= x.sent
-                            && matches(s.filter, x.topic);
-                   });
   // Sent again, it is another message to whoever was not to have the first, or
   // for whom that expired.
-  if (newest > x.index + 1 && !was_left_out
-      && (x.resent == 0 || (owed_at_first && !x.expires)))
+  if (newest > x.index + 1 && (x.resent == 0 || (owed_at_first && !x.expires)))
     violated("I3", to.name + " got it behind " + std::to_string(newest - 1)
                      + ", QoS " + std::to_string(static_cast<int>(how.qos))
                      + ": " + say(x));

@@ -41,6 +41,8 @@ struct publication {
   std::size_t resent = 0;     ///< times
   moment accepted = not_yet;  ///< PUBACK or PUBREC came
   std::size_t connection = 0; ///< of its publisher, in which it was sent first
+  /// It was sent behind a CONNECT that has got no CONNACK.
+  bool lacks_connack = false;
 };
 
 /// A filter that a session has, as its client sees it.
@@ -70,6 +72,12 @@ struct member {
   /// It reads at once, so it is owed acknowledged messages at QoS 0 too.
   bool keeps_up = false;
   bool connected = false;
+  /// It has left a socket open, so a node may still take it for connected.
+  bool has_old_socket = false;
+  /// Its rights or its Maximum Packet Size may exclude messages of its group.
+  bool is_limited = false;
+  /// The ACL denies it this filter, and the topics that match it.
+  std::string denied;
   std::size_t connection = 0; ///< counts its connections
   std::string share;          ///< of the group that it is in, if it is
   std::vector<subscription> subscriptions;
@@ -129,16 +137,23 @@ public:
   moment now = 0;
   milliseconds time{0};
   bool node_stops = false; ///< in order: it may close connections
-  /// Of a cluster: it may close those of clients that it cannot serve.
-  bool is_member = false;
-  bool may_close() const noexcept { return node_stops || is_member; }
+  bool is_member = false;  ///< The nodes are a cluster.
+  /// A cluster has had a fault since it was last quiet, so a node may close the
+  /// connections that it cannot serve.
+  bool is_disturbed = false;
+  /// The cluster awaits `finalize`, and so lacks the newest version's fixes.
+  bool has_old_version = false;
+  /// How far a restart of all nodes may have moved the cluster's time, because
+  /// even the right clocks differ.
+  milliseconds clock_step{0};
+  bool may_close() const noexcept { return node_stops || is_disturbed; }
   /// How soon an interval may be over. The clock of a member runs up to 0.1 %
   /// fast, and a shard's time is rounded when it passes between nodes.
   milliseconds shortest(milliseconds interval) const noexcept {
     if (!is_member)
       return interval;
     return std::max(milliseconds{0},
-                    interval - interval / 1'000 - milliseconds{2});
+                    interval - interval / 1'000 - milliseconds{2} - clock_step);
   }
 
   // ---- what happens --------------------------------------------------------
@@ -154,6 +169,8 @@ public:
   void closed(std::size_t who, bool session_ends);
   subscription& subscribes(std::size_t who, std::string filter,
                            std::string share);
+  /// The session is owed nothing more for the filter.
+  void withdraws(std::size_t who, std::string_view filter);
   void received(std::size_t who, std::string_view topic,
                 std::string_view payload, const arrival& how);
   /// PUBACK or PUBREC leaves.

@@ -15,7 +15,9 @@ using actors::node_storage;
 
 machine::machine(const machine_shape& shape, random_source& random)
   : shape_(shape),
-    random_(random) {}
+    random_(random) {
+  disk_.skip_options_files();
+}
 
 machine::~machine() {
   if (up())
@@ -42,10 +44,11 @@ actors::node_options machine::options() {
   };
   made.on_failure = made.storage->on_failure;
   made.world.now = [this] { return boot_ + elapsed_; };
-  made.world.wall_ms = [this] {
-    return std::int64_t{1'700'000'000'000}
-           + (elapsed_ + shape_.wall_ahead).count();
+  made.world.wall_ms = [this] { return wall_ms(); };
+  made.world.connect_age = [this](int fd) {
+    return elapsed_ - attached_at_.at(fd);
   };
+
   made.world.random = [this] { return random_(); };
   made.world.drive = [this] { return drive(); };
   if (shape_.next_life)
@@ -97,12 +100,14 @@ void machine::raise_version() {
 }
 
 void machine::stop() {
+  end_stalls();
   disk_.on_sync({});
   node_->stop();
   node_.reset();
 }
 
 void machine::crash() {
+  end_stalls();
   disk_.on_sync({});
   disk_.cut_power();
   node_->stop(); // whatever it writes now will not have happened
@@ -132,6 +137,10 @@ void machine::fail_at_next_sync() {
 // ---- work ------------------------------------------------------------------
 
 bool machine::turn(std::size_t reactor) {
+  if (stalled_until_.contains(reactor))
+    return false;
+  if (elapsed_ < starved_until_ && random_() % 3 == 0)
+    stall(reactor, std::chrono::milliseconds{1 + random_() % 1'200});
   return node_->shared().reactors[reactor]->turn(boot_ + elapsed_);
 }
 
@@ -144,6 +153,7 @@ int machine::attach(std::size_t reactor) {
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends)
       != 0)
     throw std::runtime_error("no socket pair");
+  attached_at_[ends[0]] = elapsed_;
   auto& shared = node_->shared();
   auto made = actors::spawn_pinned<actors::connection>(
     shared.system, *shared.reactors[reactor], ends[0],
@@ -163,6 +173,12 @@ void machine::write_rows() {
 
 // ---- time ------------------------------------------------------------------
 
+void machine::let_pass(std::chrono::milliseconds time) {
+  elapsed_ += time;
+  std::erase_if(stalled_until_,
+                [this](const auto& x) { return x.second <= elapsed_; });
+}
+
 std::chrono::milliseconds machine::pass(std::chrono::milliseconds most) {
   const auto least = until_timer(most);
   let_pass(least);
@@ -174,7 +190,8 @@ machine::until_timer(std::chrono::milliseconds most) const {
   if (up())
     for (auto& x : node_->shared().reactors) {
       const auto next = x->next_deadline();
-      if (next < boot_ + elapsed_ + most)
+      if (next < boot_ + elapsed_ + most
+          && !stalled_until_.contains(x->index()))
         most = std::max(1ms, std::chrono::ceil<std::chrono::milliseconds>(
                                next - boot_ - elapsed_));
     }

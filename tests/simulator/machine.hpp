@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 
 namespace troupe::simulator {
@@ -68,7 +69,20 @@ public:
   /// @returns whether there was something to do.
   bool turn(std::size_t reactor);
   bool step(actors::node_storage::work which);
-  /// The client's end of a new connection.
+  /// The reactor takes no turn for `time`, or until the process ends.
+  void stall(std::size_t reactor, std::chrono::milliseconds time) {
+    stalled_until_[reactor] = elapsed_ + time;
+  }
+  /// For `time`, each reactor stalls again after a few turns.
+  void starve(std::chrono::milliseconds time) {
+    starved_until_ = elapsed_ + time;
+  }
+  bool has_stalled_reactor() const noexcept { return !stalled_until_.empty(); }
+  void end_stalls() noexcept {
+    stalled_until_.clear();
+    starved_until_ = {};
+  }
+  /// The client's end of a new connection, whose CONNECT arrives now.
   int attach(std::size_t reactor);
   /// Writes all that is applied.
   void write_rows();
@@ -81,7 +95,14 @@ public:
   std::chrono::milliseconds pass(std::chrono::milliseconds most);
   /// Until the node's next timer, if that is before `most`.
   std::chrono::milliseconds until_timer(std::chrono::milliseconds most) const;
-  void let_pass(std::chrono::milliseconds time) noexcept { elapsed_ += time; }
+  void let_pass(std::chrono::milliseconds time);
+  /// What its wall clock shows, in milliseconds since 1970.
+  std::int64_t wall_ms() const noexcept {
+    return 1'700'000'000'000 + (elapsed_ + shape_.wall_ahead).count();
+  }
+  void set_wall_ahead(std::chrono::milliseconds ahead) noexcept {
+    shape_.wall_ahead = ahead;
+  }
 
   /// Where its files are.
   const std::filesystem::path& directory() const noexcept {
@@ -104,6 +125,11 @@ private:
   test::faulty_env disk_;
   std::chrono::milliseconds elapsed_{0};
   std::chrono::steady_clock::time_point boot_; ///< of the steady clock
+  std::map<std::size_t, std::chrono::milliseconds>
+    stalled_until_; ///< by reactor
+  std::map<int, std::chrono::milliseconds>
+    attached_at_; ///< by the node's socket
+  std::chrono::milliseconds starved_until_{0};
   bool power_gone_ = false;
   std::unique_ptr<actors::node> node_;
 };

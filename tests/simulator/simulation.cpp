@@ -205,9 +205,7 @@ void simulation::crash_node() {
 // ---- until nothing happens any more ----------------------------------------
 
 bool simulation::settle_round() {
-  bool worked = false;
-  for (auto& x : crowd_.all())
-    worked |= x->pump();
+  bool worked = crowd_.pump();
   for (std::size_t i = 0; i < machine_.reactors(); ++i)
     worked |= machine_.turn(i);
   for (const auto which : node_storage::all_work) {
@@ -251,11 +249,7 @@ void simulation::quiet() {
   note("quiet");
   hangs_until_ = 0;
   for (int round = 0; round < 3; ++round) {
-    for (auto& x : crowd_.all()) {
-      x->be_slow(false);
-      if (x->durable() && !x->open())
-        crowd_.come(*x);
-    }
+    crowd_.everybody_comes();
     settle();
   }
   advance(7s);

@@ -9,6 +9,8 @@ troupe_test(simulator_cluster_changes TIER long TIMEOUT 900 LABELS simulator
   COMMAND simulator_cluster_test --color_output=no --run_test=changes_test)
 troupe_test(simulator_cluster_device_breaks TIER long TIMEOUT 900 LABELS simulator
   COMMAND simulator_cluster_test --color_output=no --run_test=device_breaks_test)
+troupe_test(simulator_cluster_promise_breaks TIER long TIMEOUT 900 LABELS simulator
+  COMMAND simulator_cluster_test --color_output=no --run_test=promise_breaks_test)
 troupe_test(simulator_cluster_stories_chaos TIER chaos
   COMMAND simulator_cluster_test --color_output=no
     --run_test=stories_test,unlogged_test,placed_test)

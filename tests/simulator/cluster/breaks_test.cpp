@@ -127,6 +127,46 @@ BOOST_AUTO_TEST_CASE(the_time_of_a_new_leaders_clock_is_noticed) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
+// Random runs must find these faults without a script, which takes several
+// seeds, so they are in the long tier.
+BOOST_AUTO_TEST_SUITE(promise_breaks_test)
+
+using breaks_test::finds;
+using troupe::shard::rule;
+
+const troupe::simulator::cluster_options with_slow_nodes{
+  .quiet_after = 300,
+  .crashes = false,
+  .breaks_links = false,
+  .loses_minorities = false,
+  .stalls = true,
+  .has_acl = true,
+  .nodes = {.short_logs = false}};
+
+BOOST_AUTO_TEST_CASE(a_former_owner_that_moves_a_cursor_is_noticed) {
+  finds(rule::cursors_need_epochs, {"I1:"}, 1, with_slow_nodes);
+}
+
+BOOST_AUTO_TEST_CASE(an_abandoned_connect_that_takes_a_session_is_noticed) {
+  finds(rule::late_claims_lose, {"I", "session", "protocol"}, 1,
+        with_slow_nodes);
+}
+
+BOOST_AUTO_TEST_CASE(one_clock_that_outvotes_the_others_is_noticed) {
+  finds(rule::time_needs_a_majority, {"session", "I7"}, 1,
+        {.quiet_after = 300,
+         .crashes = false,
+         .breaks_links = false,
+         .loses_minorities = false,
+         .cold_starts = true});
+}
+
+BOOST_AUTO_TEST_CASE(a_member_that_discards_its_share_is_noticed) {
+  finds(rule::refusals_return_to_group, {"I9"}, 1, with_slow_nodes);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
 // These runs are slower, so they are in the long tier.
 BOOST_AUTO_TEST_SUITE(device_breaks_test)
 

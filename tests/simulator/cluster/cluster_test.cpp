@@ -56,6 +56,8 @@ cluster_result find_nothing(cluster_options how, std::uint32_t first,
   return sum;
 }
 
+const cluster_options with_stalls{
+  .stalls = true, .cold_starts = true, .has_acl = true};
 const cluster_options with_all_faults{.disk_faults = true, .maintenance = true};
 const cluster_options with_busy_clients{
   .disk_faults = true, .maintenance = true, .is_busy = true};
@@ -67,8 +69,7 @@ cluster_options placed_shards(bool heals) {
           .is_busy = true,
           .changes_cluster = true,
           .heals = heals,
-          .nodes = {.node_timeout = 10s,
-                    .cluster = test::cluster_shape{
+          .nodes = {.cluster = test::cluster_shape{
                       .storing = 4,
                       .edges = 2,
                       .spare = 2,
@@ -80,13 +81,41 @@ cluster_options upgraded_in_the_run() {
   return {.maintenance = true,
           .is_busy = true,
           .changes_cluster = true,
-          .nodes = {.node_timeout = 10s,
-                    .version = released_version,
+          .nodes = {.version = released_version,
                     .cluster = test::cluster_shape{.storing = 4, .edges = 1}}};
 }
 
 cluster_options with_devices(cluster_options how) {
   how.has_devices = true;
+  return how;
+}
+
+/// The seed chooses the cluster, its clients and its kinds of faults, because a
+/// run with few kinds gets further with each of them.
+cluster_options drawn_from(std::uint32_t seed) {
+  random_source random{~seed};
+  draws draw{random};
+  const auto layout = draw.one_of(30);
+  cluster_options how;
+  if (layout == 0)
+    how = placed_shards(draw.chance(50));
+  else if (layout == 1)
+    how = upgraded_in_the_run();
+  else if (layout < 6)
+    how.nodes.cluster = test::cluster_shape{.edges = 1};
+  how.events = how.changes_cluster ? 600 : 300;
+  how.quiet_after = 300;
+  how.crashes = draw.chance(50);
+  how.breaks_links = draw.chance(70);
+  how.loses_minorities = !how.heals || draw.chance(30);
+  how.disk_faults = draw.chance(30);
+  how.stalls = draw.chance(85);
+  how.cold_starts = draw.chance(30);
+  how.has_acl = draw.chance(50);
+  how.maintenance = draw.chance(40);
+  how.is_busy = draw.chance(50);
+  how.has_devices = draw.chance(10);
+  how.nodes.short_logs = draw.chance(70);
   return how;
 }
 
@@ -130,7 +159,9 @@ BOOST_AUTO_TEST_CASE(clients_everywhere_without_faults) {
                1, 0s);
 }
 
-BOOST_AUTO_TEST_CASE(what_was_promised_is_kept) { find_nothing({}, 1, 0s, 3); }
+BOOST_AUTO_TEST_CASE(what_was_promised_is_kept) {
+  find_nothing(with_stalls, 1, 0s, 2);
+}
 
 BOOST_AUTO_TEST_CASE(promises_are_kept_with_disk_faults_and_maintenance) {
   const auto all = find_nothing(with_all_faults, 1, 0s, 3);
@@ -164,13 +195,19 @@ BOOST_AUTO_TEST_CASE(shadows_jobs_and_presence_survive_all_faults) {
   BOOST_TEST(simulate(how).hash == simulate(how).hash);
 }
 
+/// `hunt.py` runs this case with a range of seeds.
+BOOST_AUTO_TEST_CASE(promises_are_kept_with_any_mix_of_faults) {
+  const auto seed = test::given_seed().value_or(1);
+  find_nothing(drawn_from(seed), seed, 0s);
+}
+
 /// Only by name, as `./dev chaos` does.
 BOOST_AUTO_TEST_CASE(chaos, *boost::unit_test::disabled()) {
   const auto seed = test::test_seed();
   std::cout << "from " << test::say_seed(seed) << " on\n";
   for (const auto& how :
-       {cluster_options{}, with_all_faults, with_busy_clients,
-        placed_shards(true), placed_shards(false), upgraded_in_the_run(),
+       {with_stalls, with_all_faults, with_busy_clients, placed_shards(true),
+        placed_shards(false), upgraded_in_the_run(),
         with_devices(with_busy_clients), with_devices(placed_shards(false)),
         with_devices(upgraded_in_the_run())})
     find_nothing(how, seed, test::chaos_time() / 9);

@@ -169,7 +169,8 @@ bool network::carry(stream& x, std::size_t i, bool everything) {
     moved = !made.empty();
     from.closed = from.its.has_ended() && !from.its.has_output();
   }
-  if (to.closed || cut_[from.node][to.node] || nodes_[to.node].held)
+  if (to.closed || cut_[from.node][to.node] || nodes_[to.node].held
+      || now_ < delayed_until_[from.node][to.node])
     return moved; // learns it later, or by its time-out
   if (!x.broken && !to.coming.empty()) {
     auto size = to.coming.size();
@@ -251,6 +252,7 @@ void network::break_one() {
 void network::heal() {
   cut_ = {};
   slow_ = {};
+  delayed_until_ = {};
 }
 
 } // namespace troupe::simulator

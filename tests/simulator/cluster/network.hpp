@@ -58,6 +58,11 @@ public:
   void break_one();
   /// Nothing passes from one to the other, and nobody is told.
   void cut(std::uint32_t from, std::uint32_t to) { cut_[from][to] = true; }
+  /// The streams from one to the other deliver nothing for `time`.
+  void delay(std::uint32_t from, std::uint32_t to,
+             std::chrono::milliseconds time) {
+    delayed_until_[from][to] = now_ + time;
+  }
   /// Streams carry little at a time.
   void slow(std::uint32_t from, std::uint32_t to) { slow_[from][to] = true; }
   void heal();
@@ -98,6 +103,8 @@ private:
   std::vector<std::unique_ptr<stream>> streams_;
   matrix cut_{};
   matrix slow_{};
+  std::array<std::array<cluster::links::time_point, nodes_max>, nodes_max>
+    delayed_until_{};
 };
 
 } // namespace troupe::simulator

@@ -2,6 +2,7 @@
 
 #include "actors/shards/backup_cut.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "cluster/members/cluster_clock.hpp"
 #include "cluster/members/life_watch.hpp"
 #include "shard/log_codec.hpp"
 #include "shard/state/checksum_scan.hpp"
@@ -52,7 +53,9 @@ nodes::member::member(nodes& in, std::uint32_t which) : all(in), number(which) {
   if (in.shape_.clocks_differ) {
     if (!in.shape_.agree_on_time)
       wall_ahead = std::chrono::minutes{in.random_() % 180};
-    fast = static_cast<std::int64_t>(in.random_() % 2'000) - 1'000;
+    else
+      wall_ahead = std::chrono::milliseconds{in.random_() % 200};
+    fast = static_cast<std::int64_t>(in.random_() % 1'000) - 500; // NTP's limit
   }
   on = std::make_unique<machine>(shape(), in.random_);
 }
@@ -87,6 +90,14 @@ void nodes::member::configure(actors::node_options& made) {
   made.world.drive = [this, own = std::move(made.world.drive)] {
     return all.meanwhile_ != nullptr ? (*all.meanwhile_)() : own();
   };
+  if (all.shape_.access)
+    made.access = all.shape_.access;
+  if (all.shape_.agree_on_time && made.world.make_log)
+    made.world.agree_on_time = [this](const shard::clock_at_start& own) {
+      const auto time = all.cluster_time(own);
+      time_offset_ms = time - on->elapsed().count();
+      return time;
+    };
   if (!all.shape_.settings_differ)
     return;
   made.storage->sweep_interval = 1s;
@@ -168,6 +179,8 @@ nodes::member::make_log(actors::log_parts&& parts) {
 
 void nodes::member::process_ended() {
   held = crashing = listens = false;
+  time_offset_ms.reset();
+  links_stalled_until = {};
   replicas.clear();
   stalled_until.clear();
   unsent.clear();
@@ -278,6 +291,27 @@ void nodes::start(std::uint32_t node) {
   members_[node]->on->start();
 }
 
+std::int64_t nodes::cluster_time(const shard::clock_at_start& own) {
+  std::vector<shard::clock_at_start> clocks;
+  for (const auto& x : members_) {
+    if (x->time_offset_ms)
+      return *x->time_offset_ms + x->on->elapsed().count();
+    if (x->is_listed)
+      clocks.push_back({x->on->wall_ms(), own.greatest, own.jump_max});
+  }
+  ++cold_starts_;
+  const auto time = cluster::members::majority_time(clocks, clocks.size());
+  if (!time)
+    throw std::runtime_error("one wrong clock keeps the cluster from starting");
+  return *time;
+}
+
+void nodes::set_wrong_clock(std::uint32_t node,
+                            std::chrono::milliseconds error) {
+  for (auto& x : members_)
+    x->on->set_wall_ahead(x->wall_ahead + (x->number == node ? error : 0ms));
+}
+
 void nodes::crash(std::uint32_t node, bool refuses) {
   members_[node]->add_counters(counted_);
   network_.node_ends(node, refuses);
@@ -315,8 +349,15 @@ void nodes::stall(std::uint32_t node, node_storage::work which,
   members_[node]->stalled_until[which] = elapsed_ + time;
 }
 
-void nodes::heal_disks() {
+void nodes::stall_links(std::uint32_t node, std::chrono::milliseconds time) {
+  members_[node]->links_stalled_until = elapsed_ + time;
+  network_.hold(node, true);
+}
+
+void nodes::end_stalls() {
   for (auto& x : members_) {
+    x->links_stalled_until = {};
+    x->on->end_stalls();
     x->stalled_until.clear();
     x->on->keep_power();
   }
@@ -401,8 +442,10 @@ void nodes::pass(std::chrono::milliseconds most) {
     if (runs(x->number))
       most = std::min(most, x->on->until_timer(most));
   elapsed_ += most;
-  for (auto& x : members_)
+  for (auto& x : members_) {
     x->let_pass(most);
+    network_.hold(x->number, x->held || elapsed_ < x->links_stalled_until);
+  }
   network_.tick(elapsed_);
   maintain();
 }

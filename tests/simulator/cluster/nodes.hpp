@@ -24,16 +24,17 @@ inline constexpr base::cluster_version released_version = 8;
 
 /// What is different from three equal nodes that keep to the rules.
 struct nodes_shape {
-  /// By hours, and one is faster than the other.
+  /// Wall clocks differ a little, and one clock is faster than the other.
   bool clocks_differ = true;
-  /// Else each goes by its own wall clock, which breaks a rule.
+  /// Else each goes by its own wall clock, hours from the others, which breaks
+  /// a rule.
   bool agree_on_time = true;
   bool settings_differ = true;
   /// Who was away for a while gets the state in place of entries, and may have
   /// a gap in its feed.
   bool short_logs = true;
   /// See `members::replica_options`. 0: nobody is given up, nor serves nobody.
-  std::chrono::milliseconds node_timeout{0};
+  std::chrono::milliseconds node_timeout{10'000};
   /// Breaks a rule: entries count that are not committed.
   enum class early : std::uint8_t {
     none,
@@ -54,6 +55,8 @@ struct nodes_shape {
   base::cluster_version version = base::newest_cluster_version;
   /// Without it, three nodes begin together and keep every shard.
   std::optional<test::cluster_shape> cluster{};
+  /// Null: everything is allowed.
+  std::shared_ptr<const actors::access_control> access{};
 };
 
 /// How often the logs met the situations that the checks are about.
@@ -147,8 +150,15 @@ public:
   /// One database of the node does no work for `time`, or until a crash.
   void stall(std::uint32_t node, actors::node_storage::work which,
              std::chrono::milliseconds time);
+  /// The thread of the node's links does no work for `time`.
+  void stall_links(std::uint32_t node, std::chrono::milliseconds time);
   /// Ends all stalls, and takes back power failures that have not come yet.
-  void heal_disks();
+  void end_stalls();
+  /// This node's wall clock is wrong by `error`, and all others are right
+  /// again.
+  void set_wrong_clock(std::uint32_t node, std::chrono::milliseconds error);
+  /// How often a node has started while no other one knew the cluster's time.
+  std::size_t cold_starts() const noexcept { return cold_starts_; }
   /// While it is down, a file of it is damaged.
   void damage(std::uint32_t node);
   /// While it is down, it gets an empty disk. The others are told, and have to
@@ -235,6 +245,9 @@ private:
     /// By shard, the last entry that this process was told is committed.
     std::array<shard::log_index, shards> committed{};
     std::chrono::milliseconds wall_ahead{0};
+    /// The cluster's time as this process has it, less `machine::elapsed`.
+    std::optional<std::int64_t> time_offset_ms;
+    std::chrono::milliseconds links_stalled_until{0};
     std::int64_t fast = 0; ///< its clock: microseconds in a second
     std::int64_t left = 0; ///< nanoseconds that its clock has yet to show
     bool held = false;
@@ -255,6 +268,9 @@ private:
 
   /// Runs node 0 alone, and makes its data the beginning of the cluster.
   void found();
+  /// The time of a running node, or else the one that the wall clocks of the
+  /// storing nodes decide.
+  std::int64_t cluster_time(const shard::clock_at_start& own);
   /// Does what the server and the operator do once in a while.
   void maintain();
   void change_member_list(actors::shared_state& leader);
@@ -280,6 +296,7 @@ private:
   std::size_t kept_bytes_; ///< of logs
   std::chrono::milliseconds elapsed_{0};
   const std::function<bool()>* meanwhile_ = nullptr; ///< see `run_blocking`
+  std::size_t cold_starts_ = 0;
   std::string wrong_;
   test::agreement agreed_;
   log_situations situations_;

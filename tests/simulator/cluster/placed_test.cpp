@@ -19,7 +19,7 @@ using troupe::test::cluster_shape;
 namespace {
 
 nodes_shape placed(const cluster_shape& cluster) {
-  return {.node_timeout = 10s, .cluster = cluster};
+  return {.cluster = cluster};
 }
 
 /// Node 3 is the edge node.

@@ -1,5 +1,7 @@
 #include "tests/simulator/cluster/run.hpp"
 
+#include "tests/simulator/model_acl.hpp"
+
 #include <algorithm>
 #include <exception>
 
@@ -7,14 +9,29 @@ namespace troupe::simulator {
 
 using actors::node_storage;
 
+namespace {
+
+nodes_shape shape_of_nodes(const cluster_options& options,
+                           const history& seen) {
+  auto shape = options.nodes;
+  if (options.has_acl)
+    shape.access = access_with_acl(seen);
+  return shape;
+}
+
+} // namespace
+
 cluster_run::cluster_run(const cluster_options& options)
   : draws(random_),
     options_(options),
     random_(options.seed),
     notes_(options.lines),
-    nodes_(random_, options.nodes),
+    nodes_(random_, shape_of_nodes(options, seen_)),
     crowd_(random_, seen_, notes_,
-           {.groups = true, .large = true, .transient = options.is_busy},
+           {.groups = true,
+            .large = true,
+            .transient = options.is_busy,
+            .has_acl = options.has_acl},
            [this](const client& x) { return attach(x); }),
     is_upgraded_(options.nodes.version == base::newest_cluster_version) {
   if (options.has_devices)
@@ -28,13 +45,18 @@ void cluster_run::note(std::string text) {
               + " ms: " + std::move(text));
 }
 
-/// Any node that is up, whatever else may be wrong with it. Subscribers at QoS
-/// 0 must not come before a node listens, or they would get replayed entries.
+void cluster_run::note_fault(std::string text) {
+  seen_.is_disturbed = true;
+  note(std::move(text));
+}
+
+/// Any node that listens, whatever else may be wrong with it. The kernel
+/// accepts connections for a paused process too.
 int cluster_run::attach(const client& x) {
   std::vector<std::uint32_t> there;
   for (std::uint32_t i = 0; i < nodes_.size(); ++i)
-    if (nodes_.runs(i) && !lost_.contains(i)
-        && (nodes_.listens(i) || !options_.is_busy))
+    if (nodes_.listens(i) && !lost_.contains(i)
+        && (nodes_.runs(i) || (paused_[i] && !seen_.has_old_version)))
       there.push_back(i);
   if (there.empty())
     return -1;
@@ -48,21 +70,20 @@ int cluster_run::attach(const client& x) {
 cluster_result cluster_run::run() {
   try {
     begin();
-    auto until_quiet = 100 + one_of(300);
+    auto until_quiet = options_.quiet_after + one_of(300);
     while (seen_.now < options_.events && seen_.sound()) {
       ++seen_.now;
       event();
       notice_ends();
       look();
-      if (--until_quiet == 0) {
+      if (seen_.sound()
+          && (--until_quiet == 0 || seen_.now >= options_.events)) {
         if (options_.loses_minorities && chance(50))
           lose_minority();
         quiet();
-        until_quiet = 100 + one_of(300);
+        until_quiet = options_.quiet_after + one_of(300);
       }
     }
-    if (seen_.sound())
-      quiet();
   } catch (const std::exception& e) {
     seen_.violated("node", e.what());
   }
@@ -91,16 +112,16 @@ cluster_result cluster_run::run() {
 /// From the beginning somebody is to get all Wills.
 void cluster_run::begin() {
   seen_.is_member = true;
+  seen_.has_old_version = !is_upgraded_;
   follow_member_list();
-  advance(5s);
   finish_changes();
   result_.joins = 0; // the first members do not count
   auto& watcher = crowd_.watcher();
   crowd_.come(watcher);
-  advance(1s);
+  advance(200ms);
   watcher.subscribe("will/+", qos::exactly_once,
                     protocol::retain_handling::do_not_send);
-  advance(1s);
+  advance(200ms);
 }
 
 // ---- events ----------------------------------------------------------------
@@ -112,6 +133,14 @@ void cluster_run::event() {
     return maintain();
   if (options_.changes_cluster && one_of(200) == 0)
     return change_cluster();
+  if (options_.stalls && one_of(100) == 0) {
+    const auto time = stall();
+    if (chance(70))
+      live_through(time);
+    return;
+  }
+  if (options_.cold_starts && one_of(500) == 0)
+    return restart_all();
   if (fleet_ && chance(15))
     return fleet_->act();
   const auto what = one_of(1'000);
@@ -127,8 +156,8 @@ void cluster_run::event() {
       work_some();
   } else if (what < 980) {
     nodes_.pass(milliseconds{1 + one_of(chance(80) ? 20U : 200U)});
-    wake();
     seen_.time = nodes_.elapsed();
+    wake();
     note("time passes");
   } else {
     something_rare();
@@ -177,7 +206,7 @@ void cluster_run::something_rare() {
   } else if (what < 70 && options_.breaks_links) {
     trouble_links();
   } else if (what < 85 && options_.moves_leaders && nodes_.runs(node)) {
-    note("node " + std::to_string(node + 1) + " campaigns");
+    note_fault("node " + std::to_string(node + 1) + " campaigns");
     nodes_.campaign(node, static_cast<std::uint16_t>(one_of(nodes::shards)));
   } else {
     note("a while passes");
@@ -192,17 +221,17 @@ void cluster_run::trouble_links() {
   const auto ways = std::to_string(from + 1) + " to " + std::to_string(to + 1);
   const auto what = one_of(100);
   if (what < 40) {
-    note("a link breaks");
+    note_fault("a link breaks");
     between.break_one();
   } else if (what < 55) {
-    note("cut from " + ways);
+    note_fault("cut from " + ways);
     between.cut(from, to);
   } else if (what < 65) {
-    note("cut both ways, " + ways);
+    note_fault("cut both ways, " + ways);
     between.cut(from, to);
     between.cut(to, from);
   } else if (what < 80) {
-    note("slow from " + ways);
+    note_fault("slow from " + ways);
     between.slow(from, to);
   } else {
     note("links heal");
@@ -219,8 +248,8 @@ void cluster_run::trouble_disks() {
   if (what < 75) {
     const bool log = what < 55;
     const milliseconds time{1 + one_of(8'000)};
-    note((log ? "the log of " : "the state of ") + name + " stalls for "
-         + std::to_string(time.count()) + " ms");
+    note_fault((log ? "the log of " : "the state of ") + name + " stalls for "
+               + std::to_string(time.count()) + " ms");
     ++result_.stalls;
     nodes_.stall(
       node, log ? node_storage::work::log : node_storage::work::state, time);
@@ -231,14 +260,90 @@ void cluster_run::trouble_disks() {
       restart_after_crash(node);
     }
   } else if (what < 85) {
-    note("the power of " + name + " will fail");
+    note_fault("the power of " + name + " will fail");
     nodes_.on(node).fail_at_next_sync();
   } else {
-    note("the power of several nodes fails");
+    note_fault("the power of several nodes fails");
     for (std::uint32_t i = 0; i < nodes_.size(); ++i)
       if (nodes_.up(i) && (i == node || chance(70)))
         restart_after_crash(i);
   }
+}
+
+milliseconds cluster_run::stall() {
+  // The limits lie around the broker's timeouts, and beyond the longest one.
+  constexpr std::array limits_ms{50U,    500U,   2'000U, 4'000U,
+                                 4'000U, 6'000U, 15'000U};
+  const auto limit_ms =
+    chance(2) ? 100'000U : limits_ms[one_of(limits_ms.size())];
+  const milliseconds time{limit_ms - one_of(limit_ms * 3 / 4)};
+  const auto node = one_of(nodes_.size());
+  if (!nodes_.runs(node))
+    return 0ms;
+  ++result_.stalls;
+  const auto text = " of node " + std::to_string(node + 1) + " stalls for "
+                    + std::to_string(time.count()) + " ms";
+  const auto what = one_of(100);
+  if (what < 35) {
+    pause(node, time);
+    if (chance(50)) // It recovers slowly.
+      nodes_.on(node).starve(time + 3s);
+  } else if (what < 45) {
+    note_fault("again and again, each reactor" + text);
+    nodes_.on(node).starve(time);
+  } else if (what < 60) {
+    const auto peer = (node + 1 + one_of(nodes_.size() - 1)) % nodes_.size();
+    note_fault("the input from node " + std::to_string(peer + 1) + text);
+    nodes_.between().delay(peer, node, time);
+  } else if (what < 80) {
+    auto& on = nodes_.on(node);
+    const auto reactor = one_of(static_cast<std::uint32_t>(on.reactors()));
+    note_fault("reactor " + std::to_string(reactor) + text);
+    on.stall(reactor, time);
+  } else if (what < 90) {
+    note_fault("the link thread" + text);
+    nodes_.stall_links(node, time);
+  } else {
+    const auto which = one_of(node_storage::all_work.size());
+    note_fault("storage thread " + std::to_string(which) + text);
+    nodes_.stall(node, node_storage::all_work[which], time);
+  }
+  return time;
+}
+
+void cluster_run::live_through(milliseconds time) {
+  const auto steps = std::min<milliseconds::rep>(1 + time / 100ms, 30);
+  for (auto left = steps; left != 0 && seen_.sound(); --left) {
+    ++seen_.now;
+    note("the clients go on");
+    crowd_.roam();
+    for (int i = 0; i < 3; ++i)
+      crowd_.act();
+    if (chance(2))
+      stall();
+    else if (chance(2))
+      something_rare();
+    advance(time / steps);
+  }
+}
+
+void cluster_run::restart_all() {
+  live_through(500ms); // Some roamers go offline.
+  const bool is_graceful = chance(50);
+  for (std::uint32_t i = 0; i < nodes_.size(); ++i)
+    if (is_graceful && nodes_.runs(i))
+      stop(i);
+    else if (nodes_.up(i))
+      kill(i);
+  const auto wrong = one_of(nodes_.size());
+  const auto error = chance(70) ? 8h : -8h;
+  note("the clock of node " + std::to_string(wrong + 1) + " is wrong by "
+       + std::to_string(error.count()) + " h");
+  nodes_.set_wrong_clock(wrong, error);
+  advance(milliseconds{one_of(5'000)});
+  for (const auto node : members_)
+    if (!nodes_.up(node))
+      start(node);
 }
 
 void cluster_run::maintain() {
@@ -263,7 +368,7 @@ void cluster_run::change_cluster() {
   const bool is_wanted =
     std::find(storing.begin(), storing.end(), node) != storing.end();
   if (nodes_.runs(node) && chance(25)) {
-    note("drain " + name);
+    note_fault("drain " + name);
     ++result_.drains;
     nodes_.drain(node);
     advance(milliseconds{1 + one_of(1'500)});
@@ -274,7 +379,7 @@ void cluster_run::change_cluster() {
   } else if (!options_.nodes.cluster || nodes_.is_edge(node)) {
     return;
   } else if (is_wanted && members_.contains(node) && storing.size() > 3) {
-    note(name + " is asked to leave");
+    note_fault(name + " is asked to leave");
     nodes_.leave(node);
   } else if (!is_wanted && !members_.contains(node)) {
     note(name + " is asked to join");
@@ -307,7 +412,7 @@ void cluster_run::cut_clients(std::uint32_t node,
 }
 
 void cluster_run::stop(std::uint32_t node) {
-  note("stop node " + std::to_string(node + 1));
+  note_fault("stop node " + std::to_string(node + 1));
   ++result_.stops;
   nodes_.stop(node);
   cut_clients(node, 80);
@@ -316,30 +421,37 @@ void cluster_run::stop(std::uint32_t node) {
 
 void cluster_run::start(std::uint32_t node) {
   note("start node " + std::to_string(node + 1));
+  const auto before = nodes_.cold_starts();
   nodes_.start(node);
+  if (before != 0 && nodes_.cold_starts() != before)
+    seen_.clock_step = 200ms + nodes_.elapsed() / 500;
 }
 
 /// Of what was on its way, anything may have arrived.
-void cluster_run::crash(std::uint32_t node) {
-  note("crash node " + std::to_string(node + 1));
+void cluster_run::kill(std::uint32_t node) {
+  note_fault("crash node " + std::to_string(node + 1));
   ++result_.crashes;
   cut_clients(node, 50);
   paused_[node].reset();
   nodes_.crash(node, chance(70));
   seen_.node_ended();
+}
+
+void cluster_run::crash(std::uint32_t node) {
+  kill(node);
   if (chance(40) && members_.contains(node))
     start(node);
 }
 
 void cluster_run::restart_after_crash(std::uint32_t node) {
-  while (nodes_.up(node)) // `crash` may start it again
-    crash(node);
+  if (nodes_.up(node))
+    kill(node);
   start(node);
 }
 
 void cluster_run::pause(std::uint32_t node, milliseconds time) {
-  note("node " + std::to_string(node + 1) + " stops for "
-       + std::to_string(time.count()) + " ms");
+  note_fault("node " + std::to_string(node + 1) + " stops for "
+             + std::to_string(time.count()) + " ms");
   nodes_.hold(node, true);
   paused_[node] = nodes_.elapsed() + time;
 }

@@ -18,13 +18,21 @@ namespace troupe::simulator {
 struct cluster_options {
   std::uint32_t seed = 0;
   std::size_t events = 2'000;
-  std::size_t lines = 150; ///< of the report
+  std::size_t quiet_after = 100; ///< events at least between two quiet phases
+  std::size_t lines = 150;       ///< of the report
   bool crashes = true;
   bool breaks_links = true;
   bool moves_leaders = true;
   bool loses_minorities = true; ///< now and then a node stays broken
   /// Databases stall, and the power fails: within a sync, or on several nodes.
   bool disk_faults = false;
+  /// Nodes and single threads stall for a millisecond to a minute and more,
+  /// while the clients go on.
+  bool stalls = false;
+  /// All nodes restart together, and one wall clock is wrong by hours.
+  bool cold_starts = false;
+  /// The nodes have an ACL, and the rights of clients change when they move.
+  bool has_acl = false;
   /// Nodes restart gracefully, and leaders hand their shards over.
   bool maintenance = false;
   /// Adds the clients of `crowd_shape::transient`, and lets clients and nodes
@@ -47,7 +55,7 @@ struct cluster_result {
   std::uint64_t hash = 0;              ///< of all that happened
   std::size_t crashes = 0;
   std::size_t stops = 0;      ///< graceful ones
-  std::size_t stalls = 0;     ///< of a database
+  std::size_t stalls = 0;     ///< of a node or one of its threads
   std::size_t minorities = 0; ///< that stayed broken while others served
   std::size_t zones_lost = 0; ///< of those minorities
   std::size_t abandoned = 0;  ///< likewise, the nodes that never returned
@@ -81,6 +89,8 @@ public:
 
 private:
   void note(std::string text);
+  /// From now until the run is quiet, nodes may close connections.
+  void note_fault(std::string text);
   int attach(const client& x);
 
   // ---- events --------------------------------------------------------------
@@ -91,6 +101,11 @@ private:
   void something_rare();
   void trouble_links();
   void trouble_disks();
+  /// Stalls a node or one of its threads. @returns for how long.
+  milliseconds stall();
+  /// Lets time pass while the clients act, and further faults may happen.
+  void live_through(milliseconds time);
+  void restart_all();
   void maintain();
   void change_cluster();
   void upgrade();
@@ -98,6 +113,8 @@ private:
   void stop(std::uint32_t node);
   void start(std::uint32_t node);
   void cut_clients(std::uint32_t node, std::uint32_t percent_reading);
+  void kill(std::uint32_t node);
+  /// Kills the node, which may start again at once.
   void crash(std::uint32_t node);
   void restart_after_crash(std::uint32_t node);
   void pause(std::uint32_t node, milliseconds time);
@@ -111,7 +128,6 @@ private:
   bool work_once();
   void settle();
   void advance(std::chrono::milliseconds time);
-  void everybody_comes();
   /// Links and disks work again, and no node is paused.
   void heal();
   /// Waits until all moves, joins and removals are complete.

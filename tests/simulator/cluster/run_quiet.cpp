@@ -12,8 +12,7 @@ bool cluster_run::work_once() {
   bool worked = nodes_.work();
   if (worked)
     notice_ends();
-  for (auto& x : crowd_.all())
-    worked |= x->pump();
+  worked |= crowd_.pump();
   if (fleet_)
     worked |= fleet_->pump();
   return worked;
@@ -42,17 +41,8 @@ void cluster_run::advance(milliseconds time) {
   }
 }
 
-void cluster_run::everybody_comes() {
-  for (auto& x : crowd_.all()) {
-    x->be_slow(false);
-    if (x->durable() && !x->open())
-      crowd_.come(*x);
-  }
-  crowd_.transient_clients_come();
-}
-
 void cluster_run::cut_off(std::uint32_t node) {
-  note("node " + std::to_string(node + 1) + " is cut off");
+  note_fault("node " + std::to_string(node + 1) + " is cut off");
   const bool in = chance(70);
   const bool out = !in || chance(70);
   for (std::uint32_t i = 0; i < nodes_.size(); ++i)
@@ -74,8 +64,8 @@ void cluster_run::break_for_good(std::uint32_t node, bool may_damage) {
     pause(node, 1h);
     return;
   }
-  while (nodes_.up(node)) // it may come back at once
-    crash(node);
+  if (nodes_.up(node))
+    kill(node);
   if (how != 2 || !may_damage)
     return;
   note("a file of it is damaged");
@@ -92,7 +82,7 @@ void cluster_run::break_for_good(std::uint32_t node, bool may_damage) {
 
 void cluster_run::heal() {
   nodes_.between().heal();
-  nodes_.heal_disks();
+  nodes_.end_stalls();
   for (std::uint32_t i = 0; i < nodes_.size(); ++i) {
     paused_[i].reset();
     nodes_.hold(i, false);
@@ -164,7 +154,7 @@ void cluster_run::lose_minority() {
     cut_clients(node, 0);
   }
   for (int i = 0; i < 5; ++i) {
-    everybody_comes();
+    crowd_.everybody_comes();
     advance(2s);
   }
   for (auto& x : crowd_.all()) {
@@ -213,7 +203,7 @@ void cluster_run::quiet() {
   if (fleet_)
     fleet_->check_quiet([this](milliseconds time) { advance(time); });
   for (int round = 0; round < 4; ++round) {
-    everybody_comes();
+    crowd_.everybody_comes();
     advance(2s);
   }
   const auto idle = [&] {
@@ -226,24 +216,27 @@ void cluster_run::quiet() {
     seen_.node_is_idle();
   };
   idle();
-  everybody_comes();
+  crowd_.everybody_comes();
   advance(7s);
   idle();
   if (!seen_.sound())
     return;
   seen_.check_quiet();
+  seen_.is_disturbed = false;
+  seen_.has_old_version = !nodes_.is_finalized();
+  seen_.clock_step = 0ms;
   nodes_.compare();
   look();
 }
 
 void cluster_run::notice_ends() {
-  for (auto& x : crowd_.all())
-    x->notice_close();
+  crowd_.notice_closes();
   if (fleet_)
     fleet_->pump();
   // Its Keep Alive tells a client that its node has been paused for too long.
   for (std::uint32_t i = 0; i < nodes_.size(); ++i)
-    if (paused_[i] && nodes_.is_declared_dead(i))
+    if ((paused_[i] || nodes_.on(i).has_stalled_reactor())
+        && nodes_.is_declared_dead(i))
       cut_clients(i, 0);
 }
 

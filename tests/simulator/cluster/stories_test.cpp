@@ -284,7 +284,6 @@ void a_route_returns(stage& on) {
   on.end(cast.third);
 }
 
-const nodes_shape with_leases{.node_timeout = 10s};
 /// The differing settings have a limit that large messages would exceed.
 const nodes_shape without_limits{.settings_differ = false};
 
@@ -299,7 +298,7 @@ BOOST_AUTO_TEST_CASE(a_suback_before_the_shards_know_is_noticed) {
 }
 
 BOOST_AUTO_TEST_CASE(a_node_without_a_majority_ends_its_clients_first) {
-  ends_well(a_node_is_cut_off, with_leases);
+  ends_well(a_node_is_cut_off);
 }
 
 BOOST_AUTO_TEST_CASE(a_repeated_entry_is_reported_as_it_was_logged) {
@@ -307,20 +306,20 @@ BOOST_AUTO_TEST_CASE(a_repeated_entry_is_reported_as_it_was_logged) {
 }
 
 BOOST_AUTO_TEST_CASE(a_will_comes_before_the_messages_of_the_next_connection) {
-  ends_well(devices_return_after_their_node_died, with_leases);
+  ends_well(devices_return_after_their_node_died);
 }
 
 BOOST_AUTO_TEST_CASE(a_connack_before_the_old_will_is_noticed) {
   notices(rule::wills_come_first, devices_return_after_their_node_died,
-          "I7: after a message of a later connection", with_leases);
+          "I7: after a message of a later connection");
 }
 
 BOOST_AUTO_TEST_CASE(a_delayed_will_outlasts_a_lost_majority_and_a_crash) {
-  ends_well(devices_end_without_a_majority, with_leases);
+  ends_well(devices_end_without_a_majority);
 }
 
 BOOST_AUTO_TEST_CASE(serving_without_a_lease_is_noticed) {
-  notices(rule::leases_end, a_node_is_cut_off, "I7", with_leases);
+  notices(rule::leases_end, a_node_is_cut_off, "I7");
 }
 
 BOOST_AUTO_TEST_CASE(the_next_leader_continues_a_feed) {

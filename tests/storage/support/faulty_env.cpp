@@ -53,6 +53,7 @@ struct faulty_env::disk {
   fault what = fault::no_space;
   std::optional<std::map<std::string, sizes>> at_cut; ///< the power is off
   std::uint64_t wal_syncs = 0;
+  bool skips_options = false;
   std::function<void(std::string_view)> on_sync;
 
   // The following: with the mutex locked.
@@ -151,8 +152,12 @@ public:
     const std::lock_guard guard{disk_->mutex};
     if (disk_->budget == 0)
       return disk_->error();
+    if (disk_->skips_options && name.find("/OPTIONS-") != name.npos)
+      return IOStatus::NotSupported();
     std::unique_ptr<rocksdb::FSWritableFile> real;
-    auto status = target()->NewWritableFile(name, options, &real, debug);
+    auto sparse = options; // In a tmpfs, reserved space costs memory and time.
+    sparse.allow_fallocate = false;
+    auto status = target()->NewWritableFile(name, sparse, &real, debug);
     if (status.ok()) {
       disk_->files[name] = {};
       *result = std::make_unique<file>(name, std::move(real), disk_);
@@ -205,6 +210,8 @@ public:
                               std::unique_ptr<rocksdb::FSWritableFile>* result,
                               IODebugContext* debug) override {
     const std::lock_guard guard{disk_->mutex};
+    if (disk_->skips_options && name.find("/OPTIONS-") != name.npos)
+      return IOStatus::NotSupported();
     std::unique_ptr<rocksdb::FSWritableFile> real;
     auto status = target()->ReopenWritableFile(name, options, &real, debug);
     if (status.ok())
@@ -247,6 +254,11 @@ void faulty_env::heal() {
   const std::lock_guard guard{disk_->mutex};
   disk_->budget = unlimited;
   disk_->what = fault::no_space;
+}
+
+void faulty_env::skip_options_files() {
+  const std::lock_guard guard{disk_->mutex};
+  disk_->skips_options = true;
 }
 
 void faulty_env::on_sync(std::function<void(std::string_view)> call) {

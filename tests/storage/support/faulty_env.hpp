@@ -42,6 +42,9 @@ public:
 
   /// Called whenever a file is about to be synced, on the thread that does it.
   void on_sync(std::function<void(std::string_view file)> call);
+  /// Refuses RocksDB's OPTIONS files. Nothing needs them, and checking them
+  /// takes most of the time of opening a small database.
+  void skip_options_files();
   /// Syncs of write-ahead logs up to now.
   std::uint64_t wal_syncs() const;
 
