@@ -30,6 +30,27 @@ links::hub_options links_of(const member_options& from) {
   return made;
 }
 
+/// Whether this node should stand for election against `leader`, because a slow
+/// node may take long even to learn that it has to yield.
+bool should_depose(const cluster_view& seen, const cluster_view::node& leader) {
+  const auto* self = seen.find(seen.here);
+  if (!leader.is_slow || self == nullptr
+      || !leadership_exclusion(*self).empty())
+    return false;
+  const auto& own = self->says;
+  // A node that hears fewer peers would hand leadership back.
+  const bool hears_as_many =
+    std::all_of(leader.says.hears.begin(), leader.says.hears.end(),
+                [&](links::node_id peer) {
+                  return peer == seen.here || self->hears(peer);
+                });
+  return hears_as_many
+         && std::any_of(own.replicas.begin(), own.replicas.end(),
+                        [&](const auto& replica) {
+                          return replica.leader == leader.number;
+                        });
+}
+
 } // namespace
 
 member::member(member_options options)
@@ -524,7 +545,13 @@ void member::yield_leadership(const std::vector<links::node_id>& candidates) {
 }
 
 void member::balance_leaders() {
-  const auto plan = balancer_.plan(view(), now());
+  const auto seen = view();
+  for (const auto& peer : seen.nodes)
+    if (should_depose(seen, peer))
+      shards_.for_each([&](replicas& its) {
+        its.replicas_suspended(static_cast<shard::node_id>(peer.number));
+      });
+  const auto plan = balancer_.plan(seen, now());
   if (!plan.message.empty())
     log(links::severity::info, plan.message);
   if (plan.defers_elections

@@ -146,7 +146,7 @@ std::vector<cluster_fault> faults_of(const view& now,
   const auto* self = now.find(now.here);
   const bool is_slow_here = self != nullptr && self->is_slow;
   for (const auto& x : now.nodes) {
-    if (x.up && x.is_slow)
+    if (x.is_slow) // also while its reports are too late for it to be up
       all.push_back(slow_node_fault(x));
     if (auto fault = disk_fault_of(x)) {
       all.push_back(std::move(*fault));

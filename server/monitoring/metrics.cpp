@@ -345,10 +345,9 @@ void add_cluster(metric_table& to) {
     [](const view&, const view::node& x) {
       return std::chrono::duration<double>{x.says.disk.write_latency}.count();
     });
-  of_nodes(
-    "node_slow", gauge,
-    "1 if this node answers much later than the other nodes",
-    [](const view&, const view::node& x) { return x.up && x.is_slow ? 1 : 0; });
+  of_nodes("node_slow", gauge,
+           "1 if this node answers much later than the other nodes",
+           [](const view&, const view::node& x) { return x.is_slow ? 1 : 0; });
   of_nodes("node_suspended", gauge,
            "1 if this node has stopped replicating because of its disk",
            [](const view&, const view::node& x) {
