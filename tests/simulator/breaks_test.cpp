@@ -22,13 +22,13 @@ machine_shape losing(row_family what) {
 BOOST_AUTO_TEST_CASE(an_acknowledgement_before_the_commit_is_noticed) {
   machine_shape shape;
   shape.broken.tells_before_it_writes = true;
-  finds(shape, {"I", "node"});
+  finds(shape, {"I", "node", "session"});
 }
 
 BOOST_AUTO_TEST_CASE(a_write_without_sync_is_noticed) {
   machine_shape shape;
   shape.sync = false;
-  finds(shape, {"I", "node"});
+  finds(shape, {"I", "node", "session"});
 }
 
 BOOST_AUTO_TEST_CASE(a_log_trimmed_before_the_state_has_synced_is_noticed) {

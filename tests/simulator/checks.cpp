@@ -27,6 +27,17 @@ bool history::due(const publication& x) const {
          && (x.delay.count() < 0 || x.at + x.delay + slack < time);
 }
 
+void history::note_gaps(std::uint64_t count) {
+  if (count != gaps_)
+    last_gap_ = now;
+  gaps_ = count;
+}
+
+moment history::owed_since(const subscription& s) const {
+  return s.qos == qos::at_most_once ? std::max(s.granted, last_gap_)
+                                    : s.granted;
+}
+
 void history::check_lost() {
   for (const auto& to : members) {
     if (!to.share.empty() || to.may_lose || (!to.durable && !to.connected))
@@ -36,7 +47,7 @@ void history::check_lost() {
           || (s.qos == qos::at_most_once && !to.keeps_up))
         continue;
       for (const auto& x : publications) {
-        if (!due(x) || x.sent <= s.granted || !matches(s.filter, x.topic))
+        if (!due(x) || x.sent <= owed_since(s) || !matches(s.filter, x.topic))
           continue;
         if (counted_.emplace(&to, x.index).second)
           ++(to.durable ? judged.durable
@@ -60,7 +71,7 @@ void history::check_skipped(const member& to) {
       continue;
     for (const auto& x : publications) {
       if (!due(x) || x.resent != 0 || x.delay.count() >= 0
-          || x.sent <= s.granted || !matches(s.filter, x.topic))
+          || x.sent <= owed_since(s) || !matches(s.filter, x.topic))
         continue;
       const auto later = std::find_if(
         to.got.upper_bound(x.index), to.got.end(), [&](const auto& one) {

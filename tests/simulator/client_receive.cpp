@@ -11,6 +11,7 @@ using protocol::packet_type;
 namespace {
 
 constexpr milliseconds expiry_slack{1'500};
+constexpr milliseconds request_timeout{59'000};
 
 std::string text_of(protocol::bytes_view x) {
   return {reinterpret_cast<const char*>(x.data()), x.size()};
@@ -57,7 +58,8 @@ void client::take(const protocol::frame& in) {
 void client::on_disconnect(const protocol::frame& in) {
   if (!may_be_closed())
     violated("protocol", "the node sent DISCONNECT");
-  // Only a gap in its feed makes a simulated node say that it is busy.
+  // A simulated node is busy only after a gap in its feed, or when a request
+  // has stalled.
   if (in.body.empty()
       || static_cast<reason_code>(in.body[0]) != reason_code::server_busy
       || seen_.has_old_version)
@@ -70,8 +72,11 @@ void client::on_disconnect(const protocol::frame& in) {
        });
   const bool may_miss_answer =
     !asked_.empty() || !withdrawn_.empty() || (!durable() && !was_idle_)
-    || std::any_of(outgoing_.begin(), outgoing_.end(),
-                   [](const outgoing& x) { return x.released; });
+    || std::any_of(
+      outgoing_.begin(), outgoing_.end(), [this](const outgoing& x) {
+        return x.released
+               || seen_.time > seen_.publications[x.index].at + request_timeout;
+      });
   if (!may_miss_message && !may_miss_answer)
     violated("gap", "it was disconnected, although it has missed nothing");
 }

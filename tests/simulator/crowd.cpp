@@ -78,10 +78,12 @@ crowd::crowd(random_source& random, history& seen, trace& notes,
     add({.id = "sender2", .expiry = hours});
     visitor_ = add({.id = "visitor", .expiry = hours});
   }
-  for (const auto* id : {"roamer0", "roamer1", "roamer2", "roamer3"})
+  roamers_.reserve(shape.roamers);
+  for (std::size_t i = 0; i < shape.roamers; ++i)
     roamers_.emplace_back(
-      random, *clients_[add({.id = id, .expiry = hours})], has_acl_,
-      [this](client& x, bool clean_start) { dial(x, clean_start); });
+      random,
+      *clients_[add({.id = "roamer" + std::to_string(i), .expiry = hours})],
+      has_acl_, [this](client& x, bool clean_start) { dial(x, clean_start); });
 }
 
 void crowd::act() {
@@ -132,12 +134,18 @@ void crowd::connected_acts(std::size_t at) {
 void crowd::roam() {
   if (seen_.has_old_version)
     return;
-  for (auto& x : roamers_)
-    x.act();
   auto& publisher =
     *clients_[one_of(static_cast<std::uint32_t>(first_member_))];
-  if (publisher.connected() && !publisher.leaves())
-    roamers_.front().publish_for(publisher);
+  const bool publishes =
+    publisher.connected() && !publisher.leaves() && publisher.under_way() <= 12;
+  for (auto& x : roamers_) {
+    if (publishes)
+      x.publish_for(publisher);
+    x.act();
+  }
+  if (publishes && chance(12))
+    for (int i = 0; i < 6; ++i)
+      publisher.publish("news/" + std::to_string(i), {});
 }
 
 void crowd::everybody_comes() {

@@ -20,6 +20,7 @@ struct crowd_shape {
   bool transient = false;
   /// The nodes have the `model_acl`, so the rights of clients can change.
   bool has_acl = false;
+  std::size_t roamers = 4;
 };
 
 /// Clients that publish, subscribe, are slow, and come and go as they like;

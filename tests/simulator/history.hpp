@@ -69,7 +69,8 @@ struct member {
   std::string name;
   bool durable = false;
   bool may_lose = false; ///< what is stored for it has limits
-  /// It reads at once, so it is owed acknowledged messages at QoS 0 too.
+  /// It reads at once, so it is owed acknowledged messages at QoS 0 too,
+  /// except for those that a node reports as lost in a gap of its feed.
   bool keeps_up = false;
   bool connected = false;
   /// It has left a socket open, so a node may still take it for connected.
@@ -181,6 +182,8 @@ public:
   bool awaits_will(std::size_t client) const;
   void will_came(std::size_t number);
   void node_ended();
+  /// @param count  of the gaps that the nodes have found in their feeds so far.
+  void note_gaps(std::uint64_t count);
   /// The node has nothing left to do, and knows all that clients sent.
   void node_is_idle();
 
@@ -213,6 +216,8 @@ private:
   void check_fresh(const member& to, const publication& x);
   bool overwritten(const publication& x, moment before) const;
   bool due(const publication& x) const;
+  /// Messages that were sent after this moment are owed to the subscription.
+  moment owed_since(const subscription& s) const;
   void check_lost();
   /// A transient session may lose its last messages when it ends, but it must
   /// not have skipped one.
@@ -224,6 +229,8 @@ private:
   std::string say(const will& x) const;
 
   std::map<std::pair<std::string, std::size_t>, group_share> groups_;
+  std::uint64_t gaps_ = 0;
+  moment last_gap_ = 0;
   /// The members and publications that `judged` has counted.
   std::set<std::pair<const member*, std::size_t>> counted_;
 };

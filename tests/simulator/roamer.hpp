@@ -26,7 +26,7 @@ public:
       dial_(std::move(dial)) {}
 
   void act();
-  /// Now and then, has another client publish to all topics of the roamers.
+  /// May have another client publish an order for this roamer.
   void publish_for(client& publisher);
 
 private:
@@ -34,12 +34,16 @@ private:
 
   void move();
   void change_subscriptions();
-  std::string any_order() { return "orders/" + std::to_string(one_of(4)); }
+  /// The one filter for orders that it wants at present.
+  std::string orders() const;
 
   client& device_;
   bool has_acl_;
   dialer dial_;
   phase phase_ = phase::moving;
+  std::uint32_t changes_ = 0; ///< of its subscriptions
+  bool has_fled_ = false;     ///< It has left a silent node.
+  bool has_order_ = false;    ///< since it went offline
 };
 
 } // namespace troupe::simulator

@@ -135,12 +135,12 @@ using breaks_test::finds;
 using troupe::shard::rule;
 
 const troupe::simulator::cluster_options with_slow_nodes{
-  .quiet_after = 300,
   .crashes = false,
   .breaks_links = false,
   .loses_minorities = false,
   .stalls = true,
   .has_acl = true,
+  .roamers = 20,
   .nodes = {.short_logs = false}};
 
 BOOST_AUTO_TEST_CASE(a_former_owner_that_moves_a_cursor_is_noticed) {

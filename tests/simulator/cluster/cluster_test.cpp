@@ -52,7 +52,8 @@ cluster_result find_nothing(cluster_options how, std::uint32_t first,
             << sum.drains << " drains, " << sum.finalizations
             << " finalizations, " << sum.counted["cluster.unlogged.sent"]
             << " unlogged publications, " << sum.counted["claims.early"]
-            << " early claims\n";
+            << " early claims, " << sum.counted["cluster.feed.gaps"]
+            << " feed gaps\n";
   return sum;
 }
 

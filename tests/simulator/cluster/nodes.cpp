@@ -206,6 +206,14 @@ void nodes::member::add_counters(counter_sums& sums) const {
         sums[std::string{counter.dotted}] += value;
 }
 
+std::uint64_t nodes::member::feed_gaps() const {
+  std::uint64_t sum = 0;
+  if (on->up())
+    for (const auto& reactor : on->node().shared().reactors)
+      sum += reactor->numbers().feed_gaps.load();
+  return sum;
+}
+
 bool nodes::member::has_fault(unsynced fault) const {
   return all.shape_.before_sync == fault && number < all.shape_.faulty_nodes;
 }
@@ -314,6 +322,7 @@ void nodes::set_wrong_clock(std::uint32_t node,
 
 void nodes::crash(std::uint32_t node, bool refuses) {
   members_[node]->add_counters(counted_);
+  ended_gaps_ += members_[node]->feed_gaps();
   network_.node_ends(node, refuses);
   members_[node]->crashing = true;
   members_[node]->on->crash();
@@ -324,6 +333,7 @@ void nodes::crash(std::uint32_t node, bool refuses) {
 
 void nodes::stop(std::uint32_t node) {
   members_[node]->add_counters(counted_);
+  ended_gaps_ += members_[node]->feed_gaps();
   members_[node]->on->stop();
   network_.node_ends(node, true);
   members_[node]->process_ended();
@@ -519,6 +529,13 @@ counter_sums nodes::counted() const {
     if (x->on->up())
       x->add_counters(sums);
   return sums;
+}
+
+std::uint64_t nodes::feed_gaps() const {
+  auto sum = ended_gaps_;
+  for (const auto& x : members_)
+    sum += x->feed_gaps();
+  return sum;
 }
 
 void nodes::watch() {

@@ -207,6 +207,8 @@ public:
   const log_situations& situations() const noexcept { return situations_; }
   const voter_changes& changes() const noexcept { return voters_.changes(); }
   counter_sums counted() const;
+  /// One of those sums, cheap enough for every step.
+  std::uint64_t feed_gaps() const;
 
 private:
   struct member final : cluster::members::post {
@@ -217,6 +219,7 @@ private:
     cluster::raft_log* raft(std::uint16_t shard) const;
     bool has_replica(std::uint16_t shard) const;
     void add_counters(counter_sums& sums) const;
+    std::uint64_t feed_gaps() const;
     void configure(actors::node_options& made);
     void let_pass(std::chrono::milliseconds time);
     std::unique_ptr<shard::replicated_log> make_log(actors::log_parts&& parts);
@@ -291,7 +294,8 @@ private:
   base::cluster_version active_version_ = base::first_cluster_version;
   std::uint64_t list_revision_ = 0; ///< of the newest member list seen
   std::chrono::milliseconds maintain_at_{0};
-  counter_sums counted_; ///< by processes that have ended
+  counter_sums counted_;         ///< by processes that have ended
+  std::uint64_t ended_gaps_ = 0; ///< of `feed_gaps`, by those processes
   voter_watch voters_{shards};
   std::size_t kept_bytes_; ///< of logs
   std::chrono::milliseconds elapsed_{0};

@@ -31,7 +31,8 @@ cluster_run::cluster_run(const cluster_options& options)
            {.groups = true,
             .large = true,
             .transient = options.is_busy,
-            .has_acl = options.has_acl},
+            .has_acl = options.has_acl,
+            .roamers = options.roamers},
            [this](const client& x) { return attach(x); }),
     is_upgraded_(options.nodes.version == base::newest_cluster_version) {
   if (options.has_devices)

@@ -45,6 +45,7 @@ struct cluster_options {
   bool heals = true;
   /// Registered devices use shadows and jobs.
   bool has_devices = false;
+  std::size_t roamers = 8;
   nodes_shape nodes{};
 };
 

@@ -230,6 +230,7 @@ void cluster_run::quiet() {
 }
 
 void cluster_run::notice_ends() {
+  seen_.note_gaps(nodes_.feed_gaps());
   crowd_.notice_closes();
   if (fleet_)
     fleet_->pump();

@@ -140,6 +140,7 @@ void stage::begin_again() {
 bool stage::work_once() {
   ++seen_.now;
   bool worked = nodes_.work();
+  seen_.note_gaps(nodes_.feed_gaps());
   for (auto& x : clients_)
     worked |= x.its->pump();
   return worked;

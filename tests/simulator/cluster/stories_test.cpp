@@ -34,6 +34,7 @@ void somebody_subscribes(stage& on) {
   on.lead(there, topic);
   on.come(reader, here);
   on.come(writer, there);
+  on.advance(100ms); // Its early claim is committed before a link is cut.
   const auto part = [&] {
     on.cut(here, there);
     on.cut(there, here);
