@@ -154,7 +154,7 @@ void raft_replica::tick(const std::vector<std::uint32_t>& avoided) {
       of_.stir();
       return of_.is_silent(owner);
     },
-    of_.refusing_);
+    of_.suspected_);
   driver.settle_ended_lives();
   driver.retry_outbox();
   sender_.tick();

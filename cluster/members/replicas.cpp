@@ -109,6 +109,7 @@ void replicas::receive(node_id from, std::uint16_t channel,
 void replicas::link_came_up(node_id peer, links::lane in) {
   on_.post([this, peer, in] {
     refusing_.erase(static_cast<std::uint32_t>(peer));
+    suspected_.erase(static_cast<std::uint32_t>(peer));
     for (auto* x : members_)
       if (x != nullptr)
         x->link_came_up(peer, in);
@@ -125,6 +126,8 @@ void replicas::disk_lost(node_id peer) {
 void replicas::connection_refused(node_id peer, bool elects) {
   on_.post([this, peer, elects] {
     refusing_.insert(static_cast<std::uint32_t>(peer));
+    if (elects)
+      suspected_.insert(static_cast<std::uint32_t>(peer));
     lose_peer(peer, elects);
   });
 }
@@ -242,6 +245,7 @@ void replicas::take_received() {
       watch_->heard(x.from);
     heard_[static_cast<std::uint32_t>(x.from)] = on_.now();
     refusing_.erase(static_cast<std::uint32_t>(x.from));
+    suspected_.erase(static_cast<std::uint32_t>(x.from));
     hand_on(x);
     if (x.owed)
       owed[x.from] += x.bytes.size();

@@ -204,6 +204,8 @@ private:
   std::map<std::uint32_t, std::chrono::steady_clock::time_point> heard_;
   /// The nodes that have refused a connection since they were last heard.
   std::set<std::uint32_t> refusing_;
+  /// Those of them that did so while this node reached a quorum.
+  std::set<std::uint32_t> suspected_;
   std::vector<std::uint32_t> faulty_disks_;
   bool scheduled_ = false;
   bool ticks_ = false;

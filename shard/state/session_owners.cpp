@@ -67,8 +67,8 @@ void session_owners::on(claim_command& x, time_point now) {
       context_.effects.claim_again(x.who);
     else
       context_.effects.superseded(x.who);
-    if (x.who.life == node_life::alone)
-      context_.effects.released(x.client_id);
+    if (x.who.life == node_life::alone) // The registry has admitted it.
+      context_.effects.not_granted({}, x.client_id);
     return;
   }
   if (now > x.fresh_until && sessions_.find(x.client_id) != nullptr) {

@@ -103,7 +103,7 @@ bool session_registry::release(std::string_view client_id, client_ref who) {
 
 void session_registry::released(std::string_view client_id) {
   const auto at = owners_.find(client_id);
-  if (at == owners_.end() || at->second.now == phase::live)
+  if (at == owners_.end() || at->second.now != phase::releasing)
     return;
   auto& of = at->second;
   if (of.waiting.empty()) {

@@ -46,7 +46,6 @@ public:
   /// @returns whether `who` owns `client_id`: then its release may be applied,
   /// and `released` called after that.
   bool release(std::string_view client_id, client_ref who);
-  /// The release is applied, or the admitted claim was outdated.
   void released(std::string_view client_id);
 
   bool owned(std::string_view client_id) const {

@@ -135,14 +135,22 @@ pages_found pages_of(const clean_finds& x) {
   return made;
 }
 
+/// @param of_group  the messages of the last filter that are done out of order.
 void check_pages(const clean_finds& found, const backlog_model& model,
-                 const std::map<std::uint32_t, std::uint64_t>& done) {
+                 const std::map<std::uint32_t, std::uint64_t>& done,
+                 const std::set<std::uint64_t>& of_group = {}) {
   pages_found wanted;
   std::size_t count = 0;
   for (const auto& [id, pages] : model.pages)
     for (const auto& x : pages)
       if (const auto at = done.find(id);
-          at != done.end() && x.entries.back().sequence <= at->second) {
+          at != done.end()
+          && std::all_of(x.entries.begin(), x.entries.end(),
+                         [&](const auto& entry) {
+                           return entry.sequence <= at->second
+                                  || (at->first == backlog_model::filter_count
+                                      && of_group.contains(entry.sequence));
+                         })) {
         wanted.emplace_back(id, x.entries.back().sequence);
         count += x.entries.size();
       }
@@ -197,19 +205,23 @@ BOOST_AUTO_TEST_CASE(a_sweep_finds_all_that_nobody_is_behind) {
           done[id] = std::min<std::uint64_t>(done[id], std::max(start, cursor));
         }
     }
+    std::set<std::uint64_t> of_group;
     if (random.coin()) {
       group_row group;
       group.up_to = random.below(300);
-      if (random.coin())
-        group.open = {1 + random.below(300)};
+      if (const auto open = 1 + random.below(300); open <= group.up_to)
+        group.open = {open};
       group.done = {group.up_to + 2, group.up_to + 3};
       on.write([&](auto& out) { out.group(shared, &group); });
       done[shared] = group.open.empty() ? group.up_to : group.open[0] - 1;
+      of_group = {group.done.begin(), group.done.end()};
+      for (auto later = done[shared] + 2; later <= group.up_to; ++later)
+        of_group.insert(later);
     }
     clean_wants wants;
     wants.sweep = true;
     const auto found = on.clean(wants);
-    check_pages(found, model, done);
+    check_pages(found, model, done, of_group);
     std::vector<std::uint64_t> messages;
     for (const auto& [sequence, of] : model.messages)
       if (of.size() > 1
