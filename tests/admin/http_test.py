@@ -60,7 +60,7 @@ class HttpTest(unittest.TestCase):
         answer, text = self.request("/status?x=1&format=json")
         self.assertEqual("application/json", answer.headers["Content-Type"])
         self.assertEqual({"node_name": "here", "broker_status": "started",
-                          "app_status": "running", "rel_vsn": "0.7.0"},
+                          "app_status": "running", "rel_vsn": "0.8.0"},
                          json.loads(text))
 
     def test_metrics_are_in_the_format_of_prometheus(self):
@@ -100,7 +100,7 @@ class HttpTest(unittest.TestCase):
         self.assertGreater(sum(value for name, value in values.items()
                                if name.startswith("troupe_reactor_turns")), 0)
         self.assertGreater(values["process_resident_memory_bytes"], 1e6)
-        self.assertEqual(1, values['troupe_build_info{version="0.7.0"}'])
+        self.assertEqual(1, values['troupe_build_info{version="0.8.0"}'])
 
     def test_other_pages_and_methods_are_refused(self):
         self.assertEqual(404, self.request("/nothing")[0].status)
