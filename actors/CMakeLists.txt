@@ -2,36 +2,31 @@
 troupe_library(actor_logic DEPENDS troupe::shard troupe::net troupe::auth troupe::devices)
 troupe_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cpp
   clients/listener_options.cpp clients/login_connect.cpp clients/login.cpp
-  clients/login_registry.cpp
-  clients/output.cpp clients/permissions.cpp observation/busiest.cpp
-  observation/overload_rules.cpp observation/slow_subscriptions.cpp
-  observation/trace_event.cpp observation/trace_rules.cpp observation/tracer.cpp
-  observation/waiting_messages.cpp routing/operator_questions.cpp routing/reclaimer.cpp
-  routing/subscriber_list.cpp observation/hop_histogram.cpp clients/admission.cpp
-  routing/subscription_index.cpp shards/backlog_shares.cpp)
-troupe_batch(troupe_actor_logic shards/proposal_pacer.cpp)
+  clients/login_registry.cpp clients/output.cpp clients/permissions.cpp
+  observation/busiest.cpp observation/overload_rules.cpp
+  observation/slow_subscriptions.cpp observation/trace_event.cpp
+  observation/trace_rules.cpp observation/tracer.cpp observation/waiting_messages.cpp
+  routing/operator_questions.cpp routing/reclaimer.cpp routing/subscriber_list.cpp
+  observation/hop_histogram.cpp clients/admission.cpp routing/subscription_index.cpp
+  shards/backlog_shares.cpp shards/proposal_pacer.cpp)
 troupe_batch(troupe_actor_logic clients/catch_up.cpp clients/qos2_journal.cpp
-  clients/retained_reader.cpp clients/subscription_requests.cpp)
+  clients/retained_reader.cpp clients/subscription_requests.cpp feed/feed_client.cpp
+  feed/feed_items.cpp feed/feed_server.cpp feed/feed_stream.cpp feed/feed_window.cpp
+  feed/frame_queue.cpp feed/group_arrivals.cpp feed/routes.cpp feed/waiters.cpp
+  feed/held_leases.cpp feed/copy_queue.cpp feed/publication_order.cpp
+  feed/publication_relay.cpp feed/publication_sender.cpp feed/repetition_filter.cpp
+  feed/term_proof.cpp feed/feed_encode.cpp feed/feed_decode.cpp queries/query_decode.cpp
+  queries/query_encode.cpp)
 troupe_schemas(troupe_actor_messages backup/backup.capnp feed/feed.capnp
   queries/queries.capnp)
 target_link_libraries(troupe_actor_messages PUBLIC troupe_records)
 target_link_libraries(troupe_actor_logic PRIVATE troupe_actor_messages)
-troupe_batch(troupe_actor_logic feed/feed_client.cpp feed/feed_items.cpp
-  feed/feed_server.cpp feed/feed_stream.cpp feed/feed_window.cpp feed/frame_queue.cpp
-  feed/group_arrivals.cpp feed/routes.cpp feed/waiters.cpp feed/held_leases.cpp)
-troupe_batch(troupe_actor_logic feed/copy_queue.cpp feed/publication_order.cpp
-  feed/publication_relay.cpp feed/publication_sender.cpp feed/repetition_filter.cpp
-  feed/term_proof.cpp)
-troupe_batch(troupe_actor_logic feed/feed_encode.cpp feed/feed_decode.cpp
-  queries/query_decode.cpp queries/query_encode.cpp)
 troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries.cpp
-  queries/session_scan.cpp queries/shard_query.cpp queries/device_scan.cpp)
-troupe_batch(troupe_actor_logic backup/backup_messages.cpp backup/captured_rows.cpp
-  backup/fetched_rows.cpp)
-troupe_batch(troupe_actor_logic claims/early_claimant.cpp claims/early_claim_table.cpp
-  claims/owner_audit.cpp)
-troupe_batch(troupe_actor_logic tenants/tenant_state.cpp tenants/tenant_table.cpp)
-troupe_batch(troupe_actor_logic devices/request_limiter.cpp devices/topic_access.cpp)
+  queries/session_scan.cpp queries/shard_query.cpp queries/device_scan.cpp
+  backup/backup_messages.cpp backup/captured_rows.cpp backup/fetched_rows.cpp
+  claims/early_claimant.cpp claims/early_claim_table.cpp claims/owner_audit.cpp
+  tenants/tenant_state.cpp tenants/tenant_table.cpp devices/request_limiter.cpp
+  devices/topic_access.cpp)
 
 if(TROUPE_WITHOUT_CAF)
   return()
@@ -60,37 +55,29 @@ troupe_batch(troupe_actors clients/session_deliver.cpp clients/session_publish.c
 troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cpp
   operations/client_messages.cpp operations/one_client.cpp operations/operations.cpp
   operations/operations_clients.cpp operations/operations_sessions.cpp rules/origins.cpp
-  rules/rule_taps.cpp supervisor.cpp)
-troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
-  observation/hop_clock.cpp observation/metrics.cpp operations/client_subscriptions.cpp
-  operations/operations_lookup.cpp operations/outside_messages.cpp
-  rules/event_reports.cpp shards/copied_files.cpp shards/node_storage.cpp
-  shards/record_board.cpp shards/will_barrier.cpp)
-troupe_batch(troupe_actors operations/client_mover.cpp operations/delayed_messages.cpp
-  operations/shard_barrier.cpp shards/backup_cut.cpp backup/backup_port.cpp
-  backup/offline_shards.cpp)
-troupe_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
+  rules/rule_taps.cpp supervisor.cpp shards/shard_actor.cpp shards/applier.cpp
   shards/effect_runner.cpp shards/flusher.cpp shards/forwarder.cpp
   shards/node_failures.cpp shards/proposer.cpp shards/session_claims.cpp
   shards/shard_quota.cpp shards/shard_replica.cpp shards/snapshot_installer.cpp
-  shards/sweeper.cpp shards/local_delivery.cpp)
-troupe_batch(troupe_actors shards/replica_driver.cpp shards/replica_eraser.cpp
-  shards/indexed_filters.cpp shards/shard_access.cpp)
-troupe_batch(troupe_actors shards/shard_feed.cpp shards/feed_consumer.cpp
+  shards/sweeper.cpp shards/local_delivery.cpp shards/replica_driver.cpp
+  shards/replica_eraser.cpp shards/indexed_filters.cpp shards/shard_access.cpp
+  operations/backlogs.cpp operations/shard_queries.cpp shards/query_runner.cpp
+  shards/remote_users.cpp)
+troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
+  observation/hop_clock.cpp observation/metrics.cpp operations/client_subscriptions.cpp
+  operations/operations_lookup.cpp operations/outside_messages.cpp rules/event_reports.cpp
+  shards/copied_files.cpp shards/node_storage.cpp shards/record_board.cpp
+  shards/will_barrier.cpp operations/client_mover.cpp operations/delayed_messages.cpp
+  operations/shard_barrier.cpp shards/backup_cut.cpp backup/backup_port.cpp
+  backup/offline_shards.cpp shards/shard_feed.cpp shards/feed_consumer.cpp
   shards/feed_source.cpp shards/relay_source.cpp shards/unlogged_publisher.cpp
-  shards/gap_repair.cpp clients/gap_visit.cpp)
+  shards/gap_repair.cpp clients/gap_visit.cpp operations/cluster_versions.cpp
+  shards/replica_checksums.cpp)
 troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sender.cpp
   clients/connection_claim.cpp clients/connection_tenant.cpp
   clients/connection_device_topics.cpp clients/session_device_topics.cpp
-  shards/departed_clients.cpp)
-troupe_batch(troupe_actors devices/file_store.cpp devices/file_writer.cpp)
-troupe_batch(troupe_actors operations/cluster_versions.cpp shards/replica_checksums.cpp)
-troupe_batch(troupe_actors operations/backlogs.cpp operations/shard_queries.cpp
-  shards/query_runner.cpp shards/remote_users.cpp)
-troupe_batch(troupe_actors devices/device_store.cpp devices/device_changes.cpp
-  devices/device_row_reader.cpp)
-troupe_batch(troupe_actors devices/presence_log.cpp)
-troupe_batch(troupe_actors devices/device_catalog.cpp devices/device_authenticator.cpp
-  clients/connection_registry.cpp)
-troupe_batch(troupe_actors devices/job_driver.cpp devices/job_queuer.cpp
+  shards/departed_clients.cpp devices/file_store.cpp devices/file_writer.cpp
+  devices/device_store.cpp devices/device_changes.cpp devices/device_row_reader.cpp
+  devices/presence_log.cpp devices/device_catalog.cpp devices/device_authenticator.cpp
+  clients/connection_registry.cpp devices/job_driver.cpp devices/job_queuer.cpp
   devices/job_rollout.cpp devices/job_store.cpp devices/job_sweep.cpp)

@@ -5,81 +5,65 @@ troupe_library(admin DEPENDS troupe::server troupe::dashboard troupe::drivers Bo
 troupe_optimize(troupe_admin 2)
 troupe_schemas(troupe_peer_protocol operations/peer_protocol.capnp)
 target_link_libraries(troupe_admin PRIVATE troupe_peer_protocol)
-# These batches are small, so that a change of the API is built quickly.
 troupe_batch(troupe_admin api/api_callers.cpp api/api_document.cpp
   api/api_conversion.cpp api/api_input.cpp api/api_path.cpp api/api_request.cpp api/api_subjects.cpp
   api/prometheus_page.cpp api/zip_archive.cpp http/dashboard_file.cpp
   http/dashboard_folder.cpp)
 troupe_batch(troupe_admin operations/api_keys.cpp operations/api_scopes.cpp
-  operations/audit_log.cpp operations/people.cpp)
-troupe_batch(troupe_admin api/api_rights.cpp api/redaction.cpp http/request_source.cpp
-  operations/audit_files.cpp operations/audit_index.cpp operations/audit_throttle.cpp
-  operations/key_bindings.cpp operations/login_limits.cpp)
-troupe_batch(troupe_admin operations/node_replies.cpp operations/operation_runner.cpp
-  operations/operation_table.cpp operations/peer_protocol.cpp
-  operations/trace_plans.cpp operations/worker_pool.cpp)
+  operations/audit_log.cpp operations/people.cpp api/api_rights.cpp api/redaction.cpp
+  http/request_source.cpp operations/audit_files.cpp operations/audit_index.cpp
+  operations/audit_throttle.cpp operations/key_bindings.cpp operations/login_limits.cpp
+  operations/node_replies.cpp operations/operation_runner.cpp
+  operations/operation_table.cpp operations/peer_protocol.cpp operations/trace_plans.cpp
+  operations/worker_pool.cpp operations/bans.cpp operations/cluster_nodes.cpp
+  operations/listeners.cpp operations/maintenance.cpp operations/monitor.cpp
+  operations/node_reports.cpp operations/rule_status.cpp operations/troubles.cpp
+  operations/totp.cpp operations/cluster_history.cpp operations/sampler.cpp)
 troupe_batch(troupe_admin operations/client_pages.cpp operations/clients.cpp
   operations/groups.cpp operations/keys.cpp operations/messages.cpp
-  operations/subscriptions.cpp operations/traces.cpp operations/users.cpp)
-troupe_batch(troupe_admin operations/bans.cpp operations/cluster_nodes.cpp
-  operations/listeners.cpp operations/maintenance.cpp operations/monitor.cpp
-  operations/node_reports.cpp operations/rule_status.cpp operations/troubles.cpp)
-troupe_batch(troupe_admin api/all_nodes.cpp api/api_audit.cpp api/api_errors.cpp
-  api/api_server.cpp api/api_services.cpp api/api_workers.cpp api/setting_changes.cpp
-  api/trace_input.cpp)
+  operations/subscriptions.cpp operations/traces.cpp operations/users.cpp
+  api/all_nodes.cpp api/api_audit.cpp api/api_errors.cpp api/api_server.cpp
+  api/api_services.cpp api/api_workers.cpp api/setting_changes.cpp api/trace_input.cpp
+  ctl/ctl_answers.cpp ctl/ctl_commands.cpp ctl/ctl_requests.cpp ctl/ctl_server.cpp)
 troupe_batch(troupe_admin api/device_asker.cpp api/group_consumers.cpp
-  api/http_publisher.cpp api/inside_client.cpp
-  api/response_topic_locks.cpp api/message_stream.cpp)
+  api/http_publisher.cpp api/inside_client.cpp api/response_topic_locks.cpp
+  api/message_stream.cpp admin_service.cpp http_service.cpp pages.cpp start_desk.cpp
+  api/calls/calls_keys.cpp api/calls/calls_listeners.cpp api/calls/calls_nodes.cpp
+  api/calls/calls_people.cpp api/calls/calls_prometheus.cpp api/calls/calls_publish.cpp
+  api/calls/calls_retained.cpp api/calls/calls_rules.cpp api/calls/calls_settings.cpp
+  api/calls/calls_backups.cpp ctl/ctl_backups.cpp operations/backups.cpp)
 troupe_batch(troupe_admin api/static_files.cpp http/http_connection.cpp
-  http/http_server.cpp http/http_socket.cpp http/http_transfers.cpp api/upload_reader.cpp)
-troupe_batch(troupe_admin api/calls/calls_files.cpp ctl/ctl_firmware.cpp
-  downloads/download_handler.cpp downloads/download_listener.cpp
-  downloads/file_part_cache.cpp http/byte_range.cpp operations/firmware_files.cpp)
-troupe_batch(troupe_admin admin_service.cpp http_service.cpp pages.cpp start_desk.cpp)
-troupe_batch(troupe_admin api/calls/calls_accounts.cpp api/calls/calls_audit.cpp
+  http/http_server.cpp http/http_socket.cpp http/http_transfers.cpp api/upload_reader.cpp
+  api/calls/calls_files.cpp ctl/ctl_firmware.cpp downloads/download_handler.cpp
+  downloads/download_listener.cpp downloads/file_part_cache.cpp http/byte_range.cpp
+  operations/firmware_files.cpp api/calls/calls_accounts.cpp api/calls/calls_audit.cpp
   api/calls/calls_banned.cpp api/calls/calls_clients.cpp api/calls/calls_cluster.cpp
   api/calls/calls_consumers.cpp api/calls/calls_devices.cpp api/calls/calls_document.cpp
-  api/calls/calls_groups.cpp)
-troupe_batch(troupe_admin api/calls/calls_keys.cpp api/calls/calls_listeners.cpp
-  api/calls/calls_nodes.cpp api/calls/calls_people.cpp api/calls/calls_prometheus.cpp
-  api/calls/calls_publish.cpp api/calls/calls_retained.cpp api/calls/calls_rules.cpp
-  api/calls/calls_settings.cpp)
-troupe_batch(troupe_admin api/calls/calls_configs.cpp api/calls/calls_delayed.cpp
+  api/calls/calls_groups.cpp api/calls/calls_configs.cpp api/calls/calls_delayed.cpp
   api/calls/calls_exporter.cpp api/client_cursor.cpp operations/configuration.cpp)
 troupe_batch(troupe_admin api/calls/calls_streams.cpp api/calls/calls_subscriptions.cpp
-  api/calls/calls_trace.cpp api/rules/calls_connectors.cpp
-  api/rules/calls_rule_engine.cpp api/rules/calls_schemas.cpp
-  api/rules/definition_desk.cpp api/rules/definition_views.cpp)
-troupe_batch(troupe_admin api/rules/calls_dead_letters.cpp ctl/ctl_dead_letters.cpp
-  operations/dead_letters.cpp)
-troupe_batch(troupe_admin ctl/ctl_alarms.cpp ctl/ctl_api_keys.cpp ctl/ctl_backlog.cpp
-  ctl/ctl_bans.cpp ctl/ctl_clients.cpp ctl/ctl_cluster.cpp ctl/ctl_files.cpp
-  ctl/ctl_hops.cpp ctl/ctl_leases.cpp ctl/ctl_listeners.cpp ctl/ctl_lists.cpp
-  ctl/ctl_messages.cpp ctl/ctl_nodes.cpp ctl/ctl_rules.cpp ctl/ctl_settings.cpp
-  ctl/ctl_status.cpp ctl/ctl_subscriptions.cpp ctl/ctl_top.cpp ctl/ctl_trace.cpp
-  ctl/ctl_users.cpp ctl/password_input.cpp)
-troupe_batch(troupe_admin ctl/ctl_answers.cpp ctl/ctl_commands.cpp ctl/ctl_requests.cpp
-  ctl/ctl_server.cpp)
-troupe_batch(troupe_admin api/calls/calls_login.cpp operations/login_attempt.cpp
-  operations/login_directory.cpp operations/login_policy.cpp operations/tenant_roles.cpp)
-troupe_batch(troupe_admin operations/totp.cpp)
-troupe_batch(troupe_admin api/calls/calls_shadows.cpp ctl/ctl_shadows.cpp
+  api/calls/calls_trace.cpp api/rules/calls_connectors.cpp api/rules/calls_rule_engine.cpp
+  api/rules/calls_schemas.cpp api/rules/definition_desk.cpp api/rules/definition_views.cpp
+  api/rules/calls_dead_letters.cpp ctl/ctl_dead_letters.cpp operations/dead_letters.cpp
+  ctl/ctl_alarms.cpp ctl/ctl_api_keys.cpp ctl/ctl_backlog.cpp ctl/ctl_bans.cpp
+  ctl/ctl_clients.cpp ctl/ctl_cluster.cpp ctl/ctl_files.cpp ctl/ctl_hops.cpp
+  ctl/ctl_leases.cpp ctl/ctl_listeners.cpp ctl/ctl_lists.cpp ctl/ctl_messages.cpp
+  ctl/ctl_nodes.cpp ctl/ctl_rules.cpp ctl/ctl_settings.cpp ctl/ctl_status.cpp
+  ctl/ctl_subscriptions.cpp ctl/ctl_top.cpp ctl/ctl_trace.cpp ctl/ctl_users.cpp
+  ctl/password_input.cpp api/calls/calls_shadows.cpp ctl/ctl_shadows.cpp
   operations/shadows.cpp)
-troupe_batch(troupe_admin operations/cluster_history.cpp operations/sampler.cpp)
-troupe_batch(troupe_admin api/calls/calls_drain.cpp api/calls/calls_load_rebalance.cpp
-  ctl/ctl_drain.cpp operations/drain.cpp operations/drain_service.cpp)
-troupe_batch(troupe_admin api/calls/calls_backends.cpp api/chain_handlers.cpp
-  ctl/ctl_backends.cpp operations/backends.cpp)
-troupe_batch(troupe_admin api/calls/calls_backups.cpp ctl/ctl_backups.cpp
-  operations/backups.cpp)
-troupe_batch(troupe_admin api/calls/calls_upgrade.cpp ctl/ctl_upgrade.cpp
-  operations/upgrade.cpp operations/verification.cpp operations/verification_service.cpp)
-troupe_batch(troupe_admin api/calls/calls_placement.cpp ctl/ctl_placement.cpp
-  operations/replica_placement.cpp)
+troupe_batch(troupe_admin api/calls/calls_login.cpp operations/login_attempt.cpp
+  operations/login_directory.cpp operations/login_policy.cpp operations/tenant_roles.cpp
+  api/calls/calls_drain.cpp api/calls/calls_load_rebalance.cpp ctl/ctl_drain.cpp
+  operations/drain.cpp operations/drain_service.cpp api/calls/calls_backends.cpp
+  api/chain_handlers.cpp ctl/ctl_backends.cpp operations/backends.cpp
+  api/calls/calls_upgrade.cpp ctl/ctl_upgrade.cpp operations/upgrade.cpp
+  operations/verification.cpp operations/verification_service.cpp
+  api/calls/calls_placement.cpp ctl/ctl_placement.cpp operations/replica_placement.cpp)
 troupe_batch(troupe_admin api/calls/calls_tenants.cpp api/tenant_topics.cpp
-  ctl/ctl_tenants.cpp operations/tenant_deletion.cpp operations/tenants.cpp)
-troupe_batch(troupe_admin operations/device_lookups.cpp operations/device_view.cpp
-  operations/device_kinds.cpp operations/device_groups.cpp operations/device_registry.cpp
+  ctl/ctl_tenants.cpp operations/tenant_deletion.cpp operations/tenants.cpp
+  operations/device_lookups.cpp operations/device_view.cpp operations/device_kinds.cpp
+  operations/device_groups.cpp operations/device_registry.cpp
   api/calls/calls_device_kinds.cpp api/calls/calls_device_groups.cpp
   api/calls/calls_registry.cpp ctl/ctl_registry.cpp ctl/ctl_device_commands.cpp
   operations/device_placement.cpp)
@@ -87,7 +71,7 @@ troupe_batch(troupe_admin operations/device_condition.cpp operations/device_coun
   operations/device_import.cpp operations/device_import_service.cpp
   operations/device_importer.cpp operations/device_imports.cpp operations/device_lists.cpp
   operations/device_row_planner.cpp operations/device_search.cpp
-  api/calls/calls_device_lists.cpp ctl/ctl_device_lists.cpp)
-troupe_batch(troupe_admin operations/jobs.cpp operations/job_definition.cpp
-  operations/job_executions.cpp operations/job_fields.cpp operations/job_references.cpp
-  operations/job_view.cpp api/calls/calls_jobs.cpp ctl/ctl_jobs.cpp)
+  api/calls/calls_device_lists.cpp ctl/ctl_device_lists.cpp operations/jobs.cpp
+  operations/job_definition.cpp operations/job_executions.cpp operations/job_fields.cpp
+  operations/job_references.cpp operations/job_view.cpp api/calls/calls_jobs.cpp
+  ctl/ctl_jobs.cpp)

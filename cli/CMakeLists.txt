@@ -1,13 +1,12 @@
 troupe_library(cli DEPENDS troupe::admin)
 troupe_optimize(troupe_cli 1)
-troupe_batch(troupe_cli config_commands.cpp import/erlang_terms.cpp
-  completion.cpp serve.cpp)
-troupe_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.cpp)
-troupe_batch(troupe_cli data_check.cpp data_commands.cpp log_check.cpp outbox_check.cpp
+troupe_batch(troupe_cli config_commands.cpp import/erlang_terms.cpp completion.cpp
+  serve.cpp data_check.cpp data_commands.cpp log_check.cpp outbox_check.cpp
   shard_check.cpp encryption_commands.cpp)
-troupe_batch(troupe_cli import/emqx_values.cpp import/emqx_import.cpp
-  import/emqx_listeners.cpp import/emqx_authentication.cpp import/emqx_authorization.cpp
-  import/emqx_rules.cpp import/emqx_definitions.cpp import/emqx_backends.cpp)
+troupe_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.cpp
+  import/emqx_values.cpp import/emqx_import.cpp import/emqx_listeners.cpp
+  import/emqx_authentication.cpp import/emqx_authorization.cpp import/emqx_rules.cpp
+  import/emqx_definitions.cpp import/emqx_backends.cpp)
 troupe_batch(troupe_cli import/import_draft.cpp import/import_rule.cpp
   import/import_files.cpp import/mosquitto_import.cpp import/mosquitto_listeners.cpp
   import/mosquitto_access.cpp import/mosquitto_rules.cpp)

@@ -14,23 +14,19 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   monitoring/process_figures.cpp process/start_resources.cpp process/start_wait.cpp
   process/user_eyes.cpp process/watchdog.cpp process/watchdog_rules.cpp
   settings/changed_settings.cpp settings/checked_settings.cpp settings/encryption_keys.cpp
-  settings/listeners.cpp
-  settings/ocsp_stapler.cpp settings/options.cpp settings/shared_settings.cpp
-  text/json_fields.cpp text/table.cpp)
-troupe_batch(troupe_server access/backend_file.cpp access/backend_set.cpp
-  access/chain_editor.cpp access/chain_plan.cpp monitoring/backend_monitoring.cpp)
-troupe_batch(troupe_server access/tenant_records.cpp monitoring/disk_alarms.cpp
-  monitoring/tenant_metrics.cpp process/space_wait.cpp)
-troupe_batch(troupe_server membership/drain_policy.cpp membership/drain_progress.cpp)
-troupe_batch(troupe_server access/attribute_initializer.cpp membership/placement_checks.cpp)
+  settings/listeners.cpp settings/ocsp_stapler.cpp settings/options.cpp
+  settings/shared_settings.cpp text/json_fields.cpp text/table.cpp access/backend_file.cpp
+  access/backend_set.cpp access/chain_editor.cpp access/chain_plan.cpp
+  monitoring/backend_monitoring.cpp access/tenant_records.cpp monitoring/disk_alarms.cpp
+  monitoring/tenant_metrics.cpp process/space_wait.cpp membership/drain_policy.cpp
+  membership/drain_progress.cpp access/attribute_initializer.cpp
+  membership/placement_checks.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp
   backup/gzip_file.cpp backup/row_restore.cpp backup/single_node_rows.cpp
-  backup/separation.cpp)
-troupe_batch(troupe_server devices/device_service.cpp devices/device_metrics.cpp
-  devices/kind_sync.cpp)
-troupe_batch(troupe_server upgrade/data_version.cpp upgrade/upgrade_monitoring.cpp
+  backup/separation.cpp devices/device_service.cpp devices/device_metrics.cpp
+  devices/kind_sync.cpp upgrade/data_version.cpp upgrade/upgrade_monitoring.cpp
   upgrade/upgrade_policy.cpp upgrade/verification_report.cpp)
 
 if(TROUPE_RAFT)

@@ -5,9 +5,14 @@ target_link_libraries(troupe_shard PRIVATE troupe_records)
 troupe_batch(troupe_shard log/local_log.cpp log/members.cpp log/memory_log.cpp
   log/raft_records.cpp log_decode.cpp log_encode.cpp state/approximate_set.cpp
   state/filter_set.cpp state/retained_scan.cpp state/row_decode.cpp state/row_find.cpp
-  state/session_registry.cpp state/row_clean.cpp state/row_encode.cpp wire_records.cpp)
+  state/session_registry.cpp state/row_clean.cpp state/row_encode.cpp wire_records.cpp
+  state/checksum_scan.cpp version_record.cpp)
 troupe_batch(troupe_shard state/wildcard_set.cpp state/filter_shape.cpp
-  state/fingerprint_counts.cpp)
+  state/fingerprint_counts.cpp devices/device_handler.cpp devices/answer_publisher.cpp
+  devices/device_registry.cpp devices/device_rows.cpp devices/device_table.cpp
+  devices/execution_handler.cpp devices/execution_table.cpp devices/hold_mirror.cpp
+  devices/kind_table.cpp devices/presence_tracker.cpp devices/shadow_store.cpp
+  devices/device_codec.cpp devices/change_codec.cpp devices/device_wire.cpp)
 # The parts of the state machine share a batch, so calls between them are inlined.
 troupe_batch(troupe_shard state/shard_state_machine.cpp state/backlog_cleaner.cpp
   state/backlog_reader.cpp state/backlog_store.cpp state/cluster_groups.cpp
@@ -19,10 +24,3 @@ troupe_batch(troupe_shard state/shard_state_machine.cpp state/backlog_cleaner.cp
   state/shard_outbox.cpp state/shard_rows.cpp state/shard_wants.cpp
   state/shared_records.cpp state/subscription_places.cpp state/timer_window.cpp
   state/shard_version.cpp)
-troupe_batch(troupe_shard devices/device_handler.cpp devices/answer_publisher.cpp
-  devices/device_registry.cpp devices/device_rows.cpp devices/device_table.cpp
-  devices/execution_handler.cpp devices/execution_table.cpp devices/hold_mirror.cpp
-  devices/kind_table.cpp devices/presence_tracker.cpp devices/shadow_store.cpp)
-troupe_batch(troupe_shard devices/device_codec.cpp devices/change_codec.cpp
-  devices/device_wire.cpp)
-troupe_batch(troupe_shard state/checksum_scan.cpp version_record.cpp)

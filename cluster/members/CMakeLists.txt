@@ -12,18 +12,12 @@ endif()
 troupe_library(members DEPENDS troupe::actors troupe::peer_codecs troupe::raft)
 target_link_libraries(troupe_members PRIVATE troupe_peer_messages)
 troupe_batch(troupe_members growth.cpp introduction.cpp kept_entries.cpp lives.cpp
-  life_watch.cpp replicas.cpp member.cpp node_roster.cpp state_sender.cpp)
-troupe_batch(troupe_members clock_sync.cpp leader_balancer.cpp leader_spread.cpp
-  membership_planner.cpp node_list.cpp reports.cpp start_gate.cpp)
-troupe_batch(troupe_members edge_relay.cpp peer_gate.cpp replica_set.cpp
-  status_exchange.cpp)
-troupe_batch(troupe_members reachability.cpp reachability_watch.cpp)
-troupe_batch(troupe_members placement.cpp placement_policy.cpp placement_view.cpp)
-troupe_batch(troupe_members placement_records.cpp placement_service.cpp
-  placement_watch.cpp shard_mover.cpp)
-troupe_batch(troupe_members disk_guard.cpp slow_node_watch.cpp)
-troupe_batch(troupe_members disk_policy.cpp leader_reach.cpp slow_disk_detector.cpp
-  slow_node_policy.cpp)
-troupe_batch(troupe_members recovery.cpp shard_alignment.cpp
-  surviving_replicas.cpp)
-troupe_batch(troupe_members state_receiver.cpp raft_replica.cpp shard_member.cpp)
+  life_watch.cpp replicas.cpp member.cpp node_roster.cpp state_sender.cpp clock_sync.cpp
+  leader_balancer.cpp leader_spread.cpp membership_planner.cpp node_list.cpp reports.cpp
+  start_gate.cpp edge_relay.cpp peer_gate.cpp replica_set.cpp status_exchange.cpp
+  reachability.cpp reachability_watch.cpp placement_records.cpp placement_service.cpp
+  placement_watch.cpp shard_mover.cpp disk_guard.cpp slow_node_watch.cpp)
+troupe_batch(troupe_members placement.cpp placement_policy.cpp placement_view.cpp
+  disk_policy.cpp leader_reach.cpp slow_disk_detector.cpp slow_node_policy.cpp
+  recovery.cpp shard_alignment.cpp surviving_replicas.cpp state_receiver.cpp
+  raft_replica.cpp shard_member.cpp)

@@ -1,6 +1,6 @@
 troupe_test_program(admin TIER quick LABELS admin DEPENDS troupe::admin)
-troupe_suites(admin api_test.cpp node_replies_test.cpp operations_test.cpp
-  pages_test.cpp)
+troupe_suites(admin api_test.cpp node_replies_test.cpp operations_test.cpp pages_test.cpp
+  files_test.cpp)
 
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_accounts api_consumers
   api_cost api_devices api_people api_publish api_reading api_settings api_trace ctl_commands ctl
@@ -13,7 +13,6 @@ if(TROUPE_RAFT)
   troupe_scripts(admin TIER long LABELS admin SCRIPTS monitor_history)
 endif()
 
-troupe_suites(admin files_test.cpp)
 if(NOT TROUPE_RAFT)
   set(file_cases OneNode OwnBrokers)
 endif()

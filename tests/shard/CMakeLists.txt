@@ -6,11 +6,9 @@ troupe_suites(shard approximate_set_test.cpp backlog_find_test.cpp exclusive_tes
 troupe_suites(shard registry_test.cpp resident_table_test.cpp retained_scan_test.cpp
   retained_test.cpp row_codec_test.cpp row_find_test.cpp row_keys_test.cpp
   sequence_table_test.cpp sessions_test.cpp shard_time_test.cpp slow_disk_test.cpp
-  tables_test.cpp time_base_test.cpp timer_window_test.cpp)
-troupe_suites(shard owner_index_test.cpp)
-troupe_suites(shard held_wills_test.cpp timer_batch_test.cpp)
-troupe_suites(shard checksum_test.cpp version_test.cpp)
-troupe_suites(shard wildcard_rows_test.cpp wildcard_set_test.cpp)
+  tables_test.cpp time_base_test.cpp timer_window_test.cpp owner_index_test.cpp
+  held_wills_test.cpp timer_batch_test.cpp checksum_test.cpp version_test.cpp
+  wildcard_rows_test.cpp wildcard_set_test.cpp)
 troupe_suites(shard device_codec_test.cpp devices_test.cpp)
 # These take minutes under the sanitizers.
 set_tests_properties(shard_log_codec shard_random PROPERTIES TIMEOUT 900)

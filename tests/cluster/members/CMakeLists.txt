@@ -3,24 +3,15 @@ troupe_test_program(cluster_members TIER quick LABELS members DEPENDS
 troupe_suites(cluster_members three_nodes.cpp clocks_test.cpp exclusive_test.cpp
   groups_test.cpp growth_test.cpp limits_test.cpp lives_test.cpp messages_test.cpp
   questions_test.cpp reports_test.cpp rules_test.cpp states_test.cpp takeover_test.cpp
-  turns_test.cpp ../raft/election_seed.cpp)
+  turns_test.cpp ../raft/election_seed.cpp entries_test.cpp recovery_test.cpp
+  resets_test.cpp backup_test.cpp queries_test.cpp versions_test.cpp
+  subscriptions_test.cpp)
 
 troupe_test_program(cluster_policies TIER quick LABELS members DEPENDS troupe::members)
 troupe_suites(cluster_policies disk_policy_test.cpp slow_disk_detector_test.cpp
-  leader_balancer_test.cpp membership_planner_test.cpp
-  node_roster_test.cpp start_gate_test.cpp)
-troupe_suites(cluster_policies cluster_clock_test.cpp reachability_test.cpp)
-troupe_suites(cluster_members entries_test.cpp)
-troupe_suites(cluster_members recovery_test.cpp resets_test.cpp)
-troupe_suites(cluster_members backup_test.cpp)
-troupe_suites(cluster_members queries_test.cpp)
-troupe_suites(cluster_members versions_test.cpp)
-troupe_suites(cluster_members subscriptions_test.cpp)
-troupe_suites(cluster_members feed_test.cpp gaps_test.cpp)
-troupe_suites(cluster_members edge_test.cpp)
-troupe_suites(cluster_policies cut_edge_test.cpp edge_policies_test.cpp
-  slow_node_test.cpp)
-troupe_suites(cluster_policies placement_policy_test.cpp placed_policies_test.cpp)
-troupe_suites(cluster_members moves_test.cpp)
-troupe_suites(cluster_members early_claims_test.cpp slow_owners_test.cpp)
-troupe_suites(cluster_members unlogged_test.cpp)
+  leader_balancer_test.cpp membership_planner_test.cpp node_roster_test.cpp
+  start_gate_test.cpp cluster_clock_test.cpp reachability_test.cpp cut_edge_test.cpp
+  edge_policies_test.cpp slow_node_test.cpp placement_policy_test.cpp
+  placed_policies_test.cpp)
+troupe_suites(cluster_members feed_test.cpp gaps_test.cpp edge_test.cpp moves_test.cpp
+  early_claims_test.cpp slow_owners_test.cpp unlogged_test.cpp)
