@@ -15,7 +15,11 @@ client_event audit_owner(const shard::shard_state_machine& state,
   const bool owns = row != nullptr && row->owned && row->owner == claim.who;
   const auto* waiting = row != nullptr ? row->claim.get() : nullptr;
   if (read.what == claim_read::step::verify) {
-    if (owns && waiting == nullptr)
+    // The claim of another user waits without evicting the owner.
+    if (owns
+        && (waiting == nullptr
+            || shard::right_to(row->user, *waiting)
+                 == shard::session_right::none))
       return subscription_committed{};
     return eviction{owns && waiting->clean_start};
   }

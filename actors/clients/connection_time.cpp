@@ -48,8 +48,7 @@ std::optional<std::uint64_t> connection::awaited_answer() const {
       || claim_ == claim_state::awaited
       || (catch_up_ && catch_up_->pending != 0))
     return std::uint64_t{1} << 63 | (bytes_received_ - input_.size());
-  return session_ != nullptr ? session_->awaited_answer(publishes_received_)
-                             : std::nullopt;
+  return session_ != nullptr ? session_->awaited_answer() : std::nullopt;
 }
 
 void connection::let_others_in() {

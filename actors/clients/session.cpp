@@ -161,8 +161,7 @@ bool session::bridge_gap(std::uint16_t shard, bool has_entries) {
   return !may_have_missed;
 }
 
-std::optional<std::uint64_t>
-session::awaited_answer(std::uint64_t publishes) const {
+std::optional<std::uint64_t> session::awaited_answer() const {
   if (!extras_)
     return std::nullopt;
   if (!extras_->requests.empty())
@@ -171,7 +170,7 @@ session::awaited_answer(std::uint64_t publishes) const {
                     + extras_->uncommitted_qos2.size() + extras_->open_releases;
   if (open == 0)
     return std::nullopt;
-  return publishes << 20 | (open + rules_.awaiting_release().size());
+  return answers_;
 }
 
 void session::resume_delivery() {

@@ -181,8 +181,7 @@ public:
   /// @returns false if a message or an answer may be lost for this connection.
   bool bridge_gap(std::uint16_t shard, bool has_entries);
   /// See `connection::awaited_answer`.
-  /// @param publishes  that the client has sent so far.
-  std::optional<std::uint64_t> awaited_answer(std::uint64_t publishes) const;
+  std::optional<std::uint64_t> awaited_answer() const;
   /// Tells shards how far messages are done with.
   void checkpoint();
 
@@ -462,6 +461,7 @@ private:
   /// For requests and retained scans. It outlives `extras_`, so that a late
   /// answer of a shard never matches a newer request.
   std::uint32_t next_token_ = 1;
+  std::uint32_t answers_ = 0; ///< of shards, about QoS 1 and 2 publishes
 };
 
 } // namespace troupe::actors

@@ -292,6 +292,7 @@ void session::handle(const publish_acked& in) {
   const auto packet_identifier = token.packet_identifier;
   const auto level = token.level;
   const auto shard = token.shard;
+  answers_ += level != qos::at_most_once ? 1 : 0;
   if (level != qos::at_most_once)
     count(token.logged || in.is_stored ? here().numbers().acked_committed
                                        : here().numbers().acked_direct);

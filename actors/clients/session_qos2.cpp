@@ -125,6 +125,7 @@ void session::note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
 }
 
 void session::handle(const inbound_noted& in) {
+  ++answers_;
   if (!in.begun) {
     --more().open_releases;
     connection_->send_ack(packet_type::pubcomp, in.packet_identifier,

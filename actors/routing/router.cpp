@@ -139,32 +139,35 @@ void router::deliver_merged(const message_ptr& message, shard_position position,
   // Identifiers [MQTT-3.3.4-2 to -4].
   std::size_t used = 0;
   for (auto* node : nodes)
-    node->list(index_).for_each([&](const subscriber_list::entry& x) {
-      if ((x.options & 4) != 0 && x.who->published(*message))
-        return;
-      if (only != audience::all && !is_among(only, x, *message, position))
-        return;
-      for (std::size_t k = 0; k < used; ++k)
-        if (overlaps_[k].who == x.who) {
-          auto& merged = overlaps_[k];
-          const auto qos =
-            std::max<unsigned>(merged.options & 3U, x.options & 3U);
-          merged.options = static_cast<packed_options>(
-            qos | (merged.options & 8U) | (x.options & 8U));
-          if (x.identifier != 0 && merged.identifier == 0)
-            merged.identifier = x.identifier;
-          else if (x.identifier != 0)
-            merged.more.push_back(x.identifier);
+    // A session is in each list once, so only earlier lists can have had it.
+    node->list(index_).for_each(
+      [&, earlier = used](const subscriber_list::entry& x) {
+        if ((x.options & 4) != 0 && x.who->published(*message))
           return;
-        }
-      if (used == overlaps_.size())
-        overlaps_.emplace_back();
-      auto& fresh = overlaps_[used++];
-      fresh.who = x.who;
-      fresh.options = x.options;
-      fresh.identifier = x.identifier;
-      fresh.more.clear();
-    });
+        if (only != audience::all && !is_among(only, x, *message, position))
+          return;
+        for (std::size_t k = 0; k < earlier; ++k)
+          if (overlaps_[k].who == x.who) {
+            auto& merged = overlaps_[k];
+            const auto qos =
+              std::max<unsigned>(merged.options & 3U, x.options & 3U);
+            merged.options = static_cast<packed_options>(
+              qos | (merged.options & 8U) | (x.options & 8U));
+            if (x.identifier != 0 && merged.identifier == 0)
+              merged.identifier = x.identifier;
+            else if (x.identifier != 0)
+              merged.more.push_back(x.identifier);
+            return;
+          }
+        if (used == overlaps_.size())
+          overlaps_.emplace_back();
+        auto& fresh = overlaps_[used++];
+        fresh.who = x.who;
+        fresh.options = x.options;
+        fresh.identifier = x.identifier;
+        fresh.more.clear();
+      });
+  slice_.did(used);
   for (std::size_t k = 0; k < used; ++k) {
     auto& x = overlaps_[k];
     deliver_to(*x.who, position, [&] {
@@ -269,8 +272,9 @@ bool router::return_to_shard(const message_ptr& message,
   back.share_name = group.share_name;
   back.filter = std::string{group.filter->text()};
   // The retries of a stored message must not fill the log with its payload.
-  back.message = refused && position ? protocol::message::make({.topic = "-"})
-                                     : message.kept();
+  back.message = position && (refused || clustered)
+                   ? protocol::message::make({.topic = "-"})
+                   : message.kept();
   back.sequence = position.sequence;
   back.refused = refused && (position || is_qos0); // else it is stored first
   back.passed_on = search.passed_on;

@@ -90,6 +90,10 @@ void gap_repair::answered(const claim_read& asked, client_event&& answer) {
         session_grant{who, protocol::hash64(client_id), *grant});
       owners_.verify(who, client_id); // another claim may wait already
     } else {
+      // Its grant may have been in the gap, and no release will follow that.
+      if (!verifies)
+        access_.here().outboxes().to_shard(access_.number(),
+                                           shard::settled_command{who});
       items_.emplace_back(client_answer{who, std::move(answer)});
     }
   }

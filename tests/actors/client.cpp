@@ -37,6 +37,8 @@ void client::connect(const connect_shape& shape) {
   packet.version = shape.version;
   packet.bridge = shape.bridge;
   packet.client_id = shape.id;
+  if (!shape.user_name.empty())
+    packet.user_name = shape.user_name;
   packet.clean_start = shape.clean_start;
   packet.keep_alive = shape.keep_alive;
   packet.receive_maximum = shape.receive_maximum;

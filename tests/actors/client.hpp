@@ -38,7 +38,8 @@ struct connect_shape {
   protocol::qos will_qos = protocol::qos::at_most_once;
   std::optional<std::uint32_t> maximum_packet_size{};
   protocol::protocol_version version = protocol::protocol_version::mqtt_5_0;
-  bool bridge = false; ///< of Mosquitto, before MQTT 5.0
+  bool bridge = false;     ///< of Mosquitto, before MQTT 5.0
+  std::string user_name{}; ///< empty: none
 };
 
 struct subscribe_shape {

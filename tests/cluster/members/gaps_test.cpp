@@ -45,8 +45,7 @@ struct gapped {
     });
     is_in_gap = true;
   }
-  /// Overflows the window, and then lets frames through again.
-  void end_gap() {
+  void overflow_window() {
     all.advance(300ms);
     publisher.publish(in_shard(1, "filler"), std::string(40'000, '.'),
                       {.retain = true});
@@ -54,6 +53,9 @@ struct gapped {
     publisher.publish(in_shard(1, "filler"), "",
                       {.qos = qos::at_most_once, .retain = true});
     all.advance(600ms);
+  }
+  void end_gap() {
+    overflow_window();
     resume();
   }
   /// Ends the gap with a leader that has nothing of it in memory.
@@ -319,6 +321,22 @@ BOOST_FIXTURE_TEST_CASE(an_answer_beyond_the_packet_limit_ends_its_connection,
     all.advance(300ms);
     BOOST_TEST((device.disconnected == reason_code::packet_too_large));
   }
+}
+
+BOOST_AUTO_TEST_CASE(the_claim_of_another_user_evicts_nobody_after_a_gap) {
+  gapped on;
+  auto shape = durable(1, "owner");
+  shape.user_name = "alice";
+  auto& owner = on.subscriber(shape, on.topic);
+  on.begin_gap();
+  on.overflow_window();
+  auto& other = on.all.begin_connect(1, {.id = shape.id, .user_name = "bob"});
+  on.all.advance(20ms);
+  on.resume();
+  on.all.advance(2s);
+  BOOST_TEST(owner.live());
+  BOOST_TEST(
+    (other.connack_reason == reason_code::client_identifier_not_valid));
 }
 
 BOOST_AUTO_TEST_SUITE_END()
