@@ -41,14 +41,14 @@ std::string print_warnings(const json::object& x) {
 std::string print_reload(const json::value& answer) {
   const auto& x = answer.as_object();
   const auto& changed = x.at("changed").as_array();
-  const auto& waiting = x.at("waiting").as_array();
+  const auto& pending = x.at("waiting").as_array();
   auto text = print_warnings(x);
   for (const auto& one : x.at("losses").as_array())
     text += server::printable(one.as_string()) + '\n';
   if (!changed.empty())
     text += "in force now:\n" + print_changes(changed) + '\n';
-  if (!waiting.empty())
-    text += "waiting for a restart:\n" + print_changes(waiting) + '\n';
+  if (!pending.empty())
+    text += "waiting for a restart:\n" + print_changes(pending) + '\n';
   return text + (changed.empty() ? "no setting has changed; " : "")
          + "users, ACL rules and certificates were reloaded\n";
 }
