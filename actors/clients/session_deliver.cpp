@@ -552,6 +552,12 @@ void session::handle(const fetched_page_ptr& found) {
     whole = allowed != auth::decision::later;
     if (!whole)
       break;
+    // The filter may even be one of a session that Clean Start has discarded.
+    if (allowed == auth::decision::allow && here().shared().clustered()
+        && !subscriptions_.matches(x.message->topic())) {
+      progress.accept(x.position.sequence);
+      continue;
+    }
     count(here().numbers().routed);
     if (here().tracing() && x.message)
       trace_outbound("read of its shard", *x.message, {}, x.position);

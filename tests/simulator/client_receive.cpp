@@ -1,5 +1,6 @@
 // What a model client makes of what the node sends.
 
+#include "actors/feed/feed_items.hpp"
 #include "tests/simulator/client.hpp"
 
 #include <algorithm>
@@ -11,7 +12,6 @@ using protocol::packet_type;
 namespace {
 
 constexpr milliseconds expiry_slack{1'500};
-constexpr milliseconds request_timeout{59'000};
 
 std::string text_of(protocol::bytes_view x) {
   return {reinterpret_cast<const char*>(x.data()), x.size()};
@@ -58,10 +58,8 @@ void client::take(const protocol::frame& in) {
 void client::on_disconnect(const protocol::frame& in) {
   if (!may_be_closed())
     violated("protocol", "the node sent DISCONNECT");
-  // A simulated node is busy only after a gap in its feed, or when a request
-  // has stalled.
-  if (in.body.empty()
-      || static_cast<reason_code>(in.body[0]) != reason_code::server_busy
+  // Only the Reason String tells a gap from the other causes of 0x89.
+  if (text_of(in.body).find(actors::lost_in_gap.cause) == std::string::npos
       || seen_.has_old_version)
     return;
   const auto& all = record().subscriptions;
@@ -72,11 +70,8 @@ void client::on_disconnect(const protocol::frame& in) {
        });
   const bool may_miss_answer =
     !asked_.empty() || !withdrawn_.empty() || (!durable() && !was_idle_)
-    || std::any_of(
-      outgoing_.begin(), outgoing_.end(), [this](const outgoing& x) {
-        return x.released
-               || seen_.time > seen_.publications[x.index].at + request_timeout;
-      });
+    || std::any_of(outgoing_.begin(), outgoing_.end(),
+                   [](const outgoing& x) { return x.released; });
   if (!may_miss_message && !may_miss_answer)
     violated("gap", "it was disconnected, although it has missed nothing");
 }

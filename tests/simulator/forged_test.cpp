@@ -1,12 +1,12 @@
 // The checks notice a broker that misbehaves. Here the test plays the broker.
 
+#include "actors/feed/feed_items.hpp"
 #include "tests/simulator/client.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 #include <array>
 #include <functional>
-#include <initializer_list>
 #include <sys/socket.h>
 #include <unistd.h>
 #include <vector>
@@ -44,9 +44,9 @@ struct forged_broker {
     dial();
     send({0x20, 3, static_cast<std::uint8_t>(session_present), 0, 0});
   }
-  void send(std::initializer_list<std::uint8_t> packet) {
+  void send(const std::vector<std::uint8_t>& packet) {
     BOOST_REQUIRE(seen.sound());
-    BOOST_REQUIRE(::write(fd, packet.begin(), packet.size()) > 0);
+    BOOST_REQUIRE(::write(fd, packet.data(), packet.size()) > 0);
     device.pump();
     ++seen.now;
   }
@@ -116,7 +116,12 @@ BOOST_AUTO_TEST_CASE(a_request_needs_an_answer_or_a_closed_connection) {
 
 BOOST_FIXTURE_TEST_CASE(a_gap_that_ends_a_durable_session_is_noticed,
                         forged_broker) {
-  send({0xE0, 1, 0x89});
+  troupe::protocol::disconnect_packet packet;
+  packet.reason = troupe::actors::lost_in_gap.reason;
+  packet.reason_string = troupe::actors::lost_in_gap.cause;
+  troupe::protocol::byte_buffer bytes;
+  encode_disconnect(bytes, packet, protocol_version::mqtt_5_0);
+  send({bytes.view().begin(), bytes.view().end()});
   BOOST_TEST(verdict() == "gap");
 }
 

@@ -303,7 +303,8 @@ void history::check_order(member& to, const publication& x,
   const bool owed_at_first =
     std::any_of(to.subscriptions.begin(), to.subscriptions.end(),
                 [&](const subscription& s) {
-                  return s.granted < x.sent && s.withdrawn == not_yet
+                  return (how.qos != qos::at_most_once || to.keeps_up)
+                         && owed_since(s) < x.sent && s.withdrawn == not_yet
                          && matches(s.filter, x.topic);
                 });
   // Sent again, it is another message to whoever was not to have the first, or

@@ -13,13 +13,17 @@ std::string roamer::orders() const {
 }
 
 void roamer::act() {
+  if (!device_.awaits_answer())
+    asked_at_ = device_.age();
   if (!device_.open()) {
     if (phase_ != phase::offline || chance(1))
       move();
   } else if (device_.leaves()) {
     device_.pump();
   } else if (device_.awaits_answer()) {
-    if (chance(device_.age() > milliseconds{1'000} ? 50 : 5)) {
+    const auto deadline =
+      device_.connected() ? asked_at_ + milliseconds{100} : milliseconds{1'000};
+    if (chance(device_.age() > deadline ? 50 : 3)) {
       has_fled_ = true;
       move();
     }
@@ -43,6 +47,7 @@ void roamer::act() {
 
 void roamer::move() {
   phase_ = phase::moving;
+  asked_at_ = {};
   if (device_.open())
     device_.abandon(chance(50) ? departure::left_open
                                : static_cast<departure>(one_of(4)));

@@ -40,6 +40,7 @@ private:
   client& device_;
   bool has_acl_;
   dialer dial_;
+  milliseconds asked_at_{0}; ///< its last request, as `client::age`
   phase phase_ = phase::moving;
   std::uint32_t changes_ = 0; ///< of its subscriptions
   bool has_fled_ = false;     ///< It has left a silent node.

@@ -135,12 +135,14 @@ using breaks_test::finds;
 using troupe::shard::rule;
 
 const troupe::simulator::cluster_options with_slow_nodes{
+  .events = 600,
+  .quiet_after = 8,
   .crashes = false,
   .breaks_links = false,
   .loses_minorities = false,
-  .stalls = true,
+  .stall_every = 10,
   .has_acl = true,
-  .roamers = 20,
+  .roamers = 24,
   .nodes = {.short_logs = false}};
 
 BOOST_AUTO_TEST_CASE(a_former_owner_that_moves_a_cursor_is_noticed) {
@@ -148,7 +150,7 @@ BOOST_AUTO_TEST_CASE(a_former_owner_that_moves_a_cursor_is_noticed) {
 }
 
 BOOST_AUTO_TEST_CASE(an_abandoned_connect_that_takes_a_session_is_noticed) {
-  finds(rule::late_claims_lose, {"I", "session", "protocol"}, 1,
+  finds(rule::late_claims_lose, {"I1:", "I7", "session", "protocol"}, 1,
         with_slow_nodes);
 }
 

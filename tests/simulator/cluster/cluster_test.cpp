@@ -58,7 +58,7 @@ cluster_result find_nothing(cluster_options how, std::uint32_t first,
 }
 
 const cluster_options with_stalls{
-  .stalls = true, .cold_starts = true, .has_acl = true};
+  .events = 1'000, .stall_every = 100, .cold_starts = true, .has_acl = true};
 const cluster_options with_all_faults{.disk_faults = true, .maintenance = true};
 const cluster_options with_busy_clients{
   .disk_faults = true, .maintenance = true, .is_busy = true};
@@ -110,7 +110,7 @@ cluster_options drawn_from(std::uint32_t seed) {
   how.breaks_links = draw.chance(70);
   how.loses_minorities = !how.heals || draw.chance(30);
   how.disk_faults = draw.chance(30);
-  how.stalls = draw.chance(85);
+  how.stall_every = draw.chance(50) ? 100 : 40;
   how.cold_starts = draw.chance(30);
   how.has_acl = draw.chance(50);
   how.maintenance = draw.chance(40);

@@ -71,7 +71,7 @@ int cluster_run::attach(const client& x) {
 cluster_result cluster_run::run() {
   try {
     begin();
-    auto until_quiet = options_.quiet_after + one_of(300);
+    auto until_quiet = options_.quiet_after + one_of(3 * options_.quiet_after);
     while (seen_.now < options_.events && seen_.sound()) {
       ++seen_.now;
       event();
@@ -82,7 +82,7 @@ cluster_result cluster_run::run() {
         if (options_.loses_minorities && chance(50))
           lose_minority();
         quiet();
-        until_quiet = options_.quiet_after + one_of(300);
+        until_quiet = options_.quiet_after + one_of(3 * options_.quiet_after);
       }
     }
   } catch (const std::exception& e) {
@@ -134,10 +134,12 @@ void cluster_run::event() {
     return maintain();
   if (options_.changes_cluster && one_of(200) == 0)
     return change_cluster();
-  if (options_.stalls && one_of(100) == 0) {
+  if (options_.stall_every != 0 && one_of(options_.stall_every) == 0) {
     const auto time = stall();
-    if (chance(70))
+    if (chance(85)) {
       live_through(time);
+      advance(milliseconds{one_of(4'000)});
+    }
     return;
   }
   if (options_.cold_starts && one_of(500) == 0)
@@ -285,15 +287,19 @@ milliseconds cluster_run::stall() {
   const auto text = " of node " + std::to_string(node + 1) + " stalls for "
                     + std::to_string(time.count()) + " ms";
   const auto what = one_of(100);
-  if (what < 35) {
+  const auto peer = (node + 1 + one_of(nodes_.size() - 1)) % nodes_.size();
+  if (what < 40) {
     pause(node, time);
-    if (chance(50)) // It recovers slowly.
+    // It may recover slowly, or one peer's TCP retransmissions have backed off.
+    if (chance(20))
       nodes_.on(node).starve(time + 3s);
-  } else if (what < 45) {
+    else if (chance(80))
+      nodes_.between().delay(peer, node,
+                             time + milliseconds{1'000 + one_of(2'000)});
+  } else if (what < 48) {
     note_fault("again and again, each reactor" + text);
     nodes_.on(node).starve(time);
   } else if (what < 60) {
-    const auto peer = (node + 1 + one_of(nodes_.size() - 1)) % nodes_.size();
     note_fault("the input from node " + std::to_string(peer + 1) + text);
     nodes_.between().delay(peer, node, time);
   } else if (what < 80) {

@@ -18,8 +18,9 @@ namespace troupe::simulator {
 struct cluster_options {
   std::uint32_t seed = 0;
   std::size_t events = 2'000;
-  std::size_t quiet_after = 100; ///< events at least between two quiet phases
-  std::size_t lines = 150;       ///< of the report
+  /// Between two quiet phases there are one to four times this many events.
+  std::uint32_t quiet_after = 100;
+  std::size_t lines = 150; ///< of the report
   bool crashes = true;
   bool breaks_links = true;
   bool moves_leaders = true;
@@ -27,8 +28,8 @@ struct cluster_options {
   /// Databases stall, and the power fails: within a sync, or on several nodes.
   bool disk_faults = false;
   /// Nodes and single threads stall for a millisecond to a minute and more,
-  /// while the clients go on.
-  bool stalls = false;
+  /// while the clients go on. One in this many events is a stall; 0: none is.
+  std::uint32_t stall_every = 0;
   /// All nodes restart together, and one wall clock is wrong by hours.
   bool cold_starts = false;
   /// The nodes have an ACL, and the rights of clients change when they move.

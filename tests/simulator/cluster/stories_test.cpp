@@ -285,6 +285,31 @@ void a_route_returns(stage& on) {
   on.end(cast.third);
 }
 
+/// A client discards its session, subscribes to another filter and resumes,
+/// before the topic's shard has heard that the old session has ended.
+void a_session_resumes_after_a_clean_start(stage& on) {
+  const auto topic = stage::in_another_shard("old/", "device");
+  auto& device = on.add({.id = "device", .expiry = 3'600});
+  auto& writer = on.add({.id = "writer"});
+  on.lead(0, "device");
+  on.lead(1, topic);
+  on.come(writer, 2);
+  on.come(device, 2);
+  device.subscribe(topic, qos::at_least_once, retain_handling::do_not_send);
+  on.advance(100ms);
+  device.drop();
+  writer.publish(topic, {});
+  on.advance(100ms);
+  on.cut(0, 1);
+  device.connect(on.cluster().on(2).attach(0), true, {});
+  on.expect("CONNACK comes", [&] { return device.connected(); });
+  device.subscribe("new/#", qos::at_least_once, retain_handling::do_not_send);
+  on.advance(100ms);
+  on.come(device, 2);
+  on.advance(100ms);
+  on.end(2);
+}
+
 /// The differing settings have a limit that large messages would exceed.
 const nodes_shape without_limits{.settings_differ = false};
 
@@ -349,6 +374,10 @@ BOOST_AUTO_TEST_CASE(a_route_that_returns_stays_with_the_leader) {
 
 BOOST_AUTO_TEST_CASE(a_removal_that_overtakes_a_route_is_noticed) {
   notices(rule::routes_keep_order, a_route_returns, "I6");
+}
+
+BOOST_AUTO_TEST_CASE(a_new_session_gets_nothing_for_a_discarded_filter) {
+  ends_well(a_session_resumes_after_a_clean_start);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
