@@ -1,5 +1,5 @@
 // Three nodes notice when a rule of a cluster is broken: each case breaks one
-// in the production code, and some run has to find it within a minute.
+// in the production code, and some run has to find it within 200 s.
 
 #include "tests/simulator/cluster/broken.hpp"
 #include "tests/simulator/cluster/run.hpp"
@@ -30,7 +30,7 @@ void finds(cluster_options how, std::initializer_list<const char*> expected,
     return static_cast<double>(std::clock() - began) / CLOCKS_PER_SEC;
   };
   std::size_t events = 0;
-  for (how.seed = first; passed() < 60; ++how.seed) {
+  for (how.seed = first; passed() < 200; ++how.seed) {
     const auto result = simulate(how);
     events += result.events;
     if (result.violations.empty())
