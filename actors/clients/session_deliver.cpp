@@ -554,6 +554,7 @@ void session::handle(const fetched_page_ptr& found) {
       break;
     // The filter may even be one of a session that Clean Start has discarded.
     if (allowed == auth::decision::allow && here().shared().clustered()
+        && subscriptions_.find(here(), x.message->topic()) == nullptr
         && !subscriptions_.matches(x.message->topic())) {
       progress.accept(x.position.sequence);
       continue;

@@ -125,17 +125,29 @@ void session::note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
 }
 
 void session::handle(const inbound_noted& in) {
-  ++answers_;
-  if (!in.begun) {
-    --more().open_releases;
-    connection_->send_ack(packet_type::pubcomp, in.packet_identifier,
-                          reason_code::success);
-    return;
-  }
   auto& open = more().uncommitted_qos2;
   const auto at = std::find_if(open.begin(), open.end(), [&](const auto& x) {
     return x.packet_identifier == in.packet_identifier;
   });
+  const bool is_repeated_release =
+    at != open.end() && at->reason == reason_code::packet_identifier_not_found;
+  if (is_repeated_release && in.begun) { // The identifier is not free yet.
+    --more().open_releases;
+    note_inbound(in.packet_identifier, 0, false);
+    return;
+  }
+  ++answers_;
+  if (!in.begun) {
+    --more().open_releases;
+    if (is_repeated_release)
+      open.erase(at);
+    connection_->send_ack(
+      packet_type::pubcomp, in.packet_identifier,
+      is_repeated_release && version_ == protocol::protocol_version::mqtt_5_0
+        ? reason_code::packet_identifier_not_found
+        : reason_code::success);
+    return;
+  }
   if (at == open.end())
     return;
   connection_->send_ack(packet_type::pubrec, at->packet_identifier, at->reason);

@@ -53,6 +53,19 @@ void note_kept(session_record& of, const outbound_state& fresh) {
     kept->released = fresh.now == outbound_state::state::released;
 }
 
+/// Whether a topic shard may still take the Packet Identifier for one in use.
+bool is_ending(const shard_outbox& outbox, const inbound_command& release) {
+  bool found = false;
+  outbox.for_each([&](std::uint16_t, const forward_command& waiting) {
+    const auto* end = std::get_if<inbound_end_command>(&waiting.what->what);
+    found = found
+            || (end != nullptr
+                && end->what.packet_identifier == release.packet_identifier
+                && end->what.client_id == release.client_id);
+  });
+  return found;
+}
+
 } // namespace
 
 // ---- for the owners --------------------------------------------------------
@@ -250,7 +263,12 @@ void session_store::on(inbound_command& x, time_point) {
     return;
   }
   if (at == open.end()) {
-    context_.effects.inbound_ended(x.who, x.packet_identifier);
+    // After PUBCOMP the client reuses the identifier, and the topic's shard
+    // would drop that message as a duplicate. The session asks again.
+    if (context_.has(base::features::session_order) && is_ending(outbox_, x))
+      context_.effects.inbound_begun(x.who, x.packet_identifier);
+    else
+      context_.effects.inbound_ended(x.who, x.packet_identifier);
     return;
   }
   const auto shard = at->shard;

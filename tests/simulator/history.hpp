@@ -149,12 +149,13 @@ public:
   milliseconds clock_step{0};
   bool may_close() const noexcept { return node_stops || is_disturbed; }
   /// How soon an interval may be over. The clock of a member runs up to 0.1 %
-  /// fast, and a shard's time is rounded when it passes between nodes.
+  /// fast, and a shard's time is rounded when it passes between nodes. A new
+  /// leader may add what its clock has gained since it last proposed an entry.
   milliseconds shortest(milliseconds interval) const noexcept {
     if (!is_member)
       return interval;
-    return std::max(milliseconds{0},
-                    interval - interval / 1'000 - milliseconds{2} - clock_step);
+    return std::max(milliseconds{0}, interval - std::max(interval, time) / 1'000
+                                       - milliseconds{2} - clock_step);
   }
 
   // ---- what happens --------------------------------------------------------

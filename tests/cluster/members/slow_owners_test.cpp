@@ -207,4 +207,25 @@ BOOST_FIXTURE_TEST_CASE(a_publish_that_waits_for_minutes_is_still_fenced,
   BOOST_TEST(reader.payloads() == lines{"new"}, each);
 }
 
+BOOST_FIXTURE_TEST_CASE(a_repeated_pubrel_waits_until_its_identifier_is_free,
+                        slow_third_node) {
+  using troupe::protocol::packet_type;
+  const auto device = durable_in_shard(1);
+  const auto topic = name_in_shard("t", 0);
+  const publish_shape same{.qos = qos::exactly_once, .packet_identifier = 7};
+  auto& reader = connect(1, {.id = "reader"});
+  subscribe(reader, topic);
+  auto& first = connect(3, device);
+  slow_down(2, 2s); // It forwards the PUBREL to the topic's shard.
+  first.publish(topic, "1", same);
+  advance(200ms);
+  BOOST_TEST_REQUIRE((first.accepted == 1U && first.completed == 0U));
+  auto& second = connect(3, device);
+  second.answer(packet_type::pubrel, same.packet_identifier);
+  run_until([&] { return second.completed == 1U; });
+  second.publish(topic, "2", same);
+  advance(5s);
+  BOOST_TEST(reader.payloads() == (lines{"1", "2"}), each);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
