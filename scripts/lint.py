@@ -29,7 +29,7 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 # The commands are GCC's; clang knows neither all of its warnings nor these.
 EXTRA = ["--extra-arg=-Wno-unknown-warning-option", "--quiet"]
-ANALYZED_MAX = 200
+ANALYZED_MAX = 100
 ONLY_GCC = ("-mmemset-strategy=", "-mmemcpy-strategy=", "-fno-ipa-", "--param=")
 
 
