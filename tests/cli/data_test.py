@@ -126,6 +126,8 @@ class BackupTest(InFolder):
             got = [away.take(1)[0]]
             while got[-1][1] != b"last":
                 got += away.take(1)
+            # The marker follows only the messages of its own shard.
+            got += away.take(20 - sum(topic != "queue/busy" for topic, _ in got))
         busy = [x for topic, x in got if topic == "queue/busy"][:-1]
         self.assertGreaterEqual(len(busy), before)
         # One more may have been on its way.
