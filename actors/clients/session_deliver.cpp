@@ -585,9 +585,17 @@ void session::checkpoint_soon() {
 }
 
 void session::checkpoint() {
-  if (!extras_ || recovering())
+  if (!extras_)
     return;
   extras_->checkpoint_due = false;
+  for (auto& repeated : extras_->uncommitted_qos2) // PUBREL packets that wait
+    if (repeated.reason == protocol::reason_code::packet_identifier_in_use) {
+      repeated.reason = protocol::reason_code::packet_identifier_not_found;
+      --extras_->open_releases;
+      note_inbound(repeated.packet_identifier, 0, false);
+    }
+  if (recovering())
+    return;
   extras_->settled = 0;
   if (extras_->journal.has_messages_to_commit())
     send_notes(); // where these were kept is told with them, not here

@@ -131,9 +131,9 @@ void session::handle(const inbound_noted& in) {
   });
   const bool is_repeated_release =
     at != open.end() && at->reason == reason_code::packet_identifier_not_found;
-  if (is_repeated_release && in.begun) { // The identifier is not free yet.
-    --more().open_releases;
-    note_inbound(in.packet_identifier, 0, false);
+  if (is_repeated_release && in.begun) {
+    at->reason = reason_code::packet_identifier_in_use;
+    checkpoint_soon(); // It asks again.
     return;
   }
   ++answers_;

@@ -140,6 +140,8 @@ BOOST_AUTO_TEST_CASE(the_session_knows_which_identifiers_are_not_free) {
   BOOST_TEST(note_inbound(5, true) == lines{"begun 1 5"}, each);
   BOOST_TEST(note_inbound(5, false) == lines{"forward 0 1 inbound_end c 1 5"},
              each);
+  BOOST_TEST(note_inbound(5, false) == lines{"begun 1 5"}, each);
+  shard(forwarded_command{0, 1});
   BOOST_TEST(note_inbound(5, false) == lines{"inbound ended 1 5"}, each);
   shard(keep("c", 1));
   shard(claim("c"));
