@@ -42,9 +42,18 @@ shard::connect_arrival arrival_of_connect(reactor& on, int fd, bool has_more) {
   const auto before = on.exact_now();
   const auto age = net::input_age(fd, has_more);
   const auto after = on.exact_now();
-  return {std::max(after, on.now()) - age,
-          net::input_age_error
-            + std::chrono::floor<std::chrono::milliseconds>(after - before)};
+  const auto now = std::max(after, on.now());
+  // It has not waited measurably. Times are rounded down to milliseconds, and a
+  // reconnect must not tie with the grant that it follows.
+  if (age <= net::input_age_error)
+    return {now - (after - before) + std::chrono::milliseconds{2}};
+  const auto error =
+    net::input_age_error
+    + std::chrono::floor<std::chrono::milliseconds>(after - before);
+  // A CONNECT at a node that has stalled loses wherever clocks cannot decide.
+  if (age > shard::connect_arrival::prompt)
+    return {now - age - error - shard::connect_arrival::resolution};
+  return {now - age, error};
 }
 
 } // namespace

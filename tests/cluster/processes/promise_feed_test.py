@@ -59,7 +59,8 @@ class MissedCopies(FeedCase):
 
         def publish() -> int:
             rounds = 0
-            while not is_over.wait(0.2):
+            # The subscribers read afterwards, and a transient one queues only 1,000 messages.
+            while not is_over.wait(0.3) and rounds < 1_000 // TOPICS:
                 for kind in ("live", "stored"):
                     for i in range(TOPICS):
                         publisher.send_data(

@@ -154,8 +154,12 @@ void cluster_run::lose_minority() {
     cut_clients(node, 0);
   }
   for (int i = 0; i < 5; ++i) {
+    const auto members_before = members_.size();
     crowd_.everybody_comes();
     advance(2s);
+    // The clients of a node that was just removed need a turn to reconnect.
+    if (i == 4 && members_.size() < members_before)
+      --i;
   }
   for (auto& x : crowd_.all()) {
     x->check_answered();
