@@ -73,6 +73,7 @@ public:
   /// Somebody waits for them. A cluster otherwise finishes QoS 0 at leisure.
   void hurry_publications();
   bool is_durable() const noexcept { return durable_; }
+  client_ref self() const noexcept { return self_; }
   std::uint64_t epoch() const noexcept { return epoch_; }
   const protocol::client_session& rules() const noexcept { return rules_; }
   /// Messages that wait for the client, or for older ones.

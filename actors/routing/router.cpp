@@ -118,12 +118,20 @@ void router::route_repeated(const message_ptr& message, shard_position position,
 
 namespace {
 
-bool is_among(audience only, const subscriber_list::entry& subscriber,
+bool is_among(audience only, client_table& clients,
+              const subscriber_list::entry& subscriber,
               const protocol::message& message, shard_position position) {
-  if (!subscriber.who->is_durable())
-    return only != audience::durable;
-  const bool is_stored = position && (subscriber.options & 3U) != 0
-                         && message.qos() != protocol::qos::at_most_once;
+  const bool is_qos0 = (subscriber.options & 3U) == 0
+                       || message.qos() == protocol::qos::at_most_once;
+  if (!subscriber.who->is_durable()) {
+    // The client's previous session may have had a message from before this
+    // one.
+    const auto* client = clients.connection_of(subscriber.who->self());
+    return only != audience::durable
+           && !(is_qos0 && client != nullptr
+                && message.received_at() < client->connected_at());
+  }
+  const bool is_stored = position && !is_qos0;
   return is_stored
          || (only != audience::durable
              && !subscriber.who->resumption().may_have_had(message));
@@ -144,7 +152,8 @@ void router::deliver_merged(const message_ptr& message, shard_position position,
       [&, earlier = used](const subscriber_list::entry& x) {
         if ((x.options & 4) != 0 && x.who->published(*message))
           return;
-        if (only != audience::all && !is_among(only, x, *message, position))
+        if (only != audience::all
+            && !is_among(only, clients_, x, *message, position))
           return;
         for (std::size_t k = 0; k < earlier; ++k)
           if (overlaps_[k].who == x.who) {

@@ -70,8 +70,11 @@ void client::on_disconnect(const protocol::frame& in) {
        });
   const bool may_miss_answer =
     !asked_.empty() || !withdrawn_.empty() || (!durable() && !was_idle_)
-    || std::any_of(outgoing_.begin(), outgoing_.end(),
-                   [](const outgoing& x) { return x.released; });
+    || std::any_of(
+      outgoing_.begin(), outgoing_.end(), [this](const outgoing& x) {
+        // The shard may have refused a delayed message.
+        return x.released || seen_.publications[x.index].delay.count() >= 0;
+      });
   if (!may_miss_message && !may_miss_answer)
     violated("gap", "it was disconnected, although it has missed nothing");
 }
