@@ -423,6 +423,16 @@ class HistoryTest(unittest.TestCase):
             h.rejected("s", "CONNACK 0x88")
             self.assertEqual(wanted, self.found())
 
+    def test_an_unanswered_connect_explains_one_refusal(self) -> None:
+        h = self.history
+        h.connect("s")
+        h.closed("s", "disconnected")
+        h.connecting("s", False, "b")
+        for _ in range(3):
+            h.connecting("s", False, "a")
+            h.refused("s", "CONNACK 0x89", is_busy=True)
+        self.assertEqual({"refused": 2}, self.found())
+
     def test_a_mild_fault_ends_only_transient_subscribers_above_qos_0(self) -> None:
         h = self.history
         h.subscriber("transient", "t/1", 1, durable=False)

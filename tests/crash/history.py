@@ -133,6 +133,7 @@ class Member:
         self.session_before: bool | None = False  # before the last CONNECT
         self.clean_start = False  # of the last CONNECT
         self.address = ""  # of the last CONNECT
+        self.open_connects = 0  # without an answer, since the last accepted one
         self.subscriptions: list[Subscription] = []
         self.asked: list[str] = []  # every filter ever asked for
         self.deliveries: dict[str, list[Delivery]] = \
@@ -324,6 +325,7 @@ class History:
         x = self.members[name]
         x.address = address
         x.clean_start, x.session_before = clean_start, x.session
+        x.open_connects += 1
         if clean_start:
             self.end_session(x)
         if x.session is not True or clean_start:
@@ -334,6 +336,7 @@ class History:
         x = self.members[name]
         x.lives.append(Life(len(x.lives) + 1, x.address, session_present,
                             self.now()))
+        x.open_connects = 0
         self.counts["connections"] += 1
         wrong = ""
         if x.clean_start and session_present:
@@ -372,6 +375,17 @@ class History:
             now = self.now()
             self.long_waits.append(
                 LongWait(name, self.address_of(name), request, now - seconds, now))
+
+    def refused(self, name: str, how: str, is_busy: bool = False) -> None:
+        """[I5] Each unanswered CONNECT may be granted after a later one has arrived, which
+        then gets Server busy."""
+        x = self.members[name]
+        x.open_connects -= 1
+        if is_busy and x.open_connects > 0:
+            x.open_connects -= 1
+            self.counts["refused for an unanswered CONNECT of its own"] += 1
+        else:
+            self.rejected(name, how)
 
     def rejected(self, name: str, how: str) -> None:
         """Is called before `closed`."""

@@ -159,7 +159,9 @@ class Role(Observer):
                                  f"{history.now():.3f}")
             if e.reason in (*NOT_NOW, USE_ANOTHER_SERVER) or self.is_out_of_space(e.reason):
                 if not world.finished:
-                    history.rejected(self.name, f"CONNACK {e.reason:#04x}")
+                    # MQTT 3 has one code for both busy and unavailable.
+                    history.refused(self.name, f"CONNACK {e.reason:#04x}",
+                                    e.reason == SERVER_BUSY or self.client.version != 5)
             else:
                 history.violated("refused", f"{self.name}: CONNACK "
                                  f"{e.reason:#04x} at {address.name}")
@@ -167,7 +169,7 @@ class Role(Observer):
         except (OSError, asyncio.TimeoutError) as e:
             self.failed = True
             if isinstance(e, ConnectionRefusedError) and not world.finished:
-                history.rejected(self.name, "the port is closed")
+                history.refused(self.name, "the port is closed")
             return False
         return await self.subscribe()
 
