@@ -430,7 +430,7 @@ class HistoryTest(unittest.TestCase):
         h.connecting("s", False, "b")
         for _ in range(3):
             h.connecting("s", False, "a")
-            h.refused("s", "CONNACK 0x89", is_busy=True)
+            h.not_admitted("s", "CONNACK 0x89", is_busy=True)
         self.assertEqual({"refused": 2}, self.found())
 
     def test_a_mild_fault_ends_only_transient_subscribers_above_qos_0(self) -> None:

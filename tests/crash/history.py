@@ -376,7 +376,7 @@ class History:
             self.long_waits.append(
                 LongWait(name, self.address_of(name), request, now - seconds, now))
 
-    def refused(self, name: str, how: str, is_busy: bool = False) -> None:
+    def not_admitted(self, name: str, how: str, is_busy: bool = False) -> None:
         """[I5] Each unanswered CONNECT may be granted after a later one has arrived, which
         then gets Server busy."""
         x = self.members[name]

@@ -160,8 +160,8 @@ class Role(Observer):
             if e.reason in (*NOT_NOW, USE_ANOTHER_SERVER) or self.is_out_of_space(e.reason):
                 if not world.finished:
                     # MQTT 3 has one code for both busy and unavailable.
-                    history.refused(self.name, f"CONNACK {e.reason:#04x}",
-                                    e.reason == SERVER_BUSY or self.client.version != 5)
+                    history.not_admitted(self.name, f"CONNACK {e.reason:#04x}",
+                                         e.reason == SERVER_BUSY or self.client.version != 5)
             else:
                 history.violated("refused", f"{self.name}: CONNACK "
                                  f"{e.reason:#04x} at {address.name}")
@@ -169,7 +169,7 @@ class Role(Observer):
         except (OSError, asyncio.TimeoutError) as e:
             self.failed = True
             if isinstance(e, ConnectionRefusedError) and not world.finished:
-                history.refused(self.name, "the port is closed")
+                history.not_admitted(self.name, "the port is closed")
             return False
         return await self.subscribe()
 
