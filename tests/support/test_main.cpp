@@ -11,6 +11,6 @@
 extern "C" __attribute__((no_sanitize("address", "thread", "undefined"))) int
 sigaltstack(const stack_t* /*wanted*/, stack_t* previous) noexcept {
   if (previous != nullptr)
-    *previous = {};
+    *previous = {.ss_sp = nullptr, .ss_flags = SS_DISABLE, .ss_size = 0};
   return 0;
 }
