@@ -55,6 +55,8 @@ struct asking_node {
         options.admission.flapping.max_count = 2;
         return options;
       }()) {}
+  // An unanswered question holds the chain, which holds the authorizer.
+  ~asking_node() { authorizer->open.clear(); }
 
   std::shared_ptr<const actors::access_control>
   rules(std::size_t cache_entries, std::uint64_t generation) {
