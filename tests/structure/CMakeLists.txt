@@ -4,7 +4,7 @@ troupe_test(structure ${properties}
   COMMAND Python3::Interpreter ${here}/includes.py ${PROJECT_SOURCE_DIR})
 troupe_test(structure_documents ${properties}
   COMMAND Python3::Interpreter ${here}/documents.py ${PROJECT_SOURCE_DIR})
-troupe_scripts(structure ${properties} SCRIPTS includes registration)
+troupe_scripts(structure ${properties} SCRIPTS includes passed registration)
 troupe_scripts(structure TIER standard LABELS structure SCRIPTS build)
 
 # A build that lacks a part, or has sanitizers, leaves out some test files on purpose.
