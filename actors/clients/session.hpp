@@ -4,6 +4,7 @@
 #include "actors/clients/catch_up.hpp"
 #include "actors/clients/client_info.hpp"
 #include "actors/clients/qos2_journal.hpp"
+#include "actors/clients/repeated_releases.hpp"
 #include "actors/clients/resume_guard.hpp"
 #include "actors/clients/retained_reader.hpp"
 #include "actors/clients/subscription_requests.hpp"
@@ -233,6 +234,7 @@ private:
     catch_up backlog;
     resume_guard resumed;
     qos2_journal journal;
+    repeated_releases repeated;
     std::vector<group_cursor_entry> group_cursors;
     std::vector<outstanding_in_shard> outstanding;
     std::size_t uncommitted_bytes = 0;         ///< of all of these

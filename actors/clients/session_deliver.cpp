@@ -588,12 +588,10 @@ void session::checkpoint() {
   if (!extras_)
     return;
   extras_->checkpoint_due = false;
-  for (auto& repeated : extras_->uncommitted_qos2) // PUBREL packets that wait
-    if (repeated.reason == protocol::reason_code::packet_identifier_in_use) {
-      repeated.reason = protocol::reason_code::packet_identifier_not_found;
-      --extras_->open_releases;
-      note_inbound(repeated.packet_identifier, 0, false);
-    }
+  for (const auto packet_identifier : extras_->repeated.ask_again()) {
+    --extras_->open_releases;
+    note_inbound(packet_identifier, 0, false);
+  }
   if (recovering())
     return;
   extras_->settled = 0;

@@ -414,8 +414,7 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
     // An earlier connection's PUBREL may not have reached the topic's shard.
     const bool may_repeat = !known && durable_ && more().incarnation != epoch_;
     if (may_repeat)
-      more().uncommitted_qos2.push_back(
-        {id, reason_code::packet_identifier_not_found});
+      more().repeated.add(id);
     // PUBCOMP when nothing remembers it any more
     if (may_repeat || (known && durable_)) {
       note_inbound(id, 0, false);

@@ -125,29 +125,25 @@ void session::note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
 }
 
 void session::handle(const inbound_noted& in) {
-  auto& open = more().uncommitted_qos2;
-  const auto at = std::find_if(open.begin(), open.end(), [&](const auto& x) {
-    return x.packet_identifier == in.packet_identifier;
-  });
-  const bool is_repeated_release =
-    at != open.end() && at->reason == reason_code::packet_identifier_not_found;
-  if (is_repeated_release && in.begun) {
-    at->reason = reason_code::packet_identifier_in_use;
+  if (in.begun && more().repeated.postpone(in.packet_identifier)) {
     checkpoint_soon(); // It asks again.
     return;
   }
   ++answers_;
   if (!in.begun) {
     --more().open_releases;
-    if (is_repeated_release)
-      open.erase(at);
+    const bool is_repeated = more().repeated.finish(in.packet_identifier);
     connection_->send_ack(
       packet_type::pubcomp, in.packet_identifier,
-      is_repeated_release && version_ == protocol::protocol_version::mqtt_5_0
+      is_repeated && version_ == protocol::protocol_version::mqtt_5_0
         ? reason_code::packet_identifier_not_found
         : reason_code::success);
     return;
   }
+  auto& open = more().uncommitted_qos2;
+  const auto at = std::find_if(open.begin(), open.end(), [&](const auto& x) {
+    return x.packet_identifier == in.packet_identifier;
+  });
   if (at == open.end())
     return;
   connection_->send_ack(packet_type::pubrec, at->packet_identifier, at->reason);
