@@ -24,13 +24,14 @@ bool is_outdated(const claim_command& claim, const session_row& row,
   if (right_to(row.user, claim) == session_right::none
       || !holds(rule::late_claims_lose))
     return false;
-  // A quick reconnect may wait for an election, so a mere doubt refuses only a
-  // claim that would end a durable session.
+  // A quick reconnect may wait for an election, so the possible error of its
+  // arrival counts only against a claim that would end a durable session.
   const bool ends_session =
     row.expiry_interval != 0
     && (claim.clean_start || claim.expiry_interval == 0);
-  return (ends_session ? claim.arrival.is_outdated(row.granted_at, now)
-                       : claim.arrival.precedes(row.granted_at))
+  const auto arrival =
+    ends_session ? claim.arrival : connect_arrival{claim.arrival.at};
+  return arrival.is_outdated(row.granted_at, now)
          || (row.claim != nullptr && !other_user_waits(row)
              && claim.arrival.precedes(row.claim->arrival.at));
 }

@@ -130,6 +130,19 @@ BOOST_AUTO_TEST_CASE(a_connect_that_clocks_cannot_order_counts_only_promptly) {
   BOOST_TEST(!close.is_outdated(never, granted + 1h));
 }
 
+BOOST_AUTO_TEST_CASE(a_delayed_connect_from_just_before_a_grant_is_refused) {
+  durable_shard shard{alone};
+  auto old = claim_at(shard.now, on(2), {.expiry = 0});
+  old.is_repeated = true;
+  shard.now += 13ms;
+  shard(claim(on(1), {.expiry = 0}));
+  auto quick = claim_at(shard.now + 2ms, on(3), {.expiry = 0});
+  quick.arrival.error = 10ms;
+  shard.now += 2s;
+  BOOST_TEST(shard(old) == lines{"superseded 2"}, each);
+  BOOST_TEST(shard(quick) == lines{"evict 1"}, each);
+}
+
 BOOST_AUTO_TEST_CASE(an_older_connect_does_not_replace_a_claim_that_waits) {
   durable_shard shard{alone};
   shard(claim(on(1)));
