@@ -52,7 +52,7 @@ public:
   void take(const claim_note& note);
 
   /// @param grant  null if the leader has refused.
-  /// @param may_tell  false while CONNACK has to wait for an earlier Will.
+  /// @param may_tell  false while `connack_barrier` delays this client.
   void answered(const claim_read& asked, const claim_granted_ptr& grant,
                 bool may_tell);
   /// The log has granted a session to a client of this node.

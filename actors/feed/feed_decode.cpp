@@ -319,7 +319,7 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
     return retained_presence{from.getHasRetained()};
   case feed_wire::Item::WILL_FORWARDED: {
     const auto at = from.getWillForwarded();
-    return will_forwarded{at.getClient(), {at.getShard(), at.getSequence()}};
+    return awaited_forward{at.getClient(), {at.getShard(), at.getSequence()}};
   }
   case feed_wire::Item::OUTBOX_CONFIRMED: {
     const auto at = from.getOutboxConfirmed();

@@ -286,7 +286,7 @@ struct item_writer {
     to.setIncarnation(static_cast<std::uint32_t>(x.life));
   }
   void operator()(const retained_presence& x) { to.setHasRetained(x.any); }
-  void operator()(const will_forwarded& x) {
+  void operator()(const awaited_forward& x) {
     auto at = to.initWillForwarded();
     at.setShard(x.place.shard);
     at.setSequence(x.place.sequence);

@@ -149,8 +149,8 @@ struct incarnation_seen {
 struct retained_presence {
   bool any = false;
 };
-/// A Will has entered the shard's outbox; see `will_barrier`.
-struct will_forwarded {
+/// A command has entered the shard's outbox; see `connack_barrier`.
+struct awaited_forward {
   std::uint64_t client = 0;
   shard::cursor place;
 };
@@ -169,7 +169,7 @@ using feed_item =
   std::variant<message_copy, client_answer, session_grant, read_answer,
                group_message, unclaimed_message, client_fenced, metadata_answer,
                entry_outcome, feed_reset, metadata_snapshot, incarnation_seen,
-               retained_presence, will_forwarded, outbox_confirmed,
+               retained_presence, awaited_forward, outbox_confirmed,
                metadata_change, forward_applied, lost_connection,
                shard_totals_ptr, repeated_copy, relayed_copies,
                publications_finished, copies_missed, doubted_lease>;

@@ -36,7 +36,7 @@ bool feed_consumer::propose() {
   // The first summary would skip the answers of an earlier entry.
   if (!has_started_ || repair_.owners().holds_answers())
     return false;
-  const bool has_entry = proposer_.propose(wills_.has_wills());
+  const bool has_entry = proposer_.propose(connacks_.awaits_any());
   const bool has_unlogged = publisher_.note_proposal();
   if (!has_entry || proposer_.pending_is_logged())
     return has_unlogged;
@@ -212,7 +212,7 @@ void feed_consumer::take(client_answer& x) {
   if (const auto* evicted = std::get_if<eviction>(&x.what)) {
     proposer_.note_eviction();
     hands_over_until_ = reactor_.now() + hand_over_max;
-    if (wills_.hold_eviction(x.who, *evicted))
+    if (connacks_.hold_eviction(x.who, *evicted))
       return;
   }
   reactor_.router().to_client(x.who, std::move(x.what));
@@ -235,7 +235,7 @@ void feed_consumer::take(read_answer& x) {
   else if (claim != nullptr)
     claims_.answered(
       *claim, x.what,
-      !wills_.has_will(protocol::hash64(claim->claim.client_id)));
+      !connacks_.awaits(protocol::hash64(claim->claim.client_id)));
   else if (std::holds_alternative<shard_query>(asked->query))
     queries_.finish(x.id, std::move(x.of_query));
   else
@@ -258,24 +258,24 @@ void feed_consumer::take(session_grant& x) {
   repair_.owners().note_answer(x.who, proposer_.pending() != nullptr);
   if (claims_.claimant().committed(x.client, x.who, x.grant))
     return;
-  if (wills_.has_will(x.client))
-    wills_.hold(x.client, x.who, std::move(x.grant));
+  if (connacks_.awaits(x.client))
+    connacks_.hold(x.client, x.who, std::move(x.grant));
   else
     reactor_.router().to_client(x.who, std::move(x.grant));
 }
 
-void feed_consumer::take(const will_forwarded& x) {
-  wills_.add_will(x.client, x.place);
+void feed_consumer::take(const awaited_forward& x) {
+  connacks_.add(x.client, x.place);
 }
 
 void feed_consumer::take(const outbox_confirmed& x) {
   repair_.takes().confirm(x.up_to);
-  if (!wills_.has_wills())
+  if (!connacks_.awaits_any())
     return;
-  const auto is_committed = [&x](shard::cursor will) {
-    return will.shard == x.up_to.shard && will.sequence <= x.up_to.sequence;
+  const auto is_committed = [&x](shard::cursor place) {
+    return place.shard == x.up_to.shard && place.sequence <= x.up_to.sequence;
   };
-  for (auto& held : wills_.release(is_committed)) {
+  for (auto& held : connacks_.release(is_committed)) {
     reactor_.router().to_client(held.who, std::move(held.grant));
     if (held.evicted)
       reactor_.router().to_client(held.who, eviction{*held.evicted});

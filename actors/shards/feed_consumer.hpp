@@ -7,12 +7,12 @@
 #include "actors/feed/held_leases.hpp"
 #include "actors/feed/open_queries.hpp"
 #include "actors/feed/repetition_filter.hpp"
+#include "actors/shards/connack_barrier.hpp"
 #include "actors/shards/departed_clients.hpp"
 #include "actors/shards/gap_repair.hpp"
 #include "actors/shards/proposer.hpp"
 #include "actors/shards/shard_access.hpp"
 #include "actors/shards/unlogged_publisher.hpp"
-#include "actors/shards/will_barrier.hpp"
 
 #include <functional>
 #include <limits>
@@ -65,8 +65,8 @@ public:
   /// Whether items, grants or publishes wait, or the replica lacks this node's
   /// entries.
   bool is_busy() const noexcept {
-    return client_.has_items() || wills_.holds_grants() || publisher_.is_busy()
-           || claims_.is_busy() || repair_.has_items()
+    return client_.has_items() || connacks_.holds_grants()
+           || publisher_.is_busy() || claims_.is_busy() || repair_.has_items()
            || (replica_index_ < own_index_
                && !reactor_.shared().replicas_suspended.load());
   }
@@ -112,7 +112,7 @@ private:
   void take(const incarnation_seen& x);
   void take(const retained_presence& x);
   void take(const shard_totals_ptr& x);
-  void take(const will_forwarded& x);
+  void take(const awaited_forward& x);
   void take(const outbox_confirmed& x);
   void take(const metadata_change& x);
   void take(const forward_applied& x);
@@ -134,10 +134,10 @@ private:
   departed_clients departed_{access_, proposer_, publisher_};
   early_claim_sender claims_{access_, proposer_, client_};
   repetition_filter repetitions_;
-  will_barrier wills_;
+  connack_barrier connacks_;
   group_arrivals groups_;
   held_leases leases_;
-  gap_repair repair_{access_, client_, wills_};
+  gap_repair repair_{access_, client_, connacks_};
   bool has_started_ = false; ///< the first summary has been delivered
   bool has_settled_ = false;
   bool has_totals_ = false;

@@ -18,12 +18,17 @@ namespace {
 /// The applier has the rows of so many reads in memory together.
 constexpr std::size_t reads_at_once = 64;
 
-std::optional<will_forwarded> will_in(std::uint16_t to,
-                                      const shard::forward_command& x) {
-  const auto* will = std::get_if<shard::publish_command>(&x.what->what);
-  if (will == nullptr || !shard::holds(shard::rule::wills_come_first))
+std::optional<awaited_forward> awaited_in(std::uint16_t to,
+                                          const shard::forward_command& x) {
+  if (!shard::holds(shard::rule::wills_come_first))
     return std::nullopt;
-  return will_forwarded{will->message->publisher(), {to, x.sequence}};
+  if (const auto* will = std::get_if<shard::publish_command>(&x.what->what))
+    return awaited_forward{will->message->publisher(), {to, x.sequence}};
+  // Until then, a new session could read the messages of a discarded one.
+  if (const auto* hold = std::get_if<shard::hold_command>(&x.what->what);
+      hold != nullptr && !hold->holds)
+    return awaited_forward{protocol::hash64(hold->client_id), {to, x.sequence}};
+  return std::nullopt;
 }
 
 } // namespace
@@ -126,8 +131,8 @@ feed_source::add_metadata_change(const std::string& key,
 
 void feed_source::note_forward(std::uint16_t to,
                                const shard::forward_command& x) {
-  if (const auto will = will_in(to, x))
-    server_.window().add(feed_window::all_nodes, *will);
+  if (const auto awaited = awaited_in(to, x))
+    server_.window().add(feed_window::all_nodes, *awaited);
 }
 
 void feed_source::retained_changed(int by) {
@@ -179,8 +184,8 @@ std::vector<feed_item> feed_source::summarize(shard::node_life of,
     [&](std::uint16_t to, const shard::forward_command& x) {
       auto& up_to = shard::sequence_of(confirmed, to);
       up_to = std::min(up_to, x.sequence - 1);
-      if (const auto will = will_in(to, x))
-        items.emplace_back(*will);
+      if (const auto awaited = awaited_in(to, x))
+        items.emplace_back(*awaited);
     });
   for (const auto& up_to : confirmed)
     items.emplace_back(outbox_confirmed{up_to});

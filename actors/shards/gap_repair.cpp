@@ -60,7 +60,7 @@ void gap_repair::visit(gap_kind kind) {
     if (actor == nullptr || actor->ended())
       return;
     for (auto& client : found)
-      if (client.has_grant || wills_.holds_grant(client.who))
+      if (client.has_grant || connacks_.holds_grant(client.who))
         owners_.verify(client.who, std::move(client.client_id));
     ask();
     is_visiting_ = false;

@@ -5,8 +5,8 @@
 #include "actors/clients/gap_visit.hpp"
 #include "actors/feed/doubted_takes.hpp"
 #include "actors/feed/feed_client.hpp"
+#include "actors/shards/connack_barrier.hpp"
 #include "actors/shards/shard_access.hpp"
-#include "actors/shards/will_barrier.hpp"
 
 #include <deque>
 
@@ -17,10 +17,10 @@ namespace troupe::actors {
 class gap_repair {
 public:
   gap_repair(shard_access& access, feed_client& client,
-             const will_barrier& wills)
+             const connack_barrier& connacks)
     : access_(access),
       client_(client),
-      wills_(wills) {}
+      connacks_(connacks) {}
 
   owner_audit& owners() noexcept { return owners_; }
   doubted_takes& takes() noexcept { return takes_; }
@@ -45,7 +45,7 @@ private:
 
   shard_access& access_;
   feed_client& client_;
-  const will_barrier& wills_;
+  const connack_barrier& connacks_;
   owner_audit owners_;
   doubted_takes takes_;
   std::deque<feed_item> items_;

@@ -21,7 +21,7 @@ bool is_deferrable(const shard::command& command, proposal_waiters waiters) {
   if (const auto* forward = std::get_if<shard::forward_command>(&command))
     return std::holds_alternative<shard::advance_command>(forward->what->what);
   if (std::holds_alternative<shard::forwarded_command>(command))
-    return !waiters.will;
+    return !waiters.connack;
   return std::holds_alternative<shard::advance_command>(command)
          || std::holds_alternative<shard::checkpoint_command>(command)
          || std::holds_alternative<shard::settled_command>(command);

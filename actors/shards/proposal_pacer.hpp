@@ -20,8 +20,8 @@ enum class proposal_urgency : std::uint8_t {
 
 /// What makes a command awaited that otherwise could be deferred.
 struct proposal_waiters {
-  bool claim = false; ///< a claim waits for a release by this node
-  bool will = false;  ///< a CONNACK may wait for the confirmation of a Will
+  bool claim = false;   ///< a claim waits for a release by this node
+  bool connack = false; ///< it may wait for a forwarded command
 };
 
 /// @param batch_max  from this many commands on, the urgency is `immediate`.

@@ -197,7 +197,7 @@ void proposer::end_incarnations_first() {
   }
 }
 
-bool proposer::holds_back(bool will_is_open) {
+bool proposer::holds_back(bool connack_waits) {
   const auto& node = reactor_.shared();
   if (node.stopping.load(std::memory_order_relaxed))
     return false;
@@ -206,7 +206,7 @@ bool proposer::holds_back(bool will_is_open) {
     reactor_.dials().credit / (2 * reactor_.dials().shards);
   const auto batch_max = std::min(paced_commands_max, credit_share);
   const proposal_waiters waiters{.claim = reactor_.now() < claim_waits_until_,
-                                 .will = will_is_open};
+                                 .connack = connack_waits};
   const auto urgency = urgency_of(gathered_, waiters, batch_max);
   return !reactor_.pacer().may_propose(access_.number(), urgency,
                                        reactor_.now());
@@ -232,14 +232,14 @@ std::vector<shard::command> proposer::take_gathered() {
   return std::exchange(gathered_, std::move(rest));
 }
 
-bool proposer::propose(bool will_is_open) {
+bool proposer::propose(bool connack_waits) {
   if (gathered_.empty()) {
     credit_.propose_all();
     return_credit();
     return false;
   }
   const bool clustered = access_.clustered();
-  if (clustered && holds_back(will_is_open))
+  if (clustered && holds_back(connack_waits))
     return false;
   end_incarnations_first();
   pending_ = std::make_shared<shard::log_entry>();

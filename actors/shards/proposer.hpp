@@ -88,9 +88,9 @@ public:
   bool has_ended_incarnations();
 
   /// Makes the pending entry of the gathered commands. None may be pending.
-  /// @param will_is_open  a CONNACK may wait for the confirmation of a Will.
+  /// @param connack_waits  for the confirmation of a forwarded command.
   /// @returns false if there are no commands, or the pacer holds them back.
-  bool propose(bool will_is_open);
+  bool propose(bool connack_waits);
   /// Null if no entry is pending.
   const shard::entry_ptr& pending() const noexcept { return pending_; }
   /// Whether the pending entry needs a commit before it is applied.
@@ -122,7 +122,7 @@ private:
   template <class Predicate>
   void drop(std::vector<shard::command>& from, Predicate which);
   /// Whether `gathered_` waits for more commands; see `proposal_pacer`.
-  bool holds_back(bool will_is_open);
+  bool holds_back(bool connack_waits);
   /// Ends the incarnations that other shards know to be over, before all else.
   void end_incarnations_first();
   /// Whether the shard has ended the incarnations before `life`.

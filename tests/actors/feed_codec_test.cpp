@@ -101,7 +101,7 @@ feed_frame sample_frame() {
   items.emplace_back(doubted_lease{{"g", "f", {1, 37}}});
   items.emplace_back(retained_presence{true});
   items.emplace_back(std::make_shared<const shard_totals>());
-  items.emplace_back(will_forwarded{39, {1, 40}});
+  items.emplace_back(awaited_forward{39, {1, 40}});
   items.emplace_back(outbox_confirmed{{1, 40}});
   items.emplace_back(forward_applied{{2, 42}});
   items.emplace_back(

@@ -57,7 +57,7 @@ BOOST_AUTO_TEST_CASE(only_commands_that_nobody_waits_for_are_deferrable) {
          time_command{}, forwarding(hold_command{})})
     BOOST_TEST((urgency({advance_command{}, other}) == awaited));
   BOOST_TEST((urgency({deferrable_release()}, {.claim = true}) == awaited));
-  BOOST_TEST((urgency({forwarded_command{}}, {.will = true}) == awaited));
+  BOOST_TEST((urgency({forwarded_command{}}, {.connack = true}) == awaited));
 }
 
 BOOST_AUTO_TEST_CASE(reads_and_large_entries_are_never_held_back) {

@@ -211,6 +211,10 @@ void history::received(std::size_t who, std::string_view topic,
                 });
   if (!wanted)
     violated("I6", to.name + " got what it has no subscription for: " + say(x));
+  if (to.durable && to.share.empty() && !how.retain && x.delay.count() < 0
+      && x.accepted < to.session_ended)
+    violated("session",
+             to.name + " got a message of its discarded session: " + say(x));
   if (!to.denied.empty() && matches(to.denied, topic))
     violated("rights", to.name + " got what the ACL denies it: " + say(x));
   if (topic.starts_with("will/")) {

@@ -285,8 +285,8 @@ void a_route_returns(stage& on) {
   on.end(cast.third);
 }
 
-/// A client discards its session, subscribes to another filter and resumes,
-/// before the topic's shard has heard that the old session has ended.
+/// A client discards its session, subscribes again and resumes, while the
+/// topic's shard cannot hear that the old session has ended.
 void a_session_resumes_after_a_clean_start(stage& on) {
   const auto topic = stage::in_another_shard("old/", "device");
   auto& device = on.add({.id = "device", .expiry = 3'600});
@@ -302,8 +302,12 @@ void a_session_resumes_after_a_clean_start(stage& on) {
   on.advance(100ms);
   on.cut(0, 1);
   device.connect(on.cluster().on(2).attach(0), true, {});
-  on.expect("CONNACK comes", [&] { return device.connected(); });
-  device.subscribe("new/#", qos::at_least_once, retain_handling::do_not_send);
+  if (!on.wait(300ms, [&] { return device.connected(); })) {
+    on.heal();
+    on.expect("CONNACK comes", [&] { return device.connected(); });
+  }
+  device.subscribe(on.chance(50) ? topic : "new/#", qos::at_least_once,
+                   retain_handling::do_not_send);
   on.advance(100ms);
   on.come(device, 2);
   on.advance(100ms);
@@ -378,6 +382,11 @@ BOOST_AUTO_TEST_CASE(a_removal_that_overtakes_a_route_is_noticed) {
 
 BOOST_AUTO_TEST_CASE(a_new_session_gets_nothing_for_a_discarded_filter) {
   ends_well(a_session_resumes_after_a_clean_start);
+}
+
+BOOST_AUTO_TEST_CASE(a_connack_before_the_old_filters_are_gone_is_noticed) {
+  notices(rule::wills_come_first, a_session_resumes_after_a_clean_start,
+          "session: device got a message of its discarded session");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

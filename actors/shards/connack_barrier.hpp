@@ -1,5 +1,5 @@
 #pragma once
-// Keeps a client that reconnects behind the Will of its previous connection.
+// Keeps a client that reconnects behind what its previous connection has left.
 
 #include "actors/messages.hpp"
 
@@ -13,12 +13,12 @@
 
 namespace troupe::actors {
 
-/// A Will goes from the session's shard to the topic's shard, and the leader
-/// that forwards it may be on another node than the client's new connection.
-/// The grant of the session, and with it CONNACK, is therefore held until the
-/// Will is committed. Clients are named by `hash64` of their identifier; a
-/// collision only delays a CONNACK. Not thread-safe.
-class will_barrier {
+/// A Will and the removal of a filter go from the session's shard to a topic's
+/// shard, and the leader that forwards them may be on another node than the
+/// client's new connection. The grant of the session, and with it CONNACK, is
+/// therefore held until they are committed. Clients are named by `hash64` of
+/// their identifier; a collision only delays a CONNACK. Not thread-safe.
+class connack_barrier {
 public:
   struct held_grant {
     client_ref who;
@@ -27,33 +27,31 @@ public:
     std::optional<eviction> evicted{};
   };
 
-  /// Notes a Will in the outbox, by its target shard and its sequence there.
-  /// A Will that is noted again is ignored.
-  void add_will(std::uint64_t client, shard::cursor place);
-  bool has_will(std::uint64_t client) const {
-    return open_wills_.contains(client);
-  }
-  /// Holds the grant for a client that `has_will`.
+  /// Notes a command in the outbox, by its target shard and its sequence there.
+  /// A command that is noted again is ignored.
+  void add(std::uint64_t client, shard::cursor place);
+  bool awaits(std::uint64_t client) const { return open_.contains(client); }
+  /// Holds the grant for a client that `awaits`.
   void hold(std::uint64_t client, client_ref who, claim_granted_ptr grant);
   /// @returns false if no grant is held for `who`.
   bool hold_eviction(client_ref who, eviction what);
-  /// Forgets the Wills that are committed.
+  /// Forgets the commands that are committed.
   /// @returns the grants that need not wait any longer, each client's in order.
   std::vector<held_grant>
   release(const std::function<bool(shard::cursor)>& is_committed);
 
-  bool has_wills() const noexcept { return !open_wills_.empty(); }
+  bool awaits_any() const noexcept { return !open_.empty(); }
   bool holds_grant(client_ref who) const;
   bool holds_grants() const noexcept { return !grants_.empty(); }
 
 private:
-  struct will {
+  struct forward {
     std::uint64_t sequence = 0;
     std::uint64_t client = 0;
   };
 
-  std::map<std::uint16_t, std::deque<will>> wills_; ///< by target shard
-  std::unordered_map<std::uint64_t, std::size_t> open_wills_; ///< by client
+  std::map<std::uint16_t, std::deque<forward>> forwards_; ///< by target shard
+  std::unordered_map<std::uint64_t, std::size_t> open_;   ///< by client
   std::unordered_map<std::uint64_t, std::vector<held_grant>>
     grants_; ///< by client
   /// The client of each connection in `grants_`, by its reactor and slot.

@@ -1,4 +1,4 @@
-#include "actors/shards/will_barrier.hpp"
+#include "actors/shards/connack_barrier.hpp"
 
 #include <utility>
 
@@ -13,25 +13,25 @@ std::uint64_t slot_key(client_ref who) noexcept {
 
 } // namespace
 
-void will_barrier::add_will(std::uint64_t client, shard::cursor place) {
-  auto& queue = wills_[place.shard];
+void connack_barrier::add(std::uint64_t client, shard::cursor place) {
+  auto& queue = forwards_[place.shard];
   if (!queue.empty() && place.sequence <= queue.back().sequence)
     return;
   queue.push_back({place.sequence, client});
-  ++open_wills_[client];
+  ++open_[client];
 }
 
-void will_barrier::hold(std::uint64_t client, client_ref who,
-                        claim_granted_ptr grant) {
+void connack_barrier::hold(std::uint64_t client, client_ref who,
+                           claim_granted_ptr grant) {
   grants_[client].push_back({who, std::move(grant)});
   clients_[slot_key(who)] = client;
 }
 
-bool will_barrier::holds_grant(client_ref who) const {
+bool connack_barrier::holds_grant(client_ref who) const {
   return clients_.contains(slot_key(who));
 }
 
-bool will_barrier::hold_eviction(client_ref who, eviction what) {
+bool connack_barrier::hold_eviction(client_ref who, eviction what) {
   const auto client = clients_.find(slot_key(who));
   if (client == clients_.end())
     return false;
@@ -43,16 +43,16 @@ bool will_barrier::hold_eviction(client_ref who, eviction what) {
   return false;
 }
 
-std::vector<will_barrier::held_grant>
-will_barrier::release(const std::function<bool(shard::cursor)>& is_committed) {
+std::vector<connack_barrier::held_grant> connack_barrier::release(
+  const std::function<bool(shard::cursor)>& is_committed) {
   std::vector<held_grant> released;
-  for (auto& [target, queue] : wills_)
+  for (auto& [target, queue] : forwards_)
     while (!queue.empty() && is_committed({target, queue.front().sequence})) {
       const auto client = queue.front().client;
       queue.pop_front();
-      if (--open_wills_.at(client) != 0)
+      if (--open_.at(client) != 0)
         continue;
-      open_wills_.erase(client);
+      open_.erase(client);
       if (auto waiting = grants_.extract(client))
         for (auto& held : waiting.mapped()) {
           clients_.erase(slot_key(held.who));
