@@ -7,6 +7,7 @@
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/supervisor.hpp"
+#include "base/process_limits.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/keys.hpp"
 
@@ -19,10 +20,6 @@
 namespace troupe::actors {
 
 namespace {
-
-std::size_t cores() {
-  return std::max(1U, std::thread::hardware_concurrency());
-}
 
 /// Estimates the rows of exact filters by their share of the family's bytes.
 /// Each wildcard filter has a row in every shard, so these may be far more.
@@ -49,7 +46,8 @@ std::size_t estimated_exact_filters(const storage::state_store& state,
 
 node::node(node_options options, log_sink log) : started_(options.world.now()) {
   if (options.actors.reactors == 0)
-    options.actors.reactors = std::max<std::size_t>(1, cores() - 1);
+    options.actors.reactors =
+      std::max<std::size_t>(1, base::usable_cores() - 1);
   options.actors.reactors = std::min(options.actors.reactors, most_reactors);
   if (options.storage)
     storage_ = std::make_unique<node_storage>(*options.storage, options.world,
@@ -65,11 +63,12 @@ node::node(node_options options, log_sink log) : started_(options.world.now()) {
   if (storage_) // The state machines of the shards need it.
     shared_->times = &storage_->times();
   const auto& dials = shared_->options.actors;
+  const auto cores = base::allowed_cores();
   for (std::size_t i = 0; i < dials.reactors; ++i) {
     net::reactor_options x;
     x.index = i;
     x.wheel_tick = dials.wheel_tick;
-    x.core = dials.pin_reactors ? static_cast<int>(i % cores()) : -1;
+    x.core = dials.pin_reactors ? cores[i % cores.size()] : -1;
     x.own_file_table = dials.own_file_tables;
     x.sockets_per_turn = dials.sockets_per_turn;
     x.bytes_per_turn = dials.bytes_per_turn;

@@ -31,8 +31,9 @@ inline const auto fields<node> = field_list{
         reload::cold,
         "Number of reactor threads. They do the network I/O and run the actors "
         "of connections, sessions and shards. With 0 there is one per CPU "
-        "core, less one core that is left for storage and the kernel. At most "
-        "64 are started."},
+        "core, less one core that is left for storage and the kernel. The CPU "
+        "affinity and the cgroup's CPU quota limit the cores that count. At "
+        "most 64 are started."},
   field{&node::pinning, "pinning", reload::cold,
         "Whether each reactor thread is pinned to its own CPU core. This helps "
         "on machines that run nothing else."},

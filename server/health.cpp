@@ -3,6 +3,7 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "base/process_limits.hpp"
 #include "net/tls_context.hpp"
 #include "server/membership/membership.hpp"
 #include "server/monitoring/backend_monitoring.hpp"
@@ -13,8 +14,6 @@
 #include "server/upgrade/upgrade_monitoring.hpp"
 
 #include <boost/json.hpp>
-
-#include <fstream>
 
 namespace troupe::server {
 
@@ -34,37 +33,7 @@ std::int64_t wall_ms() {
     .count();
 }
 
-std::uint64_t number_in_file(const std::string& path) {
-  std::ifstream in{path};
-  std::uint64_t x = 0;
-  return in >> x ? x : 0; // also for the word "max"
-}
-
 } // namespace
-
-std::uint64_t memory_of_machine() {
-  std::uint64_t least = 0;
-  const auto bound = [&](std::uint64_t x) {
-    if (x != 0 && (least == 0 || x < least))
-      least = x;
-  };
-  std::ifstream all{"/proc/meminfo"};
-  std::string word;
-  std::uint64_t kb = 0;
-  if (all >> word >> kb && word == "MemTotal:")
-    bound(kb << 10U);
-  std::ifstream groups{"/proc/self/cgroup"};
-  for (std::string line; std::getline(groups, line);) {
-    const auto path = line.substr(line.rfind(':') + 1);
-    if (line.starts_with("0::"))
-      bound(number_in_file("/sys/fs/cgroup" + path + "/memory.max"));
-    else if (line.find(":memory:") != std::string::npos)
-      bound(number_in_file("/sys/fs/cgroup/memory" + path
-                           + "/memory.limit_in_bytes"));
-  }
-  bound(number_in_file("/sys/fs/cgroup/memory.max"));
-  return least;
-}
 
 /// When each reactor was asked and has answered; shared with what it posts.
 struct health::answers {
@@ -99,7 +68,7 @@ void health::change(const config::settings& settings,
   refuse_at_ = settings.overload.enable ? settings.overload.memory_high : 0;
   memory_limit_ = settings.overload.memory_limit
                     ? settings.overload.memory_limit->count
-                    : memory_of_machine();
+                    : base::usable_memory();
   certificates_.clear();
   const auto watch = [&](const net::tls_context* tls) {
     if (tls != nullptr)

@@ -72,8 +72,4 @@ private:
   unsigned looks_ = 0;
 };
 
-/// Bytes of memory that this process may have: of the machine, or less if its
-/// cgroup has a limit. 0: the system does not say.
-std::uint64_t memory_of_machine();
-
 } // namespace troupe::server

@@ -1,5 +1,7 @@
 #include "server/access/password_hasher.hpp"
 
+#include "base/process_limits.hpp"
+
 #include <cstdio>
 #include <exception>
 #include <mutex>
@@ -49,7 +51,7 @@ void password_hasher::run_all(std::vector<auth::imported_user>& all,
     }
   };
   std::vector<std::thread> threads;
-  for (unsigned i = 1; i < std::thread::hardware_concurrency(); ++i)
+  for (auto cores = base::usable_cores(); cores > 1; --cores)
     threads.emplace_back(work);
   work();
   for (auto& x : threads)
