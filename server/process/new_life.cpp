@@ -6,6 +6,8 @@
 #include <cstdlib>
 #include <cstring>
 #include <ctime>
+#include <fcntl.h>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <linux/close_range.h>
@@ -43,6 +45,26 @@ std::int64_t seconds_since_boot() {
   timespec now{};
   ::clock_gettime(CLOCK_BOOTTIME, &now);
   return now.tv_sec;
+}
+
+/// Keeps the next program from inheriting sockets and locks. Other threads
+/// still use the files, so they are not closed here.
+std::error_code close_files_on_exec() {
+  constexpr int first = STDERR_FILENO + 1;
+  std::error_code error;
+  if (::close_range(first, ~0U, CLOSE_RANGE_CLOEXEC) == 0)
+    return error;
+  // Linux before 5.11 lacks the call or its flag.
+  for (std::filesystem::directory_iterator entry{"/proc/thread-self/fd", error};
+       !error && entry != std::filesystem::directory_iterator{};
+       entry.increment(error)) {
+    const auto name = entry->path().filename().string();
+    int descriptor = -1;
+    std::from_chars(name.data(), name.data() + name.size(), descriptor);
+    if (descriptor >= first)
+      ::fcntl(descriptor, F_SETFD, FD_CLOEXEC);
+  }
+  return error;
 }
 
 } // namespace
@@ -94,7 +116,9 @@ std::string begin_again(const new_lives& before) {
   std::erase_if(variables,
                 [&](const std::string& x) { return x.starts_with(name); });
   variables.push_back(name + *text);
-  ::close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
+  if (const auto error = close_files_on_exec())
+    return "its open files cannot be listed in /proc: " + error.message();
+  // In the portable archive, this is the loader, and the words are its own.
   ::execve("/proc/self/exe", pointers_to(words).data(),
            pointers_to(variables).data());
   return std::string{"its program cannot be started: "} + std::strerror(errno);
