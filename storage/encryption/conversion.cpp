@@ -13,6 +13,16 @@ namespace troupe::storage {
 
 namespace {
 
+void sync_with(int (*sync_call)(int), const std::filesystem::path& path) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const bool synced = fd >= 0 && sync_call(fd) == 0;
+  const std::error_code why{errno, std::generic_category()};
+  if (fd >= 0)
+    ::close(fd);
+  if (!synced)
+    throw std::filesystem::filesystem_error("cannot sync", path, why);
+}
+
 void sync_databases(const std::filesystem::path& directory) {
   for (const auto* name : database_names)
     if (std::filesystem::exists(directory / name))
@@ -62,13 +72,12 @@ convert_directory(const std::filesystem::path& directory, const key_ring& keys,
 }
 
 void sync_file_system(const std::filesystem::path& directory) {
-  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const bool synced = fd >= 0 && ::syncfs(fd) == 0;
-  const std::error_code why{errno, std::generic_category()};
-  if (fd >= 0)
-    ::close(fd);
-  if (!synced)
-    throw std::filesystem::filesystem_error("cannot sync", directory, why);
+  sync_with(::syncfs, directory);
+  // Before Linux 5.8, syncfs does not report writes that have failed.
+  for (const auto& entry : std::filesystem::recursive_directory_iterator{
+         directory, std::filesystem::directory_options::skip_permission_denied})
+    if (entry.is_regular_file() && ::eaccess(entry.path().c_str(), R_OK) == 0)
+      sync_with(::fdatasync, entry.path());
 }
 
 } // namespace troupe::storage
