@@ -32,6 +32,8 @@ std::string tls_library_version() {
 bool has_national_tls() noexcept { return OPENSSL_version_major() >= 4; }
 
 const char* system_ca_file() noexcept {
+  if (const auto* file = std::getenv("SSL_CERT_FILE"))
+    return file;
   if constexpr (is_private_library)
     return "/etc/ssl/certs/ca-certificates.crt";
   else
@@ -40,11 +42,9 @@ const char* system_ca_file() noexcept {
 
 void trust_system_authorities(SSL_CTX* context) {
   if constexpr (is_private_library) {
-    // These variables also replace the paths of the system's library.
-    const auto* file = std::getenv("SSL_CERT_FILE");
+    // This variable also replaces the path of the system's library.
     const auto* directory = std::getenv("SSL_CERT_DIR");
-    SSL_CTX_load_verify_file(context,
-                             file != nullptr ? file : system_ca_file());
+    SSL_CTX_load_verify_file(context, system_ca_file());
     SSL_CTX_load_verify_dir(context, directory != nullptr ? directory
                                                           : "/etc/ssl/certs");
   } else {

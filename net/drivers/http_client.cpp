@@ -3,6 +3,7 @@
 #include "base/version.hpp"
 #include "net/drivers/failure.hpp"
 
+#include <cstdlib>
 #include <curl/curl.h>
 
 namespace troupe::net::drivers {
@@ -128,6 +129,8 @@ struct http_client::handles {
     if (!tls.cacertfile.empty()) {
       set(CURLOPT_CAINFO, tls.cacertfile.c_str());
       set(CURLOPT_CAPATH, nullptr);
+    } else if (const auto* file = std::getenv("SSL_CERT_FILE")) {
+      set(CURLOPT_CAINFO, file); // libcurl knows only its distribution's path.
     }
     if (!tls.certfile.empty()) {
       set(CURLOPT_SSLCERT, tls.certfile.c_str());

@@ -3,6 +3,7 @@
 #include "rules/sql/budget.hpp"
 
 #include <csignal>
+#include <cstdlib>
 #include <fcntl.h>
 #include <spawn.h>
 #include <sys/socket.h>
@@ -62,8 +63,11 @@ int spawn_self(int socket, pid_t& id) {
   ::posix_spawnattr_setflags(&settings,
                              POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK);
 
-  const int error = ::posix_spawn(&id, "/proc/self/exe", &files, &settings,
-                                  arguments, variables.data());
+  // In the portable archive, /proc/self/exe is the loader.
+  const char* const launcher = std::getenv("TROUPE_LAUNCHER");
+  const char* const program = launcher != nullptr ? launcher : "/proc/self/exe";
+  const int error =
+    ::posix_spawn(&id, program, &files, &settings, arguments, variables.data());
   ::posix_spawnattr_destroy(&settings);
   ::posix_spawn_file_actions_destroy(&files);
   return error;
