@@ -27,6 +27,11 @@ is wrong is reported at once. In the environment and with `--set`, values are
 written without quotes. The file may also have [rules and
 connectors](../concepts/rules.md#in-the-configuration-file).
 
+A relative path starts in the working directory, unless its setting says
+otherwise. In the file, the settings of this page may begin with
+`${config_dir}`, which stands for the file's directory:
+`keyfile = "${config_dir}/node.key"`.
+
 | type | written |
 |---|---|
 | boolean | `true`, `false` |

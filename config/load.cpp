@@ -62,6 +62,31 @@ bool defines_backends(const std::vector<std::string>& path) {
              && path[1] == "sources");
 }
 
+/// The directory of a configuration file. One in or below the working directory
+/// is relative, because the path of a Unix socket has only 107 bytes.
+std::string config_directory(const std::string& file) {
+  namespace fs = std::filesystem;
+  const auto given = fs::path{file}.parent_path() / ".";
+  std::error_code error;
+  const auto directory = fs::canonical(given, error);
+  if (error)
+    return given.string();
+  const auto working = fs::current_path(error);
+  const auto relative = directory.lexically_relative(working);
+  const bool is_below = working.has_relative_path() && !relative.empty()
+                        && *relative.begin() != "..";
+  return (is_below ? relative : directory).string();
+}
+
+/// Lets a folder with a configuration and its files work wherever it is copied.
+entry with_config_directory(entry e, const std::string& file) {
+  constexpr std::string_view placeholder = "${config_dir}";
+  if (auto* text = std::get_if<std::string>(&e.value);
+      text != nullptr && text->starts_with(placeholder))
+    text->replace(0, placeholder.size(), config_directory(file));
+  return e;
+}
+
 /// What `*` stands for in a key that matches a pattern.
 struct matched {
   std::string_view instance; ///< empty if the pattern has no `*`
@@ -231,7 +256,7 @@ void loader::read_file(const sources& from) {
           && !std::holds_alternative<text_list>(e.value)) // an empty list
         values_.has_authenticators = true;
     } else if (std::ranges::count(rule_sections, e.path.front()) == 0)
-      take(e);
+      take(with_config_directory(e, from.file));
     else if (values_.text_with_rules.empty())
       values_.text_with_rules = text;
 }
