@@ -10,6 +10,8 @@ troupe_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.cpp
 troupe_batch(troupe_cli import/import_draft.cpp import/import_rule.cpp
   import/import_files.cpp import/mosquitto_import.cpp import/mosquitto_listeners.cpp
   import/mosquitto_access.cpp import/mosquitto_rules.cpp)
+troupe_batch(troupe_cli ca_files.cpp setup/node_argument.cpp setup/cluster_plan.cpp
+  setup/new_folders.cpp setup/setup_directory.cpp)
 
 set(version ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
 list(JOIN TROUPE_PARTS " " parts)
@@ -25,7 +27,7 @@ add_library(troupe_main OBJECT ${version})
 target_link_libraries(troupe_main PUBLIC troupe::cli)
 troupe_optimize(troupe_main 2)
 troupe_batch(troupe_main command_tree.cpp ctl_client.cpp import/import_commands.cpp
-  certs_commands.cpp main.cpp self_description.cpp)
+  certs_commands.cpp main.cpp self_description.cpp setup/setup_commands.cpp)
 troupe_batch(troupe_main passwd_commands.cpp)
 
 add_executable(troupe)

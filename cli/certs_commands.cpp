@@ -15,9 +15,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::uint64_t largest_file = 64U << 20U;
-/// Clocks of other machines may be behind.
-constexpr std::chrono::hours early{1};
-constexpr unsigned authority_days = 3'650;
 constexpr const char* no_sm2_for_nodes =
   "links between nodes do not use SM2: create the certificates for --node in "
   "another directory, without --sm2";
@@ -54,17 +51,10 @@ void tell(const fs::path& made, std::string_view what) {
               what.data());
 }
 
-void write(const fs::path& file, const std::string& text) {
-  const bool fresh = !fs::exists(file);
-  base::replace_file(file, text); // a new one is its owner's alone
-  if (fresh && file.extension() == ".pem")
-    fs::permissions(file, fs::perms{0644});
-}
-
 void write(const fs::path& directory, const std::string& name,
            const net::certificate_pair& what) {
-  write(key_of(directory, name), what.key);
-  write(certificate_of(directory, name), what.certificate);
+  write_key_or_certificate(key_of(directory, name), what.key);
+  write_key_or_certificate(certificate_of(directory, name), what.certificate);
 }
 
 std::string read(const fs::path& file) {
@@ -75,9 +65,10 @@ std::string read(const fs::path& file) {
 
 void certs_commands::add_to(CLI::App& app) {
   certs_ = app.add_subcommand(
-    "certs", "Create a certificate authority (CA) and certificates for trying "
-             "TLS. The CA's key is stored unprotected beside them, so do not "
-             "use them in production");
+    "certs",
+    "Create a certificate authority (CA) and certificates for servers, "
+    "clients and nodes. The CA's key is stored unencrypted beside them, so "
+    "keep DIR private and copy only the files that a machine needs");
   certs_
     ->add_option("DIR", directory_,
                  "The output directory, which is created if it is missing")
@@ -107,7 +98,7 @@ void certs_commands::add_to(CLI::App& app) {
   certs_
     ->add_option("--days", days_, "How many days new certificates are valid")
     ->type_name("N")
-    ->check(CLI::Range(1U, authority_days))
+    ->check(CLI::Range(1U, ca_days))
     ->capture_default_str();
   certs_->add_flag("--sm2", sm2_,
                    "Create an SM2 CA, for listeners with ssl_options.national. "
@@ -184,22 +175,11 @@ int certs_commands::make() const {
   const base::edit_lock lock{at / "ca.pem"};
   const auto now = std::chrono::system_clock::now();
   const bool is_new = !fs::exists(at / "ca.pem");
-  const auto until = [&](unsigned days) {
-    return now + std::chrono::hours{24} * days;
-  };
-  auto authority = [&] {
-    if (is_new)
-      return net::certificate_authority::make(
-        "Troupe test authority", {now - early, until(authority_days)},
-        sm2_ ? net::key_algorithm::sm2 : net::key_algorithm::ecdsa_p256);
-    try {
-      return net::certificate_authority::read(
-        {read(at / "ca.pem"), read(at / "ca.key")}, read(at / "crl.pem"));
-    } catch (const net::certificate_error& e) {
-      throw net::certificate_error("the certificate authority in " + at.string()
-                                   + " cannot be used: " + e.what());
-    }
-  }();
+  auto authority =
+    is_new ? net::certificate_authority::make(
+      "Troupe CA", valid_for(ca_days, now),
+      sm2_ ? net::key_algorithm::sm2 : net::key_algorithm::ecdsa_p256)
+           : read_ca(at);
   const bool is_sm2 = authority.algorithm() == net::key_algorithm::sm2;
   if (sm2_ && !is_sm2)
     throw net::certificate_error(
@@ -207,8 +187,8 @@ int certs_commands::make() const {
       + " has no SM2 key: use --sm2 with a new directory");
   if (is_sm2 && !nodes_.empty())
     throw net::certificate_error(no_sm2_for_nodes);
-  const net::certificate_authority::validity when{
-    now - early, std::min(until(days_), authority.good_until())};
+  auto when = valid_for(days_, now);
+  when.to = std::min(when.to, authority.good_until());
   for (const auto& one : revoke_)
     try {
       authority.revoke(read(certificate_of(at, one)), now);
@@ -222,7 +202,7 @@ int certs_commands::make() const {
          "the CA certificate, with which clients verify the server");
   }
   if (is_new || !revoke_.empty()) {
-    write(at / "crl.pem", authority.revoked(now));
+    write_key_or_certificate(at / "crl.pem", authority.revoked(now));
     tell(at / "crl.pem", "certificates that were revoked");
   }
   if (!fs::exists(at / "server.pem")) {

@@ -1,6 +1,8 @@
 #pragma once
 // `troupe certs`: certificates made by one command.
 
+#include "cli/ca_files.hpp"
+
 #include <CLI/CLI.hpp>
 
 #include <string>
@@ -31,7 +33,7 @@ private:
   std::vector<std::string> clients_;
   std::vector<std::string> nodes_;
   std::vector<std::string> revoke_;
-  unsigned days_ = 825;
+  unsigned days_ = default_certificate_days;
   bool sm2_ = false;
 };
 

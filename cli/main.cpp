@@ -10,6 +10,7 @@
 #include "cli/passwd_commands.hpp"
 #include "cli/self_description.hpp"
 #include "cli/serve.hpp"
+#include "cli/setup/setup_commands.hpp"
 #include "cli/version.hpp"
 #include "config/load.hpp"
 #include "net/record_buffers.hpp"
@@ -205,6 +206,8 @@ int main(int argc, char** argv) {
   passwd.add_to(app);
   cli::certs_commands certs;
   certs.add_to(app);
+  cli::setup_commands setup;
+  setup.add_to(app);
   cli::import_commands import;
   import.add_to(app);
   const cli::self_description self(app);
@@ -242,6 +245,8 @@ int main(int argc, char** argv) {
     return passwd.run();
   if (certs.chosen())
     return certs.run();
+  if (setup.chosen())
+    return setup.run();
   if (import.chosen())
     return import.run();
   if (diff->parsed() && !diff_from.empty())
