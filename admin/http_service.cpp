@@ -13,6 +13,9 @@ namespace troupe::admin {
 
 namespace asio = boost::asio;
 
+/// Beyond `http.max_connections`, for load balancers and Prometheus.
+constexpr std::size_t health_check_connections = 64;
+
 void page_handler::answer(const http_request& request, const http_reply& to) {
   asio::dispatch(answers_on_, [this, to, method = std::string{request.method},
                                target = std::string{request.target}] {
@@ -35,7 +38,8 @@ http_service::http_service(const config::settings& settings, server::broker& of,
     files_(settings.dashboard.root),
     services_(std::make_unique<api_services>(io_, runner, settings)),
     api_(*services_, settings),
-    server_(io_, settings.http.max_connections, *this) {}
+    server_(io_, settings.http.max_connections, *this,
+            health_check_connections) {}
 
 http_service::~http_service() {
   io_.stop();
@@ -105,6 +109,10 @@ http_service::admit(const http_request& head) {
 
 void http_service::answer(const http_request& request, const http_reply& to) {
   handler_for(request).answer(request, to);
+}
+
+bool http_service::is_health_check(const http_request& head) const {
+  return is_page(head.target.substr(0, head.target.find('?')));
 }
 
 void http_service::turn_ends() { api_.turn_ends(); }

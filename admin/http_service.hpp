@@ -64,6 +64,7 @@ private:
   std::variant<std::uint64_t, http_answer>
   admit(const http_request& head) override;
   void answer(const http_request& request, const http_reply& to) override;
+  bool is_health_check(const http_request& head) const override;
   void turn_ends() override;
   void handshake_failed(std::string_view address,
                         std::string_view why) override;

@@ -148,8 +148,10 @@ inline const auto fields<http> = field_list{
         "max_connections",
         {8, 10'000, "connections"},
         reload::cold,
-        "Most connections at once. At the limit, a connection that has waited "
-        "a second for a complete request is closed to make room."},
+        "Most connections at once for the API and the dashboard. At the limit, "
+        "a connection that has waited a second for a complete request is "
+        "closed to make room, or else the new request gets status 503. "
+        "`/status`, `/ready` and `/metrics` have 64 further connections."},
   field{&http::max_body_size,
         "max_body_size",
         {4_KB, 256_MB},

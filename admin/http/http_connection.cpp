@@ -39,15 +39,26 @@ http_answer refusal(const boost::system::error_code& error) {
   return made;
 }
 
+http_answer listener_is_full() {
+  return {.status = 503,
+          .content_type = "application/json",
+          .body = R"({"code":"SERVICE_UNAVAILABLE","message":"all connections )"
+                  R"(that http.max_connections allows are in use; try again, )"
+                  R"(or raise that setting"})",
+          .headers = {{"Retry-After", "1"}}};
+}
+
 } // namespace
 
 http_connection::http_connection(tcp::socket socket,
                                  std::shared_ptr<const net::tls_context> tls,
                                  std::shared_ptr<void> place,
-                                 http_connections& all, http_handler& by)
+                                 http_connections& all, http_handler& by,
+                                 std::function<bool()> has_room)
   : place_(std::move(place)),
     all_(all),
     by_(by),
+    has_room_(std::move(has_room)),
     came_by_tls_(tls != nullptr),
     socket_(std::move(socket), std::move(tls)),
     until_(clock::now() + patience) {}
@@ -199,6 +210,14 @@ bool http_connection::take_header() {
   version_ = head.version();
   keep_alive_ = head.keep_alive();
   head_only_ = head.method() == http::verb::head;
+  if (!is_counted_ && !by_.is_health_check(request())) {
+    is_counted_ = has_room_();
+    if (!is_counted_) {
+      keep_alive_ = false;
+      answer(listener_is_full());
+      return false;
+    }
+  }
   parser_->eager(true);
   if (parser_->is_done())
     return true;

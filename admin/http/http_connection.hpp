@@ -10,6 +10,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -45,10 +46,12 @@ public:
   /// @param tls    null: it is spoken without
   /// @param place  kept while it lives
   /// @param all    which has it until it ends; outlives it, as `by` does
+  /// @param has_room  is asked before the first request that is not a health
+  ///                  check. If it returns false, that request is refused.
   http_connection(boost::asio::ip::tcp::socket socket,
                   std::shared_ptr<const net::tls_context> tls,
                   std::shared_ptr<void> place, http_connections& all,
-                  http_handler& by);
+                  http_handler& by, std::function<bool()> has_room);
   void start();
   /// Ends it if the other side has taken too long, or may not go on reading.
   void look(clock::time_point now);
@@ -61,6 +64,9 @@ public:
   ///          known and sends a large body, or it has hardly had time.
   std::optional<eviction_order> evictable(clock::time_point now) const;
   bool came_by_tls() const { return came_by_tls_; }
+  /// Whether it counts against the limit, because it has been used for more
+  /// than health checks.
+  bool is_counted() const { return is_counted_; }
   void end();
 
   void answer(http_answer&& with) override;
@@ -118,6 +124,8 @@ private:
   std::shared_ptr<void> place_;
   http_connections& all_;
   http_handler& by_;
+  std::function<bool()> has_room_;
+  bool is_counted_ = false;
   const bool came_by_tls_;
   http_socket socket_;
   std::string address_;

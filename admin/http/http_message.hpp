@@ -147,6 +147,11 @@ public:
   virtual std::variant<std::uint64_t, http_answer>
   admit(const http_request& head) = 0;
   virtual void answer(const http_request& request, const http_reply& to) = 0;
+  /// Whether the request may use the connections that a listener keeps in
+  /// reserve. Its answer must not wait for anything slow.
+  virtual bool is_health_check(const http_request& /*head*/) const {
+    return false;
+  }
   /// What was read until now has been handed over; the thread is about to wait.
   virtual void turn_ends() {}
   /// A connection ended before TLS was there.

@@ -1,5 +1,6 @@
 #include "admin/http/http_server.hpp"
 
+#include <algorithm>
 #include <stdexcept>
 #include <vector>
 
@@ -19,14 +20,15 @@ std::string text_of(const tcp::endpoint& x) {
 } // namespace
 
 http_server::http_server(asio::io_context& io, std::size_t connections_max,
-                         http_handler& by)
+                         http_handler& by, std::size_t reserve)
   : by_(by),
+    connections_max_(connections_max),
     timer_(io),
-    acceptor_(io, connections_max,
+    acceptor_(io, connections_max + reserve,
               [this](tcp::socket socket, std::shared_ptr<void> place) {
                 serve(std::move(socket), std::move(place), nullptr);
               }),
-    tls_acceptor_(io, connections_max,
+    tls_acceptor_(io, connections_max + reserve,
                   [this](tcp::socket socket, std::shared_ptr<void> place) {
                     serve(std::move(socket), std::move(place), tls_);
                   }) {}
@@ -39,28 +41,46 @@ http_server::~http_server() {
 
 void http_server::serve(tcp::socket socket, std::shared_ptr<void> place,
                         std::shared_ptr<const net::tls_context> tls) {
+  const bool is_tls = tls != nullptr;
   const auto made = std::make_shared<http_connection>(
-    std::move(socket), std::move(tls), std::move(place), connections_, by_);
+    std::move(socket), std::move(tls), std::move(place), connections_, by_,
+    [this, is_tls] { return has_room(is_tls); });
   connections_.insert(made);
   made->start();
-  make_room(made->came_by_tls());
+  make_room(is_tls);
 }
 
 void http_server::make_room(bool tls) {
-  if (!(tls ? tls_acceptor_ : acceptor_).is_full())
-    return;
+  if ((tls ? tls_acceptor_ : acceptor_).is_full())
+    evict(tls, false);
+}
+
+bool http_server::has_room(bool tls) {
+  if (connections_.size() <= connections_max_)
+    return true;
+  const auto counted = std::count_if(
+    connections_.begin(), connections_.end(), [&](const auto& connection) {
+      return connection->is_counted() && connection->came_by_tls() == tls;
+    });
+  return static_cast<std::size_t>(counted) < connections_max_
+         || evict(tls, true);
+}
+
+bool http_server::evict(bool tls, bool counted_only) {
   const auto now = http_connection::clock::now();
   std::shared_ptr<http_connection> victim;
   std::optional<http_connection::eviction_order> first;
   for (const auto& connection : connections_)
     if (const auto order = connection->evictable(now);
         order && connection->came_by_tls() == tls
+        && (!counted_only || connection->is_counted())
         && (!first || *order < *first)) {
       first = order;
       victim = connection;
     }
   if (victim)
     victim->end();
+  return victim != nullptr;
 }
 
 std::string http_server::address_of(const acceptor& x) {

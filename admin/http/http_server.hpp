@@ -21,8 +21,11 @@ namespace troupe::admin {
 class http_server {
 public:
   /// @param by  outlives this.
+  /// @param reserve  further connections of each listener, on which requests
+  ///                 other than health checks get status 503. Without a
+  ///                 reserve, further connections wait in the listen backlog.
   http_server(boost::asio::io_context& io, std::size_t connections_max,
-              http_handler& by);
+              http_handler& by, std::size_t reserve = 0);
   /// When nothing runs on the io_context any more.
   ~http_server();
   http_server(const http_server&) = delete;
@@ -60,10 +63,16 @@ private:
              std::shared_ptr<const net::tls_context> tls);
   /// Closes one connection of that listener if it is full.
   void make_room(bool tls);
+  /// Whether one more connection of that listener may count against the limit.
+  /// An idle one is closed for it if necessary.
+  bool has_room(bool tls);
+  /// @returns false if no connection of that listener can be closed.
+  bool evict(bool tls, bool counted_only);
   /// Ten times a second while a listener is full, and otherwise once.
   void look();
 
   http_handler& by_;
+  const std::size_t connections_max_;
   std::shared_ptr<const net::tls_context> tls_; ///< null: none is opened
   http_connections connections_;
   boost::asio::steady_timer timer_;

@@ -5,12 +5,15 @@ import contextlib
 import http.client
 import json
 import re
+import select
 import socket
 import time
 import unittest
 
+from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.client import Client
+from tests.support.waiting import wait_until
 
 LINE = re.compile(r'[a-z_][a-z0-9_]*(\{[a-z]+="[^"]*"(,[a-z]+="[^"]*")*\})? '
                   r'-?[0-9.]+(e[+-]?[0-9]+)?')
@@ -158,7 +161,7 @@ class HttpTest(unittest.TestCase):
     def test_silent_connections_do_not_keep_others_out(self):
         address = ("127.0.0.1", self.broker.http_port)
         began = time.monotonic()
-        silent = [socket.create_connection(address, 10) for _ in range(80)]
+        silent = [socket.create_connection(address, 10) for _ in range(150)]
         for x in silent:
             self.addCleanup(x.close)
         connection = http.client.HTTPConnection(*address, timeout=20)
@@ -173,12 +176,43 @@ class HttpTest(unittest.TestCase):
         with Broker(http=True) as broker:
             for announced in (4_000_000, 100):
                 with contextlib.ExitStack() as logins:
-                    for _ in range(520):
+                    for _ in range(600):
                         logins.enter_context(socket.create_connection(
                             ("127.0.0.1", broker.http_port), 10)).sendall(head % announced)
                     began = time.monotonic()
                     broker.get("/status")
                     self.assertLess(time.monotonic() - began, 5)
+
+    def test_health_checks_have_room_while_api_calls_use_all_connections(self):
+        limit, callers = 16, 200  # more than the limit and the reserve together
+        with Broker(f"http.max_connections={limit}", http=True) as broker, \
+                contextlib.ExitStack() as stack:
+            key = administrator(broker)
+            with Api(broker, key) as api:
+                api.post("/groups/g/fetch", {"topic": "g"})
+            apis = [stack.enter_context(Api(broker, key)) for _ in range(callers)]
+            for api in apis:
+                api.connection.request("POST", "/api/v5/groups/g/fetch",
+                                       b'{"topic":"g","wait":30,"limit":1}', api.headers)
+            sockets = {x.connection.sock: x.connection for x in apis}
+            wait_until(lambda: len(select.select(sockets, [], [], 0)[0]) == callers - limit,
+                       "the calls beyond the limit are not refused")
+            began = time.monotonic()
+            for path in ("/ready", "/status", "/api/v5/status", "/metrics"):
+                broker.get(path)
+            self.assertLess(time.monotonic() - began, 8)
+            for refused in select.select(sockets, [], [], 0)[0]:
+                answer = sockets.pop(refused).getresponse()
+                self.assertEqual((503, "1"), (answer.status, answer.headers["Retry-After"]))
+                self.assertIn("http.max_connections", json.load(answer)["message"])
+
+            # The waiting calls were not disturbed, and once they are idle they make room.
+            with Client(broker.port).connect("publisher") as client:
+                for _ in range(limit):
+                    client.publish_acked("g", b"x")
+            self.assertEqual([200] * limit, [x.getresponse().status for x in sockets.values()])
+            with Api(broker, key) as api:
+                wait_until(lambda: api.ask("GET", "/nodes")[0] == 200, "idle connections stay")
 
     def test_metrics_do_not_disturb_clients(self):
         with Client(self.broker.port).connect("a") as client:
