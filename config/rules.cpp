@@ -29,6 +29,8 @@ public:
   void same_address();
   /// Settings of earlier versions.
   void without_effect();
+  /// Sections that are filled in, but are off because `enable` is missing.
+  void forgotten_enable();
   void node_name();
   void paths();
   void socket_path();
@@ -39,6 +41,10 @@ public:
   void cluster();
 
 private:
+  /// Warns if `key` is missing although a key with one of `prefixes` is set.
+  void expect_enable(const std::string& key,
+                     std::initializer_list<std::string_view> prefixes,
+                     const char* consequence);
   void tls(const std::string& section, const ssl_options& of);
   void websocket(const std::string& section, const config::websocket& of);
 
@@ -152,6 +158,46 @@ void checker::same_address() {
 void checker::without_effect() {
   if (s_.auth.test_method)
     warnings_.push_back(about("auth.test_method", "has no effect: remove it"));
+}
+
+void checker::expect_enable(const std::string& key,
+                            std::initializer_list<std::string_view> prefixes,
+                            const char* consequence) {
+  if (origins_.contains(key))
+    return;
+  for (const auto& [given, where] : origins_) {
+    // A single node also uses this one, for the format of its data.
+    if (given == "cluster.max_version")
+      continue;
+    for (const auto prefix : prefixes)
+      if (given.starts_with(prefix))
+        return warnings_.push_back(
+          {where, key,
+           "is not set, so " + given + " has no effect and " + consequence
+             + ": set it to true, or to false if you intend this"});
+  }
+}
+
+void checker::forgotten_enable() {
+  expect_enable("cluster.enable", {"cluster."}, "this node serves alone");
+  // The listener for firmware files may be the user of the certificate.
+  expect_enable("https.enable", {s_.device_files.tls ? "https.bind" : "https."},
+                "HTTPS is not served");
+  expect_enable("devices.files.enable",
+                {"devices.files.bind", "devices.files.tls",
+                 "devices.files.max_connections"},
+                "this node serves no firmware files");
+  expect_enable("auth.certificate.enable", {"auth.certificate."},
+                "certificates authenticate no client");
+  expect_enable("flapping_detect.enable", {"flapping_detect."},
+                "flapping clients are not banned");
+  expect_enable("slow_subs.enable", {"slow_subs."},
+                "slow subscribers are not recorded");
+  expect_enable("dashboard.sso.ldap.enable", {"dashboard.sso.ldap."},
+                "LDAP users cannot log in");
+  if (s_.dashboard_ldap.enable)
+    expect_enable("dashboard.sso.ldap.ssl.enable", {"dashboard.sso.ldap.ssl."},
+                  "passwords cross the network unencrypted");
 }
 
 void checker::node_name() {
@@ -379,6 +425,7 @@ void check_rules(const settings& s, const origin_map& origins,
   c.anonymous_access();
   c.same_address();
   c.without_effect();
+  c.forgotten_enable();
   c.node_name();
   c.paths();
   c.socket_path();
