@@ -26,6 +26,13 @@ constexpr const char* upgrade_in_steps =
   "upgrade one release at a time, and run troupe ctl cluster finalize after "
   "each";
 
+/// A node cannot tell whether its peer is a drill, or which one is production.
+constexpr const char* separate_or_join =
+  ". If both clusters are to go on, as with a restore drill, delete nothing: "
+  "correct the address with which one connects to the other (cluster.nodes or "
+  "cluster.discovery). Only a node whose data is no longer needed may join the "
+  "other cluster, with an empty data directory";
+
 ending without_common_version(const hello& own, const hello& theirs) {
   const bool can_roll = std::min(own.versions.highest, theirs.versions.highest)
                         >= base::first_cluster_version;
@@ -65,16 +72,13 @@ std::optional<ending> compare(const hello& own, const hello& theirs,
     set_beginning(a, 0);
     set_beginning(b, 0);
     if (a == b)
-      return ending{
-        cause::other_cluster,
-        who(theirs) + " and " + who(own)
-          + " hold the data of two different clusters: decide which data to "
-            "keep, and start the other node with an empty data directory"};
+      return ending{cause::other_cluster,
+                    who(theirs) + " and " + who(own)
+                      + " hold the data of two different clusters"
+                      + separate_or_join};
     return ending{cause::other_cluster,
                   who(theirs) + " belongs to " + cluster_of(theirs) + ", "
-                    + who(own) + " to " + cluster_of(own)
-                    + ": correct the address with which one connects to the "
-                      "other, or let one join with an empty data directory"};
+                    + who(own) + " to " + cluster_of(own) + separate_or_join};
   }
   if (!common_version(own, theirs))
     return without_common_version(own, theirs);

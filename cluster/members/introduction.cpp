@@ -91,7 +91,9 @@ private:
         throw std::runtime_error(
           links::who(*found) + " and " + links::who(x)
           + " hold the data of two different clusters, so this node cannot "
-            "tell which one to join: decide which data to keep, and start the "
+            "tell which one to join. If both clusters are to go on, as with a "
+            "restore drill, list only the nodes of one in cluster.nodes. "
+            "Otherwise decide which data to keep, and start the "
             "other node with an empty data directory");
       if (links::beginning_of(x.cluster) != 0)
         found = &x;

@@ -147,6 +147,7 @@ class Restore(BackupCase):
         self.cluster.start(self.b)
         self.c.start()  # with the data of the old cluster
         wait_until(lambda: "empty data directory" in self.c.log(), self.c.log)
+        self.assertIn("as with a restore drill, delete nothing", self.c.log())
         self.assertFalse(self.c.is_ready())
         self.c.end()
         shutil.rmtree(self.c.data_dir)
