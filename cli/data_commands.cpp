@@ -79,12 +79,10 @@ void close_to_others(const std::filesystem::path& of) {
       close(x.path());
 }
 
-/// Copies the backup of a single node, except for the file `format`.
+/// Copies the databases from the backup of a single node.
 void copy_databases(const std::filesystem::path& from,
                     const std::filesystem::path& to) {
-  for (const std::string_view name : data_names) {
-    if (name == "format" || !std::filesystem::exists(from / name))
-      continue; // The bans are missing if nobody was banned.
+  for (const auto* name : storage::database_names) {
     std::filesystem::copy(from / name, to / name,
                           std::filesystem::copy_options::recursive);
     close_to_others(to / name); // A copy has the permissions of its original.
@@ -105,9 +103,21 @@ base::result<void> copy_databases_encrypted(const std::filesystem::path& from,
           true);
         !copied)
       return copied;
-  if (const auto* bans = server::bans_file_name;
-      std::filesystem::exists(from / bans))
-    return storage::copy_content(from / bans, to / bans, keys, false);
+  return {};
+}
+
+/// Copies the bans from the backup of a single node. They are plain in a data
+/// directory.
+base::result<void> copy_bans(const std::filesystem::path& from,
+                             const std::filesystem::path& to,
+                             const shared_keys& keys) {
+  const auto* name = server::bans_file_name;
+  if (!std::filesystem::exists(from / name)) // Nobody was banned.
+    return {};
+  if (keys)
+    return storage::copy_content(from / name, to / name, *keys, false);
+  std::filesystem::copy(from / name, to / name);
+  close_to_others(to / name);
   return {};
 }
 
@@ -308,9 +318,15 @@ int restore_data(const std::filesystem::path& backup,
   } else {
     copy_databases(backup, directory);
   }
+  if (!of_cluster)
+    if (const auto copied = copy_bans(backup, directory, keys); !copied)
+      return report_failure(copied.error());
   if (keys && format.encryption == storage::encryption_state::plain)
     format.encryption = storage::encryption_state::encrypted;
-  const auto audit_files = server::copy_audit_files(backup, directory);
+  const auto audit_files = server::copy_audit_files(
+    backup, directory, keys.get(), server::copy_direction::out_of_backup);
+  if (!audit_files)
+    return report_failure(audit_files.error());
   if (is_drill) // An older program would run the connectors.
     format.version = std::max<std::uint32_t>(
       format.version, base::features::restored_writers.since);
@@ -329,7 +345,7 @@ int restore_data(const std::filesystem::path& backup,
         "sources and jobs. To start it anyway, delete "
       + (directory / server::separation_file_name).string());
   }
-  give_to_owner(directory, audit_files);
+  give_to_owner(directory, *audit_files);
   // Data that can be read stays, since it may be the operator's only copy.
   target->keep();
   return report_findings(

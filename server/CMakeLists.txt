@@ -27,7 +27,8 @@ troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/gzip_file.cpp backup/row_restore.cpp backup/single_node_rows.cpp
   backup/separation.cpp devices/device_service.cpp devices/device_metrics.cpp
   devices/kind_sync.cpp upgrade/data_version.cpp upgrade/upgrade_monitoring.cpp
-  upgrade/upgrade_policy.cpp upgrade/verification_report.cpp)
+  upgrade/upgrade_policy.cpp upgrade/verification_report.cpp backup/audit_copy.cpp
+  backup/encrypted_nodes.cpp)
 
 if(TROUPE_RAFT)
   target_link_libraries(troupe_server PUBLIC troupe::members resolv)

@@ -229,11 +229,17 @@ constexpr ctl_argument user_unlock_places[] = {
   {"[NAME]", "name", "The user name to unlock"},
   {"--address", "address", "The client address to unlock"},
 };
+constexpr ctl_argument unencrypted_option{
+  "--allow-unencrypted", "allow_unencrypted",
+  "Let a node without a key write a readable backup of an encrypted cluster",
+  flag};
 constexpr ctl_argument directory_place[] = {
   {"DIR", "directory", "The absolute path of a new directory"},
+  unencrypted_option,
 };
 constexpr ctl_argument backup_name_option[] = {
   {"--name", "name", "The backup's name; backup-DATE-TIME by default"},
+  unencrypted_option,
 };
 constexpr ctl_argument backup_name_place[] = {
   {"NAME", "name", "A backup in storage.backup_dir"},

@@ -5,6 +5,7 @@
 #include "admin/operations/operation_runner.hpp"
 #include "base/time_text.hpp"
 #include "server/backup/backup_service.hpp"
+#include "server/backup/encrypted_nodes.hpp"
 #include "server/broker.hpp"
 
 #include <algorithm>
@@ -16,6 +17,14 @@ namespace {
 server::backup_service& backups_of(const operation_context& context) {
   return *context.services.runner->on_control(
     [](server::broker& broker) { return &broker.backups(); });
+}
+
+base::result<void> check_encryption(const operation_context& context,
+                                    bool allow_unencrypted) {
+  if (allow_unencrypted)
+    return {};
+  return server::check_backup_encryption(context.node,
+                                         context.services.runner->node_names());
 }
 
 boost::json::value describe_backup(const server::backup_status& status,
@@ -62,6 +71,8 @@ operation_result back_up::run(const operation_context& context) const {
   if (!std::filesystem::path{directory}.is_absolute())
     return invalid("DIR must be an absolute path, because the broker may run "
                    "in another directory");
+  if (const auto safe = check_encryption(context, allow_unencrypted); !safe)
+    return safe.error();
   const auto status = backups_of(context).run(directory);
   if (status)
     return describe_backup(*status, context);
@@ -72,6 +83,8 @@ operation_result back_up::run(const operation_context& context) const {
 }
 
 operation_result start_backup::run(const operation_context& context) const {
+  if (const auto safe = check_encryption(context, allow_unencrypted); !safe)
+    return safe.error();
   const auto status = backups_of(context).start(name);
   if (!status)
     return status.error();

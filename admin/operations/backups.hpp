@@ -10,18 +10,20 @@ struct back_up {
   static constexpr operation_traits traits{
     .name = "backup", .changes = true, .takes_long = true};
   std::string directory{};
+  bool allow_unencrypted = false; ///< even if other nodes encrypt their data
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(back_up, (), (directory))
+BOOST_DESCRIBE_STRUCT(back_up, (), (directory, allow_unencrypted))
 
 /// Starts a backup in `storage.backup_dir`, and does not wait for it.
 struct start_backup {
   static constexpr operation_traits traits{.name = "backups start",
                                            .changes = true};
-  std::string name{}; ///< empty chooses one from the time
+  std::string name{};             ///< empty chooses one from the time
+  bool allow_unencrypted = false; ///< even if other nodes encrypt their data
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(start_backup, (), (name))
+BOOST_DESCRIBE_STRUCT(start_backup, (), (name, allow_unencrypted))
 
 struct list_backups {
   static constexpr operation_traits traits{.name = "backups list",

@@ -9,6 +9,7 @@
 #include "server/process/data_directory.hpp"
 #include "server/text/table.hpp"
 #include "storage/data_format.hpp"
+#include "storage/encryption/stream_file.hpp"
 
 #include <cerrno>
 #include <fcntl.h>
@@ -149,9 +150,13 @@ base::result<backup_manifest> backup_job::run() {
   return wanted ? copied.error() : wanted.error();
 }
 
-void backup_job::finish_manifest() {
-  for (const auto& copy :
-       copy_audit_files(node_.storage()->options().directory, directory_))
+base::result<void> backup_job::finish_manifest() {
+  const auto& data = node_.storage()->options();
+  const auto copies = copy_audit_files(
+    data.directory, directory_, data.keys.get(), copy_direction::into_backup);
+  if (!copies)
+    return copies.error();
+  for (const auto& copy : *copies)
     sync_path(copy);
   for (const auto& entry :
        std::filesystem::recursive_directory_iterator{directory_})
@@ -161,6 +166,7 @@ void backup_job::finish_manifest() {
   manifest_.finished_ms = base::wall_ms();
   manifest_.write(directory_);
   sync_path(parent_of(directory_));
+  return {};
 }
 
 base::result<void> backup_job::copy_databases() {
@@ -168,15 +174,20 @@ base::result<void> backup_job::copy_databases() {
   auto& disk = *node_.storage();
   total_ = disk.state().disk().total() + disk.log().disk().total();
   copying_ = true;
+  base::result<void> has_bans;
   disk.backup(directory_, [&](const std::filesystem::path& to) {
     const auto bans = disk.options().directory / bans_file_name;
-    if (std::filesystem::exists(bans)) // Its last line may be incomplete.
+    if (!std::filesystem::exists(bans))
+      return;
+    // Its last line may be incomplete.
+    if (const auto& keys = disk.options().keys)
+      has_bans = storage::copy_content(bans, to / bans_file_name, *keys, true);
+    else
       base::replace_file(to / bans_file_name,
                          base::read_whole_file(bans, bans_size_max));
   });
   created_ = true;
-  finish_manifest();
-  return {};
+  return has_bans ? finish_manifest() : has_bans;
 }
 
 base::result<void> backup_job::copy_cluster() {
@@ -204,8 +215,7 @@ base::result<void> backup_job::copy_cluster() {
             + "; see troupe ctl cluster status, and try again"};
       discard_rows();
     }
-  finish_manifest();
-  return {};
+  return finish_manifest();
 }
 
 base::result<void> backup_job::copy_rows() {

@@ -49,7 +49,7 @@ private:
   base::result<void> copy_rows();
   /// Removes what an unfinished `copy_rows` has written.
   void discard_rows();
-  void finish_manifest();
+  base::result<void> finish_manifest();
 
   actors::node& node_;
   const std::filesystem::path directory_;

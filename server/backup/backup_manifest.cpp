@@ -19,7 +19,8 @@ backup_manifest decode_manifest(const boost::json::value& in) {
   backup_manifest manifest;
   manifest.has_row_files = in.at("content") == "rows";
   manifest.complete = in.at("complete").as_bool();
-  manifest.is_encrypted = in.at("troupe_backup") == 2;
+  manifest.is_encrypted =
+    in.at("troupe_backup").to_number<std::uint32_t>() >= 2;
   manifest.node = text(in.at("node"));
   manifest.shards = in.at("shards").to_number<std::uint16_t>();
   manifest.started_ms = in.at("started_ms").to_number<std::int64_t>();
@@ -76,7 +77,7 @@ void backup_manifest::write(const std::filesystem::path& directory) const {
     listed[name] =
       boost::json::object{{"bytes", x.bytes}, {"sha256", x.sha256}};
   const boost::json::object out{
-    {"troupe_backup", is_encrypted ? 2 : 1},
+    {"troupe_backup", is_encrypted ? 3 : 1},
     {"content", has_row_files ? "rows" : "databases"},
     {"complete", complete},
     {"version", TROUPE_VERSION},

@@ -12,7 +12,7 @@ namespace troupe::server {
 
 struct backup_manifest {
   static constexpr const char* file_name = "backup.json";
-  static constexpr std::uint32_t newest_format = 2;
+  static constexpr std::uint32_t newest_format = 3;
 
   struct file {
     std::uint64_t bytes = 0;
@@ -23,7 +23,8 @@ struct backup_manifest {
   /// databases, which have their own checksums.
   bool has_row_files = false;
   bool complete = false;
-  /// Such a backup has format 2, which programs without encryption refuse.
+  /// Such a backup has format 3, which older programs refuse. In format 2, its
+  /// audit log and its bans were plain.
   bool is_encrypted = false;
   std::string node;
   std::uint32_t shards = 0;

@@ -5,6 +5,7 @@
 #include "base/time_text.hpp"
 #include "base/wall_time.hpp"
 #include "server/backup/backup_job.hpp"
+#include "server/backup/encrypted_nodes.hpp"
 #include "server/monitoring/log.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"
@@ -122,8 +123,10 @@ backup_service::backup_service(actors::node& node,
   : node_(node),
     root_(std::filesystem::absolute(root)),
     log_(log) {
-  if (node.shared().clustered())
-    actors::backup_cut::follow_pauses(node.shared());
+  if (!node.shared().clustered())
+    return;
+  actors::backup_cut::follow_pauses(node.shared());
+  announce_encryption(node);
 }
 
 backup_service::~backup_service() { stop(); }

@@ -204,6 +204,36 @@ class SingleNodeTest(EncryptionCase):
                 self.run_troupe("restore", backup, "-d", restored, *options, says="sound")
                 self.assert_serves_payload(self.start(*settings, data=restored))
 
+    def test_the_audit_log_and_the_bans_of_a_backup_are_encrypted_and_restored(self) -> None:
+        self.create_key(self.keys)
+        broker = self.start(self.key_setting)
+        self.secrets = {x: secrets.token_hex(20) for x in ("job document", "banned client")}
+        with Api(broker, administrator(broker)) as api:
+            api.post("/devices", {"name": "atm"}, 201)
+            api.post("/jobs", {"id": "unlock", "target": {"devices": ["atm"]},
+                               "document": {"code": self.secrets["job document"]}}, 201)
+        self.run_troupe("ctl", "-d", self.data, "ban", "add", "clientid",
+                        self.secrets["banned client"])
+        wait_until(lambda: self.readable_in(self.data) == set(self.secrets), "nothing is written")
+        backup, older = self.folder / "backup", self.folder / "format-2"
+        self.run_troupe("ctl", "-d", self.data, "backup", backup)
+        broker.end()
+        self.assertEqual(set(), self.readable_in(backup))
+
+        # Up to version 0.8, these files were plain in an encrypted backup.
+        shutil.copytree(backup, older)
+        for file in older.glob("*.jsonl"):
+            shutil.copy(self.data / file.name, file)
+        manifest = json.loads((older / "backup.json").read_text())
+        (older / "backup.json").write_text(json.dumps({**manifest, "troupe_backup": 2}))
+        for source in (backup, older):
+            with self.subTest(source.name):
+                restored = source.with_suffix(".restored")
+                self.run_troupe("restore", source, "-d", restored, "--key-file", self.keys)
+                self.assertIn(self.secrets["job document"], (restored / "audit.jsonl").read_text())
+                bans = self.start(self.key_setting, data=restored).ask("ban", "list")
+                self.assertEqual([self.secrets["banned client"]], [x["who"] for x in bans])
+
     def test_a_wrong_or_missing_key_is_named_and_changes_nothing(self) -> None:
         key = self.create_key(self.keys)
         self.assertEqual(0, self.keys.stat().st_mode & 0o077)
@@ -400,6 +430,50 @@ class PreviousProgramTest(EncryptionCase):
             self.assertRegex(answer.stderr, "the version that (wrote|made) it")
 
 
+@unittest.skipUnless(os.environ.get("TROUPE_TEST_RAFT") == "1", "the build has no cluster")
+class KeylessNodeTest(EncryptionCase):
+    def test_a_readable_backup_of_an_encrypted_cluster_has_to_be_asked_for(self) -> None:
+        self.create_key(self.keys)
+        cluster = self.enterContext(
+            Cluster(*SMALL, TOLERATE_SLOW_DISKS, nodes=1, edges=1, http=True, start=False))
+        a, edge = cluster.nodes
+        a.settings.append(self.key_setting)
+        cluster.start()
+        self.store_secrets(a)
+        refusal = "node b has no storage.encryption_key_file, although node a encrypts"
+        for words in (("backup", self.folder / "refused"), ("backups", "start")):
+            self.run_troupe("ctl", "-d", edge.data_dir, *words, code=EXIT_FAILURE, says=refusal)
+        with Api(edge, administrator(edge, "backups")) as api:
+            self.assertIn(refusal, api.post("/backups", {}, 409)["message"])
+            self.assertEqual([], api.get("/backups")["data"])
+
+            def back_up(**body: object) -> pathlib.Path:
+                path = api.post("/backups", body, 202)["backup"]
+                wait_until(lambda: all(x["state"] == "done" for x in api.get("/backups")["data"]),
+                           lambda: str(api.get("/backups")))
+                return pathlib.Path(path)
+            encrypted = back_up(node="a", allow_unencrypted=True)
+            self.assertEqual(set(self.secrets), self.readable_in(back_up(allow_unencrypted=True)))
+        self.assertEqual(set(), self.readable_in(encrypted))
+        self.assertTrue((encrypted / "audit.jsonl").read_bytes().startswith(MARK))
+        self.run_troupe("restore", encrypted, "-d", self.data, "--key-file", self.keys)
+        self.assertIn("/connectors", (self.data / "audit.jsonl").read_text())
+
+        # The backups of earlier releases have format 2.
+        manifest = json.loads((encrypted / "backup.json").read_text())
+        (encrypted / "backup.json").write_text(json.dumps({**manifest, "troupe_backup": 2}))
+        shutil.copy(self.data / "audit.jsonl", encrypted)
+        self.run_troupe("restore", encrypted, "-d", self.folder / "2", "--key-file", self.keys,
+                        says="sound")
+
+        cluster.end()
+        self.run_troupe("encryption", "convert", "--decrypt", "-d", a.data_dir,
+                        "--key-file", self.keys)
+        a.settings.remove(self.key_setting)
+        cluster.start()
+        wait_until(lambda: edge.ctl("backups", "start").returncode == 0, "a is still encrypted")
+
+
 @long_tier
 @unittest.skipUnless(os.environ.get("TROUPE_TEST_RAFT") == "1", "the build has no cluster")
 class ClusterTest(EncryptionCase):
@@ -429,12 +503,12 @@ class ClusterTest(EncryptionCase):
 
         encrypted, plain = self.folder / "encrypted", self.folder / "plain"
         self.run_troupe("ctl", "-d", b.data_dir, "backup", encrypted)
-        self.run_troupe("ctl", "-d", c.data_dir, "backup", plain)
+        self.run_troupe("ctl", "-d", c.data_dir, "backup", plain, "--allow-unencrypted")
         cluster.end()
         for directory in (a.data_dir, b.data_dir, edge.data_dir, encrypted):
             self.assertEqual(set(), self.readable_in(directory), directory)
         self.assertEqual(set(self.secrets), self.readable_in(plain))
-        self.assertEqual(2, json.loads((encrypted / "backup.json").read_text())["troupe_backup"])
+        self.assertEqual(3, json.loads((encrypted / "backup.json").read_text())["troupe_backup"])
 
         key_of_a, key_of_b = self.folder / "a.keys", self.folder / "b.keys"
         self.run_troupe("data", "check", "-d", b.data_dir, "--key-file", key_of_b, says="sound")

@@ -35,8 +35,10 @@ api_result list_backups(api_server& api, const api_request& request) {
 
 api_result start_backup(api_server& api, const api_request& request) {
   const auto& body = request.body.as_object();
-  auto reply = run_on_node(api, request, server::text_in(body, "node"),
-                           ops::start_backup{server::text_in(body, "name")});
+  auto reply = run_on_node(
+    api, request, server::text_in(body, "node"),
+    ops::start_backup{server::text_in(body, "name"),
+                      server::text_in(body, "allow_unencrypted") == "true"});
   if (!reply)
     return to_api(reply.error());
   return {202, std::move(*reply)};
@@ -79,6 +81,9 @@ constexpr api_field start_fields[] = {
                "default backup-DATE-TIME"),
   text("node", "The node that writes the backup; by default the one that "
                "answers"),
+  boolean("allow_unencrypted",
+          "Whether a node without a key may write a readable backup although "
+          "other nodes encrypt their data; false by default"),
 };
 constexpr api_field start_body = object(start_fields);
 constexpr api_field delete_parameters[] = {
@@ -90,7 +95,8 @@ constexpr api_outcome listed[] = {
 constexpr api_outcome started[] = {
   {202, "The backup has started", object(backup_fields)},
   {400, "The name is not valid, or there is no such node"},
-  {409, "The name exists, another backup is running, or there is no room"},
+  {409, "The name exists, another backup is running, there is no room, or the "
+        "backup would be a readable copy of encrypted data"},
   {503, "The node does not answer, or does not reach a majority"}};
 constexpr api_outcome deleted[] = {
   {204, "The backup was deleted or cancelled"},
