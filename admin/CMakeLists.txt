@@ -31,7 +31,9 @@ troupe_batch(troupe_admin api/device_asker.cpp api/group_consumers.cpp
   api/calls/calls_keys.cpp api/calls/calls_listeners.cpp api/calls/calls_nodes.cpp
   api/calls/calls_people.cpp api/calls/calls_prometheus.cpp api/calls/calls_publish.cpp
   api/calls/calls_retained.cpp api/calls/calls_rules.cpp api/calls/calls_settings.cpp
-  api/calls/calls_backups.cpp ctl/ctl_backups.cpp operations/backups.cpp)
+  api/calls/calls_backups.cpp ctl/ctl_backups.cpp operations/backups.cpp
+  api/calls/calls_certificates.cpp ctl/ctl_certificates.cpp operations/certificates.cpp
+  operations/restart_check.cpp)
 troupe_batch(troupe_admin api/static_files.cpp http/http_connection.cpp
   http/http_server.cpp http/http_socket.cpp http/http_transfers.cpp api/upload_reader.cpp
   api/calls/calls_files.cpp ctl/ctl_firmware.cpp downloads/download_handler.cpp

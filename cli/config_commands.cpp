@@ -4,7 +4,8 @@
 #include "admin/operations/api_keys.hpp"
 #include "admin/operations/login_policy.hpp"
 #include "admin/operations/maintenance.hpp"
-#include "net/tls_context.hpp"
+#include "base/wall_time.hpp"
+#include "server/monitoring/certificate_list.hpp"
 #include "server/process/exit_codes.hpp"
 #include "server/process/user_eyes.hpp"
 #include "server/settings/checked_settings.hpp"
@@ -12,7 +13,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
 #include <cstdio>
 #include <cstring>
 #include <set>
@@ -39,16 +39,16 @@ int print_problems(const std::vector<config::problem>& problems) {
 
 namespace {
 
-/// Certificates that clients refuse.
-void warn_of(const std::vector<actors::listener_options>& listeners) {
+void warn_of_expired(const config::settings& settings,
+                     const server::checked_settings& checked) {
+  server::certificate_list list;
+  list.read_settings(settings, checked.https.get());
+  list.read_listeners(settings, checked.listeners);
   std::set<std::string> told;
-  const auto now = std::chrono::system_clock::now();
-  for (const auto& x : listeners)
-    if (x.tls)
-      for (const auto& one : x.tls->certificates())
-        if (one.not_after <= now && told.insert(one.file).second)
-          std::printf("%s: the certificate of %s has expired: renew it\n",
-                      one.file.c_str(), server::printable(one.subject).c_str());
+  for (const auto& one : list.all())
+    if (one.expires_at_ms <= base::wall_ms() && told.insert(one.file).second)
+      std::printf("%s: the certificate of %s has expired: renew it\n",
+                  one.file.c_str(), server::printable(one.subject).c_str());
 }
 
 } // namespace
@@ -75,7 +75,7 @@ int check_config(const config::load_result& read, const std::string& file) {
     wrong += x + '\n';
   for (const auto& x : checked.accounts.warnings)
     std::printf("%s\n", config::to_string(x).c_str());
-  warn_of(checked.listeners);
+  warn_of_expired(loaded.values, checked);
   for (const auto& x : checked.definitions)
     for (const auto& text : x.warnings)
       std::printf("%s: %s: %s\n", file.c_str(), x.title().c_str(),

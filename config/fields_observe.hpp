@@ -109,7 +109,7 @@ inline const auto fields<alarms> = field_list{
     "certificate_expiry",
     {0s, 87'600h},
     reload::hot,
-    "An alarm is raised this long before a listener's certificate expires."},
+    "An alarm is raised this long before a certificate or CA in use expires."},
   field{&alarms::queued_bytes,
         "queued_bytes",
         {1_MB, 1'048'576_MB},

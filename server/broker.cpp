@@ -198,7 +198,7 @@ void broker::start(operator_interfaces& operators) {
   bans_.watch();
   health_.emplace(control_, *node_, *membership_, log_, access_.backends(),
                   settings_, https_.get());
-  health_->change(settings_, listeners_, https_.get()); // with the API's
+  health_->change(settings_, listeners_); // with the API's
   health_->start();
   if (actors::is_restore_drill(node_->shared().records))
     node_->alarms().raise("restore_drill", actors::restore_drill_reason, {},

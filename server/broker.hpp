@@ -99,6 +99,10 @@ public:
   bool stopping() const { return stopping_; }
   /// Why no client should be sent here; empty: it may.
   std::string unready();
+  /// The certificates and CAs in use, ordered by expiry.
+  std::vector<used_certificate> certificates() {
+    return health_->certificates();
+  }
   bans& banned() { return bans_; }
   /// Users and rules that all nodes share.
   shared_access& shared_accounts() { return *shared_access_; }

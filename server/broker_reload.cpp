@@ -99,7 +99,7 @@ std::vector<std::string> broker::change_listeners(const config::settings& now) {
     listeners_ = std::move(listeners);
   });
   if (problems.empty() && health_) { // else the start does it
-    health_->change(settings_, listeners_, https_.get());
+    health_->change(settings_, listeners_);
     ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_));
   }
   return problems;
@@ -179,7 +179,8 @@ reload_report broker::try_to_reload() {
        "some rules or connectors are not in force yet; the log says why"});
   https_ = std::move(checked.https);
   operators_->apply_reload(options.mqtt, https_);
-  health_->change(now, listeners, https_.get());
+  health_->reloaded(now, https_.get());
+  health_->change(now, listeners);
   log_.set_limits(now.log);
   settings_ = now;
   api_settings_->reloaded(configured);

@@ -4,7 +4,6 @@
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "base/process_limits.hpp"
-#include "net/tls_context.hpp"
 #include "server/membership/membership.hpp"
 #include "server/monitoring/backend_monitoring.hpp"
 #include "server/monitoring/log.hpp"
@@ -52,15 +51,15 @@ health::health(boost::asio::io_context& control, actors::node& of,
     backends_(backends),
     timer_(control),
     rules_(health_options_of(settings)) {
-  change(settings, of.options().listeners, https);
+  reloaded(settings, https);
+  change(settings, of.options().listeners);
   of.alarms().listen([this](const actors::alarm& x) { tell(x); });
 }
 
 health::~health() { node_.alarms().listen({}); }
 
 void health::change(const config::settings& settings,
-                    const std::vector<actors::listener_options>& listeners,
-                    const net::tls_context* https) {
+                    const std::vector<actors::listener_options>& listeners) {
   rules_.set_options(health_options_of(settings));
   clock_differs_ = settings.alarms.clock_jump;
   brokers_every_ = node_options_of(settings, {}).sys_message_interval;
@@ -69,18 +68,12 @@ void health::change(const config::settings& settings,
   memory_limit_ = settings.overload.memory_limit
                     ? settings.overload.memory_limit->count
                     : base::usable_memory();
-  certificates_.clear();
-  const auto watch = [&](const net::tls_context* tls) {
-    if (tls != nullptr)
-      for (const auto& one : tls->certificates())
-        certificates_.push_back({one.file, one.subject,
-                                 std::chrono::duration_cast<milliseconds>(
-                                   one.not_after.time_since_epoch())
-                                   .count()});
-  };
-  for (const auto& x : listeners)
-    watch(x.tls.get());
-  watch(https);
+  certificates_.read_listeners(settings, listeners);
+}
+
+std::vector<used_certificate> health::certificates() {
+  certificates_.follow(node_.shared().records, backends_);
+  return certificates_.all();
 }
 
 void health::start() {
@@ -151,7 +144,10 @@ health_figures health::figures() {
           ? milliseconds{took}
           : std::chrono::duration_cast<milliseconds>(now - answers_->asked));
     }
-  x.certificates = certificates_;
+  for (auto& one : certificates())
+    x.certificates.push_back({std::move(one.file), std::move(one.subject),
+                              one.expires_at_ms,
+                              one.used_by == used_certificate::of_cluster});
   return x;
 }
 

@@ -3,6 +3,7 @@
 
 #include "actors/node.hpp"
 #include "config/sections.hpp"
+#include "server/monitoring/certificate_list.hpp"
 #include "server/monitoring/cluster_rules.hpp"
 #include "server/monitoring/health_rules.hpp"
 
@@ -37,8 +38,14 @@ public:
   void stop();
   /// From now on.
   void change(const config::settings& settings,
-              const std::vector<actors::listener_options>& listeners,
-              const net::tls_context* https);
+              const std::vector<actors::listener_options>& listeners);
+  /// A reload has read all certificates again. Call it before `change`.
+  void reloaded(const config::settings& settings,
+                const net::tls_context* https) {
+    certificates_.read_settings(settings, https);
+  }
+  /// The certificates and CAs in use, ordered by expiry.
+  std::vector<used_certificate> certificates();
 
 private:
   void arm();
@@ -65,7 +72,7 @@ private:
   std::uint64_t memory_limit_ = 0; ///< bytes; 0: unknown
   bool memory_high_ = false;
   bool stopped_ = false;
-  std::vector<health_figures::certificate> certificates_;
+  certificate_list certificates_;
   std::shared_ptr<answers> answers_;
   std::uint64_t files_ = 0;
   std::uint64_t files_max_ = 0;

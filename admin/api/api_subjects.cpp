@@ -48,6 +48,7 @@ std::span<const api_subject> api_subjects() {
     {"Prometheus", prometheus_calls()},
     {"Calls of emqx-exporter", exporter_calls()},
     {"Listeners", listener_calls()},
+    {"Certificates", certificate_calls()},
     {"Settings", setting_calls()},
     {"Configuration", configuration_calls()},
     {"Bans", ban_calls()},

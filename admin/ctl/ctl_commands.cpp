@@ -6,6 +6,7 @@
 #include "admin/ctl/ctl_backlog.hpp"
 #include "admin/ctl/ctl_backups.hpp"
 #include "admin/ctl/ctl_bans.hpp"
+#include "admin/ctl/ctl_certificates.hpp"
 #include "admin/ctl/ctl_clients.hpp"
 #include "admin/ctl/ctl_cluster.hpp"
 #include "admin/ctl/ctl_dead_letters.hpp"
@@ -27,6 +28,7 @@
 #include "admin/ctl/ctl_users.hpp"
 #include "admin/operations/backends.hpp"
 #include "admin/operations/backups.hpp"
+#include "admin/operations/certificates.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/cluster_nodes.hpp"
 #include "admin/operations/dead_letters.hpp"
@@ -350,6 +352,11 @@ constexpr ctl_command commands[] = {
    runs<ops::start_listener>, print_listener},
   {"listeners stop", "Close a listener and end its connections", listener_place,
    runs<ops::stop_listener>, print_listener},
+  {"certificates",
+   "List the certificates and CAs in use, with their expiry",
+   {},
+   runs<ops::list_certificates>,
+   print_certificates},
   {"metrics", "Show all counters and gauges", filter_option,
    runs<ops::list_metrics>, print_metrics},
   checks_file({"reload",

@@ -27,7 +27,8 @@ constexpr api_scope scopes[] = {
    " devices device_kinds device_groups device_counts device_imports jobs "
    "files "},
   {"monitoring", "Metrics, alarms, traces and the log",
-   " metrics stats monitor monitor_current prometheus alarms trace log "},
+   " metrics stats monitor monitor_current prometheus alarms trace log "
+   "certificates "},
   {"cluster_operations", "Nodes and backups",
    " nodes cluster load_rebalance backups "},
   {"system", "Listeners and changed settings", ""},

@@ -139,6 +139,13 @@ operation_result local_drain_status(const operation_context& context) {
     {"safe_to_stop",
      progress.state() == drain_state::drained && obstacle.empty()},
     {"text", "node " + name + ' ' + drain_sentence(now, obstacle)}};
+  const auto& problems = now.restart_problems;
+  status["restart_problems"] = json::array(problems.begin(), problems.end());
+  if (!problems.empty())
+    status["text"].as_string().append(
+      "; warning: it could not start again: " + problems.front()
+      + (problems.size() == 1 ? ""
+                              : "; troupe config check lists all problems"));
   if (progress.state() != drain_state::idle)
     status["process"] = request.clients ? "rebalance" : "drain";
   return json::value(std::move(status));
@@ -191,6 +198,8 @@ operation_result drain_node::run(const operation_context& context) const {
   if (!amend())
     if (const auto started = service.take_turn(start); !started)
       return started.error();
+  if (!remove)
+    service.check_restart();
   return local_drain_status(context);
 }
 

@@ -4,6 +4,7 @@
 #include "admin/operations/drain.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_runner.hpp"
+#include "admin/operations/restart_check.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -141,6 +142,17 @@ std::string drain_service::take_removal_refusal() {
   return std::exchange(removal_refusal_, {});
 }
 
+void drain_service::check_restart() {
+  auto problems = find_restart_problems(runner_);
+  for (const auto& problem : problems) {
+    const auto text = "this node could not start again: " + problem;
+    runner_.node().shared().log(
+      {.level = actors::log_level::warning, .cause = "drain", .text = text});
+  }
+  const std::lock_guard lock(mutex_);
+  restart_problems_ = std::move(problems);
+}
+
 base::result<void> drain_service::cancel_drain() {
   const std::lock_guard lock(mutex_);
   const auto& name = runner_.node().options().name;
@@ -151,6 +163,7 @@ base::result<void> drain_service::cancel_drain() {
                          + " is leaving the cluster, which cannot be undone");
   removal_ = removal::none;
   removal_refusal_.clear();
+  restart_problems_.clear();
   progress_.cancel(steady_clock::now());
   publish();
   return {};
@@ -167,8 +180,9 @@ bool drain_service::cancel_rebalance() {
 
 drain_snapshot drain_service::snapshot() const {
   const std::lock_guard lock(mutex_);
-  return {progress_, mover_.clients(),          mover_.overloaded(),
-          starting_, removal_ != removal::none, released_};
+  return {progress_,        mover_.clients(),          mover_.overloaded(),
+          starting_,        removal_ != removal::none, released_,
+          restart_problems_};
 }
 
 void drain_service::join() {

@@ -27,6 +27,7 @@ struct drain_snapshot {
   bool removing = false; ///< The node leaves the cluster once it is drained.
   /// The sessions of all moved clients are committed to their shards.
   bool released = false;
+  std::vector<std::string> restart_problems{}; ///< see `check_restart`
 };
 
 /// Nothing is stored, so a restart ends a drain. Two threads run once there is
@@ -57,6 +58,8 @@ public:
   /// Why the drained node could not leave the cluster, or an empty text. Each
   /// refusal is returned once, so that the removal can be tried again.
   std::string take_removal_refusal();
+  /// Finds, logs and remembers why the node could not start again.
+  void check_restart();
   base::result<void> cancel_drain();
   /// @returns false if this node is not rebalancing.
   bool cancel_rebalance();
@@ -95,6 +98,7 @@ private:
   std::uint64_t epoch_ = 0;
   removal removal_ = removal::none;
   std::string removal_refusal_;
+  std::vector<std::string> restart_problems_;
   bool starting_ = false;
   bool released_ = false;
   bool stopped_ = false;

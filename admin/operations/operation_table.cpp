@@ -3,6 +3,7 @@
 #include "admin/operations/backends.hpp"
 #include "admin/operations/backups.hpp"
 #include "admin/operations/bans.hpp"
+#include "admin/operations/certificates.hpp"
 #include "admin/operations/client_pages.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/cluster_nodes.hpp"
@@ -81,6 +82,7 @@ constexpr operation_entry all_operations[] = {
   entry_of<ops::list_listeners>,
   entry_of<ops::start_listener>,
   entry_of<ops::stop_listener>,
+  entry_of<ops::list_certificates>,
   entry_of<ops::cluster_status>,
   entry_of<ops::show_placement>,
   entry_of<ops::set_replicas>,

@@ -154,10 +154,13 @@ void health_rules::certificates(const health_figures& now,
     to.push_back(
       {name,
        true,
-       "the certificate in " + x.file
-         + (over ? " has expired: clients refuse it"
+       "the certificate " + x.subject + " in " + x.file
+         + (over ? " has expired"
                  : " expires in " + std::to_string(left.count() / 24) + " days")
-         + "; renew it and reload",
+         + (x.links_nodes ? "; without a valid one, this node cannot start or "
+                            "reconnect to other nodes"
+                          : "")
+         + "; renew it and reload. troupe ctl certificates shows its users",
        {{"file", x.file}, {"subject", x.subject}}});
     found.push_back(std::move(name));
   }

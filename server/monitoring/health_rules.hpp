@@ -40,8 +40,10 @@ struct health_figures {
   struct certificate {
     std::string file;
     std::string subject;
-    std::int64_t ends_ms; ///< since 1970
+    std::int64_t ends_ms;     ///< since 1970
+    bool links_nodes = false; ///< The links of the cluster need it.
   };
+  /// The first one of a file that expires soon is named in the file's alarm.
   std::vector<certificate> certificates;
   std::int64_t wall_ms = 0;            ///< since 1970
   std::chrono::milliseconds steady{0}; ///< a clock that does not jump

@@ -16,7 +16,7 @@ troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_n
   wildcard_filters)
 # `./dev sm` runs the tests with this label in the build against OpenSSL 4.
 troupe_scripts(server TIER standard LABELS server sm SCRIPTS national_tls)
-troupe_scripts(server TIER standard LABELS server SCRIPTS tenants)
+troupe_scripts(server TIER standard LABELS server SCRIPTS certificates forgotten_enable tenants)
 # Moves gigabytes.
 troupe_scripts(server TIER long LABELS server TIMEOUT 900 SCRIPTS access_scale large)
 # Limits of a listener, retained and live messages, locks: reactors share them.

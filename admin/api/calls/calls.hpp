@@ -12,6 +12,7 @@ std::span<const api_call> audit_calls();
 std::span<const api_call> backend_calls();
 std::span<const api_call> backup_calls();
 std::span<const api_call> ban_calls();
+std::span<const api_call> certificate_calls();
 std::span<const api_call> client_calls();
 std::span<const api_call> cluster_calls();
 std::span<const api_call> configuration_calls();

@@ -100,6 +100,9 @@ constexpr api_field status_fields[] = {
   boolean("safe_to_stop", "Whether the node is drained, and every shard keeps "
                           "a majority without it")
     .must(),
+  text("restart_problems",
+       "Why the node could not start again, as of the last request to drain it")
+    .many(),
   text("text", "The state as a sentence").must(),
 };
 constexpr api_field all_fields[] = {

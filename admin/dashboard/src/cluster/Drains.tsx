@@ -61,10 +61,11 @@ export function DrainProgress({ nodes, done }: { nodes: NodeView[]; done: () => 
   return (
     <ul class="tasks">
       {drains.map((x) => (
-        <li key={x.node} class={x.state !== "drained" ? "" : x.safe_to_stop ? "good" : "bad"}>
+        <li key={x.node} class={x.state !== "drained" ? "" : x.safe_to_stop && !x.restart_problems?.length ? "good" : "bad"}>
           <a href={link("node", x.node)}>{t(x.process === "rebalance" ? "rebalance.of" : "drain.of", { node: x.node })}</a>
           {x.active && <progress max={100} value={x.percent} aria-label={t("drain.progress")} />}
           <span>{describe(x)}</span>
+          {x.restart_problems?.map((why) => <span key={why} class="why">{t("drain.no_restart", { why })}</span>)}
           {isClosed(x) && (
             <Act label={x.active ? "drain.stop" : "drain.reopen"} title={t("drain.stop_ask", { node: x.node })}
               text={t("drain.stop_help")} act={() => call("DELETE", path`cluster/${x.node}/drain`)} done={done} />

@@ -88,6 +88,7 @@ export interface Drain {
   percent: number;
   current_rate: number;
   safe_to_stop: boolean;
+  restart_problems?: string[];
   text: string;
 }
 

@@ -1,0 +1,183 @@
+#include "server/monitoring/certificate_list.hpp"
+
+#include "net/pem_files.hpp"
+#include "net/tls_library.hpp"
+#include "server/access/backend_set.hpp"
+#include "server/text/json_fields.hpp"
+
+#include <openssl/pem.h>
+
+#include <algorithm>
+#include <ctime>
+#include <filesystem>
+
+namespace troupe::server {
+
+namespace {
+
+/// Collects the certificates of one user of TLS.
+class certificate_reader {
+public:
+  certificate_reader(std::string used_by, std::vector<used_certificate>& into)
+    : used_by_(std::move(used_by)),
+      into_(into) {}
+
+  void read_chain(const std::string& file) {
+    read(file, "certificate", "issuer");
+  }
+
+  void read_cas(const std::string& file) {
+    // The system's bundle always has some CA that is about to expire.
+    if (std::error_code ignored;
+        !std::filesystem::equivalent(file, net::system_ca_file(), ignored))
+      read(file, "ca", "ca");
+  }
+
+  void read_server(const net::tls_context& tls,
+                   const config::ssl_options& options) {
+    for (const auto& own : tls.certificates()) // also those of sni_dir
+      read_chain(own.file);
+    if (options.verify == config::verify_mode::verify_peer)
+      read_cas(options.cacertfile);
+  }
+
+  /// @param definition  of a connector, a schema registry or a back end
+  void read_client(const boost::json::object& definition) {
+    const auto* section = definition.if_contains("ssl");
+    if (section == nullptr || !section->is_object())
+      return;
+    const auto& options = section->get_object();
+    bool uses_tls = text_in(options, "enable") == "true";
+    for (const auto* key : {"url", "endpoint", "server"}) {
+      const auto address = text_in(definition, key);
+      uses_tls = uses_tls || address.starts_with("https://")
+                 || address.starts_with("mqtts://");
+    }
+    if (!uses_tls)
+      return;
+    read_chain(text_in(options, "certfile"));
+    if (text_in(options, "verify") != "verify_none")
+      read_cas(text_in(options, "cacertfile"));
+  }
+
+private:
+  void read(const std::string& file, std::string_view first_kind,
+            std::string_view further_kind) {
+    // A path from the HTTP API may name a pipe, which would block this thread.
+    if (std::error_code ignored;
+        !std::filesystem::is_regular_file(file, ignored))
+      return;
+    std::string text;
+    try {
+      text = net::text_of(file);
+    } catch (const net::tls_error&) {
+      return; // The user of the file reports this.
+    }
+    const auto input = net::bio_of(text);
+    for (auto kind = first_kind;; kind = further_kind) {
+      const net::x509_ptr certificate{
+        PEM_read_bio_X509_AUX(input.get(), nullptr, nullptr, nullptr)};
+      if (!certificate)
+        break;
+      // The year 9999 is common, and does not fit into a `time_point`.
+      std::tm expiry{};
+      if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate.get()), &expiry) == 1)
+        into_.push_back({used_by_, kind, file, net::subject_of(*certificate),
+                         std::int64_t{::timegm(&expiry)} * 1'000});
+    }
+    ERR_clear_error();
+  }
+
+  std::string used_by_;
+  std::vector<used_certificate>& into_;
+};
+
+} // namespace
+
+void certificate_list::read_settings(const config::settings& settings,
+                                     const net::tls_context* https) {
+  of_settings_.clear();
+  if (settings.cluster.enable) {
+    certificate_reader reader{std::string{used_certificate::of_cluster},
+                              of_settings_};
+    reader.read_chain(settings.cluster.certfile);
+    reader.read_cas(settings.cluster.cacertfile);
+  }
+  if (https != nullptr)
+    certificate_reader{"https", of_settings_}.read_server(*https,
+                                                          settings.https_tls);
+  if (const auto& ldap = settings.dashboard_ldap; ldap.enable && ldap.tls) {
+    certificate_reader reader{"dashboard.sso.ldap", of_settings_};
+    reader.read_chain(ldap.certfile);
+    if (ldap.tls_verify == config::ldap_verify::verify_peer)
+      reader.read_cas(ldap.cacertfile);
+  }
+  // A reload restarts the back ends whose files have changed.
+  backend_definitions_.clear();
+  of_backends_.clear();
+}
+
+void certificate_list::read_listeners(
+  const config::settings& settings,
+  const std::vector<actors::listener_options>& listeners) {
+  of_listeners_.clear();
+  config::for_each_kind(settings.listeners, [&](auto kind, const auto& all) {
+    for (const auto& entry : all) {
+      const auto id = config::listener_id(kind, entry.first);
+      for (const auto& listener : listeners)
+        if (listener.tls && listener.id() == id)
+          certificate_reader{"listener " + id, of_listeners_}.read_server(
+            *listener.tls, entry.second.ssl);
+    }
+  });
+}
+
+void certificate_list::follow(const actors::record_board& records,
+                              const backend_set& backends) {
+  using rules::sinks::subject;
+  for (const auto kind : {subject::connector, subject::registry}) {
+    const auto prefix = std::string{name_of(kind)} + ' ';
+    const auto changes = tracker_.take_changes(records, kind);
+    for (const auto& id : changes.removed)
+      of_definitions_.erase(prefix + id);
+    for (const auto& definition : changes.changed) {
+      auto& found = of_definitions_[prefix + definition.id];
+      found.clear();
+      if (definition.enabled())
+        certificate_reader{prefix + definition.id, found}.read_client(
+          definition.settings);
+    }
+  }
+  std::vector<boost::json::object> definitions;
+  for (const auto kind : chain_kinds)
+    for (const auto& link : backends.links(kind))
+      definitions.push_back(link.definition);
+  if (definitions == backend_definitions_)
+    return;
+  backend_definitions_ = std::move(definitions);
+  of_backends_.clear();
+  for (const auto kind : chain_kinds)
+    for (const auto& link : backends.links(kind))
+      if (backends.find(kind, link.id) != nullptr)
+        certificate_reader{std::string{chain_name(kind)} + ' ' + link.id,
+                           of_backends_}
+          .read_client(link.definition);
+}
+
+std::vector<used_certificate> certificate_list::all() const {
+  auto found = of_settings_;
+  const auto add = [&](const certificates& more) {
+    found.insert(found.end(), more.begin(), more.end());
+  };
+  add(of_listeners_);
+  add(of_backends_);
+  for (const auto& entry : of_definitions_)
+    add(entry.second);
+  std::stable_sort(found.begin(), found.end(),
+                   [](const used_certificate& a, const used_certificate& b) {
+                     return a.expires_at_ms < b.expires_at_ms;
+                   });
+  return found;
+}
+
+} // namespace troupe::server
