@@ -5,17 +5,33 @@
 #     - job_name: troupe
 #       static_configs: [{ targets: ["127.0.0.1:18083"] }]
 #
+# A node must keep its label `instance` across restarts. In Kubernetes, where a pod's address
+# changes, replace static_configs with:
+#
+#       kubernetes_sd_configs: [{ role: pod, namespaces: { names: [default] } }]
+#       relabel_configs:
+#         - source_labels:
+#             [__meta_kubernetes_pod_label_app, __meta_kubernetes_pod_container_port_name]
+#           regex: troupe(-edge)?;http
+#           action: keep
+#         - { source_labels: [__meta_kubernetes_pod_name], target_label: instance }
+#
 # `critical`: clients notice it now. `warning`: they will if nobody looks.
 groups:
   - name: troupe
     rules:
       - alert: TroupeDown
-        expr: up{job="troupe"} == 0
+        # A target that service discovery has dropped has no `up` at all. It counts as down for
+        # an hour, and a job without any target for as long as that lasts.
+        expr: >-
+          up{job="troupe"} == 0
+          or (last_over_time(up{job="troupe"}[1h]) unless on (instance) up{job="troupe"})
+          or absent_over_time(up{job="troupe"}[1h])
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: Its clients are gone, or Prometheus cannot reach its HTTP listener.
+          summary: '{{ or $labels.instance "Troupe" }} does not answer'
+          description: The node is down, or Prometheus cannot find or reach its HTTP listener.
           runbook: "systemctl status troupe; journalctl -u troupe; docs/operating/troubleshooting.md#the-broker-does-not-start"
 
       - alert: TroupeRestarts
@@ -28,7 +44,7 @@ groups:
 
       - alert: TroupeAlarm
         # What has an alert of its own below is left out.
-        expr: troupe_alarm_active{name!~"disk_low|disk_full|overload|certificate:.*|shard_without_leader|node_missing:.*|node_disk_.*|sink_stalled:.*|rule_stopped:.*|dead_letters.*|backend_failing:.*"} == 1
+        expr: troupe_alarm_active{name!~"disk_low|disk_full|overload|certificate:.*|shard_without_leader|node_missing:.*|node_disk_.*|node_slow:.*|sink_stalled:.*|rule_stopped:.*|dead_letters.*|backend_failing:.*"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:

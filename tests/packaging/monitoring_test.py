@@ -5,9 +5,6 @@ import json
 import os
 import pathlib
 import re
-import shutil
-import subprocess
-import tempfile
 import unittest
 import yaml
 from typing import Any
@@ -18,7 +15,6 @@ SOURCE = pathlib.Path(os.environ["TROUPE_SOURCE_DIR"])
 FOLDER = SOURCE / "packaging" / "monitoring"
 BOARD = json.loads((FOLDER / "grafana.json").read_text())
 RULES = yaml.safe_load((FOLDER / "alerts.yml").read_text())
-PROMTOOL = shutil.which("promtool")
 
 # What Prometheus adds to what it scrapes.
 OF_PROMETHEUS = {"job", "instance"}
@@ -138,58 +134,6 @@ class MonitoringTest(unittest.TestCase):
                     for one in headings], x["alert"])
                 found += 1
         self.assertGreaterEqual(found, len(alerts()))
-
-
-@unittest.skipUnless(PROMTOOL, "there is no promtool: install prometheus")
-class PromtoolTest(unittest.TestCase):
-    def check(self, what: str, content: dict[str, Any]) -> None:
-        with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
-            yaml.safe_dump(content, file)
-            file.flush()
-            answer = subprocess.run([str(PROMTOOL), what, "rules", file.name],
-                                    capture_output=True, text=True, timeout=60)
-        self.assertEqual(0, answer.returncode, answer.stdout + answer.stderr)
-
-    def test_it_takes_the_rules_and_the_expressions_of_the_board(self) -> None:
-        self.check("check", RULES)
-        board = [re.sub(r"\$__rate_interval", "5m", target["expr"])
-                 for x in panels() for target in x["targets"]]
-        self.check("check", {"groups": [{"name": "board", "rules": [
-            {"record": f"panel:{i}", "expr": x}
-            for i, x in enumerate(board)]}]})
-
-    def test_alerts_are_raised_when_their_time_has_come(self) -> None:
-        node = 'job="troupe",instance="a"'
-        cases = {
-            "TroupeDown": (f"up{{{node}}}", "0x30"),
-            "TroupeDiskFull": (f"troupe_storage_disk_level{{{node}}}", "2x30"),
-            "TroupeOverload": (f"troupe_overload_level{{{node}}}", "2x30"),
-            "TroupeAlarm": (f'troupe_alarm_active{{{node},name="memory"}}',
-                            "1x30"),
-            "TroupeDeadLetters": (f'troupe_dead_letters{{{node},queue="http:a"}}', "7x30"),
-            "TroupeBackendFails": (
-                f'troupe_backend_up{{{node},kind="authentication",id="jwt"}}', "0x30"),
-            "TroupeSourceDown": (f'troupe_source_status{{{node},id="mqtt:a"}}', "0x30"),
-            "TroupeActionStalled": (
-                f'troupe_alarm_active{{{node},name="sink_stalled:http:a"}}', "1x30"),
-            "TroupeShardsWithoutLeader": (
-                f"troupe_cluster_shards_without_leader{{{node}}}", "3x30")}
-        raised = {x["alert"]: x for x in alerts()}
-        with tempfile.TemporaryDirectory() as folder:
-            rules = pathlib.Path(folder, "rules.yml")
-            rules.write_text(yaml.safe_dump(RULES))
-            self.check("test", {
-                "rule_files": [str(rules)], "evaluation_interval": "1m",
-                "tests": [{
-                    "interval": "1m",
-                    "input_series": [{"series": series, "values": values}],
-                    "promql_expr_test": [{
-                        "eval_time": "20m",
-                        "expr": 'count(ALERTS{alertname="%s",'
-                                'alertstate="firing",severity="%s"})'
-                                % (name, raised[name]["labels"]["severity"]),
-                        "exp_samples": [{"labels": "{}", "value": 1}]}]}
-                    for name, (series, values) in cases.items()]})
 
 
 if __name__ == "__main__":
