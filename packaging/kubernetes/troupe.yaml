@@ -1,20 +1,32 @@
 # Three storing nodes and two edge nodes that serve as one broker. The storing nodes have the
-# data, and the edge nodes have the clients. Create the secrets first:
+# data, and the edge nodes have the clients. Devices reach them as `mqtt`; for another host name,
+# change --name below and public_url in the ConfigMap. Run these commands in bash:
 #
-#   troupe certs certs --node troupe-0 troupe-1 troupe-2 troupe-edge-0 troupe-edge-1
-#   rm certs/ca.key certs/server.*       # no node needs them
-#   troupe passwd add users machine-7
-#   kubectl create secret generic troupe-certs --from-file=certs
+#   troupe certs certs --name mqtt --node troupe-{0..2} troupe-edge-{0..1}
+#   troupe passwd add users machine-7 --generate
+#   kubectl create secret generic troupe-ca --from-file=certs/{ca,crl}.pem
+#   kubectl create secret generic troupe-nodes --from-file=certs/troupe-{0..2}.{pem,key}
+#   kubectl create secret generic troupe-edges --from-file=certs/troupe-edge-{0..1}.{pem,key}
+#   kubectl create secret generic troupe-tls --from-file=certs/server.{pem,key}
 #   kubectl create secret generic troupe-users --from-file=users
 #   kubectl apply -f troupe.yaml
 #   kubectl exec troupe-0 -- troupe ctl cluster status
 #
-# The authority of `troupe certs` is for trying things out.
+# Keep the folder `certs` in a safe place outside Kubernetes. No pod gets its ca.key, but you need
+# that key to add a node and to renew or revoke a certificate. Give ca.pem to the devices.
 #
-# Each further node needs its certificate in troupe-certs. An edge node then enters by itself,
-# and a storing node after a join:
+# Each further node needs its certificate before its pod starts. An edge node enters by itself:
 #
+#   troupe certs certs --node troupe-edge-2
+#   kubectl create secret generic troupe-edges --from-file=certs/troupe-edge-{0..2}.{pem,key} \
+#     --dry-run=client -o yaml | kubectl replace -f -
 #   kubectl scale statefulset troupe-edge --replicas 3
+#
+# A storing node also needs a join:
+#
+#   troupe certs certs --node troupe-3
+#   kubectl create secret generic troupe-nodes --from-file=certs/troupe-{0..3}.{pem,key} \
+#     --dry-run=client -o yaml | kubectl replace -f -
 #   kubectl scale statefulset troupe --replicas 4
 #   kubectl exec troupe-0 -- troupe ctl cluster join 4 troupe-3 troupe-3.troupe:7883
 #
@@ -33,13 +45,32 @@ data:
     name = "troupe"
     discovery = "_cluster._tcp.troupe"
     discovery_nodes = 3
-    cacertfile = "/etc/troupe/certs/ca.pem"
+    cacertfile = "/etc/troupe/ca/ca.pem"
+    crlfile = "/etc/troupe/ca/crl.pem"
+    certfile = "/etc/troupe/node.pem"
+    keyfile = "/etc/troupe/node.key"
 
     [auth.users]
     file = "/etc/troupe/users/users"
 
     [listeners.tcp.default]
     bind = "0.0.0.0:1883"
+
+    [listeners.ssl.default]
+    bind = "0.0.0.0:8883"
+    ssl_options.certfile = "/etc/troupe/tls/server.pem"
+    ssl_options.keyfile = "/etc/troupe/tls/server.key"
+
+    # Firmware downloads, with the certificate of [https.ssl_options].
+    [devices.files]
+    enable = true
+    bind = "0.0.0.0:18080"
+    tls = true
+    public_url = "https://mqtt:18080"
+
+    [https.ssl_options]
+    certfile = "/etc/troupe/tls/server.pem"
+    keyfile = "/etc/troupe/tls/server.key"
 
     [http]
     bind = "0.0.0.0:18083"
@@ -67,6 +98,7 @@ spec:
 ---
 # Clients connect to any edge node that is ready. To do without edge nodes, select
 # `app: troupe` here, and delete the objects with the name troupe-edge.
+# For devices outside Kubernetes, add `type: LoadBalancer` and delete the port without TLS.
 apiVersion: v1
 kind: Service
 metadata:
@@ -78,6 +110,12 @@ spec:
     - name: mqtt
       port: 1883
       targetPort: mqtt
+    - name: mqtts
+      port: 8883
+      targetPort: mqtts
+    - name: firmware
+      port: 18080
+      targetPort: firmware
 ---
 # Two of a shard's three replicas have to be there.
 apiVersion: policy/v1
@@ -111,6 +149,7 @@ spec:
     spec:
       # The timeout of the drain below, and 30 s for node.shutdown_timeout.
       terminationGracePeriodSeconds: 300
+      automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -144,12 +183,10 @@ spec:
             - name: TROUPE_CLUSTER__ZONE
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
-            - name: TROUPE_CLUSTER__CERTFILE
-              value: /etc/troupe/certs/$(TROUPE_NODE__NAME).pem
-            - name: TROUPE_CLUSTER__KEYFILE
-              value: /etc/troupe/certs/$(TROUPE_NODE__NAME).key
           ports:
             - { name: mqtt, containerPort: 1883 }
+            - { name: mqtts, containerPort: 8883 }
+            - { name: firmware, containerPort: 18080 }
             - { name: cluster, containerPort: 7883 }
             - { name: http, containerPort: 18083 }
           # No liveness probe: the broker ends itself when a part of it fails,
@@ -177,15 +214,23 @@ spec:
             - { name: data, mountPath: /var/lib/troupe }
             - { name: run, mountPath: /run/troupe }
             - { name: config, mountPath: /etc/troupe/troupe.toml, subPath: troupe.toml }
-            - { name: certs, mountPath: /etc/troupe/certs }
             - { name: users, mountPath: /etc/troupe/users }
+            - { name: ca, mountPath: /etc/troupe/ca }
+            - { name: tls, mountPath: /etc/troupe/tls }
+            # The pod sees only its own two files of this secret, as they were at its start.
+            - { name: node, mountPath: /etc/troupe/node.pem, subPathExpr: $(TROUPE_NODE__NAME).pem }
+            - { name: node, mountPath: /etc/troupe/node.key, subPathExpr: $(TROUPE_NODE__NAME).key }
       volumes:
         - name: run
           emptyDir: {}
         - name: config
           configMap: { name: troupe }
-        - name: certs
-          secret: { secretName: troupe-certs, defaultMode: 0440 }
+        - name: ca
+          secret: { secretName: troupe-ca, defaultMode: 0440 }
+        - name: tls
+          secret: { secretName: troupe-tls, defaultMode: 0440 }
+        - name: node
+          secret: { secretName: troupe-nodes, defaultMode: 0440 }
         - name: users
           secret: { secretName: troupe-users, defaultMode: 0440 }
   volumeClaimTemplates:
@@ -227,6 +272,7 @@ spec:
         prometheus.io/port: "18083"
     spec:
       terminationGracePeriodSeconds: 300
+      automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -254,12 +300,10 @@ spec:
                 fieldRef: { fieldPath: metadata.name }
             - name: TROUPE_CLUSTER__ROLE
               value: edge
-            - name: TROUPE_CLUSTER__CERTFILE
-              value: /etc/troupe/certs/$(TROUPE_NODE__NAME).pem
-            - name: TROUPE_CLUSTER__KEYFILE
-              value: /etc/troupe/certs/$(TROUPE_NODE__NAME).key
           ports:
             - { name: mqtt, containerPort: 1883 }
+            - { name: mqtts, containerPort: 8883 }
+            - { name: firmware, containerPort: 18080 }
             - { name: http, containerPort: 18083 }
           readinessProbe:
             httpGet: { path: /ready, port: http }
@@ -280,8 +324,12 @@ spec:
             - { name: data, mountPath: /var/lib/troupe }
             - { name: run, mountPath: /run/troupe }
             - { name: config, mountPath: /etc/troupe/troupe.toml, subPath: troupe.toml }
-            - { name: certs, mountPath: /etc/troupe/certs }
             - { name: users, mountPath: /etc/troupe/users }
+            - { name: ca, mountPath: /etc/troupe/ca }
+            - { name: tls, mountPath: /etc/troupe/tls }
+            # The pod sees only its own two files of this secret, as they were at its start.
+            - { name: node, mountPath: /etc/troupe/node.pem, subPathExpr: $(TROUPE_NODE__NAME).pem }
+            - { name: node, mountPath: /etc/troupe/node.key, subPathExpr: $(TROUPE_NODE__NAME).key }
       volumes:
         # An edge node stores nothing that it needs again.
         - name: data
@@ -290,7 +338,11 @@ spec:
           emptyDir: {}
         - name: config
           configMap: { name: troupe }
-        - name: certs
-          secret: { secretName: troupe-certs, defaultMode: 0440 }
+        - name: ca
+          secret: { secretName: troupe-ca, defaultMode: 0440 }
+        - name: tls
+          secret: { secretName: troupe-tls, defaultMode: 0440 }
+        - name: node
+          secret: { secretName: troupe-edges, defaultMode: 0440 }
         - name: users
           secret: { secretName: troupe-users, defaultMode: 0440 }

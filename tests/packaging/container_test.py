@@ -8,18 +8,21 @@ import re
 import resource
 import shutil
 import signal
+import socket
+import ssl
 import subprocess
 import tempfile
 import tomllib
 import unittest
+import urllib.parse
 import yaml
 from typing import Any
 
 from tests.packaging import machine
 from tests.packaging.debian import make_package, run
-from tests.support.broker import Broker, troupe
+from tests.support.broker import PROGRAM, Broker, troupe
 from tests.support.client import Client
-from tests.support.waiting import wait_until
+from tests.support.waiting import PATIENCE, wait_until
 
 SOURCE = pathlib.Path(os.environ["TROUPE_SOURCE_DIR"])
 IMAGE = SOURCE / "packaging" / "container"
@@ -112,6 +115,7 @@ class Kubernetes(InFolder):
         self.nodes = self.all["StatefulSet", self.NAME]["spec"]
         self.pod = self.nodes["template"]["spec"]
         self.container, = self.pod["containers"]
+        self.config = self.all["ConfigMap", "troupe"]["data"]["troupe.toml"]
 
     def variables_of(self, pod: str, zone: str) -> dict[str, str]:
         fields = {"metadata.name": pod, "metadata.labels['topology.kubernetes.io/zone']": zone}
@@ -122,23 +126,85 @@ class Kubernetes(InFolder):
                                      lambda of: made[of[1]], value)
         return made
 
+    def follow_the_steps(self) -> None:
+        """Runs the commands at the top of the manifest, with a kubectl that only notes its
+        arguments. Sets the files of each secret, and the pods' names after scaling."""
+        steps = re.findall(r"^#   (.*)$", self.FILE.read_text(), re.M)
+        self.work = self.folder / "work"
+        self.work.mkdir()
+        run("bash", "-ec", "\n".join([
+            'cd "$1"', 'troupe() { "$0" "$@"; }', 'kubectl() { echo "$*" >>kubectl.log; }',
+            *steps]), PROGRAM, self.work)
+        log = (self.work / "kubectl.log").read_text()
+        self.secrets = {
+            name: [self.work / x for x in re.findall(r"--from-file=(\S+)", rest)]
+            for name, rest in re.findall(r"^create secret generic (\S+) (.*)$", log, re.M)}
+        replicas, = re.findall(rf"^scale statefulset {self.NAME} --replicas (\d+)$", log, re.M)
+        self.assertGreater(int(replicas), self.nodes["replicas"])
+        self.names = [f"{self.NAME}-{i}" for i in range(int(replicas))]
+
+    def files_of(self, pod: str) -> dict[str, pathlib.Path]:
+        """The files that a pod gets from secrets, by their paths in its container."""
+        secrets = {x["name"]: self.secrets[x["secret"]["secretName"]]
+                   for x in self.pod["volumes"] if "secret" in x}
+        files = {}
+        for mount in self.container["volumeMounts"]:
+            content = {x.name: x for x in secrets.get(mount["name"], ())}
+            if "subPathExpr" in mount:
+                variables = self.variables_of(pod, "")
+                name = re.sub(r"\$\((\w+)\)", lambda x: variables[x[1]], mount["subPathExpr"])
+                files[mount["mountPath"]] = content[name]
+            else:
+                files |= {f"{mount['mountPath']}/{name}": x for name, x in content.items()}
+        return files
+
+    def test_a_pod_has_no_key_of_another_node_and_the_key_of_the_ca_is_kept(self) -> None:
+        self.follow_the_steps()
+        for name in self.names:
+            self.assertEqual({f"{name}.key", "server.key"}, {
+                x.name for x in self.files_of(name).values() if "PRIVATE KEY" in x.read_text()})
+        self.assertFalse(self.pod["automountServiceAccountToken"])
+        key = self.work / "certs" / "ca.key"
+        self.assertTrue(key.exists())
+        self.assertNotIn(key, [x for files in self.secrets.values() for x in files])
+
+    def test_the_service_has_a_port_for_each_listener_of_devices(self) -> None:
+        config = tomllib.loads(self.config)
+        listeners = {"mqtt": config["listeners"]["tcp"]["default"],
+                     "mqtts": config["listeners"]["ssl"]["default"],
+                     "firmware": config["devices"]["files"]}
+        ports = {x["name"]: x["containerPort"] for x in self.container["ports"]}
+        service = {x["name"]: x for x in self.all["Service", "mqtt"]["spec"]["ports"]}
+        self.assertEqual({name: x["bind"] for name, x in listeners.items()},
+                         {name: f"0.0.0.0:{ports[x['targetPort']]}" for name, x in service.items()})
+        self.assertEqual(f"https://mqtt:{service['firmware']['port']}",
+                         listeners["firmware"]["public_url"])
+
+    def test_devices_verify_mqtt_and_firmware_under_the_name_of_the_service(self) -> None:
+        self.follow_the_steps()
+        config = self.config.replace("/run/troupe", str(self.folder))
+        for inside, outside in self.files_of(self.names[0]).items():
+            config = config.replace(inside, str(outside))
+        file = self.folder / "troupe.toml"
+        file.write_text(re.sub(r"0\.0\.0\.0:\d+", "127.0.0.1:0", config))
+        url = urllib.parse.urlsplit(tomllib.loads(config)["devices"]["files"]["public_url"])
+        context = ssl.create_default_context(cafile=self.work / "certs" / "ca.pem")
+        with Broker("cluster.enable=false", words=("--config", file)) as broker:
+            for listener in ("ssl:default", "files"):
+                address = ("127.0.0.1", broker.port_of(listener))
+                with socket.create_connection(address, PATIENCE) as connection:
+                    context.wrap_socket(connection, server_hostname=url.hostname).close()
+
     def test_each_node_has_a_sound_configuration(self) -> None:
-        config = self.all["ConfigMap", "troupe"]["data"]["troupe.toml"]
-        names = [f"{self.NAME}-{i}" for i in range(self.nodes["replicas"])]
-        typed = re.search(r"^#   troupe certs certs (.*)$", self.FILE.read_text(), re.M)
-        assert typed
-        made = troupe("certs", self.folder / "certs", *typed[1].split())
-        self.assertEqual(0, made.returncode, made.stderr)
+        self.follow_the_steps()
         # The first pod has no label with its zone, as with an older Kubernetes.
-        for name, zone in zip(names, ("", "eu-central-1b", "eu-central-1c")):
+        for name, zone in zip(self.names, ("", "eu-central-1b", "eu-central-1c", "eu-central-1a")):
             variables = self.variables_of(name, zone)
             self.assertEqual((self.ROLE, zone if self.ROLE == "storage" else ""),
                              (variables.get("TROUPE_CLUSTER__ROLE", "storage"),
                               variables.get("TROUPE_CLUSTER__ZONE", "")))
-            self.check(config, variables, {
-                "/etc/troupe/certs": self.folder / "certs",
-                "/etc/troupe/users/users": self.folder / "users"})
-        cluster = tomllib.loads(config)["cluster"]
+            self.check(self.config, variables, self.files_of(name))
+        cluster = tomllib.loads(self.config)["cluster"]
         self.assertEqual(self.all["StatefulSet", "troupe"]["spec"]["replicas"],
                          cluster["discovery_nodes"])
 
@@ -148,8 +214,7 @@ class Kubernetes(InFolder):
         self.assertTrue(service["publishNotReadyAddresses"])
         self.assertEqual("Parallel", self.nodes["podManagementPolicy"])
         port, = service["ports"]
-        cluster = tomllib.loads(
-            self.all["ConfigMap", "troupe"]["data"]["troupe.toml"])["cluster"]
+        cluster = tomllib.loads(self.config)["cluster"]
         self.assertEqual(f"_{port['name']}._tcp.{self.nodes['serviceName']}",
                          cluster["discovery"])
         self.assertIn({"name": "cluster", "containerPort": port["port"]},
@@ -175,10 +240,6 @@ class Kubernetes(InFolder):
                          {x["name"] for x in self.container["volumeMounts"]})
         self.assertIn(("ConfigMap", volumes["config"]["configMap"]["name"]),
                       self.all)
-        for x in ("certs", "users"):  # the steps at the top make them
-            self.assertIn("create secret generic "
-                          + volumes[x]["secret"]["secretName"] + " ",
-                          self.FILE.read_text())
         user = self.pod["securityContext"]
         self.assertEqual(f"{user['runAsUser']}:{user['runAsGroup']}",
                          instruction("USER"))
