@@ -203,7 +203,7 @@ class Kubernetes(InFolder):
             self.assertEqual((self.ROLE, zone if self.ROLE == "storage" else ""),
                              (variables.get("TROUPE_CLUSTER__ROLE", "storage"),
                               variables.get("TROUPE_CLUSTER__ZONE", "")))
-            self.check(self.config, variables, self.files_of(name))
+            self.assertNotIn("warning", self.check(self.config, variables, self.files_of(name)))
         cluster = tomllib.loads(self.config)["cluster"]
         self.assertEqual(self.all["StatefulSet", "troupe"]["spec"]["replicas"],
                          cluster["discovery_nodes"])
