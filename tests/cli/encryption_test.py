@@ -209,7 +209,8 @@ class SingleNodeTest(EncryptionCase):
         broker = self.start(self.key_setting)
         self.secrets = {x: secrets.token_hex(20) for x in ("job document", "banned client")}
         with Api(broker, administrator(broker)) as api:
-            api.post("/devices", {"name": "atm"}, 201)
+            api.post("/device_kinds", {"name": "atm"}, 201)
+            api.post("/devices", {"name": "atm", "kind": "atm"}, 201)
             api.post("/jobs", {"id": "unlock", "target": {"devices": ["atm"]},
                                "document": {"code": self.secrets["job document"]}}, 201)
         self.run_troupe("ctl", "-d", self.data, "ban", "add", "clientid",

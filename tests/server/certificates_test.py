@@ -99,8 +99,10 @@ class NodeCertificates(CertificatesCase):
         own, lasting = certs / "b.pem", shutil.copy(certs / "b.pem", self.folder)
 
         def reissue(days):
-            openssl("x509", "-in", lasting, "-CA", "ca.pem", "-CAkey", "ca.key", "-days", days,
-                    "-out", own, directory=certs)
+            openssl("x509", "-x509toreq", "-in", lasting, "-key", "b.key", "-out", "b.csr",
+                    "-copy_extensions", "copy", directory=certs)
+            openssl("x509", "-req", "-in", "b.csr", "-CA", "ca.pem", "-CAkey", "ca.key",
+                    "-copy_extensions", "copy", "-days", days, "-out", own, directory=certs)
 
         def drain():
             status = a.ask("cluster", "drain", "b")
@@ -113,9 +115,10 @@ class NodeCertificates(CertificatesCase):
         self.wait_for_alarms(a)
         with Api(a, administrator(a)) as api:
             rows = api.get("/certificates")["data"]
-        self.assertEqual(("b", str(own), 2), tuple(rows[0][x] for x in ("node", "file", "days_left")))
-        self.assertCountEqual([(x, "cluster", kind) for x in "abc" for kind in ("certificate", "ca")],
-                              [(x["node"], x["used_by"], x["kind"]) for x in rows])
+        self.assertEqual(["b", str(own), 2], [rows[0][x] for x in ("node", "file", "days_left")])
+        self.assertCountEqual(
+            [(x, "cluster", kind) for x in "abc" for kind in ("certificate", "ca")],
+            [(x["node"], x["used_by"], x["kind"]) for x in rows])
 
         reissue(-1)
         (problem,), text = drain()
