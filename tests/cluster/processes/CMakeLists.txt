@@ -1,8 +1,9 @@
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS
   accounts api_outage api_reading balancer cluster consumers discovery grow operators
-  presence settings tool)
+  presence settings setup tool)
 set_tests_properties(cluster_processes_balancer PROPERTIES SKIP_RETURN_CODE 77)
 also_with_long_cases(cluster_processes_grow cluster_processes_operators cluster_processes_tool)
+also_with_long_cases(cluster_processes_setup)
 set_tests_properties(cluster_processes_operators_long PROPERTIES RUN_SERIAL TRUE)
 # It measures how long a silent node is waited for.
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS lives)
