@@ -12,7 +12,7 @@ import pathlib
 import signal
 import tempfile
 import threading
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from scripts import cluster as local
@@ -70,11 +70,12 @@ class Node(Broker):
         self.started = False
 
     def start(self, *settings: str, env: dict[str, str] | None = None,
-              program: str | None = None) -> None:
+              program: str | None = None, before: Callable[[], None] | None = None) -> None:
         """Starts a process with a new log; `wait_until_ready` waits for it."""
         super().__init__(*self.settings, *settings, directory=self.directory,
                          data_dir=self.data_dir, http=self.http, env=env, wait=False,
-                         words=("--config", str(self.configuration)), program=program)
+                         words=("--config", str(self.configuration)), program=program,
+                         before=before)
         self.started = True
 
     def runs(self) -> bool:

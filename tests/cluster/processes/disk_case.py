@@ -2,6 +2,7 @@
 
 import contextlib
 import unittest
+from collections.abc import Callable
 from typing import Any
 
 from tests.support.client import Client
@@ -31,10 +32,10 @@ class DiskCase(unittest.TestCase):
             if node.runs():
                 node.kill()
 
-    def start(self, *settings: str) -> None:
+    def start(self, *settings: str, before: Callable[[], None] | None = None) -> None:
         """Starts the nodes, and leaves a durable subscriber of `TOPICS` offline."""
         for node, disk in self.disks.items():
-            node.start(*settings, env=disk.env)
+            node.start(*settings, env=disk.env, before=before)
         for node in self.disks:
             node.wait_until_ready()
         with Client(self.b.port).connect("reader", clean=False, expiry=3600) as reader:

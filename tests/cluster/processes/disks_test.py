@@ -9,6 +9,7 @@ import unittest
 from tests.cluster.processes.disk_case import (MEGABYTE, QUOTA_EXCEEDED, SHARDS,
                                                USE_ANOTHER_SERVER, DiskCase)
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS
+from tests.support.old_kernel import refuse_newer_calls
 from tests.support.packets import DISCONNECT
 
 
@@ -60,6 +61,16 @@ class Disks(DiskCase):
         self.publish(publisher)
         self.wait_for(lambda: "a write has failed" in self.wait_for_alarm("node_disk_full:a", b))
         self.assertEqual(own.expect(DISCONNECT)[0], USE_ANOTHER_SERVER)
+        self.disks[a].heal()
+        self.wait_for_restart(a)
+        self.check_delivery(a)
+
+    def test_a_node_restarts_itself_without_close_range_as_on_linux_4_19(self) -> None:
+        a, b, _ = self.cluster.nodes
+        self.start(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, before=refuse_newer_calls)
+        self.disks[a].fail_writes()
+        self.publish(self.client(b, "publisher"))
+        self.wait_for(lambda: "restarts itself when" in a.log())
         self.disks[a].heal()
         self.wait_for_restart(a)
         self.check_delivery(a)
