@@ -25,8 +25,11 @@ void prepare_tls_library() {
 }
 
 std::string tls_library_version() {
+  // The portable archive has its own copy too.
+  const bool is_copy =
+    is_private_library || std::getenv("TROUPE_LAUNCHER") != nullptr;
   return std::string{"OpenSSL "} + OpenSSL_version(OPENSSL_VERSION_STRING)
-         + (is_private_library ? ", private" : ", of the system");
+         + (is_copy ? ", private" : ", of the system");
 }
 
 bool has_national_tls() noexcept { return OPENSSL_version_major() >= 4; }

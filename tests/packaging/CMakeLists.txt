@@ -7,7 +7,12 @@ endif()
 # The package is made of the program of this build folder.
 troupe_scripts(packaging TIER standard LABELS packaging
   ENVIRONMENT TROUPE_TEST_JQ=$<BOOL:${TROUPE_JQ}> TROUPE_CPACK=${CMAKE_CPACK_COMMAND}
-  SCRIPTS alerts configuration container install monitoring package unit)
+  SCRIPTS alerts configuration container install monitoring package portable unit)
+if(TROUPE_RAFT AND TROUPE_CURL AND TROUPE_MYSQL AND TROUPE_POSTGRESQL)
+  also_with_long_cases(packaging_portable)
+  set_tests_properties(packaging_portable_long PROPERTIES
+    SKIP_REGULAR_EXPRESSION "an empty root cannot be made")
+endif()
 troupe_scripts(packaging TIER quick LABELS packaging SCRIPTS copyright)
 # Which installs the package into a file system of its own, where it may.
 set_tests_properties(packaging_install PROPERTIES

@@ -1,0 +1,188 @@
+"""Packs a built program with everything that it loads, so that it runs on other distributions."""
+
+import argparse
+import dataclasses
+import os
+import pathlib
+import platform
+import re
+import shutil
+import sys
+import tarfile
+import tempfile
+
+from scripts import sbom
+from scripts.sbom import SOURCE, Failed, output_of
+
+PACKAGING = SOURCE / "packaging"
+RAFT_LIBRARY = "libtroupe_raft.so"
+#: The login methods that net/drivers/mysql_client.cpp allows, unless libmariadb has them built in.
+MARIADB_PLUGINS = ("caching_sha2_password.so", "client_ed25519.so", "sha256_password.so")
+
+
+@dataclasses.dataclass(frozen=True)
+class Build:
+    """A built program, and what its --version says."""
+
+    program: pathlib.Path
+    version: str
+    commit: str
+    parts: list[str]
+
+    @staticmethod
+    def of(program: pathlib.Path) -> "Build":
+        found = re.match(r"troupe (\S+)\ncommit: (\S+)\nparts: (.*)",
+                         output_of(program, "--version"))
+        if not found:
+            raise Failed(f"{program} is not Troupe; name bin/troupe of a build folder")
+        return Build(program, found[1], found[2], found[3].split())
+
+    @property
+    def has_raft(self) -> bool:
+        return "cluster" in self.parts
+
+    @property
+    def name(self) -> str:
+        return f"troupe-{self.version}-linux-{platform.machine()}"
+
+
+def refuse_planted_faults(program: pathlib.Path) -> None:
+    output_of("cmake", "-DCPACK_TROUPE_NM=nm", f"-DCPACK_TROUPE_PROGRAM={program}",
+              "-P", PACKAGING / "refuse_planted_faults.cmake")
+
+
+def needed_libraries(*files: pathlib.Path) -> dict[str, pathlib.Path]:
+    """The loader and the shared libraries of these files, by the names that they are asked for."""
+    listed = output_of("ldd", *files)
+    if missing := re.search(r"(\S+) => not found", listed):
+        raise Failed(f"{missing[1]} is not installed; pack the program where it was built")
+    paths = map(pathlib.Path, re.findall(r"(?:^\t|=> )(/.*) \(0x", listed, re.MULTILINE))
+    return {path.name: path for path in paths}
+
+
+def system_files(own: list[pathlib.Path]) -> dict[str, pathlib.Path]:
+    """Returns the files that `own` load from this machine, by their paths in the archive."""
+    libraries = needed_libraries(*own)
+    gconv = libraries["libc.so.6"].resolve().parent / "gconv"
+    # glibc ignores the cache if GCONV_PATH is set.
+    files = {f"lib/gconv/{file.relative_to(gconv)}": file for file in gconv.rglob("*")
+             if file.is_file() and file.suffix != ".cache"}
+    if "lib/gconv/GB18030.so" not in files:
+        raise Failed(f"{gconv} lacks GB18030.so; install the modules of iconv")
+    if mariadb := libraries.get("libmariadb.so.3"):
+        plugins = [mariadb.resolve().parent / "libmariadb3/plugin" / x for x in MARIADB_PLUGINS]
+        files |= {f"lib/mariadb/{plugin.name}": plugin for plugin in plugins}
+        libraries |= needed_libraries(*plugins)
+    return files | {f"lib/{name}": file for name, file in libraries.items()}
+
+
+def copy(original: pathlib.Path, to: pathlib.Path) -> None:
+    to.parent.mkdir(parents=True, exist_ok=True)
+    shutil.copy(original, to)
+
+
+def add_program(build: Build, root: pathlib.Path) -> dict[str, pathlib.Path]:
+    """Returns the originals of the files that were copied from the system."""
+    own = [build.program]
+    if build.has_raft:
+        own.append(build.program.with_name(RAFT_LIBRARY))
+        copy(own[-1], root / "lib" / RAFT_LIBRARY)  # It is found beside the loader.
+    files = system_files(own)
+    for name, original in files.items():
+        copy(original, root / name)
+    loader, = (root / "lib").glob("ld-linux*")
+    (root / "lib/troupe").symlink_to(loader.name)
+    for folder in ("bin", "libexec"):
+        (root / folder).mkdir()
+    output_of("strip", "-o", root / "libexec/troupe", build.program)
+    output_of("gcc", "-static", "-Os", "-s", "-Wall", "-Wextra", "-Werror",
+              "-o", root / "bin/troupe", PACKAGING / "portable/launcher.c")
+    return files
+
+
+def add_service(root: pathlib.Path) -> None:
+    folder = root / "share/troupe"
+    for name in ("troupe.toml", "troupe.sysusers", "troupe.logrotate"):
+        copy(PACKAGING / name, folder / name)
+    (folder / "troupe.service").write_text((PACKAGING / "troupe.service").read_text().replace(
+        "SystemCallErrorNumber=EPERM",
+        "# An older systemd also forbids the calls that it does not know, such as clone3.\n"
+        "# glibc falls back to older calls only after ENOSYS.\n"
+        "SystemCallErrorNumber=ENOSYS"))
+
+
+def add_manual(root: pathlib.Path) -> None:
+    folder = root / "share/doc/troupe"
+    for name in ("README.md", "README.zh-CN.md", "CHANGELOG.md", "LICENSE"):
+        copy(SOURCE / name, folder / name)
+    shutil.copytree(SOURCE / "docs", folder / "docs")
+    copy(PACKAGING / "haproxy.cfg", folder / "examples/haproxy.cfg")
+    shutil.copytree(PACKAGING / "monitoring", folder / "examples/monitoring")
+    for name, section in (("troupe", 1), ("troupe.toml", 5)):
+        page = root / f"share/man/man{section}/{name}.{section}"
+        page.parent.mkdir(parents=True)
+        page.write_text(output_of(root / "bin/troupe", "man", name))
+
+
+def add_licenses_and_sbom(build: Build, root: pathlib.Path,
+                          copies: dict[str, pathlib.Path]) -> None:
+    packages = sbom.group_by_package(copies)
+    sources = {package.source for package in packages}
+    packages |= {package: [] for package in sbom.compiled_in_packages(build.has_raft)
+                 if package.source not in sources}
+    licenses = root / "share/doc/troupe/licenses"
+    copy(PACKAGING / "copyright", licenses / "troupe")
+    shutil.copytree("/usr/share/common-licenses", licenses / "common-licenses")
+    for package in packages:
+        copy(pathlib.Path("/usr/share/doc", package.name, "copyright"), licenses / package.name)
+    components = [sbom.debian_component(package, root, files)
+                  for package, files in sorted(packages.items())]
+    if build.has_raft:
+        components.append(sbom.go_component(root / "lib" / RAFT_LIBRARY))
+    if "dashboard" in build.parts:
+        components += sbom.npm_components()
+    (root / "sbom.cdx.json").write_text(sbom.document(build.version, build.commit, components))
+
+
+def as_installed(member: tarfile.TarInfo) -> tarfile.TarInfo:
+    """Root owns each file and all may read it, whatever the packer's user and umask are."""
+    member.uid = member.gid = 0
+    member.uname = member.gname = "root"
+    member.mode = 0o755 if member.mode & 0o100 else 0o644
+    member.mtime = int(member.mtime)
+    return member
+
+
+def make_archive(build: Build, folder: pathlib.Path, level: int) -> pathlib.Path:
+    folder.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(prefix="portable-", dir=folder) as scratch:
+        root = pathlib.Path(scratch, build.name)
+        copies = add_program(build, root)
+        add_service(root)
+        add_manual(root)
+        add_licenses_and_sbom(build, root, copies)
+        packed = pathlib.Path(scratch, f"{build.name}.tar.gz")
+        with tarfile.open(packed, "w:gz", compresslevel=level) as archive:
+            archive.add(root, root.name, filter=as_installed)
+        return packed.replace(folder / packed.name)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("program", type=pathlib.Path, help="bin/troupe of a build folder")
+    parser.add_argument("folder", type=pathlib.Path, help="the folder that gets the archive")
+    parser.add_argument("--for-tests", action="store_true",
+                        help="accept a program with planted faults, and compress quickly")
+    arguments = parser.parse_args()
+    os.environ["LC_ALL"] = "C"  # The output of ldd and dpkg-query is parsed.
+    try:
+        build = Build.of(arguments.program.resolve())
+        if not arguments.for_tests:
+            refuse_planted_faults(build.program)
+        print(make_archive(build, arguments.folder, 1 if arguments.for_tests else 6))
+    except (Failed, OSError) as problem:
+        sys.exit(f"the archive cannot be made: {problem}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,118 @@
+"""Finds the origin of other people's code in the portable archive, and lists it in CycloneDX."""
+
+import dataclasses
+import email
+import hashlib
+import json
+import pathlib
+import subprocess
+import urllib.parse
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+SOURCE = pathlib.Path(__file__).resolve().parents[1]
+Json = dict[str, Any]
+
+
+class Failed(Exception):
+    """The message says why there is no archive, and what to do."""
+
+
+@dataclasses.dataclass(frozen=True, order=True)
+class Package:
+    """An installed Debian package."""
+
+    name: str
+    version: str
+    architecture: str
+    source: str
+    source_version: str
+
+
+def output_of(*command: object) -> str:
+    done = subprocess.run([*map(str, command)], capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise Failed(f"{command[0]} has failed: {(done.stderr or done.stdout).strip()}")
+    return done.stdout
+
+
+def find_owners(patterns: Iterable[str]) -> dict[str, Package]:
+    """Maps each installed path that matches one of the patterns to its package."""
+    # dpkg-query fails if one pattern matches nothing, and still prints the other matches.
+    found = subprocess.run(["dpkg-query", "--search", *patterns], capture_output=True, text=True,
+                           check=False).stdout
+    lines = [line.partition(": ") for line in found.splitlines()]
+    # A line with a space before its colon is a diversion, or a directory of several packages.
+    names = {path: name for name, _, path in lines if " " not in name}
+    if not names:
+        return {}
+    fields = ("binary:Package", "Package", "Version", "Architecture", "source:Package",
+              "source:Version")
+    shown = output_of("dpkg-query", "--show", "--showformat",
+                      " ".join(f"${{{field}}}" for field in fields) + "\n", *set(names.values()))
+    packages = {name: Package(*rest) for name, *rest in map(str.split, shown.splitlines())}
+    return {path: packages[name] for path, name in names.items()}
+
+
+def group_by_package(copies: Mapping[str, pathlib.Path]) -> dict[Package, list[str]]:
+    """Takes the original of each path in the archive, and returns the paths of each package."""
+    def spellings(file: pathlib.Path) -> tuple[str, str]:
+        """dpkg knows some files of /usr/lib by their path in /lib."""
+        return str(file.resolve()), str(file.resolve()).removeprefix("/usr")
+
+    owners = find_owners({path for file in copies.values() for path in spellings(file)})
+    groups: dict[Package, list[str]] = {}
+    for copy, file in sorted(copies.items()):
+        package = next((owners[path] for path in spellings(file) if path in owners), None)
+        if package is None:
+            raise Failed(f"{file} belongs to no Debian package, so its version and license are "
+                         "unknown; build with Debian's libraries")
+        groups.setdefault(package, []).append(copy)
+    return groups
+
+
+def compiled_in_packages(has_raft: bool) -> set[Package]:
+    """The packages with the headers and Go sources that packaging/copyright names."""
+    paragraphs = (SOURCE / "packaging/copyright").read_text().split("\n\n")
+    folders = ("usr/include/", "usr/share/gocode/") if has_raft else ("usr/include/",)
+    return set(find_owners(
+        "/" + pattern for text in paragraphs
+        for pattern in email.message_from_string(text).get("Files", "").split()
+        # libstdc++ is listed as a shared library, and other compilers share its folder.
+        if pattern.startswith(folders) and not pattern.startswith("usr/include/c++/")).values())
+
+
+def library(name: str, version: str, namespace: str, query: str = "") -> Json:
+    quote = urllib.parse.quote
+    return {"type": "library", "name": name, "version": version,
+            "purl": f"pkg:{namespace}/{quote(name)}@{quote(version)}{query}"}
+
+
+def debian_component(package: Package, root: pathlib.Path, files: Iterable[str]) -> Json:
+    release = pathlib.Path("/etc/debian_version").read_text().strip()
+    query = urllib.parse.urlencode({"arch": package.architecture, "distro": f"debian-{release}",
+                                    "upstream": f"{package.source}@{package.source_version}"})
+    return {**library(package.name, package.version, "deb/debian", "?" + query),
+            "components": [{"type": "file", "name": file, "hashes": [{
+                "alg": "SHA-256", "content": hashlib.sha256((root / file).read_bytes()).hexdigest()
+            }]} for file in files]}
+
+
+def go_component(shared_object: pathlib.Path) -> Json:
+    version = output_of("go", "version", shared_object).rpartition(": go")[2].split()[0]
+    return library("stdlib", version, "golang")
+
+
+def npm_components() -> list[Json]:
+    lock = json.loads((SOURCE / "admin/dashboard/package-lock.json").read_text())
+    return [library(path.rpartition("node_modules/")[2], package["version"], "npm")
+            for path, package in lock["packages"].items() if path and not package.get("dev")]
+
+
+def document(version: str, commit: str, components: list[Json]) -> str:
+    program = {"type": "application", "name": "troupe", "version": version,
+               "licenses": [{"license": {"id": "Apache-2.0"}}],
+               "properties": [{"name": "troupe:commit", "value": commit}]}
+    return json.dumps({"bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,
+                       "metadata": {"component": program}, "components": components},
+                      indent=1) + "\n"
