@@ -247,7 +247,7 @@ class BadInput(BackupCase):
             ("is damaged", lambda: os.truncate(manifest, 100)),
             ("not the manifest", lambda: manifest.write_text('{"kind": "other"}')),
             ("incomplete", lambda: edit_manifest(complete=False)),
-            ("format 3", lambda: edit_manifest(troupe_backup=3)),
+            ("format 4", lambda: edit_manifest(troupe_backup=4)),
             ("manifest", lambda: edit_manifest(shards=8)),
         ]
         for reason, damage in damages:
