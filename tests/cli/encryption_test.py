@@ -221,7 +221,7 @@ class SingleNodeTest(EncryptionCase):
         broker.end()
         self.assertEqual(set(), self.readable_in(backup))
 
-        # Up to version 0.8, these files were plain in an encrypted backup.
+        # Up to version 0.7, these files were plain in an encrypted backup.
         shutil.copytree(backup, older)
         for file in older.glob("*.jsonl"):
             shutil.copy(self.data / file.name, file)
