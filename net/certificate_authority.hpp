@@ -28,8 +28,8 @@ struct certificate_pair {
 };
 
 /// A small authority that signs certificates of servers, clients and nodes and
-/// revokes them. Its key is not protected, so it is for trying things out and
-/// for tests. No files, no clock; for one thread.
+/// revokes them. Its key has no passphrase, so the caller must protect it.
+/// No files, no clock; for one thread.
 class certificate_authority {
 public:
   using time_point = std::chrono::system_clock::time_point;
