@@ -123,6 +123,8 @@ public:
                      bool discard = false) = 0;
   /// How long the shard holds the Will back if the connection ends now.
   virtual std::uint16_t will_hold_s() const noexcept = 0;
+  /// Whether a takeover or a drain is about to end the connection.
+  virtual bool is_leaving() const noexcept = 0;
 
   // ---- traces --------------------------------------------------------------
 

@@ -68,6 +68,7 @@ public:
   void close(protocol::reason_code why, std::string_view cause,
              bool discard = false) override;
   std::uint16_t will_hold_s() const noexcept override;
+  bool is_leaving() const noexcept override { return giving_way_.has_value(); }
 
   // ---- for its reactor -----------------------------------------------------
 

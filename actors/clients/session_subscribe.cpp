@@ -256,6 +256,12 @@ void session::keep_subscription(const shard::subscription_record& what,
       auto& progress = more().backlog.track(shard);
       if (forgets)
         progress.mark_all_uncertain();
+      // A leaving client's SUBSCRIBE has not waited for the feed, whose copies
+      // may be older. The next connection reads what the shard stores.
+      if (holds && connection_->is_leaving() && here().shared().clustered()) {
+        progress.fall_behind();
+        progress.suspend_fetches();
+      }
     });
   if (recovering())
     extras_->journal.defer(std::move(command));

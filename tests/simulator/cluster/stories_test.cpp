@@ -314,6 +314,31 @@ void a_session_resumes_after_a_clean_start(stage& on) {
   on.end(2);
 }
 
+/// A client begins a session on a node whose feed lags, subscribes, and moves
+/// on before its SUBACK. The node catches up while it hands the session over.
+void a_subscriber_leaves_a_lagging_node(stage& on) {
+  const auto topic = stage::in_another_shard("old/", "device");
+  auto& device = on.add({.id = "device", .expiry = 3'600});
+  auto& reader = on.add({.id = "reader", .expiry = 3'600});
+  auto& writer = on.add({.id = "writer"});
+  on.lead(0, "device");
+  on.lead(1, topic);
+  on.come(writer, 1);
+  on.come(reader, 2);
+  reader.subscribe(topic, qos::at_least_once, retain_handling::do_not_send);
+  on.advance(100ms);
+  on.cluster().between().delay(1, 2, 600ms);
+  writer.publish(topic, {});
+  on.advance(100ms);
+  device.connect(on.cluster().on(2).attach(0), true, {});
+  on.expect("CONNACK comes", [&] { return device.connected(); });
+  device.publish(topic, {}); // The handover waits for its PUBACK.
+  device.subscribe(topic, qos::at_least_once, retain_handling::do_not_send);
+  on.advance(50ms);
+  on.come(device, 0);
+  on.end(0);
+}
+
 /// The differing settings have a limit that large messages would exceed.
 const nodes_shape without_limits{.settings_differ = false};
 
@@ -382,6 +407,10 @@ BOOST_AUTO_TEST_CASE(a_removal_that_overtakes_a_route_is_noticed) {
 
 BOOST_AUTO_TEST_CASE(a_new_session_gets_nothing_for_a_discarded_filter) {
   ends_well(a_session_resumes_after_a_clean_start);
+}
+
+BOOST_AUTO_TEST_CASE(a_leaving_subscriber_gets_no_message_of_a_lagging_feed) {
+  ends_well(a_subscriber_leaves_a_lagging_node);
 }
 
 BOOST_AUTO_TEST_CASE(a_connack_before_the_old_filters_are_gone_is_noticed) {
