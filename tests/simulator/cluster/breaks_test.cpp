@@ -146,11 +146,12 @@ const troupe::simulator::cluster_options with_slow_nodes{
   .nodes = {.short_logs = false}};
 
 BOOST_AUTO_TEST_CASE(a_former_owner_that_moves_a_cursor_is_noticed) {
-  finds(rule::cursors_need_epochs, {"I1:"}, 1, with_slow_nodes);
+  finds(rule::cursors_need_epochs, {"I1:"}, 24, with_slow_nodes);
 }
 
 BOOST_AUTO_TEST_CASE(an_abandoned_connect_that_takes_a_session_is_noticed) {
-  finds(rule::late_claims_lose, {"I1:", "I7", "session", "protocol"}, 1,
+  // The replaced session also forgets which QoS 2 messages it has received.
+  finds(rule::late_claims_lose, {"I1:", "I2", "I7", "session", "protocol"}, 1,
         with_slow_nodes);
 }
 
