@@ -185,8 +185,6 @@ public:
   actors::tracer& tracer() noexcept { return shared_->tracer; }
   alarm_board& alarms() noexcept { return shared_->alarms; }
 
-  std::optional<client_info> client(std::string_view client_id);
-
   /// Publishes as the node itself, e.g. `$SYS`; from any thread.
   void publish(const protocol::message_options& what);
 

@@ -143,19 +143,4 @@ slow_subs_options node::slow_subs() {
   return now;
 }
 
-std::optional<client_info> node::client(std::string_view client_id) {
-  std::optional<client_info> found;
-  std::mutex guard;
-  on_all([&](reactor& on) {
-    on.clients().for_each_connection([&](connection& x) {
-      if (const auto* its = x.its_session();
-          its != nullptr && its->client_id() == client_id) {
-        const std::lock_guard lock(guard);
-        found = x.describe();
-      }
-    });
-  });
-  return found;
-}
-
 } // namespace troupe::actors

@@ -39,18 +39,6 @@ public:
 
   // ---- clients -------------------------------------------------------------
 
-  /// Empty texts let all through.
-  struct client_filter {
-    std::string like; ///< in the Client Identifier
-    std::string user_name;
-    std::string listener;
-  };
-  struct clients_found {
-    std::vector<client_info> rows; ///< the first by Client Identifier
-    std::size_t all = 0;           ///< of those that pass the filter
-  };
-  clients_found clients(const client_filter& which, std::size_t most);
-
   std::optional<client_info> client(const std::string& client_id);
 
   /// Of a list by pages. Empty lists and texts let all through.
@@ -66,6 +54,10 @@ public:
     std::optional<std::chrono::seconds> connected_most; ///< for so long
     std::optional<std::chrono::seconds> connected_least;
     std::string tenant;
+    /// Clients whose IDs sort after this one are only counted in `passed`,
+    /// which is much cheaper. That count follows no filters but
+    /// `like_client_id`, `user_names`, `listener` and `tenant`.
+    std::optional<std::string> last_wanted_id;
 
     bool takes_all() const;
     bool takes(const client_info& x) const;

@@ -39,32 +39,6 @@ std::string whole_filter(const std::string& share_name,
 
 } // namespace
 
-operations::clients_found operations::clients(const client_filter& which,
-                                              std::size_t most) {
-  clients_found found;
-  std::mutex guard;
-  const auto by_id = [](const client_info& a, const client_info& b) {
-    return a.client_id < b.client_id;
-  };
-  on_clients([&](reactor&, connection& x) {
-    const auto* its = x.its_session();
-    // Parts of this program are shown to who looks for their names.
-    if (its == nullptr || its->client_id().find(which.like) == std::string::npos
-        || (is_inside(x.scope()) && !which.like.starts_with('$'))
-        || (!which.listener.empty() && x.scope().id() != which.listener)
-        || (!which.user_name.empty()
-            && (x.user_name() == nullptr || *x.user_name() != which.user_name)))
-      return;
-    auto row = x.describe();
-    const std::lock_guard lock(guard);
-    ++found.all;
-    found.rows.push_back(std::move(*row));
-    keep_first(found.rows, most, by_id, false);
-  });
-  keep_first(found.rows, most, by_id, true);
-  return found;
-}
-
 bool operations::disconnect(const std::string& client_id, bool discard) {
   const auto its = find(client_id);
   bool was_there = false;

@@ -94,6 +94,11 @@ struct page_search {
     }
     if (!takes_all && !may_pass(which, x))
       return false;
+    if (which.last_wanted_id
+        && x.its_session()->client_id() > *which.last_wanted_id) {
+      ++found.passed;
+      return false;
+    }
     add(x.describe());
     return true;
   }

@@ -11,6 +11,7 @@
 #include "protocol/topic.hpp"
 
 #include <algorithm>
+#include <map>
 #include <thread>
 
 namespace troupe::admin::ops {
@@ -103,13 +104,33 @@ base::error no_such_session(std::string_view id) {
 }
 
 operation_result list_clients::run(const operation_context& context) const {
-  const auto found = actors::operations(context.node, tenant)
-                       .clients({like, user, listener}, limit);
+  constexpr std::size_t page_min = 1'000;
+  actors::operations::client_query query;
+  query.like_client_id = like;
+  if (!user.empty())
+    query.user_names = {user};
+  query.listener = listener;
+  query.tenant = tenant;
+  // Pages are not sorted, so all are read to find the first clients by ID.
+  std::multimap<std::string, actors::client_info> first;
+  std::size_t count = 0;
+  actors::operations::client_page page;
+  do {
+    page = actors::operations(context.node)
+             .clients(query, 0, std::max(limit, page_min), page.next);
+    count += page.passed + page.rows.size();
+    for (const auto& client : page.rows)
+      first.emplace(client.client_id, client);
+    while (first.size() > limit) {
+      query.last_wanted_id = first.rbegin()->first;
+      first.erase(std::prev(first.end()));
+    }
+  } while (page.more);
   json::array rows;
-  rows.reserve(found.rows.size());
-  for (const auto& client : found.rows)
-    rows.push_back(client_row(client, context.node.options().name));
-  return list_reply(std::move(rows), found.all, limit);
+  rows.reserve(first.size());
+  for (const auto& client : first)
+    rows.push_back(client_row(client.second, context.node.options().name));
+  return list_reply(std::move(rows), count, limit);
 }
 
 operation_result show_client::run(const operation_context& context) const {
