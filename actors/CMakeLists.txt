@@ -67,6 +67,7 @@ troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
   observation/hop_clock.cpp observation/metrics.cpp operations/client_subscriptions.cpp
   operations/operations_lookup.cpp operations/outside_messages.cpp rules/event_reports.cpp
   shards/copied_files.cpp shards/node_storage.cpp shards/record_board.cpp
+  shards/record_table.cpp
   shards/connack_barrier.cpp operations/client_mover.cpp operations/delayed_messages.cpp
   operations/shard_barrier.cpp shards/backup_cut.cpp backup/backup_port.cpp
   backup/offline_shards.cpp shards/shard_feed.cpp shards/feed_consumer.cpp

@@ -17,10 +17,6 @@ using base::is_tenant_name;
 using base::tenant_name_help;
 using base::tenant_name_max;
 
-inline std::string tenant_record_key(std::string_view name) {
-  return std::string{tenant_records}.append(name);
-}
-
 /// `NAME/`, below which all topics of a tenant lie. Empty for no tenant.
 inline std::string tenant_prefix(std::string_view name) {
   return name.empty() ? std::string{} : std::string{name} + '/';

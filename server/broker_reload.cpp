@@ -70,10 +70,9 @@ void broker::begin_api_settings() {
     *node_, log_, settings_,
     [this](const config::settings& now) { return change_listeners(now); });
   api_settings_->follow();
-  node_->shared().records.watch(
-    std::string{shared_settings::record_key}, [this](const auto&, const auto*) {
-      boost::asio::post(control_, [this] { follow_api_settings(); });
-    });
+  stored_settings(*node_).watch([this](const actors::record_update&) {
+    boost::asio::post(control_, [this] { follow_api_settings(); });
+  });
 }
 
 void broker::follow_api_settings() {

@@ -3,6 +3,7 @@
 #include "actors/devices/device_hub.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
+#include "actors/shards/record_table.hpp"
 #include "auth/acl_json.hpp"
 
 namespace troupe::actors {
@@ -40,7 +41,6 @@ if_group_visible(const devices::device_group* group, std::string_view tenant) {
 base::result<void>
 create_group_records(shared_state& node,
                      const devices::group_tree::table& groups) {
-  constexpr std::size_t batch_size = 1'000;
   const auto existing = node.devices->catalog.read_groups(
     [](const devices::group_tree& tree) { return tree.all().size(); });
   if (existing + groups.size() > devices::device_group::count_max)
@@ -48,19 +48,16 @@ create_group_records(shared_state& node,
                        "there would be more than "
                          + std::to_string(devices::device_group::count_max)
                          + " groups, which is the limit"};
-  std::size_t written = 0;
-  for (const auto& [id, group] : groups) {
-    // Records are applied in order, so only the last of a batch is awaited.
-    if (++written % batch_size != 0 && written != groups.size())
-      node.records.put(devices::group_key(id), to_record(group), 0, {});
-    else if (node.records
-               .put_and_wait(devices::group_key(id), to_record(group), 0)
-               .what
-             == record_board::outcome::no_majority)
-      return base::error{base::error_kind::unavailable,
-                         "no majority of the cluster's nodes answers; the "
-                         "group may be created when there is one"};
-  }
+  std::vector<record_update> created;
+  created.reserve(groups.size());
+  for (const auto& [id, group] : groups)
+    created.push_back({id, to_record(group), 0});
+  const auto stored = text_table{node.records, devices::group_records}.put_all(
+    std::move(created));
+  if (!stored && !is_outdated(stored))
+    return base::error{base::error_kind::unavailable,
+                       "no majority of the cluster's nodes answers; the "
+                       "group may be created when there is one"};
   return {};
 }
 

@@ -3,6 +3,7 @@
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/job_driver.hpp"
 #include "actors/routing/shared_state.hpp"
+#include "actors/shards/record_table.hpp"
 #include "protocol/safe_text.hpp"
 
 #include <algorithm>
@@ -152,24 +153,20 @@ base::result<std::string> read_file_part(shared_state& node,
 base::result<void> change_file_record(
   shared_state& node, std::string_view name,
   const std::function<base::result<void>(devices::file_record&)>& edit) {
-  const auto key = file_record_key(name);
+  const text_table files{node.records, devices::file_records};
   for (;;) {
-    const auto stored = node.records.find(key);
-    auto record = stored ? devices::parse_file_record(name, stored->value)
+    std::uint64_t revision = 0;
+    const auto stored = files.find(name, &revision);
+    auto record = stored ? devices::parse_file_record(name, *stored)
                          : devices::file_record{};
     if (auto edited = edit(record); !edited)
       return edited;
     std::optional<std::string> value;
     if (!record.empty())
       value = devices::print_file_record(record);
-    const auto answer = node.records.put_and_wait(
-      key, std::move(value), stored ? stored->revision : 0);
-    if (answer.what == record_board::outcome::done)
-      return {};
-    if (answer.what == record_board::outcome::no_majority)
-      return base::error{base::error_kind::unavailable,
-                         "no majority of the cluster's nodes answers; the "
-                         "change may take effect when there is one"};
+    if (auto written = files.put(name, std::move(value), revision);
+        !is_outdated(written))
+      return written;
   }
 }
 

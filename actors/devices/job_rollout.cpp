@@ -3,6 +3,7 @@
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/job_store.hpp"
 #include "actors/routing/shared_state.hpp"
+#include "actors/shards/record_table.hpp"
 #include "devices/job_controller.hpp"
 
 namespace troupe::actors {
@@ -145,11 +146,9 @@ void job_rollout::erase(const devices::job& subject, job_step& result) {
     with_plan.push_back(static_cast<std::uint16_t>(i));
   }
   if (has_record && with_plan.empty() && !result.failure) {
-    result.has_more = node_.records
-                        .put_and_wait(devices::job_record_key(subject.id),
-                                      std::nullopt, subject.revision)
-                        .what
-                      == record_board::outcome::done;
+    const text_table jobs{node_.records, devices::job_records};
+    result.has_more =
+      static_cast<bool>(jobs.erase(subject.id, subject.revision));
     return;
   }
   sweep_.advance(subject, devices::execution_action::erase, with_plan, result);

@@ -5,6 +5,7 @@
 #include "actors/devices/job_driver.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
+#include "actors/shards/record_table.hpp"
 #include "devices/catalog.hpp"
 #include "devices/job_controller.hpp"
 #include "protocol/safe_text.hpp"
@@ -160,16 +161,11 @@ base::result<bool> replace_job(shared_state& node, devices::job& subject) {
   if (record.size() > shard::shared_records::value_max)
     return base::error{base::error_kind::invalid,
                        "the job " + subject.id + " is too large to be stored"};
-  const auto stored = node.records.put_and_wait(
-    devices::job_record_key(subject.id), std::move(record), subject.revision);
-  if (stored.what == record_board::outcome::no_majority)
-    return base::error{base::error_kind::unavailable,
-                       "no majority of the cluster's nodes answers; the change "
-                       "may take effect when there is one"};
-  if (stored.what == record_board::outcome::other_revision)
-    return false;
-  subject.revision = stored.revision;
-  return true;
+  const auto stored = text_table{node.records, devices::job_records}.put(
+    subject.id, std::move(record), subject.revision, &subject.revision);
+  if (!stored && !is_outdated(stored))
+    return stored.error();
+  return static_cast<bool>(stored);
 }
 
 base::result<void> delete_jobs_of(shared_state& node, std::string_view tenant) {

@@ -156,7 +156,7 @@ api_callers::permission api_callers::check_token(std::string_view token,
 }
 
 bool api_callers::nobody_is_known() const {
-  return keys_.empty() && records_->all(person_records).empty();
+  return keys_.empty() && person_table(*records_).size() == 0;
 }
 
 api_callers::permission

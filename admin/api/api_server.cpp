@@ -96,25 +96,23 @@ void api_server::start(std::vector<api_key> of_file) {
   auto& records = node().shared().records;
   state_->callers.begin(records, runner().services().logins);
   keys.set_file(std::move(of_file));
-  for (const auto& [key, x] : records.all(api_key_records))
-    keys.changed(key, &x.value);
-  records.watch(std::string{api_key_records},
-                [this, &keys](const std::string& key,
-                              const actors::record_board::record* now) {
-                  later([&keys, key,
-                         value = now == nullptr ? std::nullopt
-                                                : std::optional{now->value}] {
-                    keys.changed(key, value ? &*value : nullptr);
-                  });
-                });
+  const auto stored = api_key_table(records);
+  for (const auto& key : stored.texts().all())
+    keys.changed(key.name, &key.value);
+  stored.watch([this, &keys](actors::record_update update) {
+    later([&keys, key = std::move(update)] {
+      keys.changed(key.name, key.value ? &*key.value : nullptr);
+    });
+  });
 }
 
 void api_server::change(std::vector<api_key> of_file) {
   later([this, all = std::move(of_file)] {
     auto& keys = state_->callers.keys();
     keys.set_file(std::vector<api_key>{all});
-    for (const auto& [key, x] : node().shared().records.all(api_key_records))
-      keys.changed(key, &x.value);
+    const auto stored = api_key_table(node().shared().records);
+    for (const auto& key : stored.texts().all())
+      keys.changed(key.name, &key.value);
   });
 }
 

@@ -14,7 +14,6 @@ namespace troupe::admin {
 
 namespace {
 
-constexpr std::string_view lock_records = "api/response-topic/";
 constexpr std::chrono::milliseconds lock_expiry_step{250};
 
 /// The value of a record: the duration, and a text that no other lock has.
@@ -50,18 +49,14 @@ response_topic_locks::response_topic_locks(boost::asio::io_context& io,
                                            actors::node& node)
   : io_(io),
     node_(node),
+    records_(node.shared().records, "api/response-topic/"),
     timer_(io) {
-  node.shared().records.watch(
-    std::string{lock_records},
-    [this, &io](const std::string& key,
-                const actors::record_board::record* now) {
-      const std::uint64_t revision = now == nullptr ? 0 : now->revision;
-      const auto duration =
-        lock_duration(now == nullptr ? "0" : std::string_view{now->value});
-      boost::asio::post(io, [this, key, revision, duration] {
-        record_changed(key, revision, duration);
-      });
+  records_.watch([this, &io](actors::record_update update) {
+    boost::asio::post(io, [this, now = std::move(update)] {
+      record_changed(now.name, now.revision,
+                     lock_duration(now.value.value_or("0")));
     });
+  });
 }
 
 response_topic_locks::ticket_ptr
@@ -69,9 +64,8 @@ response_topic_locks::acquire(std::string_view topic, clock::time_point until,
                               granted then) {
   // A topic may be longer than a key. Topics with equal hashes only take turns.
   auto lock = std::make_shared<ticket>(
-    ticket{std::string{topic},
-           std::string{lock_records} + std::to_string(protocol::hash64(topic)),
-           until, std::move(then)});
+    ticket{std::string{topic}, std::to_string(protocol::hash64(topic)), until,
+           std::move(then)});
   entries_[lock->key].queue.push_back(lock);
   advance(lock->key);
   return lock;
@@ -81,7 +75,7 @@ void response_topic_locks::release(const ticket_ptr& lock) {
   lock->released = true;
   lock->then = {};
   if (const auto revision = std::exchange(lock->revision, 0))
-    node_.shared().records.put(lock->key, std::nullopt, revision, {});
+    records_.propose(lock->key, std::nullopt, revision);
   advance(lock->key);
 }
 
@@ -117,14 +111,15 @@ void response_topic_locks::advance(const std::string& key) {
   }
   state.writing = true;
   const auto next = state.queue.empty() ? ticket_ptr{} : state.queue.front();
-  const auto written = [this, key, next](actors::record_board::answer answer) {
-    using outcome = actors::record_board::outcome;
+  const auto written = [this, key,
+                        next](const base::result<std::uint64_t>& answer) {
     auto& after = entries_[key];
     after.writing = false;
-    if (next && answer.what != outcome::other_revision) {
+    if (next
+        && (answer || answer.error().kind == base::error_kind::unavailable)) {
       std::erase(after.queue, next);
-      if (answer.what == outcome::done)
-        locked(next, answer.revision);
+      if (answer)
+        locked(next, *answer);
       else
         next->tell(base::error{base::error_kind::unavailable,
                                "the question was not sent, because no quorum "
@@ -132,9 +127,10 @@ void response_topic_locks::advance(const std::string& key) {
     }
     advance(key);
   };
-  node_.shared().records.put(
+  records_.propose(
     key, next ? std::optional{lock_value(next->until - now)} : std::nullopt,
-    state.revision, [&io = io_, written](actors::record_board::answer answer) {
+    state.revision,
+    [&io = io_, written](const base::result<std::uint64_t>& answer) {
       boost::asio::post(io, [written, answer] { written(answer); });
     });
 }

@@ -1,6 +1,7 @@
 #pragma once
 // Lets one question at a time wait on a response topic, in the whole cluster.
 
+#include "actors/shards/record_table.hpp"
 #include "base/result.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -63,7 +64,8 @@ private:
 
   boost::asio::io_context& io_;
   actors::node& node_;
-  std::map<std::string, entry> entries_; ///< by the key of the record
+  actors::text_table records_;
+  std::map<std::string, entry> entries_; ///< by the name of the record
   boost::asio::steady_timer timer_;
   bool timer_runs_ = false;
 };

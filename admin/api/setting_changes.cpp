@@ -92,23 +92,19 @@ refusal wait_for_others(api_server& api, const api_request& by,
 
 refusal change_settings(api_server& api, const api_request& by,
                         const settings_edit& edit) {
-  using outcome = actors::record_board::outcome;
   static std::mutex one_at_a_time; // an attempt would take another one back
   const std::lock_guard lock(one_at_a_time);
-  auto& records = api.node().shared().records;
-  const std::string key{server::shared_settings::record_key};
-  const auto before = records.find(key);
-  auto all = before ? server::changed_settings{before->value}
-                    : server::changed_settings{};
+  const auto table = server::stored_settings(api.node());
+  std::uint64_t revision = 0;
+  auto all = table.find({}, &revision).value_or(server::changed_settings{});
   if (auto no = api.on_control(
         [&](server::broker& of) { return try_here(of, edit, all); }))
     return no;
-  const auto said =
-    records.put_and_wait(key, all.to_record(), before ? before->revision : 0);
-  if (said.what == outcome::done)
-    return wait_for_others(api, by, said.revision);
+  const auto stored = table.put({}, all, revision, &revision);
+  if (stored)
+    return wait_for_others(api, by, revision);
   api.on_control([](server::broker& of) { of.follow_api_settings(); });
-  if (said.what == outcome::other_revision)
+  if (actors::is_outdated(stored))
     return api_result::failure(
       409, "CONFLICT",
       "settings were changed on another node at the same time: try again");

@@ -173,6 +173,13 @@ std::optional<api_key> api_key_from(std::string_view record) {
   return made;
 }
 
+actors::record_table<api_key> api_key_table(actors::record_board& records) {
+  return {
+    records, "api/key/",
+    [](std::string_view, std::string_view text) { return api_key_from(text); },
+    &to_record};
+}
+
 json::object api_key_object(const api_key& x, std::int64_t now_ms) {
   json::object made{{"name", x.name},
                     {"api_key", x.id},

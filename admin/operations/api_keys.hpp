@@ -1,6 +1,7 @@
 #pragma once
 // Keys that programs use the HTTP API with.
 
+#include "actors/shards/record_table.hpp"
 #include "admin/operations/api_role.hpp"
 #include "admin/operations/api_scopes.hpp"
 #include "admin/operations/key_bindings.hpp"
@@ -19,9 +20,6 @@
 #include <vector>
 
 namespace troupe::admin {
-
-/// Where the records that all nodes share have them.
-inline constexpr std::string_view api_key_records = "api/key/";
 
 struct api_key {
   static constexpr std::int64_t never = 0;
@@ -57,6 +55,8 @@ std::string to_record(const api_key& x);
 /// A publisher key that was stored before the role `consumer` existed gets the
 /// explicit scopes for what it could do then.
 std::optional<api_key> api_key_from(std::string_view record);
+/// The keys that were created over the API, by name.
+actors::record_table<api_key> api_key_table(actors::record_board& records);
 /// As the API and `troupe ctl` show it, without secrets.
 boost::json::object api_key_object(const api_key& x, std::int64_t now_ms);
 /// "infinity", RFC 3339, or seconds or milliseconds since 1970.

@@ -1,7 +1,6 @@
 #include "admin/operations/audit_log.hpp"
 
 #include "actors/observation/trace_event.hpp"
-#include "actors/shards/record_board.hpp"
 #include "admin/operations/worker_pool.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
@@ -46,12 +45,6 @@ bool is_secret(std::string_view name) {
 /// The work that other threads hand to the audit log's threads. It has a mutex
 /// of its own, because a reactor must not wait for a query.
 struct audit_log::inbox {
-  /// A record that was put, or erased if `line` is nullopt.
-  struct record_change {
-    std::string id;
-    std::optional<std::string> line;
-  };
-
   template <class F>
   void wake_after(F update) {
     const std::lock_guard lock(mutex);
@@ -67,7 +60,7 @@ struct audit_log::inbox {
   std::condition_variable woken;
   bool has_work = true;
   bool is_stopped = false;
-  std::vector<record_change> changes;
+  std::vector<actors::record_update> changes;
   /// Appends to the file of changes, so that replication goes on meanwhile.
   worker_pool change_writer{1, unwritten_changes_max};
 };
@@ -81,26 +74,21 @@ audit_log::audit_log(std::filesystem::path file, std::string node)
 audit_log::~audit_log() { stop(); }
 
 void audit_log::start(actors::record_board& records, error_handler on_error) {
-  records_ = &records;
+  records_.emplace(records, audit_records);
   on_error_ = std::move(on_error);
   {
     const std::lock_guard lock(mutex_);
-    for (const auto& record : records.all(audit_records))
-      insert_replicated(record.second.value);
+    for (const auto& record : records_->all())
+      insert_replicated(record.value);
   }
   for (std::size_t i = 0; i != audit_kind_names.size(); ++i)
     load_file(static_cast<audit_kind>(i));
-  records.watch(std::string{audit_records},
-                [to = inbox_](const std::string& key,
-                              const actors::record_board::record* record) {
-                  to->wake_after([&] {
-                    if (!to->is_stopped)
-                      to->changes.push_back({key.substr(audit_records.size()),
-                                             record == nullptr
-                                               ? std::nullopt
-                                               : std::optional{record->value}});
-                  });
-                });
+  records_->watch([to = inbox_](actors::record_update update) {
+    to->wake_after([&] {
+      if (!to->is_stopped)
+        to->changes.push_back(std::move(update));
+    });
+  });
   thread_ = std::thread([this] { run(); });
 }
 
@@ -227,7 +215,7 @@ audit_page audit_log::find(const audit_filter& filter, std::size_t skip,
 
 void audit_log::run() {
   for (;;) {
-    std::vector<inbox::record_change> changes;
+    std::vector<actors::record_update> changes;
     {
       std::unique_lock lock(inbox_->mutex);
       inbox_->woken.wait_for(lock, std::chrono::seconds{5},
@@ -239,10 +227,10 @@ void audit_log::run() {
     }
     for (const auto& change : changes) {
       const std::lock_guard lock(mutex_);
-      if (change.line)
-        insert_replicated(*change.line);
+      if (change.value)
+        insert_replicated(*change.value);
       else
-        obsolete_ids_.erase(change.id);
+        obsolete_ids_.erase(change.name);
     }
     replicated_.notify_all();
     {
@@ -270,9 +258,6 @@ void audit_log::write_events() {
 }
 
 void audit_log::replicate() {
-  const auto key_of = [](const std::string& id) {
-    return std::string{audit_records} + id;
-  };
   const auto now = clock::now();
   const std::lock_guard lock(mutex_);
   bool has_proposed = false;
@@ -283,15 +268,14 @@ void audit_log::replicate() {
     if (entry.proposed && now < *entry.proposed + proposal_retry)
       continue;
     entry.proposed = now;
-    records_->put(key_of(at->first), entry.line, 0, {});
+    records_->propose(at->first, entry.line, 0);
     has_proposed = true;
   }
   // Every node drops the same entries. Only a node that adds records erases
   // them, so that one node does it in most cases.
   if (has_proposed)
     for (const auto& id : std::exchange(obsolete_ids_, {}))
-      records_->put(key_of(id), std::nullopt, shard::put_record_command::any,
-                    {});
+      records_->propose(id, std::nullopt, actors::any_revision);
 }
 
 json::value without_secrets(const json::value& x) {

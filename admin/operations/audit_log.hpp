@@ -1,6 +1,7 @@
 #pragma once
 // The audit log: changes, logins, refused requests and consumption.
 
+#include "actors/shards/record_table.hpp"
 #include "admin/operations/audit_files.hpp"
 #include "admin/operations/audit_index.hpp"
 #include "admin/operations/audit_throttle.hpp"
@@ -16,10 +17,6 @@
 #include <set>
 #include <string>
 #include <thread>
-
-namespace troupe::actors {
-class record_board;
-} // namespace troupe::actors
 
 namespace troupe::admin {
 
@@ -82,7 +79,7 @@ private:
   audit_files files_;
   /// Shared with the watcher of the records, which outlives this object.
   const std::shared_ptr<inbox> inbox_;
-  actors::record_board* records_ = nullptr;
+  std::optional<actors::text_table> records_;
   error_handler on_error_;
 
   mutable std::mutex mutex_; ///< guards the members below, except the thread

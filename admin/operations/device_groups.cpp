@@ -5,12 +5,13 @@
 #include "actors/devices/job_driver.hpp"
 #include "actors/node.hpp"
 #include "actors/operations/cluster_versions.hpp"
+#include "actors/shards/record_table.hpp"
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/device_view.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"
+#include "admin/operations/tenant_roles.hpp"
 #include "admin/operations/tenants.hpp"
-#include "auth/tenant_name.hpp"
 #include "devices/row_keys.hpp"
 
 #include <algorithm>
@@ -22,6 +23,10 @@ namespace json = boost::json;
 
 namespace {
 namespace group_steps {
+
+actors::text_table table(actors::shared_state& node) {
+  return {node.records, devices::group_records};
+}
 
 using devices::device_group;
 
@@ -78,11 +83,12 @@ base::result<void> confirm_move(actors::shared_state& node,
     return moved.error();
   if (check_move(node, *moved))
     return {};
-  const auto restored = replace_record(node, devices::group_key(before.id),
-                                       to_record(before), moved->version);
-  return restored ? conflict("another request has changed the tree of groups "
-                             "at the same time; try again")
-                  : restored.error();
+  if (auto restored =
+        table(node).put(before.id, to_record(before), moved->version);
+      !restored && !actors::is_outdated(restored))
+    return restored;
+  return conflict("another request has changed the tree of groups at the same "
+                  "time; try again");
 }
 
 /// Deletes the tenant's devices among those that the keys name.
@@ -132,8 +138,7 @@ create_device_group::run(const operation_context& context) const {
     return base::error{base::error_kind::forbidden,
                        "a tenant can create groups only for itself"};
   const auto& root_tenant = owner.empty() ? tenant : owner;
-  if (!root_tenant.empty()
-      && !node.records.find(auth::tenant_record_key(root_tenant)))
+  if (!tenant_exists(node.records, root_tenant))
     return invalid(no_such_tenant(root_tenant).message);
   const auto& catalog = node.devices->catalog;
   auto full_path = path;
@@ -174,12 +179,12 @@ change_device_group::run(const operation_context& context) const {
     }
     if (const auto valid = group_steps::check_move(node, *changed); !valid)
       return valid.error();
-    const auto stored = replace_record(node, devices::group_key(changed->id),
-                                       to_record(*changed), changed->version);
+    const auto stored = group_steps::table(node).put(
+      changed->id, to_record(*changed), changed->version);
+    if (actors::is_outdated(stored))
+      continue;
     if (!stored)
       return stored.error();
-    if (!*stored)
-      continue;
     if (const auto confirmed = group_steps::confirm_move(node, before);
         !confirmed)
       return confirmed.error();
@@ -231,19 +236,20 @@ delete_device_group::run(const operation_context& context) const {
       return found.error();
     if (const auto unused = group_steps::check_unused(node, *found); !unused)
       return unused.error();
-    const auto erased = replace_record(node, devices::group_key(found->id),
-                                       std::nullopt, found->version);
+    const auto erased =
+      group_steps::table(node).erase(found->id, found->version);
+    if (actors::is_outdated(erased))
+      continue;
     if (!erased)
       return erased.error();
-    if (!*erased)
-      continue;
     // A device or a group may have been created in it since the first check.
     const auto unused = group_steps::check_unused(node, *found);
     if (unused)
       return json::value{{"name", found->name}, {"deleted", true}};
     const auto restored =
-      replace_record(node, devices::group_key(found->id), to_record(*found), 0);
-    return restored ? unused.error() : restored.error();
+      group_steps::table(node).put(found->id, to_record(*found), 0);
+    return restored || actors::is_outdated(restored) ? unused.error()
+                                                     : restored.error();
   }
 }
 
@@ -277,19 +283,11 @@ base::result<void> remove_devices_of(actors::node& node,
   if (const auto any = group_steps::has_devices(store, tenant); !any || *any)
     return any ? unavailable("devices are still being added to it")
                : any.error();
-  constexpr std::size_t batch_size = 1'000;
-  constexpr auto any_revision = shard::put_record_command::any;
-  for (std::size_t i = 1; i <= groups.size(); ++i) {
-    const auto key = devices::group_key(groups[i - 1].id);
-    // Records are applied in order, so only the last of a batch is awaited.
-    if (i % batch_size != 0 && i != groups.size())
-      shared.records.put(key, std::nullopt, any_revision, {});
-    else if (const auto erased =
-               replace_record(shared, key, std::nullopt, any_revision);
-             !erased)
-      return erased.error();
-  }
-  return {};
+  std::vector<actors::record_update> removals;
+  removals.reserve(groups.size());
+  for (const auto& one : groups)
+    removals.push_back({one.id, std::nullopt, actors::any_revision});
+  return group_steps::table(shared).put_all(std::move(removals));
 }
 
 } // namespace troupe::admin::ops

@@ -4,6 +4,7 @@
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/job_driver.hpp"
 #include "actors/node.hpp"
+#include "actors/shards/record_table.hpp"
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/device_view.hpp"
 #include "admin/operations/errors.hpp"
@@ -23,6 +24,10 @@ namespace json = boost::json;
 
 namespace {
 namespace kind_fields {
+
+actors::text_table table(actors::shared_state& node) {
+  return {node.records, devices::kind_records};
+}
 
 using devices::device_kind;
 using devices::quoted_value;
@@ -196,11 +201,11 @@ operation_result save_device_kind::run(const operation_context& context) const {
       ready = actors::device_store{node}.mirror_old_subscriptions();
     if (!ready)
       return ready.error();
-    const auto stored = replace_record(node, devices::kind_key(name),
-                                       to_record(*kind), kind->version);
-    if (!stored)
+    const auto stored =
+      kind_fields::table(node).put(name, to_record(*kind), kind->version);
+    is_stored = static_cast<bool>(stored);
+    if (!stored && !actors::is_outdated(stored))
       return stored.error();
-    is_stored = *stored;
   }
   if (const auto synced = server::sync_kind(node, name); !synced)
     return unavailable("the device kind " + name
@@ -250,19 +255,19 @@ delete_device_kind::run(const operation_context& context) const {
       return same.error();
     if (const auto unused = kind_fields::check_unused(node, name); !unused)
       return unused.error();
-    const auto erased = replace_record(node, devices::kind_key(name),
-                                       std::nullopt, kind->version);
+    const auto erased = kind_fields::table(node).erase(name, kind->version);
+    if (actors::is_outdated(erased))
+      continue;
     if (!erased)
       return erased.error();
-    if (!*erased)
-      continue;
     // A device may have been created since the first check.
     const auto unused = kind_fields::check_unused(node, name);
     if (unused)
       return json::value{{"name", name}, {"deleted", true}};
     const auto restored =
-      replace_record(node, devices::kind_key(name), to_record(*kind), 0);
-    return restored ? unused.error() : restored.error();
+      kind_fields::table(node).put(name, to_record(*kind), 0);
+    return restored || actors::is_outdated(restored) ? unused.error()
+                                                     : restored.error();
   }
 }
 

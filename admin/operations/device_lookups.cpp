@@ -80,15 +80,4 @@ base::result<void> check_version(std::optional<std::uint64_t> given,
                   + "; read the object again, and repeat the change");
 }
 
-base::result<bool> replace_record(actors::shared_state& node, std::string key,
-                                  std::optional<std::string> value,
-                                  std::uint64_t revision) {
-  using outcome = actors::record_board::outcome;
-  const auto stored =
-    node.records.put_and_wait(std::move(key), std::move(value), revision);
-  if (stored.what == outcome::no_majority)
-    return no_majority();
-  return stored.what == outcome::done;
-}
-
 } // namespace troupe::admin::ops

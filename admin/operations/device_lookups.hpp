@@ -40,10 +40,5 @@ base::error as_missing(base::error error);
 /// Fails with `conflict` if a version is given and is not the current one.
 base::result<void> check_version(std::optional<std::uint64_t> given,
                                  std::uint64_t current);
-/// Replaces or erases a record of the metadata.
-/// @returns false if it no longer has that revision.
-base::result<bool> replace_record(actors::shared_state& node, std::string key,
-                                  std::optional<std::string> value,
-                                  std::uint64_t revision);
 
 } // namespace troupe::admin::ops

@@ -2,6 +2,7 @@
 
 #include "actors/devices/job_store.hpp"
 #include "actors/node.hpp"
+#include "actors/shards/record_table.hpp"
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/job_definition.hpp"
@@ -37,7 +38,7 @@ operation_result edit_job(const operation_context& context,
                    actors::change_job(node, request.id, request.tenant, edit));
 }
 
-base::result<void> set_job_owner(const actors::shared_state& node,
+base::result<void> set_job_owner(actors::shared_state& node,
                                  devices::job& subject,
                                  const std::string& caller_tenant) {
   if (subject.tenant.empty())
@@ -144,10 +145,10 @@ operation_result delete_job::run(const operation_context& context) const {
     actors::change_job(node, id, tenant, &devices::delete_job);
   if (!deleted)
     return deleted.error();
-  const auto key = devices::job_record_key(id);
+  const actors::text_table jobs{node.records, devices::job_records};
   const auto deadline =
     std::chrono::steady_clock::now() + std::chrono::seconds{3};
-  while (node.records.find(key) && std::chrono::steady_clock::now() < deadline
+  while (jobs.contains(id) && std::chrono::steady_clock::now() < deadline
          && !node.no_more_questions.load())
     std::this_thread::sleep_for(std::chrono::milliseconds{20});
   json::object reply;

@@ -12,10 +12,6 @@ namespace json = boost::json;
 
 namespace {
 
-std::string key_record(const std::string& name) {
-  return std::string{api_key_records} + name;
-}
-
 base::error no_such_key(const std::string& name) {
   return not_found(
     "there is no key " + in_quotes(name)
@@ -25,10 +21,9 @@ base::error no_such_key(const std::string& name) {
 std::vector<api_key> stored_keys_of(actors::node& node,
                                     const std::string& manager) {
   std::vector<api_key> keys;
-  for (const auto& [name, record] : node.shared().records.all(api_key_records))
-    if (auto key = api_key_from(record.value);
-        key && manages(manager, key->tenant))
-      keys.push_back(std::move(*key));
+  for (auto& key : api_key_table(node.shared().records).all())
+    if (manages(manager, key.value.tenant))
+      keys.push_back(std::move(key.value));
   return keys;
 }
 
@@ -48,7 +43,6 @@ base::result<scoped_role> grant_key_role(actors::node& node,
 }
 
 operation_result create_key::run(const operation_context& context) const {
-  using outcome = actors::record_board::outcome;
   api_key key;
   key.name = name;
   if (auto wrong = problem_of_key_name(name); !wrong.empty())
@@ -82,14 +76,14 @@ operation_result create_key::run(const operation_context& context) const {
   key.enabled = enable;
   key.created_ms = base::wall_ms();
   const auto secret = fill_in_secret(key);
-  const auto stored = context.node.shared().records.put_and_wait(
-    key_record(name), to_record(key), 0);
-  if (stored.what == outcome::other_revision)
+  const auto stored =
+    api_key_table(context.node.shared().records).put(name, key, 0);
+  if (actors::is_outdated(stored))
     return base::error{base::error_kind::exists,
                        "there is a key " + in_quotes(name)
                          + " already: delete it first, or choose another name"};
-  if (stored.what == outcome::no_majority)
-    return no_majority();
+  if (!stored)
+    return stored.error();
   auto reply = api_key_object(key, key.created_ms);
   reply["api_secret"] = secret;
   return json::value(std::move(reply));
@@ -118,20 +112,19 @@ operation_result list_keys::run(const control_context& context) const {
 }
 
 operation_result delete_key::run(const operation_context& context) const {
-  using outcome = actors::record_board::outcome;
-  auto& records = context.node.shared().records;
-  for (;;) {
-    const auto before = records.find(key_record(name));
-    const auto key = before ? api_key_from(before->value) : std::nullopt;
-    if (!before || !manages(manager, key ? key->tenant : std::string{}))
-      return no_such_key(name);
-    const auto stored =
-      records.put_and_wait(key_record(name), std::nullopt, before->revision);
-    if (stored.what == outcome::no_majority)
-      return no_majority();
-    if (stored.what == outcome::done)
-      return json::value{{"name", name}, {"deleted", true}};
-  }
+  const auto keys = api_key_table(context.node.shared().records);
+  const auto deleted =
+    keys.change(name, [&](std::optional<api_key>& key) -> base::result<void> {
+      // The head office can also delete a key that cannot be read.
+      if (key ? !manages(manager, key->tenant)
+              : !manager.empty() || !keys.contains(name))
+        return no_such_key(name);
+      key.reset();
+      return {};
+    });
+  if (!deleted)
+    return deleted.error();
+  return json::value{{"name", name}, {"deleted", true}};
 }
 
 std::string delete_key::log_text() const { return log_word(name); }
@@ -139,23 +132,16 @@ std::string delete_key::log_text() const { return log_word(name); }
 operation_result change_api_key(actors::node& node, const std::string& name,
                                 const std::string& manager,
                                 const std::function<void(api_key&)>& change) {
-  using outcome = actors::record_board::outcome;
-  auto& records = node.shared().records;
-  for (;;) {
-    const auto before = records.find(key_record(name));
-    auto key = before ? api_key_from(before->value) : std::nullopt;
+  const auto edit = [&](std::optional<api_key>& key) -> base::result<void> {
     if (!key || !manages(manager, key->tenant))
       return no_such_key(name);
     change(*key);
-    if (const auto valid = key->bindings.validate(key->role); !valid)
-      return valid.error();
-    const auto stored =
-      records.put_and_wait(key_record(name), to_record(*key), before->revision);
-    if (stored.what == outcome::no_majority)
-      return no_majority();
-    if (stored.what == outcome::done)
-      return json::value(api_key_object(*key, base::wall_ms()));
-  }
+    return key->bindings.validate(key->role);
+  };
+  const auto changed = api_key_table(node.shared().records).change(name, edit);
+  if (!changed)
+    return changed.error();
+  return json::value(api_key_object(**changed, base::wall_ms()));
 }
 
 } // namespace troupe::admin::ops

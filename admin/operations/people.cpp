@@ -18,10 +18,6 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr std::string_view key_record = "api/token_key";
-/// Tokens that somebody logged out of, until they are over.
-constexpr std::string_view ended_records = "api/ended_token/";
-
 /// `a.b` of `a.b.signature`.
 std::pair<std::string_view, std::string_view> cut(std::string_view token) {
   const auto dot = token.rfind('.');
@@ -30,9 +26,8 @@ std::pair<std::string_view, std::string_view> cut(std::string_view token) {
            : std::pair{token.substr(0, dot), token.substr(dot + 1)};
 }
 
-std::string ended_key(std::string_view token) {
-  return std::string{ended_records}
-         + base::to_hex(base::view(base::sha256(token)));
+std::string token_digest(std::string_view token) {
+  return base::to_hex(base::view(base::sha256(token)));
 }
 
 } // namespace
@@ -99,6 +94,13 @@ std::optional<person> person_from(std::string_view record) {
     .tenant = role->tenant};
 }
 
+actors::record_table<person> person_table(actors::record_board& records) {
+  return {
+    records, "api/user/",
+    [](std::string_view, std::string_view text) { return person_from(text); },
+    &to_record};
+}
+
 json::object person_object(const person& x) {
   json::object shown{{"username", x.name},
                      {"role", role_text(x.role, x.tenant)},
@@ -138,15 +140,17 @@ bool has_password(const person& of, std::string_view password) {
 // ---- tokens
 // ------------------------------------------------------------------
 
+login_tokens::login_tokens(actors::record_board& records)
+  : users_(person_table(records)),
+    signing_key_(records, "api/token_key"),
+    ended_(records, "api/ended_token/") {}
+
 std::string login_tokens::key(bool make_one) {
-  if (const auto there = records_.find(key_record))
-    return there->value;
-  if (!make_one)
-    return {};
-  records_.put_and_wait(std::string{key_record},
-                        base::to_hex(base::random_bytes(32)), 0);
-  const auto there = records_.find(key_record); // perhaps another node's
-  return there ? there->value : std::string{};
+  // If another node is faster, its key counts.
+  if (make_one && !signing_key_.contains({}))
+    static_cast<void>(
+      signing_key_.put({}, base::to_hex(base::random_bytes(32)), 0));
+  return signing_key_.find({}).value_or("");
 }
 
 std::string login_tokens::sign(std::string_view text,
@@ -179,25 +183,23 @@ std::optional<person> login_tokens::check(std::string_view token,
   const auto name = base::from_hex(text.substr(0, first));
   const auto ends =
     std::strtoll(std::string{text.substr(second + 1)}.c_str(), nullptr, 10);
-  if (!name || ends <= now_ms || records_.find(ended_key(token)))
+  if (!name || ends <= now_ms || ended_.contains(token_digest(token)))
     return std::nullopt;
-  const auto record = records_.find(std::string{person_records} + *name);
-  auto whose = record ? person_from(record->value) : std::nullopt;
+  auto whose = users_.find(*name);
   if (!whose || whose->version != text.substr(first + 1, second - first - 1))
     return std::nullopt;
   return whose;
 }
 
 bool login_tokens::end(std::string_view token, std::int64_t now_ms) {
-  constexpr auto any = shard::put_record_command::any;
-  for (const auto& [ended, x] : records_.all(ended_records))
-    if (std::strtoll(x.value.c_str(), nullptr, 10) <= now_ms)
-      records_.put(ended, std::nullopt, x.revision, {});
+  for (const auto& ended : ended_.all())
+    if (std::strtoll(ended.value.c_str(), nullptr, 10) <= now_ms)
+      ended_.propose(ended.name, std::nullopt, ended.revision);
   const auto ends =
     now_ms
     + std::chrono::duration_cast<std::chrono::milliseconds>(lifetime).count();
-  return records_.put_and_wait(ended_key(token), std::to_string(ends), any).what
-         != actors::record_board::outcome::no_majority;
+  return static_cast<bool>(ended_.put(token_digest(token), std::to_string(ends),
+                                      actors::any_revision));
 }
 
 } // namespace troupe::admin

@@ -1,7 +1,7 @@
 #pragma once
 // People who use the dashboard, and the tokens that they log in for.
 
-#include "actors/shards/record_board.hpp"
+#include "actors/shards/record_table.hpp"
 #include "admin/operations/api_role.hpp"
 
 #include <boost/json/object.hpp>
@@ -13,9 +13,6 @@
 #include <string_view>
 
 namespace troupe::admin {
-
-/// Where the records that all nodes share have them.
-inline constexpr std::string_view person_records = "api/user/";
 
 /// The second factor of a dashboard user.
 struct totp_state {
@@ -63,6 +60,8 @@ std::string_view backend_name(const person& user);
 
 std::string to_record(const person& x);
 std::optional<person> person_from(std::string_view record);
+/// The dashboard users, by name.
+actors::record_table<person> person_table(actors::record_board& records);
 /// As it is shown.
 boost::json::object person_object(const person& x);
 
@@ -80,7 +79,7 @@ public:
   static constexpr std::chrono::hours lifetime{8};
 
   /// @param records  outlives this.
-  explicit login_tokens(actors::record_board& records) : records_(records) {}
+  explicit login_tokens(actors::record_board& records);
 
   /// May wait, the first time in a cluster. @returns empty: no majority
   /// answers.
@@ -94,7 +93,10 @@ private:
   std::string key(bool make_one);
   std::string sign(std::string_view text, std::string_view with) const;
 
-  actors::record_board& records_;
+  actors::record_table<person> users_;
+  actors::text_table signing_key_;
+  /// The tokens of those who have logged out, until they expire.
+  actors::text_table ended_;
 };
 
 } // namespace troupe::admin

@@ -24,17 +24,6 @@ namespace troupe::admin::ops {
 
 namespace {
 
-base::result<void> store_record(actors::node& node, const std::string& key,
-                                std::optional<std::string> value) {
-  if (node.shared()
-        .records
-        .put_and_wait(key, std::move(value), shard::put_record_command::any)
-        .what
-      == actors::record_board::outcome::no_majority)
-    return no_majority();
-  return {};
-}
-
 /// Each end is committed on its own, so several threads wait for them.
 void end_sessions(actors::node& node, const std::string& tenant,
                   const std::vector<std::string>& client_ids) {
@@ -89,22 +78,15 @@ base::result<void> remove_sessions(actors::node& node,
   }
 }
 
-/// Removes the API keys and the dashboard users.
-base::result<void> remove_callers(actors::node& node,
+/// Removes the tenant's API keys or its dashboard users.
+template <class Caller>
+base::result<void> remove_callers(const actors::record_table<Caller>& callers,
                                   const std::string& tenant) {
-  std::vector<std::string> keys;
-  for (const auto& [key, stored] : node.shared().records.all(api_key_records))
-    if (const auto found = api_key_from(stored.value);
-        found && found->tenant == tenant)
-      keys.push_back(key);
-  for (const auto& [key, stored] : node.shared().records.all(person_records))
-    if (const auto found = person_from(stored.value);
-        found && found->tenant == tenant)
-      keys.push_back(key);
-  for (const auto& key : keys)
-    if (auto removed = store_record(node, key, std::nullopt); !removed)
-      return removed;
-  return {};
+  std::vector<actors::record_update> removals;
+  for (const auto& caller : callers.all())
+    if (caller.value.tenant == tenant)
+      removals.push_back({caller.name, std::nullopt, actors::any_revision});
+  return callers.texts().put_all(std::move(removals));
 }
 
 base::result<void> remove_belongings(const operation_context& context,
@@ -129,28 +111,31 @@ base::result<void> remove_belongings(const operation_context& context,
   auto& runner = *context.services.runner;
   auto* users = runner.on_control(
     [](server::broker& broker) { return &broker.shared_accounts(); });
-  if (!users->remove_users_of(tenant))
-    return no_majority();
+  if (auto removed = users->remove_users_of(tenant); !removed)
+    return removed;
   runner.on_control([users](server::broker&) { users->apply(); });
-  return remove_callers(node, tenant);
+  auto& records = node.shared().records;
+  if (auto removed = remove_callers(api_key_table(records), tenant); !removed)
+    return removed;
+  return remove_callers(person_table(records), tenant);
 }
 
 } // namespace
 
 operation_result delete_tenant::run(const operation_context& context) const {
-  auto& node = context.node;
-  const auto key = auth::tenant_record_key(name);
-  const auto marker = server::tenant_deletion_key(name);
-  if (!node.shared().records.find(key) && !node.shared().records.find(marker))
+  auto& records = context.node.shared().records;
+  const auto tenants = server::tenant_configs(records);
+  const auto markers = server::tenant_deletions(records);
+  if (!tenants.contains(name) && !markers.contains(name))
     return no_such_tenant(name);
   // The marker keeps a new tenant of this name from inheriting what is left.
-  auto done = store_record(node, marker, "true");
+  auto done = markers.put(name, "true", actors::any_revision);
   if (done)
-    done = store_record(node, key, std::nullopt);
+    done = tenants.erase(name, actors::any_revision);
   if (done)
     done = remove_belongings(context, name);
   if (done)
-    done = store_record(node, marker, std::nullopt);
+    done = markers.erase(name, actors::any_revision);
   if (!done)
     return unavailable("the deletion of the tenant " + name
                        + " is not complete, so delete it again: "

@@ -3,14 +3,12 @@
 #include "actors/node.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
-#include "auth/tenant_name.hpp"
+#include "server/access/tenant_records.hpp"
 
 namespace troupe::admin {
 
-bool tenant_exists(const actors::record_board& records,
-                   const std::string& tenant) {
-  return tenant.empty()
-         || records.find(auth::tenant_record_key(tenant)).has_value();
+bool tenant_exists(actors::record_board& records, const std::string& tenant) {
+  return tenant.empty() || server::tenant_configs(records).contains(tenant);
 }
 
 base::result<void> check_grant(actors::node& node, const scoped_role& role,

@@ -24,8 +24,7 @@ inline bool manages(const std::string& manager, const std::string& owner) {
 }
 
 /// The head office always exists.
-bool tenant_exists(const actors::record_board& records,
-                   const std::string& tenant);
+bool tenant_exists(actors::record_board& records, const std::string& tenant);
 
 /// Checks that an administrator of `manager` may grant the role, and that its
 /// tenant exists.

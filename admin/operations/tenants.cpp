@@ -18,8 +18,6 @@ namespace {
 /// Each shard sends its counts of all tenants to every node when one changes.
 constexpr std::size_t tenants_max = 1'000;
 
-using record_outcome = actors::record_board::outcome;
-
 template <class Request>
 base::result<void> set_limits(server::tenant_config& config,
                               const Request& request) {
@@ -40,12 +38,6 @@ std::string limits_for_log(const Request& request) {
          + option(" --max-sessions ", request.max_sessions)
          + option(" --messages-rate ", request.messages_rate)
          + option(" --bytes-rate ", request.bytes_rate);
-}
-
-/// An unreadable record counts as one without limits, so it can be repaired.
-server::tenant_config config_in(const actors::record_board::record& stored) {
-  return server::tenant_config::from_record(stored.value)
-    .value_or(server::tenant_config{});
 }
 
 json::value tenant_row(actors::node& node, const std::string& name,
@@ -84,63 +76,53 @@ operation_result create_tenant::run(const operation_context& context) const {
         actors::require_feature(shared, base::features::tenants);
       !usable)
     return usable.error();
-  if (shared.records.find(server::tenant_deletion_key(name)))
+  if (server::tenant_deletions(shared.records).contains(name))
     return conflict("the deletion of the earlier tenant " + name
                     + " is not complete; delete it again to complete it");
-  if (shared.records.all(auth::tenant_records).size() >= tenants_max)
+  const auto tenants = server::tenant_configs(shared.records);
+  if (tenants.size() >= tenants_max)
     return base::error{base::error_kind::exhausted,
                        "there are " + std::to_string(tenants_max)
                          + " tenants, which is the limit; delete one first"};
-  const auto stored = shared.records.put_and_wait(auth::tenant_record_key(name),
-                                                  config.to_record(), 0);
-  if (stored.what == record_outcome::no_majority)
-    return no_majority();
-  if (stored.what == record_outcome::other_revision)
+  const auto stored = tenants.put(name, config, 0);
+  if (actors::is_outdated(stored))
     return base::error{base::error_kind::exists,
                        "the tenant " + name + " exists already"};
+  if (!stored)
+    return stored.error();
   return tenant_row(context.node, name, config);
 }
 
 std::string create_tenant::log_text() const { return limits_for_log(*this); }
 
 operation_result change_tenant::run(const operation_context& context) const {
-  auto& records = context.node.shared().records;
-  const auto key = auth::tenant_record_key(name);
-  for (;;) {
-    const auto before = records.find(key);
-    if (!before)
-      return no_such_tenant(name);
-    auto config = config_in(*before);
-    if (const auto valid = set_limits(config, *this); !valid)
-      return valid.error();
-    const auto stored =
-      records.put_and_wait(key, config.to_record(), before->revision);
-    if (stored.what == record_outcome::no_majority)
-      return no_majority();
-    if (stored.what == record_outcome::done)
-      return tenant_row(context.node, name, config);
-  }
+  const auto edit = [&](std::optional<server::tenant_config>& config) {
+    return config ? set_limits(*config, *this) : no_such_tenant(name);
+  };
+  const auto changed =
+    server::tenant_configs(context.node.shared().records).change(name, edit);
+  if (!changed)
+    return changed.error();
+  return tenant_row(context.node, name, **changed);
 }
 
 std::string change_tenant::log_text() const { return limits_for_log(*this); }
 
 operation_result list_tenants::run(const operation_context& context) const {
   json::array rows;
-  for (const auto& [key, stored] :
-       context.node.shared().records.all(auth::tenant_records))
-    rows.push_back(tenant_row(context.node,
-                              key.substr(auth::tenant_records.size()),
-                              config_in(stored)));
+  for (const auto& tenant :
+       server::tenant_configs(context.node.shared().records).all())
+    rows.push_back(tenant_row(context.node, tenant.name, tenant.value));
   return json::value(std::move(rows));
 }
 
 operation_result
 show_tenant_config::run(const operation_context& context) const {
   const auto stored =
-    context.node.shared().records.find(auth::tenant_record_key(name));
+    server::tenant_configs(context.node.shared().records).find(name);
   if (!stored)
     return no_such_tenant(name);
-  return tenant_row(context.node, name, config_in(*stored));
+  return tenant_row(context.node, name, *stored);
 }
 
 operation_result show_tenant::run(const operation_context& context) const {

@@ -1,6 +1,7 @@
 #include "admin/operations/trace_plans.hpp"
 
 #include "actors/node.hpp"
+#include "actors/shards/record_table.hpp"
 #include "admin/operations/errors.hpp"
 #include "base/wall_time.hpp"
 #include "server/text/json_fields.hpp"
@@ -13,8 +14,6 @@ namespace troupe::admin {
 namespace json = boost::json;
 
 namespace {
-
-constexpr std::string_view trace_plan_records = "trace/";
 
 /// The record's key `with` has the options of `troupe ctl trace start` as text.
 json::object stored_options(const ops::start_trace& trace) {
@@ -44,17 +43,28 @@ ops::start_trace stored_trace(const json::object& options) {
   return trace;
 }
 
-base::result<void> store_plan(actors::node& node, const trace_plan& plan,
-                              std::optional<std::string> record) {
-  using outcome = actors::record_board::outcome;
-  const auto stored = node.shared().records.put_and_wait(
-    std::string{trace_plan_records} + plan.trace.name, std::move(record),
-    plan.revision);
-  if (stored.what == outcome::done)
-    return {};
-  return stored.what == outcome::no_majority
-           ? ops::no_majority()
-           : ops::unavailable("the trace has just been changed; try again");
+actors::record_table<trace_plan> trace_plan_table(actors::node& node) {
+  return {
+    node.shared().records, "trace/",
+    [](std::string_view, std::string_view text) {
+      const auto plan = json::parse(text);
+      return std::optional{trace_plan{stored_trace(plan.at("with").as_object()),
+                                      server::text_in(plan.as_object(), "node"),
+                                      plan.at("start_at").as_int64(),
+                                      plan.at("end_at").as_int64()}};
+    },
+    [](const trace_plan& plan) {
+      return json::serialize(json::object{{"with", stored_options(plan.trace)},
+                                          {"node", plan.node},
+                                          {"start_at", plan.start_ms},
+                                          {"end_at", plan.end_ms}});
+    }};
+}
+
+base::result<void> plan_outcome(const base::result<void>& written) {
+  if (actors::is_outdated(written))
+    return ops::unavailable("the trace has just been changed; try again");
+  return written;
 }
 
 void start_due_traces(operation_runner& runner) {
@@ -82,28 +92,21 @@ bool trace_plan::is_due() const {
 
 std::vector<trace_plan> trace_plans(actors::node& node) {
   std::vector<trace_plan> all;
-  for (const auto& [key, record] :
-       node.shared().records.all(trace_plan_records)) {
-    const auto plan = json::parse(record.value);
-    all.push_back({stored_trace(plan.at("with").as_object()),
-                   server::text_in(plan.as_object(), "node"),
-                   plan.at("start_at").as_int64(), plan.at("end_at").as_int64(),
-                   record.revision});
+  for (auto& plan : trace_plan_table(node).all()) {
+    plan.value.revision = plan.revision;
+    all.push_back(std::move(plan.value));
   }
   return all;
 }
 
 base::result<void> keep_plan(actors::node& node, const trace_plan& plan) {
-  return store_plan(
-    node, plan,
-    json::serialize(json::object{{"with", stored_options(plan.trace)},
-                                 {"node", plan.node},
-                                 {"start_at", plan.start_ms},
-                                 {"end_at", plan.end_ms}}));
+  return plan_outcome(
+    trace_plan_table(node).put(plan.trace.name, plan, plan.revision));
 }
 
 base::result<void> drop_plan(actors::node& node, const trace_plan& plan) {
-  return store_plan(node, plan, std::nullopt);
+  return plan_outcome(
+    trace_plan_table(node).erase(plan.trace.name, plan.revision));
 }
 
 operation_result start_on_nodes(operation_runner& runner,
@@ -136,15 +139,13 @@ trace_scheduler::trace_scheduler(boost::asio::io_context& io,
     timer_(io) {}
 
 void trace_scheduler::start() {
-  runner_.node().shared().records.watch(
-    std::string{trace_plan_records}, [this](const auto&, const auto*) {
-      boost::asio::post(io_, [this] { check_plans(); });
-    });
+  trace_plan_table(runner_.node()).watch([this](const actors::record_update&) {
+    boost::asio::post(io_, [this] { check_plans(); });
+  });
 }
 
 void trace_scheduler::check_plans() {
-  if (checking_
-      || runner_.node().shared().records.all(trace_plan_records).empty())
+  if (checking_ || trace_plan_table(runner_.node()).size() == 0)
     return;
   // The pool refuses only when the node is stopping.
   checking_ = static_cast<bool>(worker_.submit([this] {

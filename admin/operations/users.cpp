@@ -16,24 +16,19 @@ namespace json = boost::json;
 
 namespace {
 
-std::string user_record(const std::string& name) {
-  return std::string{person_records} + name;
-}
-
 /// Leaves out the field that nodes of an older release would drop.
-std::string user_record_value(actors::node& node, person user) {
+person storable_user(actors::node& node, person user) {
   if (!actors::has_feature(node.shared(), base::features::operator_logins))
     user.password_set_ms = 0;
-  return to_record(user);
+  return user;
 }
 
 /// The users that an administrator of `manager` may see.
 std::vector<person> users_of(actors::node& node, const std::string& manager) {
   std::vector<person> users;
-  for (const auto& [key, record] : node.shared().records.all(person_records))
-    if (auto user = person_from(record.value);
-        user && manages(manager, user->tenant))
-      users.push_back(std::move(*user));
+  for (auto& user : person_table(node.shared().records).all())
+    if (manages(manager, user.value.tenant))
+      users.push_back(std::move(user.value));
   return users;
 }
 
@@ -106,20 +101,17 @@ operation_result list_users::run(const operation_context& context) const {
 }
 
 operation_result delete_user::run(const operation_context& context) const {
-  using outcome = actors::record_board::outcome;
-  auto& records = context.node.shared().records;
-  for (;;) {
-    const auto before = records.find(user_record(name));
-    const auto user = before ? person_from(before->value) : std::nullopt;
+  const auto edit = [&](std::optional<person>& user) -> base::result<void> {
     if (!user || !manages(manager, user->tenant))
       return no_such_user(name);
-    const auto stored =
-      records.put_and_wait(user_record(name), std::nullopt, before->revision);
-    if (stored.what == outcome::no_majority)
-      return no_majority();
-    if (stored.what == outcome::done)
-      return json::value{{"username", name}, {"deleted", true}};
-  }
+    user.reset();
+    return {};
+  };
+  const auto deleted =
+    person_table(context.node.shared().records).change(name, edit);
+  if (!deleted)
+    return deleted.error();
+  return json::value{{"username", name}, {"deleted", true}};
 }
 
 std::string delete_user::log_text() const { return log_word(name); }
@@ -174,42 +166,37 @@ std::string unlock_login::log_text() const {
 }
 
 std::optional<person> find_user(actors::node& node, const std::string& name) {
-  const auto record = node.shared().records.find(user_record(name));
-  return record ? person_from(record->value) : std::nullopt;
+  return person_table(node.shared().records).find(name);
 }
 
 base::result<person> add_user(actors::node& node, person user) {
-  using outcome = actors::record_board::outcome;
-  const auto stored = node.shared().records.put_and_wait(
-    user_record(user.name), user_record_value(node, user), 0);
-  if (stored.what == outcome::other_revision)
+  const auto stored = person_table(node.shared().records)
+                        .put(user.name, storable_user(node, user), 0);
+  if (actors::is_outdated(stored))
     return base::error{base::error_kind::exists,
                        "there is a user " + in_quotes(user.name)
                          + " already: delete it first, or choose another name"};
-  if (stored.what == outcome::no_majority)
-    return no_majority();
+  if (!stored)
+    return stored.error();
   return user;
 }
 
 base::result<person> change_user(actors::node& node, const std::string& name,
                                  const std::string& manager,
                                  const user_change& change) {
-  using outcome = actors::record_board::outcome;
-  auto& records = node.shared().records;
-  for (;;) {
-    const auto before = records.find(user_record(name));
-    auto user = before ? person_from(before->value) : std::nullopt;
+  person changed;
+  const auto edit = [&](std::optional<person>& user) -> base::result<void> {
     if (!user || !manages(manager, user->tenant))
       return no_such_user(name);
-    if (const auto accepted = change(*user); !accepted)
-      return accepted.error();
-    const auto stored = records.put_and_wait(
-      user_record(name), user_record_value(node, *user), before->revision);
-    if (stored.what == outcome::no_majority)
-      return no_majority();
-    if (stored.what == outcome::done)
-      return std::move(*user);
-  }
+    changed = *user;
+    auto accepted = change(changed);
+    user = storable_user(node, changed);
+    return accepted;
+  };
+  const auto stored = person_table(node.shared().records).change(name, edit);
+  if (!stored)
+    return stored.error();
+  return changed;
 }
 
 } // namespace troupe::admin::ops

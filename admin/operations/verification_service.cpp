@@ -2,6 +2,7 @@
 
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/shard_barrier.hpp"
+#include "actors/shards/record_table.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/verification.hpp"
 #include "base/wall_time.hpp"
@@ -38,6 +39,10 @@ bool keeps_replica(const cluster::members::cluster_view& view,
              && std::count(one.retiring.begin(), one.retiring.end(), number)
                   == 0;
   return true; // The cluster has no placement.
+}
+
+actors::text_table verification_record(actors::node& node) {
+  return {node.shared().records, server::verification_report::key};
 }
 
 /// The leader of shard 0 verifies, while every shard has a majority.
@@ -122,9 +127,9 @@ std::string verification_service::failure() const {
 }
 
 std::uint64_t verification_service::revision_of_result() const {
-  const auto record =
-    runner_.node().shared().records.find(server::verification_report::key);
-  return record ? record->revision : 0;
+  std::uint64_t revision = 0;
+  verification_record(runner_.node()).find({}, &revision);
+  return revision;
 }
 
 void verification_service::run() {
@@ -169,10 +174,9 @@ base::result<void> verification_service::verify_all_shards() {
     broker_.log().info("verify", report.text());
   else
     broker_.log().warning("verify", report.text());
-  const auto stored = shared.records.put_and_wait(
-    std::string{server::verification_report::key},
-    boost::json::serialize(report.to_json()), shard::put_record_command::any);
-  if (stored.what != actors::record_board::outcome::done)
+  if (!verification_record(runner_.node())
+         .put({}, boost::json::serialize(report.to_json()),
+              actors::any_revision))
     return ops::unavailable("no majority of the cluster's nodes answers");
   return {};
 }

@@ -2,7 +2,6 @@
 
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
-#include "actors/shards/record_board.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
@@ -16,10 +15,6 @@ namespace {
 
 namespace json = boost::json;
 using base::error_kind;
-
-std::string chain_record_key(chain_kind kind) {
-  return std::string{chain_record_prefix}.append(chain_name(kind));
-}
 
 bool has_masked_secret(const json::object& definition) {
   return json::serialize(definition).find("******") != std::string::npos;
@@ -50,10 +45,14 @@ std::string recipients_of(const json::object& definition) {
 
 } // namespace
 
-stored_chain stored_chain_of(const actors::record_board& records,
-                             chain_kind kind) {
-  const auto record = records.find(chain_record_key(kind));
-  return record ? stored_chain::parse(kind, record->value) : stored_chain{};
+actors::text_table chain_table(actors::record_board& records) {
+  return {records, "access/chain/"};
+}
+
+stored_chain stored_chain_of(actors::record_board& records, chain_kind kind,
+                             std::uint64_t* revision) {
+  const auto text = chain_table(records).find(chain_name(kind), revision);
+  return text ? stored_chain::parse(kind, *text) : stored_chain{};
 }
 
 chain_editor::chain_editor(actors::shared_state& shared, chain_kind kind,
@@ -185,28 +184,25 @@ base::result<void> chain_editor::set_no_match(const std::string& decision) {
 }
 
 base::result<void> chain_editor::change(const edit& apply) {
-  using outcome = actors::record_board::outcome;
   constexpr int attempts_max = 10;
   if (auto supported =
         actors::require_feature(shared_, base::features::access_backends);
       !supported)
     return supported;
-  const auto key = chain_record_key(kind_);
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
-    const auto record = shared_.records.find(key);
-    auto chain =
-      record ? stored_chain::parse(kind_, record->value) : stored_chain{};
+    std::uint64_t revision = 0;
+    auto chain = stored_chain_of(shared_.records, kind_, &revision);
     if (auto applied = apply(chain); !applied)
       return applied;
     auto text = chain.to_record();
     if (text.size() > shard::shared_records::value_max)
       return base::error{error_kind::exhausted,
                          "the definitions of a chain may take at most 256 KB"};
-    const auto answer = shared_.records.put_and_wait(
-      key, std::move(text), record ? record->revision : 0);
-    if (answer.what == outcome::done)
+    const auto stored = chain_table(shared_.records)
+                          .put(chain_name(kind_), std::move(text), revision);
+    if (stored)
       return {};
-    if (answer.what == outcome::no_majority)
+    if (!actors::is_outdated(stored))
       return base::error{error_kind::unavailable,
                          "the cluster has no quorum; the change may still take "
                          "effect when a majority of the nodes answers again"};

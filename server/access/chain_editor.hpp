@@ -1,22 +1,23 @@
 #pragma once
 // Changes the part of a chain that all nodes share.
 
+#include "actors/shards/record_table.hpp"
 #include "server/access/chain_plan.hpp"
 
 #include <functional>
 
 namespace troupe::actors {
-class record_board;
 struct shared_state;
 } // namespace troupe::actors
 
 namespace troupe::server {
 
-/// The name of a chain follows this prefix in the key of its metadata record.
-inline constexpr std::string_view chain_record_prefix = "access/chain/";
+/// The stored part of each chain, by the name of the chain.
+actors::text_table chain_table(actors::record_board& records);
 
-stored_chain stored_chain_of(const actors::record_board& records,
-                             chain_kind kind);
+/// @param revision  as for `text_table::find`
+stored_chain stored_chain_of(actors::record_board& records, chain_kind kind,
+                             std::uint64_t* revision = nullptr);
 
 /// Its calls read files and wait for a quorum, so they are for worker threads.
 /// A node puts a change in force with `shared_access::apply`.

@@ -5,7 +5,6 @@
 
 #include <boost/asio/post.hpp>
 
-#include <atomic>
 #include <memory>
 
 namespace troupe::server {
@@ -14,31 +13,19 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr auto any = shard::put_record_command::any;
-
-// Keys of the records; a name follows.
-constexpr std::string_view users_prefix = "user/";
-constexpr std::string_view rules_prefix = "rules/";
-/// Exists from the first user on, and outlives the last one.
-constexpr std::string_view login_key = "access/login-required";
-
+/// The start of the names of the records that hold such rules.
 std::string prefix_of(rule_subject of) {
-  return std::string{rules_prefix}
-         + (of == rule_subject::client ? "client/"
-            : of == rule_subject::user ? "user/"
-                                       : "all");
-}
-
-std::string key_of(std::string_view name) {
-  return std::string{users_prefix} + std::string{name};
+  return of == rule_subject::client ? "client/"
+         : of == rule_subject::user ? "user/"
+                                    : "all";
 }
 
 /// A record is the line of a file of users.
-std::optional<auth::user> user_in(std::string_view key,
-                                  const std::string& line) {
-  const auto table = auth::user_table::parse(line + '\n');
+std::optional<auth::user> user_in(std::string_view name,
+                                  std::string_view line) {
+  const auto table = auth::user_table::parse(std::string{line} + '\n');
   auth::user made;
-  made.name = key.substr(users_prefix.size());
+  made.name = name;
   const auto found = table ? table.value()->find(made.name) : std::nullopt;
   if (!found)
     return std::nullopt;
@@ -47,6 +34,20 @@ std::optional<auth::user> user_in(std::string_view key,
   made.superuser = found->superuser;
   made.tenant = found->tenant;
   return made;
+}
+
+actors::record_table<auth::user> user_records(actors::record_board& records) {
+  return {records, "user/", &user_in,
+          [](const auth::user& user) { return user.line(); }};
+}
+
+actors::text_table acl_records(actors::record_board& records) {
+  return {records, "rules/"};
+}
+
+/// Its one record exists from the first user on, and outlives the last one.
+actors::text_table login_record(actors::record_board& records) {
+  return {records, "access/login-required"};
 }
 
 json::array array_in(const std::string& text) {
@@ -67,26 +68,22 @@ shared_access::shared_access(actors::record_board& records, access& of,
     change_(std::move(change)) {}
 
 void shared_access::watch() {
-  for (const auto prefix :
-       {users_prefix, rules_prefix, login_key, chain_record_prefix})
-    records_.watch(
-      std::string{prefix},
-      [this](const std::string& key, const actors::record_board::record* now) {
-        changed(key, now);
-      });
+  using actors::record_update;
+  user_records(records_).watch([this](record_update now) {
+    changed([&] { due_.users[now.name] = std::move(now.value); });
+  });
+  acl_records(records_).watch([this](record_update now) {
+    changed([&] { due_.rules[now.name] = std::move(now.value); });
+  });
+  login_record(records_).watch(
+    [this](const record_update&) { changed([this] { due_.login = true; }); });
+  chain_table(records_).watch(
+    [this](const record_update&) { changed([this] { due_.chains = true; }); });
 }
 
-/// On a reactor.
-void shared_access::changed(const std::string& key,
-                            const actors::record_board::record* now) {
+void shared_access::changed(const std::function<void()>& note) {
   const std::lock_guard lock(mutex_);
-  if (key.starts_with(login_key))
-    due_.login = true;
-  else if (key.starts_with(chain_record_prefix))
-    due_.chains = true;
-  else
-    (key.starts_with(users_prefix) ? due_.users : due_.rules)[key] =
-      now == nullptr ? std::nullopt : std::optional{now->value};
+  note();
   if (!std::exchange(due_.awaited,
                      true)) // what follows until then goes with it
     boost::asio::post(control_, [this] { apply(); });
@@ -97,15 +94,15 @@ void shared_access::begin() {
     const std::lock_guard lock(mutex_);
     due_ = {}; // all of it is on the board
   }
-  const auto stored = [this](std::string_view prefix) {
+  const auto stored = [](const actors::text_table& table) {
     changed_records all;
-    for (auto& [key, x] : records_.all(prefix))
-      all.emplace_hint(all.end(), std::move(key), std::move(x.value));
+    for (auto& x : table.all())
+      all.emplace_hint(all.end(), std::move(x.name), std::move(x.value));
     return all;
   };
-  change_users(stored(users_prefix));
-  change_rules(stored(rules_prefix));
-  if (users_ || rules_ || !records_.all(chain_record_prefix).empty())
+  change_users(stored(user_records(records_).texts()));
+  change_rules(stored(acl_records(records_)));
+  if (users_ || rules_ || chain_table(records_).size() != 0)
     put_in_force();
 }
 
@@ -138,8 +135,7 @@ bool shared_access::change_users(const changed_records& what) {
   const bool had_users = users_ && users_->size() != 0;
   bool only_new = true;
   std::map<std::size_t, std::map<std::string_view, const std::string*>> by_part;
-  for (const auto& [key, line] : what) {
-    const auto name = std::string_view{key}.substr(users_prefix.size());
+  for (const auto& [name, line] : what) {
     only_new = only_new && line && !(users_ && users_->find(name));
     by_part[auth::user_table::part_of(name, parts_.size())].emplace(
       name, line ? &*line : nullptr);
@@ -160,7 +156,7 @@ bool shared_access::change_users(const changed_records& what) {
   users_ = auth::user_table::joined({parts_.begin(), parts_.end()});
   if (users_->size() != 0)
     return only_new;
-  if (!records_.find(login_key))
+  if (!login_record(records_).contains({}))
     users_ = nullptr;
   else if (had_users)
     log_.info("access",
@@ -224,62 +220,50 @@ void shared_access::change_rules(const changed_records& what) {
 
 std::optional<auth::user>
 shared_access::find_user(std::string_view name, std::uint64_t* revision) const {
-  const auto key = key_of(name);
-  const auto found = records_.find(key);
-  if (found && revision != nullptr)
-    *revision = found->revision;
-  return found ? user_in(key, found->value) : std::nullopt;
+  return user_records(records_).find(name, revision);
 }
 
-shared_access::answer shared_access::put(const auth::user& x,
-                                         std::uint64_t revision) {
-  if (!require_login())
-    return {};
-  return records_.put_and_wait(key_of(x.name), x.line(), revision);
+base::result<void> shared_access::put(const auth::user& x,
+                                      std::uint64_t revision) {
+  if (auto required = require_login(); !required)
+    return required;
+  return user_records(records_).put(x.name, x, revision);
 }
 
-shared_access::answer shared_access::remove_user(const std::string& name,
-                                                 std::uint64_t revision) {
+base::result<void> shared_access::remove_user(const std::string& name,
+                                              std::uint64_t revision) {
   // Users that an earlier release stored have no such record yet.
-  if (!require_login())
-    return {};
-  return records_.put_and_wait(key_of(name), std::nullopt, revision);
+  if (auto required = require_login(); !required)
+    return required;
+  return user_records(records_).erase(name, revision);
 }
 
-bool shared_access::remove_users_of(std::string_view tenant) {
-  constexpr std::size_t at_once = 1'000;
-  std::vector<std::pair<std::string, std::uint64_t>> found;
-  for (const auto& [key, x] : records_.all(users_prefix))
+base::result<void> shared_access::remove_users_of(std::string_view tenant) {
+  const auto users = user_records(records_);
+  std::vector<actors::record_update> removals;
+  for (const auto& x : users.texts().all())
     if (x.value.find(tenant) != std::string::npos)
-      if (const auto user = user_in(key, x.value);
+      if (const auto user = user_in(x.name, x.value);
           user && user->tenant == tenant)
-        found.emplace_back(key, x.revision);
-  for (std::size_t i = 0; i != found.size(); ++i) {
-    const auto& [key, revision] = found[i];
-    // The log keeps the order, so each answer confirms all earlier removals.
-    if ((i + 1) % at_once != 0 && i + 1 != found.size())
-      records_.put(key, std::nullopt, revision, {});
-    else if (records_.put_and_wait(key, std::nullopt, revision).what
-             == actors::record_board::outcome::no_majority)
-      return false;
-  }
-  return true;
+        removals.push_back({x.name, std::nullopt, x.revision});
+  const auto removed = users.texts().put_all(std::move(removals));
+  return actors::is_outdated(removed) ? base::result<void>{} : removed;
 }
 
-bool shared_access::require_login() {
-  return records_.find(login_key)
-         || records_.put_and_wait(std::string{login_key}, "true", any).what
-              == actors::record_board::outcome::done;
+base::result<void> shared_access::require_login() {
+  const auto required = login_record(records_);
+  if (required.contains({}))
+    return {};
+  return required.put({}, "true", actors::any_revision);
 }
 
 base::result<void> shared_access::stop_requiring_login() {
-  if (const auto count = records_.all(users_prefix).size(); count != 0)
+  if (const auto count = user_records(records_).size(); count != 0)
     return base::error{
       base::error_kind::conflict,
       "the built-in database still has " + std::to_string(count)
         + (count == 1 ? " user" : " users") + ": delete all users first"};
-  if (records_.put_and_wait(std::string{login_key}, std::nullopt, any).what
-      == actors::record_board::outcome::no_majority)
+  if (!login_record(records_).erase({}, actors::any_revision))
     return base::error{base::error_kind::unavailable,
                        "the cluster has no quorum; the change may still take "
                        "effect when a majority of the nodes answers again"};
@@ -290,70 +274,43 @@ std::vector<shared_access::subject_rules>
 shared_access::all_rules(rule_subject of) const {
   std::vector<subject_rules> made;
   const auto prefix = prefix_of(of);
-  for (const auto& [key, x] : records_.all(prefix))
-    made.push_back({key.substr(prefix.size()), array_in(x.value)});
+  for (const auto& x : acl_records(records_).all(prefix))
+    made.push_back({x.name.substr(prefix.size()), array_in(x.value)});
   return made;
 }
 
 std::optional<shared_access::subject_rules>
 shared_access::find_rules(rule_subject of, const std::string& who) const {
-  const auto found = records_.find(prefix_of(of) + who);
+  const auto found = acl_records(records_).find(prefix_of(of) + who);
   if (!found)
     return std::nullopt;
-  return subject_rules{who, array_in(found->value)};
+  return subject_rules{who, array_in(*found)};
 }
 
-shared_access::answer shared_access::put(rule_subject of,
-                                         const std::vector<subject_rules>& all,
-                                         bool are_new) {
-  std::vector<std::pair<std::string, std::string>> records;
-  records.reserve(all.size());
+base::result<void> shared_access::put(rule_subject of,
+                                      const std::vector<subject_rules>& all,
+                                      bool are_new) {
+  std::vector<actors::record_update> updates;
+  updates.reserve(all.size());
   for (const auto& x : all)
-    records.emplace_back(prefix_of(of) + x.who, json::serialize(x.rules));
-  return put_all(records, are_new);
+    updates.push_back({prefix_of(of) + x.who, json::serialize(x.rules),
+                       are_new ? 0 : actors::any_revision});
+  return acl_records(records_).put_all(std::move(updates));
 }
 
-shared_access::answer shared_access::put(const std::vector<auth::user>& all) {
-  if (!require_login())
-    return {};
-  std::vector<std::pair<std::string, std::string>> records;
-  records.reserve(all.size());
+base::result<void> shared_access::put(const std::vector<auth::user>& all) {
+  if (auto required = require_login(); !required)
+    return required;
+  std::vector<actors::record_update> updates;
+  updates.reserve(all.size());
   for (const auto& x : all)
-    records.emplace_back(key_of(x.name), x.line());
-  return put_all(records, false);
+    updates.push_back({x.name, x.line(), actors::any_revision});
+  return user_records(records_).texts().put_all(std::move(updates));
 }
 
-shared_access::answer shared_access::put_all(
-  const std::vector<std::pair<std::string, std::string>>& all, bool are_new) {
-  using outcome = actors::record_board::outcome;
-  constexpr std::size_t at_once = 1'000; // of which an entry of the log is made
-  const auto expected = are_new ? std::uint64_t{0} : any;
-  const auto refused = std::make_shared<std::atomic<bool>>(false);
-  answer said{outcome::done, 0};
-  for (std::size_t i = 0; i != all.size(); ++i) {
-    const auto& [key, value] = all[i];
-    if ((i + 1) % at_once != 0 && i + 1 != all.size()) {
-      records_.put(key, value, expected, [refused](const answer& x) {
-        if (x.what == outcome::other_revision)
-          refused->store(true);
-      });
-      continue;
-    }
-    // The log has them in their order, so that this one tells of all before.
-    said = records_.put_and_wait(key, value, expected);
-    if (said.what == outcome::no_majority)
-      return said;
-    if (said.what == outcome::other_revision)
-      refused->store(true);
-  }
-  if (refused->load())
-    said.what = outcome::other_revision;
-  return said;
-}
-
-shared_access::answer shared_access::remove_rules(rule_subject of,
-                                                  const std::string& who) {
-  return records_.put_and_wait(prefix_of(of) + who, std::nullopt, any);
+base::result<void> shared_access::remove_rules(rule_subject of,
+                                               const std::string& who) {
+  return acl_records(records_).erase(prefix_of(of) + who, actors::any_revision);
 }
 
 } // namespace troupe::server

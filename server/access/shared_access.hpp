@@ -2,7 +2,7 @@
 // Users and rules that were made over the API: all nodes have them alike,
 // beside those of each node's files.
 
-#include "actors/shards/record_board.hpp"
+#include "actors/shards/record_table.hpp"
 #include "auth/subject_acl.hpp"
 #include "auth/user_table.hpp"
 #include "base/result.hpp"
@@ -28,7 +28,6 @@ namespace troupe::server {
 /// it hears of it. On the thread that runs `control`, unless said otherwise.
 class shared_access {
 public:
-  using answer = actors::record_board::answer;
   /// Puts it in force for connected clients, too.
   using in_force = std::function<void(access::shared_part)>;
 
@@ -46,21 +45,20 @@ public:
   /// Puts what has changed in force, at once.
   void apply();
 
-  // ---- any thread, but no reactor
-  // --------------------------------------------
+  // These are for any thread but a reactor, and fail as `text_table` does.
 
   /// @param revision  receives that of the user's record, unless it is null.
   std::optional<auth::user> find_user(std::string_view name,
                                       std::uint64_t* revision = nullptr) const;
-  /// @param revision  as `find_user` gave it, or 0 for a new user. The answer
-  ///                  is `other_revision` if the record has another one.
-  answer put(const auth::user& x, std::uint64_t revision);
+  /// @param revision  as `find_user` gave it, or 0 for a new user.
+  base::result<void> put(const auth::user& x, std::uint64_t revision);
   /// In one go; those who are there are replaced.
-  answer put(const std::vector<auth::user>& all);
+  base::result<void> put(const std::vector<auth::user>& all);
   /// Clients still have to log in after the last user is removed.
-  answer remove_user(const std::string& name, std::uint64_t revision);
-  /// @returns false if a majority of the nodes has not confirmed it in time.
-  bool remove_users_of(std::string_view tenant);
+  base::result<void> remove_user(const std::string& name,
+                                 std::uint64_t revision);
+  /// Keeps a user who is changed meanwhile.
+  base::result<void> remove_users_of(std::string_view tenant);
   /// Lets clients connect as they did before the first user was created.
   /// Fails with `conflict` while users exist. Takes effect with `apply`.
   base::result<void> stop_requiring_login();
@@ -74,25 +72,21 @@ public:
                                           const std::string& who) const;
   /// In one go. Rules are as `read_rules::as_written` has them.
   /// @param are_new  those for whom there are some are refused.
-  /// @returns the answer that is worst for the caller.
-  answer put(rule_subject of, const std::vector<subject_rules>& all,
-             bool are_new);
-  answer remove_rules(rule_subject of, const std::string& who);
+  base::result<void> put(rule_subject of, const std::vector<subject_rules>& all,
+                         bool are_new);
+  base::result<void> remove_rules(rule_subject of, const std::string& who);
 
   /// Bytes that a name may have.
   static constexpr std::size_t name_max = 400;
 
 private:
-  /// The new value of each changed record by its key; nullopt if it is gone.
+  /// The new value of each changed record by its name; nullopt if it is gone.
   using changed_records = std::map<std::string, std::optional<std::string>>;
 
   /// Stores that clients have to log in, unless that is stored already.
-  /// @returns whether a majority of the nodes has stored it.
-  bool require_login();
-  /// Keys and values. @returns the answer that is worst for the caller.
-  answer put_all(const std::vector<std::pair<std::string, std::string>>& all,
-                 bool are_new);
-  void changed(const std::string& key, const actors::record_board::record* now);
+  base::result<void> require_login();
+  /// Runs `note` with `mutex_` held, on a reactor, and schedules `apply`.
+  void changed(const std::function<void()>& note);
   void put_in_force();
   /// @returns whether all of them are new users.
   bool change_users(const changed_records& what);

@@ -14,8 +14,11 @@ namespace troupe::server {
 
 namespace {
 
-constexpr auto any = shard::put_record_command::any;
 using refusals = actors::shared_refusals;
+
+std::string record_name_of(const auth::ban& ban) {
+  return refusals::key_of(ban).substr(refusals::bans.size());
+}
 
 /// As tables keep it. @returns nothing: it cannot be banned.
 std::optional<auth::ban> canonical(const auth::ban& what, std::string& wrong) {
@@ -38,28 +41,30 @@ std::optional<net::endpoint> endpoint_of(const std::string& address) {
 shared_bans::shared_bans(actors::record_board& records,
                          actors::admission& table, log_writer& log,
                          boost::asio::io_context& control)
-  : records_(records),
+  : bans_(records, refusals::bans),
+    locks_(records, refusals::locks),
     table_(table),
     log_(log),
     control_(control) {}
 
 void shared_bans::watch() {
-  for (const auto prefix : {refusals::bans, refusals::locks})
-    records_.watch(
-      std::string{prefix},
-      [this](const std::string& key, const actors::record_board::record* now) {
-        changed(key, now);
-      });
+  for (const auto* records : {&bans_, &locks_})
+    records->watch([this, records](actors::record_update now) {
+      changed({records, std::move(now.name), std::move(now.value)});
+    });
 }
 
-void shared_bans::changed(const std::string& key,
-                          const actors::record_board::record* now) {
+void shared_bans::propose(change wanted, std::uint64_t expected) {
+  last_ = std::move(wanted);
+  last_->records->propose(last_->name, last_->value, expected);
+}
+
+void shared_bans::changed(change now) {
   bool first = false;
   {
     const std::lock_guard lock(mutex_);
     first = news_.empty();
-    news_.push_back(
-      {key, now == nullptr ? std::nullopt : std::optional{now->value}});
+    news_.push_back(std::move(now));
   }
   if (first) // what follows until then goes with it
     boost::asio::post(control_, [this] { apply(); });
@@ -75,15 +80,15 @@ void shared_bans::apply() {
     return;
   std::string lines;
   for (auto& x : all) {
-    if (x.key.starts_with(refusals::locks)) {
+    if (x.records == &locks_) {
       if (x.value)
-        known_[x.key] = std::move(*x.value);
-      else if (const auto old = known_.extract(x.key))
+        known_locks_[x.name] = std::move(*x.value);
+      else if (const auto old = known_locks_.extract(x.name))
         lift(old.mapped());
     } else if (x.value) {
       lines += *x.value;
-      known_[x.key] = std::move(*x.value);
-    } else if (const auto old = known_.extract(x.key)) {
+      known_bans_[x.name] = std::move(*x.value);
+    } else if (const auto old = known_bans_.extract(x.name)) {
       auth::ban_table one{{}};
       auth::read_bans(old.mapped(), "record", 0, one);
       one.snapshot()->for_each(
@@ -122,11 +127,10 @@ void shared_bans::take_over(const std::filesystem::path& file) {
     return;
   std::size_t count = 0;
   table_.bans()->for_each([&](const auth::ban& x) {
-    const auto key = refusals::key_of(x);
-    if (records_.find(key))
+    const auto name = record_name_of(x);
+    if (bans_.contains(name))
       return;
-    last_ = {key, auth::to_text(x)};
-    records_.put(last_->key, last_->value, 0, {});
+    propose({&bans_, name, auth::to_text(x)}, 0);
     ++count;
   });
   if (const auto why = commit(); !why.empty()) {
@@ -147,27 +151,22 @@ void shared_bans::take_over(const std::filesystem::path& file) {
 std::string shared_bans::add(const auth::ban& what) {
   std::string wrong;
   const auto made = canonical(what, wrong);
-  if (made) {
-    last_ = {refusals::key_of(*made), auth::to_text(*made)};
-    records_.put(last_->key, last_->value, any, {});
-  }
+  if (made)
+    propose({&bans_, record_name_of(*made), auth::to_text(*made)});
   return wrong;
 }
 
 void shared_bans::remove(const auth::ban& like) {
   std::string wrong;
-  if (const auto made = canonical(like, wrong)) {
-    last_ = {refusals::key_of(*made), std::nullopt};
-    records_.put(last_->key, std::nullopt, any, {});
-  }
+  if (const auto made = canonical(like, wrong))
+    propose({&bans_, record_name_of(*made), std::nullopt});
 }
 
 bool shared_bans::remove(auth::ban_kind as, const std::string& who) {
   bool any_there = false;
   table_.bans()->for_each_named(as, who, [&](const auth::ban& x) {
     any_there = true;
-    last_ = {refusals::key_of(x), std::nullopt};
-    records_.put(last_->key, std::nullopt, any, {});
+    propose({&bans_, record_name_of(x), std::nullopt});
   });
   return any_there;
 }
@@ -177,11 +176,11 @@ bool shared_bans::unlock(const std::string& address,
   const auto at = endpoint_of(address);
   if (!at)
     return false;
-  const auto key = refusals::key_of(auth::host_of(*at), user_name);
-  if (!records_.find(key))
+  const auto name = refusals::key_of(auth::host_of(*at), user_name)
+                      .substr(refusals::locks.size());
+  if (!locks_.contains(name))
     return false;
-  last_ = {key, std::nullopt};
-  records_.put(key, std::nullopt, any, {});
+  propose({&locks_, name, std::nullopt});
   return true;
 }
 
@@ -190,8 +189,7 @@ std::string shared_bans::commit() {
     return {};
   // The log has them in their order, so that the last one tells of all.
   const auto last = *std::exchange(last_, std::nullopt);
-  const auto said = records_.put_and_wait(last.key, last.value, any);
-  if (said.what == actors::record_board::outcome::no_majority)
+  if (!last.records->put(last.name, last.value, actors::any_revision))
     return "the cluster has no quorum; the change takes effect when a majority "
            "of the nodes answers again";
   apply();
@@ -199,18 +197,15 @@ std::string shared_bans::commit() {
 }
 
 void shared_bans::expire(std::int64_t wall_ms) {
-  // Unless somebody has made it anew meanwhile.
-  const auto erase = [&](const auto& one) {
-    records_.put(one.first, std::nullopt, one.second.revision, {});
-  };
-  for (const auto& one : records_.all(refusals::bans)) {
+  // The revision spares a record that has been made anew meanwhile.
+  for (const auto& one : bans_.all()) {
     auth::ban_table into{{}};
-    if (auth::read_bans(one.second.value, {}, wall_ms, into).over != 0)
-      erase(one);
+    if (auth::read_bans(one.value, {}, wall_ms, into).over != 0)
+      bans_.propose(one.name, std::nullopt, one.revision);
   }
-  for (const auto& one : records_.all(refusals::locks))
-    if (std::strtoll(one.second.value.c_str(), nullptr, 10) <= wall_ms)
-      erase(one);
+  for (const auto& one : locks_.all())
+    if (std::strtoll(one.value.c_str(), nullptr, 10) <= wall_ms)
+      locks_.propose(one.name, std::nullopt, one.revision);
 }
 
 } // namespace troupe::server

@@ -2,7 +2,7 @@
 // Bans and locks that all nodes of a cluster have alike.
 
 #include "actors/clients/admission.hpp"
-#include "actors/shards/record_board.hpp"
+#include "actors/shards/record_table.hpp"
 #include "auth/ban_list.hpp"
 #include "server/monitoring/log.hpp"
 
@@ -55,23 +55,28 @@ public:
 
 private:
   struct change {
-    std::string key;
+    const actors::text_table* records; ///< `bans_` or `locks_`
+    std::string name;
     std::optional<std::string> value;
   };
 
   /// On a reactor.
-  void changed(const std::string& key, const actors::record_board::record* now);
+  void changed(change now);
+  /// Sends a change that `commit` waits for.
+  void propose(change wanted, std::uint64_t expected = actors::any_revision);
   /// Puts what has come into force.
   void apply();
   void lift(const std::string& lock);
 
-  actors::record_board& records_;
+  const actors::text_table bans_;
+  const actors::text_table locks_;
   actors::admission& table_;
   log_writer& log_;
   boost::asio::io_context& control_;
   std::optional<change> last_; ///< not awaited yet
   /// What each record is about, to undo it when it is gone.
-  std::map<std::string, std::string> known_;
+  std::map<std::string, std::string> known_bans_;
+  std::map<std::string, std::string> known_locks_;
 
   std::mutex mutex_;
   std::vector<change> news_; ///< guarded by mutex_

@@ -30,10 +30,6 @@ std::optional<actors::tenant_limits> limits_in(std::string_view record) {
 
 } // namespace
 
-std::string tenant_deletion_key(std::string_view name) {
-  return "tenant-deletion/" + std::string{name};
-}
-
 base::result<actors::tenant_limits> tenant_config::limits() const {
   constexpr std::int64_t sessions_max = 1'000'000'000;
   actors::tenant_limits made;
@@ -79,23 +75,35 @@ tenant_config::from_record(std::string_view record) {
                        text_in(fields, "bytes_rate")};
 }
 
+actors::record_table<tenant_config>
+tenant_configs(actors::record_board& records) {
+  return {records, auth::tenant_records,
+          [](std::string_view, std::string_view text) {
+            return std::optional{
+              tenant_config::from_record(text).value_or(tenant_config{})};
+          },
+          [](const tenant_config& value) { return value.to_record(); }};
+}
+
+actors::text_table tenant_deletions(actors::record_board& records) {
+  return {records, "tenant-deletion/"};
+}
+
 void follow_tenant_records(actors::shared_state& node) {
-  node.records.watch(
-    std::string{auth::tenant_records},
-    [&node](const std::string& key, const actors::record_board::record* now) {
-      const auto name = key.substr(auth::tenant_records.size());
-      const auto limits = now == nullptr ? std::nullopt : limits_in(now->value);
-      if (now != nullptr && !limits)
-        node.log({.level = actors::log_level::error,
-                  .cause = "access",
-                  .text = "the record of the tenant " + printable(name)
-                          + " cannot be read, so its clients are refused"});
-      const bool had_clients = node.tenants.find(name) != nullptr;
-      node.tenants.configure(name, limits, node.reactors.front()->now());
-      if (had_clients)
-        for (const auto& reactor : node.reactors)
-          reactor->post([on = reactor.get()] { on->check_clients(); });
-    });
+  tenant_configs(node.records).watch([&node](const actors::record_update& now) {
+    const auto& name = now.name;
+    const auto limits = now.value ? limits_in(*now.value) : std::nullopt;
+    if (now.value && !limits)
+      node.log({.level = actors::log_level::error,
+                .cause = "access",
+                .text = "the record of the tenant " + printable(name)
+                        + " cannot be read, so its clients are refused"});
+    const bool had_clients = node.tenants.find(name) != nullptr;
+    node.tenants.configure(name, limits, node.reactors.front()->now());
+    if (had_clients)
+      for (const auto& reactor : node.reactors)
+        reactor->post([on = reactor.get()] { on->check_clients(); });
+  });
 }
 
 } // namespace troupe::server

@@ -1,6 +1,7 @@
 #pragma once
 // Tenants as records of the cluster metadata.
 
+#include "actors/shards/record_table.hpp"
 #include "actors/tenants/tenant_state.hpp"
 #include "base/result.hpp"
 
@@ -13,9 +14,6 @@ struct shared_state;
 } // namespace troupe::actors
 
 namespace troupe::server {
-
-/// The key of a record that exists while a tenant's data is being removed.
-std::string tenant_deletion_key(std::string_view name);
 
 /// A tenant's limits as operators write them. `infinity` means no limit.
 struct tenant_config {
@@ -30,6 +28,13 @@ struct tenant_config {
   /// Returns nullopt if the record cannot be read.
   static std::optional<tenant_config> from_record(std::string_view record);
 };
+
+/// The tenants by name. An unreadable record counts as one without limits, so
+/// that it can be repaired.
+actors::record_table<tenant_config>
+tenant_configs(actors::record_board& records);
+/// The tenants whose data is being removed.
+actors::text_table tenant_deletions(actors::record_board& records);
 
 /// Keeps the node's `tenant_table` equal to the records, and disconnects the
 /// clients of a deleted tenant. Call it once, before the node starts.

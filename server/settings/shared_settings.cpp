@@ -21,6 +21,14 @@ std::string section_of(const actors::listener_options& x) {
 
 } // namespace
 
+actors::record_table<changed_settings> stored_settings(actors::node& node) {
+  return {node.shared().records, "api/settings",
+          [](std::string_view, std::string_view text) {
+            return std::optional{changed_settings{text}};
+          },
+          [](const changed_settings& all) { return all.to_record(); }};
+}
+
 shared_settings::shared_settings(actors::node& node, log_writer& log,
                                  config::settings configured, in_force change)
   : node_(node),
@@ -56,9 +64,8 @@ shared_settings::attempt(const changed_settings& changes) {
 }
 
 void shared_settings::follow() {
-  const auto record = node_.shared().records.find(record_key);
-  wanted_ = record ? changed_settings{record->value} : changed_settings{};
-  revision_ = record ? record->revision : 0;
+  wanted_ =
+    stored_settings(node_).find({}, &revision_).value_or(changed_settings{});
   problems_ = attempt(wanted_);
   if (problems_.empty())
     return;

@@ -2,6 +2,7 @@
 // Keeps the settings of a node at its configuration plus the changes that were
 // made over the HTTP API, which are one record that all nodes share.
 
+#include "actors/shards/record_table.hpp"
 #include "server/settings/changed_settings.hpp"
 
 #include <cstdint>
@@ -15,12 +16,13 @@ namespace troupe::server {
 
 class log_writer;
 
+/// The table has one record, with the empty name.
+actors::record_table<changed_settings> stored_settings(actors::node& node);
+
 /// On the control thread. Callers keep the node's doors closed during `attempt`
 /// and `follow`, since stopped listeners are open for a moment.
 class shared_settings {
 public:
-  static constexpr std::string_view record_key = "api/settings";
-
   using problems = std::vector<std::string>;
   /// Puts listeners and limits of MQTT in force: all, or none if there are
   /// problems.

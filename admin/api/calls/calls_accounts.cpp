@@ -5,7 +5,7 @@
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/chain_handlers.hpp"
 #include "admin/operations/errors.hpp"
-#include "auth/tenant_name.hpp"
+#include "admin/operations/tenant_roles.hpp"
 #include "auth/user_import.hpp"
 #include "server/access/chain_plan.hpp"
 #include "server/access/password_hasher.hpp"
@@ -24,8 +24,6 @@ namespace json = boost::json;
 
 namespace {
 namespace accounts_routes {
-
-using outcome = actors::record_board::outcome;
 
 constexpr int nice = 5; ///< of threads that compute hashes
 
@@ -78,8 +76,7 @@ bool may_see(const api_request& request, std::string_view tenant) {
 }
 
 base::result<void> check_tenant(api_server& api, const std::string& tenant) {
-  if (tenant.empty()
-      || api.node().shared().records.find(auth::tenant_record_key(tenant)))
+  if (tenant_exists(api.node().shared().records, tenant))
     return {};
   return ops::invalid("there is no tenant "
                       + ops::in_quotes(server::shortened(tenant, 100))
@@ -162,8 +159,8 @@ std::optional<api_result> stands_in_file(api_server& api,
 
 /// In force here when this returns.
 std::optional<api_result> not_kept(api_server& api,
-                                   const server::shared_access::answer& said) {
-  if (said.what == outcome::no_majority)
+                                   const base::result<void>& said) {
+  if (!said && !actors::is_outdated(said))
     return api_result::failure(
       503, "SERVICE_UNAVAILABLE",
       "the cluster has no quorum; the change takes effect when a majority of "
@@ -284,7 +281,7 @@ api_result create_user(api_server& api, const api_request& request) {
   auto& shared =
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
   const auto said = shared.put(made, 0);
-  if (said.what == outcome::other_revision)
+  if (actors::is_outdated(said))
     return name_is_taken(made.name);
   if (auto no = not_kept(api, said))
     return std::move(*no);
@@ -335,7 +332,7 @@ api_result change_user(api_server& api, const api_request& request) {
         !wrong.empty())
       return api_result::failure(400, "BAD_REQUEST", wrong);
   const auto said = shared.put(*found, revision);
-  if (said.what == outcome::other_revision)
+  if (actors::is_outdated(said))
     return changed_meanwhile(name);
   if (auto no = not_kept(api, said))
     return std::move(*no);
@@ -355,7 +352,7 @@ api_result delete_user(api_server& api, const api_request& request) {
       !found || !may_see(request, found->tenant))
     return no_such_user(name);
   const auto said = shared.remove_user(name, revision);
-  if (said.what == outcome::other_revision && said.revision != 0)
+  if (!said && said.error().kind == base::error_kind::conflict)
     return changed_meanwhile(name);
   if (auto no = not_kept(api, said))
     return std::move(*no);

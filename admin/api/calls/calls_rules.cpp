@@ -15,8 +15,6 @@ namespace json = boost::json;
 namespace {
 namespace rules_routes {
 
-using outcome = actors::record_board::outcome;
-
 constexpr api_field rule_fields[] = {
   text("topic", "A topic filter; `eq a/#` matches only the literal text a/#")
     .must(),
@@ -96,14 +94,13 @@ api_result keep(api_server& api, server::rule_subject of,
                                    + server::printable(x.who)
                                    + ": the limit is 256 KB");
   const auto said = shared_of(api).put(of, all, are_new);
-  if (said.what == outcome::no_majority)
+  if (!said && !actors::is_outdated(said))
     return api_result::failure(
       503, "SERVICE_UNAVAILABLE",
       "the cluster has no quorum; the change takes effect when a majority of "
       "the nodes is available again");
   apply(api);
-  return said.what == outcome::other_revision ? already("one of these")
-                                              : api_result::nothing();
+  return said ? api_result::nothing() : already("one of these");
 }
 
 /// @param into  gets the rules as they are kept.
@@ -179,7 +176,7 @@ api_result delete_rules(api_server& api, const api_request& request) {
   auto& shared = shared_of(api);
   if (Of != server::rule_subject::all && !shared.find_rules(Of, who))
     return no_such_rules(who);
-  if (shared.remove_rules(Of, who).what == outcome::no_majority)
+  if (!shared.remove_rules(Of, who))
     return api_result::failure(503, "SERVICE_UNAVAILABLE",
                                "the cluster has no quorum; try again when a "
                                "majority of the nodes is available");

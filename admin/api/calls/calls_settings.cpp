@@ -57,10 +57,9 @@ api_result change_retainer(api_server& api, const api_request& request) {
 }
 
 api_result list_changes(api_server& api, const api_request& request) {
-  const auto record =
-    api.node().shared().records.find(server::shared_settings::record_key);
-  const auto all = record ? server::changed_settings{record->value}
-                          : server::changed_settings{};
+  const auto all = server::stored_settings(api.node())
+                     .find({})
+                     .value_or(server::changed_settings{});
   auto nodes =
     ask_all(api, request, ops::node_report{ops::report_kind::settings});
   return json::value(json::object{{"sections", without_secrets(all.sections())},

@@ -14,4 +14,4 @@ troupe_suites(cluster_policies disk_policy_test.cpp slow_disk_detector_test.cpp
   edge_policies_test.cpp slow_node_test.cpp placement_policy_test.cpp
   placed_policies_test.cpp)
 troupe_suites(cluster_members feed_test.cpp gaps_test.cpp edge_test.cpp moves_test.cpp
-  early_claims_test.cpp slow_owners_test.cpp unlogged_test.cpp)
+  early_claims_test.cpp slow_owners_test.cpp unlogged_test.cpp record_table_test.cpp)
