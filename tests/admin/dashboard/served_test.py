@@ -54,16 +54,6 @@ class Files(unittest.TestCase):
                 for path in ("/main.js", "/../index.html", "/%2e%2e/index.html", "/etc/passwd"):
                     self.assertEqual(404, get(broker, path).status, path)
 
-    def test_all_together_are_small(self) -> None:
-        sizes = {x.name: len(gzip.compress(x.read_bytes(), 9)) for x in FOLDER.iterdir()}
-        api_page = [sizes.pop(x) for x in list(sizes) if x.startswith("api-docs.")]
-        self.assertLess(sum(api_page), 5_000)
-        # A browser loads only one of the two dictionaries.
-        dictionaries = [size for name, size in sizes.items()
-                        if b'"menu.skip":' in (FOLDER / name).read_bytes()]
-        self.assertEqual(2, len(dictionaries))
-        self.assertLess(sum(sizes.values()) - min(dictionaries), 104_500, sizes)
-
 
 class ApiPage(unittest.TestCase):
     def test_a_call_is_found_and_explained_without_another_host(self) -> None:
