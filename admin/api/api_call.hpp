@@ -145,6 +145,14 @@ inline constexpr api_field limit_parameter =
   integer("limit", "The number of rows on a page; 100 by default")
     .in(1, 10'000);
 
+inline constexpr api_field missing_node_fields[] = {
+  text("node", "The name of the node").must(),
+  text("reason", "Why it did not answer").must()};
+/// `node_rows::missing` in a response; it is absent if all nodes have answered.
+inline constexpr api_field missing_nodes_field =
+  object("missing", "The nodes that did not answer", missing_node_fields)
+    .many();
+
 struct api_outcome {
   unsigned status;
   std::string_view help;

@@ -279,7 +279,9 @@ json::object components() {
                                 {"limit", typed("integer")},
                                 {"count", typed("integer")},
                                 {"cursor", typed("string")},
-                                {"hasnext", typed("boolean")}}}};
+                                {"hasnext", typed("boolean")},
+                                {"missing", schema_of(missing_nodes_field,
+                                                      direction::response)}}}};
   json::object error{
     {"type", "object"},
     {"required", json::array{"code", "message"}},

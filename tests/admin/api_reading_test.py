@@ -13,38 +13,8 @@ import zipfile
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.client import Client
+from tests.support.openapi import differences
 from tests.support.waiting import wait_until
-
-
-def matches(schema, value, document):
-    """Whether a value is as the OpenAPI document says. @returns what is not"""
-    if "$ref" in schema:
-        at = document
-        for part in schema["$ref"][2:].split("/"):
-            at = at[part]
-        return matches(at, value, document)
-    if value is None:
-        return "" if schema.get("nullable") or "type" not in schema else "null"
-    kinds = {"string": str, "boolean": bool, "integer": int, "object": dict,
-             "number": (int, float), "array": list}
-    kind = schema.get("type")
-    if kind and not isinstance(value, kinds[kind]):
-        return f"{value!r} is no {kind}"
-    if kind == "array":
-        return next((x for x in (matches(schema["items"], one, document)
-                                 for one in value) if x), "")
-    for name in schema.get("required", ()):
-        if name not in value:
-            return f"{name} is missing"
-    known = schema.get("properties")
-    if known is None or not isinstance(value, dict):
-        return ""
-    for name, one in value.items():
-        if name not in known:
-            return f"{name} is not in the document"
-        if wrong := matches(known[name], one, document):
-            return f"{name}: {wrong}"
-    return ""
 
 
 class Reading(unittest.TestCase):
@@ -63,9 +33,7 @@ class Reading(unittest.TestCase):
         """Likewise, and compares the answer with the document."""
         answer = self.api.get(path, status)
         name = template or path.split("?")[0]
-        said = self.document["paths"][name]["get"]["responses"][str(status)]
-        schema = said["content"]["application/json"]["schema"]
-        self.assertEqual("", matches(schema, answer, self.document), name)
+        self.assertEqual([], differences(self.document, f"GET {name}", answer, status))
         return answer
 
     def bytes_of(self, path):
@@ -89,6 +57,16 @@ class Reading(unittest.TestCase):
         for x in names():
             self.api.ask("DELETE", "/clients/" + x.replace("/", "%2F"))
         wait_until(lambda: not names(), "clients do not go")
+
+    def test_kinds_checks_and_back_ends_are_as_the_document_says(self):
+        for name, more in (("plain", {}), ("enrolling", {"enroll": True, "missing_after": "1h"})):
+            self.api.post("/device_kinds", {"name": name, **more}, 201)
+            self.addCleanup(self.api.delete, f"/device_kinds/{name}")
+        self.assertEqual(2, len(self.get("/device_kinds")["data"]))
+        checked = self.api.post("/rule_check", {"sql": 'SELECT * FROM "t/#"'})
+        self.assertEqual([], differences(self.document, "POST /rule_check", checked))
+        self.get("/authentication/password_based:built_in_database/status",
+                 template="/authentication/{id}/status")
 
     def test_pages_of_clients(self):
         self.clients(*(f"c-{i}" for i in range(25)), user="fleet")

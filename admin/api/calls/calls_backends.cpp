@@ -3,6 +3,7 @@
 
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/chain_handlers.hpp"
+#include "admin/api/driver_fields.hpp"
 #include "admin/operations/clients.hpp"
 #include "config/text.hpp"
 #include "server/broker.hpp"
@@ -70,9 +71,28 @@ constexpr std::string_view position_help = "front, rear, before:ID or after:ID";
 constexpr api_field position_parameters[] = {text("position", position_help)};
 constexpr api_field move_fields[] = {text("position", position_help).must()};
 constexpr api_field move_body = object(move_fields);
+constexpr api_field enabled = boolean("enable", "Whether it is asked").must();
+constexpr api_field from_file =
+  boolean("from_file", "Whether the configuration file defines it");
+constexpr api_field authenticator_fields[] = {
+  text("id", "The mechanism, with a colon and the back end if it has one")
+    .must(),
+  text("mechanism", "How clients authenticate").must(),
+  enabled,
+  from_file,
+};
+constexpr api_field source_fields[] = {
+  text("type", "The type of the ACL source").must(), enabled, from_file};
+constexpr api_field type_fields[] = {
+  text("id", "The id of an authenticator, or the type of an ACL source").must(),
+  text("title", "The name of the type for display").must(),
+  object("fields", "Its settings", driver_schema::setting_fields).many().must(),
+};
 constexpr api_field sources_fields[] = {
-  any("sources", "The ACL sources in the order in which they are asked, each "
-                 "with type, enable and its settings")
+  object("sources",
+         "The ACL sources in the order in which they are asked, each "
+         "also with its settings",
+         source_fields)
     .must()
     .many()};
 constexpr api_field settings_fields[] = {
@@ -96,8 +116,8 @@ constexpr api_outcome in_force{204, "The change is in force"};
 constexpr api_outcome authenticators[] = {
   {200,
    "The authenticators in the order in which they are asked, followed by SCRAM "
-   "and certificates. Each has id, mechanism, enable and its settings",
-   any("", "").many()}};
+   "and certificates. Each also has its settings",
+   object(authenticator_fields).many()}};
 constexpr api_outcome sources[] = {
   {200, "The ACL sources", object(sources_fields)}};
 constexpr api_outcome authenticator_created[] = {
@@ -123,7 +143,7 @@ constexpr api_outcome tested[] = {
   {204, "This node could use the back end"},
   {400, "The settings are invalid, or the test has failed (TEST_FAILED)"}};
 constexpr api_outcome described[] = {
-  {200, "The types, each with id, title and fields", any("", "").many()}};
+  {200, "The types", object(type_fields).many()}};
 constexpr api_outcome emptied[] = {
   {204, "The caches are empty on all nodes that answered"}};
 constexpr api_outcome emptied_for_client[] = {

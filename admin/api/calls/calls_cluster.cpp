@@ -2,6 +2,7 @@
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/cluster_fields.hpp"
 #include "admin/operations/cluster_nodes.hpp"
 #include "server/broker.hpp"
 #include "server/text/text.hpp"
@@ -91,11 +92,73 @@ api_result remove_node(api_server& api, const api_request& request) {
   }
 }
 
+constexpr api_field disk_fields[] = {
+  text("state", "The state of the disk")
+    .one_of("ok|slow|stalled|full|failed")
+    .must(),
+  boolean("suspended", "Whether the node's replicas are suspended").must(),
+  integer("write_latency_us", "How long a write takes").must(),
+  integer("free_bytes", "The free space").must(),
+  text("directory", "The setting node.data_dir").must(),
+};
+constexpr api_field member_details[] = {
+  integer("number", "The number of the node").must(),
+  text("address", "Its cluster address").must(),
+  boolean("here", "Whether it is the node that answers").must(),
+  integer("starts", "How often it has started; 0 if it was never met").must(),
+  text("version", "Its version of Troupe").must(),
+  text("since", "When it started").or_null().must(),
+  integer("uptime", "The seconds since it started").or_null().must(),
+  object("disk", "Its disk; null while it is down", disk_fields)
+    .or_null()
+    .must(),
+  cluster_schema::clock_ahead,
+  object("links", "The channels to it from the node that answers",
+         cluster_schema::link_fields),
+  text("hears", "The other nodes whose reports reach it").many().must(),
+};
+constexpr auto member_fields =
+  cluster_schema::joined(cluster_schema::node_fields, member_details);
+constexpr api_field replica_fields[] = {
+  text("node", "The node that has the replica").or_null().must(),
+  boolean("up", "Whether that node is running").must(),
+  boolean("voter", "Whether the replica votes").must(),
+  boolean("follows", "Whether it leads, or follows the leader").must(),
+  integer("applied", "The index of the last entry that it has applied").must(),
+  integer("behind", "The entries that it lags behind the leader").must(),
+  integer("late_ms", "The time that it lags behind the leader").must(),
+};
+constexpr api_field shard_details[] = {
+  integer("term", "Its Raft term").must(),
+  integer("applied", "The index of the leader's last applied entry").must(),
+  boolean("majority", "Whether most voters follow the leader").must(),
+  object("replicas", "Its replicas", replica_fields).many().must(),
+};
+constexpr auto shard_fields =
+  cluster_schema::joined(cluster_schema::shard_fields, shard_details);
+constexpr api_field problem_fields[] = {
+  text("name", "The name of the problem").must(),
+  text("message", "What is wrong, and what to do").must(),
+};
+constexpr api_field status_fields[] = {
+  text("cluster", "The setting cluster.name").must(),
+  integer("cluster_version", "The active cluster version").must(),
+  text("node", "The node that answers").or_null().must(),
+  text("summary", "The state as a sentence").must(),
+  object("problems", "The current problems", problem_fields).many().must(),
+  object("nodes", "All members", member_fields).many().must(),
+  object("shards", "All shards", shard_fields).many().must(),
+  object("placement", "The placement of replicas",
+         cluster_schema::summary_fields)
+    .must(),
+  cluster_schema::warnings,
+};
 constexpr api_field cluster_fields[] = {
   text("name", "The name of the cluster"),
   text("self", "The node that answers").must(),
   text("nodes", "The names of all nodes").many().must(),
-  any("status", "The leaders of the shards, and any problems"),
+  object("status", "The members, shards and problems; a single node has none",
+         status_fields),
 };
 constexpr api_field topology_fields[] = {
   text("core_node", "The name of the node").must(),

@@ -94,29 +94,55 @@ constexpr api_field name_field = text("name", "The name of the kind");
 constexpr api_field schema_fields[] = {
   text("reported", "The JSON Schema for the reported state").or_null(),
   text("desired", "The JSON Schema for the desired state").or_null()};
+constexpr api_field acl_field =
+  any("acl", "ACL rules with topic, permission, action, and optionally qos and "
+             "retain. They precede all other rules")
+    .many();
+constexpr api_field missing_after_field =
+  text("missing_after",
+       "How long a device is offline before it is missing, such as 15m")
+    .or_null();
+constexpr api_field signed_login_field =
+  boolean("signed_login",
+          "Allows Aliyun's signed login, for which new secrets are stored "
+          "readable");
+constexpr api_field secret_hash_field =
+  text("secret_hash", "The hash for new secrets").one_of("sha256|sm3");
 constexpr api_field fields[] = {
   name_field,
   text("description", "A note for operators").or_null(),
-  any("acl", "ACL rules with topic, permission, action, and optionally qos and "
-             "retain. They precede all other rules")
-    .many()
-    .at_most(1'000)
-    .or_null(),
+  acl_field.at_most(1'000).or_null(),
   object("schemas", "Names in the schema registry", schema_fields).or_null(),
-  text("missing_after",
-       "How long a device is offline before it is missing, such as 15m")
-    .or_null(),
-  boolean("signed_login",
-          "Allows Aliyun's signed login, for which new secrets are stored "
-          "readable"),
+  missing_after_field,
+  signed_login_field,
   any("enroll",
       "Registers unknown devices with a trusted certificate as disabled: true, "
       "or an object with their group and the organizational_unit that their "
       "certificates must have")
     .or_null(),
-  text("secret_hash", "The hash for new secrets").one_of("sha256|sm3"),
+  secret_hash_field,
   registry_input::version_field};
 constexpr api_field kind = object(fields);
+constexpr api_field enroll_fields[] = {
+  text("group", "The path of the group for new devices").or_null().must(),
+  text("organizational_unit", "The unit that their certificates must have")
+    .or_null()
+    .must()};
+constexpr api_field view_fields[] = {
+  name_field.must(),
+  text("description", "A note for operators").must(),
+  acl_field.must(),
+  object("schemas", "Names in the schema registry", schema_fields).must(),
+  missing_after_field.must(),
+  signed_login_field.must(),
+  object("enroll",
+         "Registers unknown devices with a trusted certificate as disabled",
+         enroll_fields)
+    .or_null()
+    .must(),
+  secret_hash_field.must(),
+  integer("version", "Counts the changes of the kind").must()};
+constexpr api_field view = object(view_fields);
 
 constexpr api_field paging[] = {page_parameter, limit_parameter};
 constexpr api_field named[] = {name_field};
@@ -125,15 +151,15 @@ constexpr api_field deletion_parameters[] = {name_field,
 
 using registry_input::not_finalized;
 constexpr api_outcome no_kind{404, "The kind does not exist"};
-constexpr api_outcome listed[] = {{200, "The kinds, by name", page_of(fields)},
-                                  not_finalized};
+constexpr api_outcome listed[] = {
+  {200, "The kinds, by name", page_of(view_fields)}, not_finalized};
 constexpr api_outcome made[] = {
-  {201, "The new kind", kind},
+  {201, "The new kind", view},
   {409, "The name is taken, or the upgrade of the cluster is not finalized"}};
 constexpr api_outcome shown[] = {
-  {200, "The kind", kind}, no_kind, not_finalized};
+  {200, "The kind", view}, no_kind, not_finalized};
 constexpr api_outcome changed[] = {
-  {200, "The kind; its ACL rules also apply to connected devices", kind},
+  {200, "The kind; its ACL rules also apply to connected devices", view},
   no_kind,
   {409, "The version is not the current one"}};
 constexpr api_outcome deleted[] = {

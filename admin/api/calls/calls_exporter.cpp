@@ -4,6 +4,7 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/chain_handlers.hpp"
+#include "admin/api/driver_fields.hpp"
 #include "admin/api/rules/definition_desk.hpp"
 #include "admin/operations/node_reports.hpp"
 #include "server/broker.hpp"
@@ -136,7 +137,7 @@ constexpr api_field status_fields[] = {
   text("status_reason", "The last error of a back end; empty while it works"),
   any("node_error", "The node and error of each node on which a back end fails")
     .many(),
-  any("node_status", "The node and status of each node").many().must(),
+  driver_schema::nodes.must(),
   any("metrics", "The counters of all nodes. The built-in database reports "
                  "those of the whole chain, and each back end its own")
     .must(),

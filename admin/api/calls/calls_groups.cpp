@@ -178,14 +178,14 @@ constexpr api_field refusal_list[] = {
          refusal_fields)
     .many()
     .must(),
-  any("missing", "Nodes that did not answer")};
+  missing_nodes_field};
 constexpr api_outcome refusals[] = {
   {200, "The refusals", object(refusal_list)}};
 constexpr api_field trouble_list[] = {
   object("data", "Sorted by severity, the worst first", trouble_fields)
     .many()
     .must(),
-  any("missing", "Nodes that did not answer")};
+  missing_nodes_field};
 constexpr api_outcome groups[] = {
   {200, "Shared groups", page_of(group_fields)}};
 constexpr api_outcome troubles[] = {

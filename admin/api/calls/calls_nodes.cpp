@@ -3,6 +3,7 @@
 #include "actors/node.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/cluster_fields.hpp"
 #include "admin/operations/cluster_history.hpp"
 #include "admin/operations/cluster_nodes.hpp"
 #include "admin/operations/errors.hpp"
@@ -48,9 +49,9 @@ constexpr api_field node_fields[] = {
   integer("disk_total",
           "The size of the data directory's file system in bytes"),
   integer("disk_free", "The free bytes of that file system"),
-  text(
-    "disk_space",
-    "enough, low (below storage.low_space) or full (below storage.full_space)"),
+  text("disk_space",
+       "low is below storage.low_space, and full below storage.full_space")
+    .one_of("enough|low|full"),
   text("log_path", "The folder of log.file; empty: standard error"),
   text("reason", "Why the node does not answer"),
 };
@@ -307,11 +308,8 @@ constexpr api_field link_fields[] = {
   text("node", "The node at the other end of the link").must(),
   text("address", "The cluster address of that node").must(),
   boolean("up", "Whether that node was heard within the last seconds").must(),
-  integer("clock_ahead_ms",
-          "How far that node's clock is ahead; null while it is down")
-    .or_null(),
-  any("channels", "The connections consensus and bulk, each with up, "
-                  "round_trip_us, waiting_bytes, connections and last_end")
+  cluster_schema::clock_ahead,
+  object("channels", "The connections of the link", cluster_schema::link_fields)
     .must(),
 };
 constexpr api_field alarm_fields[] = {
@@ -319,7 +317,7 @@ constexpr api_field alarm_fields[] = {
   text("message", "The explanation of the alarm").must(),
   any("details", "Further values that describe the alarm, by name"),
   text("node", "The node that raised the alarm"),
-  text("activate_at", "When the alarm was raised"),
+  text("activate_at", "When the alarm was raised").must(),
   text("deactivate_at", "When the alarm ended").or_null(),
   integer("duration", "Milliseconds"),
 };

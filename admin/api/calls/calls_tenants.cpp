@@ -139,13 +139,15 @@ constexpr api_field metric_fields[] = {
   integer("max_sessions", "The limit of sessions").or_null(),
   text("messages_rate", "The limit of messages on each node").or_null(),
   text("bytes_rate", "The limit of bytes on each node").or_null(),
-  integer("connections", "Connected clients"),
-  integer("messages_received", "Messages that the tenant has published"),
-  integer("messages_sent", "Messages sent to the tenant's clients"),
-  integer("bytes_received", "Payload bytes that the tenant has published"),
-  integer("bytes_sent", "Payload bytes sent to the tenant's clients"),
-  integer("connections_refused", "Connections refused by max_sessions"),
-  integer("rate_limited", "Times that a publisher had to wait for a rate"),
+  integer("connections", "Connected clients").must(),
+  integer("messages_received", "Messages that the tenant has published").must(),
+  integer("messages_sent", "Messages sent to the tenant's clients").must(),
+  integer("bytes_received", "Payload bytes that the tenant has published")
+    .must(),
+  integer("bytes_sent", "Payload bytes sent to the tenant's clients").must(),
+  integer("connections_refused", "Connections refused by max_sessions").must(),
+  integer("rate_limited", "Times that a publisher had to wait for a rate")
+    .must(),
   text("missing", "The nodes that did not answer").many(),
 };
 

@@ -58,10 +58,14 @@ constexpr api_field trace_fields[] = {
   integer("seconds_left", "Seconds until the trace ends"),
   text("ended", "The reason why the trace ended"),
 };
+constexpr api_field log_meta_fields[] = {
+  integer("position", "Where the next request should begin").must(),
+  integer("bytes", "The size of items").must(),
+  boolean("running", "Whether more lines may follow").must(),
+};
 constexpr api_field log_fields[] = {
   text("items", "The lines of the trace, each a JSON object").must(),
-  any("meta", "position is where the next request should begin, and running "
-              "says whether more lines may follow"),
+  object("meta", "The position in the trace", log_meta_fields).must(),
 };
 constexpr api_field node_parameter =
   text("node", "Only on this node; on all by default");

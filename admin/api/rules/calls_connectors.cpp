@@ -1,5 +1,6 @@
 // Connectors, actions and sources: the same calls for each.
 
+#include "admin/api/driver_fields.hpp"
 #include "admin/api/rules/calls.hpp"
 #include "admin/api/rules/definition_desk.hpp"
 #include "rules/connectors/connector_types.hpp"
@@ -22,21 +23,58 @@ constexpr api_field settings =
           "sending that value leaves a secret unchanged");
 constexpr api_field enable_parameter[] = {boolean(
   "enable", "Whether it is enabled; messages wait while it is disabled")};
+constexpr api_field view_fields[] = {
+  text(
+    "type",
+    "The type, whose settings are further fields. Secrets are shown as ******")
+    .must(),
+  text("name", "The name, which is unique within its type").must(),
+  boolean("enable", "Whether it is enabled").must(),
+  text("description", "Free text"),
+  boolean("from_file", "Whether a configuration file defines it").must(),
+  text("status", "The status on all nodes, or inconsistent if they differ")
+    .must(),
+  text("status_reason", "The last error"),
+  driver_schema::nodes.must(),
+  text("connector", "The connector of an action or a source"),
+  text("dead_letter_topic", "The topic for an action's dead letters"),
+  text("actions", "The actions that use a connector").many(),
+  text("sources", "The sources that use a connector").many(),
+  text("rules", "The rules that use an action or a source").many(),
+};
+constexpr api_field view = object(view_fields);
+constexpr api_field type_fields[] = {
+  text("type", "The name of the type").must(),
+  text("title", "The name of the type for display").must(),
+  integer("batch_size", "The default batch size of its actions").must(),
+  object("connector_settings", "The settings of a connector",
+         driver_schema::setting_fields)
+    .many()
+    .must(),
+  object("action_parameters", "The parameters of an action",
+         driver_schema::setting_fields)
+    .many()
+    .must(),
+  object("source_parameters",
+         "The parameters of a source; empty if the type has no sources",
+         driver_schema::setting_fields)
+    .many()
+    .must(),
+};
 
 constexpr api_outcome none{404,
                            "No definition has this id, which is type:name"};
 constexpr api_outcome of_file{
   409, "It is defined in a configuration file, and must be changed there"};
 constexpr api_outcome listed[] = {
-  {200, "The definitions, each with its status", settings.many()}};
+  {200, "The definitions, each with its status", view.many()}};
 constexpr api_outcome created[] = {
-  {201, "It was created, even if the other system does not answer yet",
-   settings},
+  {201, "It was created, even if the other system does not answer yet", view},
   {400, "The settings are invalid, or the name is in use (ALREADY_EXISTS)"}};
-constexpr api_outcome shown[] = {{200, "The settings and the status", settings},
+constexpr api_outcome shown[] = {{200, "The settings and the status", view},
                                  none};
 constexpr api_outcome changed[] = {
-  {200, "The new settings and the status", settings}, none, of_file};
+  {200, "The new settings and the status", view}, none, of_file};
 constexpr api_outcome switched[] = {
   {204, "The change is in force"}, none, of_file};
 constexpr api_outcome deleted[] = {
@@ -48,7 +86,7 @@ constexpr api_outcome probed[] = {
   {204, "The test has succeeded"},
   {400, "The test has failed (TEST_FAILED), and the message has the reason"}};
 constexpr api_outcome described[] = {
-  {200, "The types, each with its settings", any("", "").many()}};
+  {200, "The types, each with its settings", object(type_fields).many()}};
 constexpr api_outcome named[] = {
   {200, "The names of the types", text("", "").many()}};
 

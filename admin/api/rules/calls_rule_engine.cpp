@@ -1,6 +1,7 @@
 // Rules over the stream of messages.
 
 #include "admin/api/api_server.hpp"
+#include "admin/api/driver_fields.hpp"
 #include "admin/api/rules/calls.hpp"
 #include "admin/api/rules/definition_desk.hpp"
 #include "rules/sinks/definitions/checks.hpp"
@@ -20,19 +21,27 @@ constexpr auto rule = rules::sinks::subject::rule;
 
 constexpr auto sql_field =
   text("sql", "SELECT or FOREACH, see docs/reference/sql.md").in(1, 65'535);
+constexpr api_field actions_field =
+  any("actions", "type:name of an action, or an object with the function "
+                 "republish and its args, or console")
+    .many();
+constexpr api_field enable_field =
+  boolean("enable", "Whether the rule processes messages");
+constexpr api_field store_qos0_field =
+  boolean("store_qos0", "Whether QoS 0 messages are also stored on the disk "
+                        "until they are delivered");
+constexpr api_field metadata_field =
+  any("metadata", "Any JSON value, which is stored unchanged");
 /// An answer may be sent back as it came.
 constexpr api_field rule_fields[] = {
   text("id", "Letters, digits, - and _; generated if it is missing"),
   text("name", "Free text"),
   sql_field,
-  any("actions", "type:name of an action, or an object with the function "
-                 "republish and its args, or console")
-    .many(),
-  boolean("enable", "Whether the rule processes messages"),
-  boolean("store_qos0", "Whether QoS 0 messages are also stored on the disk "
-                        "until they are delivered"),
+  actions_field,
+  enable_field,
+  store_qos0_field,
   text("description", "Free text"),
-  any("metadata", "Any JSON value, which is stored unchanged"),
+  metadata_field,
   text("from", "Only in responses: the filters of FROM").many(),
   text("warnings", "Only in responses: likely errors in the SQL").many(),
   any("action_details", "Only in responses: the type, name, status and "
@@ -46,6 +55,40 @@ constexpr api_field rule_fields[] = {
   any("missing", "Only in responses: the nodes that did not answer").many(),
 };
 constexpr api_field given = object(rule_fields);
+constexpr api_field action_fields[] = {
+  text("type", "The type of the action").must(),
+  text("name", "The name of the action").must(),
+  text("status", "Its status, or not_found").must(),
+  text("status_reason", "Its last error"),
+  driver_schema::nodes,
+  text("dead_letter_topic", "The topic for its dead letters"),
+};
+constexpr api_field from_field =
+  text("from", "The filters of FROM").many().must();
+constexpr api_field warnings_field =
+  text("warnings", "Likely errors in the SQL").many().must();
+constexpr api_field check_fields[] = {from_field, warnings_field};
+constexpr api_field view_fields[] = {
+  text("id", "The id of the rule").must(),
+  text("name", "Free text").must(),
+  sql_field.must(),
+  actions_field.must(),
+  enable_field.must(),
+  store_qos0_field.must(),
+  text("description", "Free text").must(),
+  metadata_field,
+  from_field,
+  warnings_field,
+  object("action_details", "The actions of connectors", action_fields)
+    .many()
+    .must(),
+  text("stopped", "Why the rule has stopped").or_null().must(),
+  boolean("from_file", "Whether a configuration file defines the rule").must(),
+  text("created_at", "When the rule was created").must(),
+  text("last_modified_at", "When the rule was last changed").must(),
+  missing_nodes_field,
+};
+constexpr api_field view = object(view_fields);
 constexpr api_field filters[] = {
   page_parameter,
   limit_parameter,
@@ -102,14 +145,14 @@ api_result events(api_server&, const api_request&) {
 }
 
 constexpr api_outcome none{404, "There is no such rule"};
-constexpr api_outcome page[] = {{200, "Rules", page_of(rule_fields)}};
+constexpr api_outcome page[] = {{200, "Rules", page_of(view_fields)}};
 constexpr api_outcome created[] = {
   {201, "The rule was created, and messages are stored for it from now on",
-   given},
+   view},
   {400, "The rule is invalid, or its id is in use"}};
-constexpr api_outcome shown[] = {{200, "The rule", given}, none};
+constexpr api_outcome shown[] = {{200, "The rule", view}, none};
 constexpr api_outcome changed[] = {
-  {200, "The changed rule; omitted fields are unchanged", given},
+  {200, "The changed rule; omitted fields are unchanged", view},
   none,
   {409, "The change would discard waiting messages (MESSAGES_WAITING), or a "
         "configuration file defines the rule (CONFLICT)"}};
@@ -122,7 +165,7 @@ constexpr api_outcome tested[] = {
   {400, "The SQL is invalid, or fails on this input"},
   {412, "FROM or WHERE does not match (NOT_MATCH)"}};
 constexpr api_outcome checked[] = {
-  {200, "The SQL is valid, and the body has from and warnings", given},
+  {200, "The SQL is valid", object(check_fields)},
   {400, "The SQL is invalid, and the message names the line, the column and "
         "the remedy"}};
 constexpr api_outcome all_events[] = {

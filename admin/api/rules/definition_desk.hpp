@@ -63,7 +63,7 @@ inline constexpr api_field metrics_fields[] = {
     .must(),
   any("node_metrics", "node and metrics of each").many().must(),
   text("last_failure", "Of a rule").or_null(),
-  any("missing", "Nodes that did not answer").many(),
+  missing_nodes_field,
 };
 inline constexpr api_outcome metrics_outcomes[] = {
   {200, "Counted since each node has started", object(metrics_fields)},

@@ -17,6 +17,7 @@ from typing import Any
 from tests.support.api import Api, administrator, log_in
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
+from tests.support.openapi import differences
 from tests.support.targets.threaded_server import Answer, Request, web_server
 from tests.support.tiers import IS_LONG, long_tier
 from tests.support.waiting import PATIENCE, eventually
@@ -191,10 +192,10 @@ class Placed(Fleet):
                    "sources": "mqtt:in", "listeners": "tcp:default", "api_key": "tests",
                    "trace": "t", "topics": "replies", "mqtt": f"state%2F{DEVICES[0]}"}
         person = self.enterContext(log_in(node, f"admin-{node.name}"))
-        paths = [path.removeprefix("/api/v5") for path, methods
-                 in api.get("/openapi.json")["paths"].items() if "get" in methods]
+        document = api.get("/openapi.json")
+        paths = [path for path, methods in document["paths"].items() if "get" in methods]
         self.assertGreater(len(paths), 80)
-        failed = {}
+        failed: dict[str, Any] = {}
         for path in (x for x in paths if not NOT_WALKED.search(x)):
             target = re.sub(r"\{(\w+)\}",
                             lambda x: values.get(x[1]) or by_root[path.split("/")[1]], path)
@@ -202,9 +203,14 @@ class Placed(Fleet):
             request = urllib.request.Request(
                 f"http://127.0.0.1:{node.http_port}/api/v5{target}", headers=person.headers)
             try:
-                urllib.request.urlopen(request, timeout=PATIENCE).close()
+                with urllib.request.urlopen(request, timeout=PATIENCE) as response:
+                    is_json = response.headers.get_content_type() == "application/json"
+                    if is_json and (wrong := differences(document, f"GET {path}",
+                                                         json.load(response))):
+                        failed[target] = wrong
             except urllib.error.HTTPError as error:
                 failed[target] = (error.code, error.read())
+        self.maxDiff = None
         self.assertEqual({}, failed)
 
     def change_data(self, node: Node, api: Api) -> None:
