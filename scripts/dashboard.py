@@ -3,10 +3,9 @@
 
 usage: dashboard.py bundle FOLDER          the pages, as a web server has them
        dashboard.py embed FOLDER FILE      C++ with the files of a folder
-       dashboard.py check                  whether their types are right
-       dashboard.py clean                  removes what was fetched for them
+       dashboard.py clean                  removes what was fetched or generated
 
-Only `bundle` and `check` need npm, which fetches the libraries that the pages
+Only `bundle` needs npm, which fetches the libraries that the pages
 ship with: those that admin/dashboard/package-lock.json names, and no others.
 """
 
@@ -102,11 +101,9 @@ def main() -> int:
         bundle(pathlib.Path(words[1]).resolve())
     elif len(words) == 3 and words[0] == "embed":
         embed(pathlib.Path(words[1]), pathlib.Path(words[2]))
-    elif words == ["check"]:
-        fetch_libraries()
-        return subprocess.run(["tsc", "--project", SOURCES]).returncode
     elif words == ["clean"]:
         shutil.rmtree(FETCHED, ignore_errors=True)
+        shutil.rmtree(SOURCES / "generated", ignore_errors=True)
     else:
         sys.exit(__doc__)
     return 0

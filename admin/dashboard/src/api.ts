@@ -1,5 +1,6 @@
 // Calls of the HTTP API, relative to where this page was loaded from.
 
+import type { PageMeta } from "./replies";
 import { begin, end, session } from "./session";
 
 export class CallError extends Error {
@@ -13,14 +14,11 @@ export class CallError extends Error {
 export type Query = Record<string, string | number | boolean | undefined>;
 
 /** A node whose part is not in an answer. */
-export interface Missing {
-  node: string;
-  reason: string;
-}
+export type Missing = NonNullable<PageMeta["missing"]>[number];
 
 export interface Page<Row> {
   data: Row[];
-  meta: { page?: number; limit?: number; count?: number; hasnext?: boolean; missing?: Missing[] };
+  meta: PageMeta;
 }
 
 /** One segment of a path. Browsers take `..` for a step up however it is encoded, and

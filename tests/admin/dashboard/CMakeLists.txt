@@ -3,6 +3,7 @@ troupe_suites(admin_dashboard dashboard_files_test.cpp)
 
 troupe_test(admin_dashboard_texts TIER quick LABELS dashboard TIMEOUT 60 COMMAND
   Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/texts_test.py ${PROJECT_SOURCE_DIR})
+troupe_scripts(admin_dashboard TIER standard LABELS dashboard SCRIPTS types)
 
 # In a browser, with real brokers.
 set(scripts served pages changes data)

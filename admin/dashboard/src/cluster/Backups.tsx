@@ -4,6 +4,7 @@ import { call, path, withQuery } from "../api";
 import { Act, type Field } from "../parts/Dialog";
 import { Empty, Failure, State } from "../parts/Notice";
 import { Table } from "../parts/Table";
+import type { Reply } from "../replies";
 import { bytes, clock, moment, t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import type { Backup } from "./types";
@@ -20,7 +21,7 @@ function size(of: Backup): string {
 }
 
 export function Backups({ view }: { view: ClusterView }) {
-  const { value, error, again } = useAnswer<{ data: Backup[] }>("backups", POLL_MS);
+  const { value, error, again } = useAnswer<Reply<"GET /backups">>("backups", POLL_MS);
   const clustered = view.status !== undefined;
   const fields: Field[] = [{ name: "name", label: "key.name", optional: true, help: "backup.name_help" }];
   if (clustered)

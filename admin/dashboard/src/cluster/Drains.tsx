@@ -3,6 +3,7 @@
 import { call, path } from "../api";
 import { Act, type Entered, type Field } from "../parts/Dialog";
 import { say } from "../parts/Notice";
+import type { Reply } from "../replies";
 import { link } from "../route";
 import { known, t } from "../texts";
 import type { Drain } from "./types";
@@ -39,7 +40,7 @@ export function Rebalance({ nodes, done }: { nodes: NodeView[]; done: () => void
         act={() => call("DELETE", "cluster/rebalance")} done={done} />
     );
   const start = async (entered: Entered) => {
-    const started = await call<{ active: boolean }>("POST", "cluster/rebalance", bodyOf(entered));
+    const started = await call<Reply<"POST /cluster/rebalance">>("POST", "cluster/rebalance", bodyOf(entered));
     if (!started.active) say(t("rebalance.needless"));
   };
   return (

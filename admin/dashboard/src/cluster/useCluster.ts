@@ -1,6 +1,7 @@
 // Polls everything that is known about the nodes, and joins it by node.
 
 import type { Page } from "../api";
+import type { Reply } from "../replies";
 import type { Alarm, Node } from "../types";
 import { useAnswer } from "../useAnswer";
 import type { ClusterStatus, Drain, Member, Replica, Shard } from "./types";
@@ -29,10 +30,10 @@ export interface ClusterView {
 export const POLL_MS = 2_000;
 
 export function useCluster(): { view?: ClusterView; error?: Error; again: () => void } {
-  const cluster = useAnswer<{ self: string; status?: ClusterStatus }>("cluster", POLL_MS);
+  const cluster = useAnswer<Reply<"GET /cluster">>("cluster", POLL_MS);
   const status = cluster.value?.status;
   const stats = useAnswer<Node[]>("nodes", POLL_MS);
-  const drains = useAnswer<{ nodes: Drain[] }>(status && "cluster/drain", POLL_MS / 2);
+  const drains = useAnswer<Reply<"GET /cluster/drain">>(status && "cluster/drain", POLL_MS / 2);
   // An API key may lack the scope for alarms. The pages work without them.
   const alarms = useAnswer<Page<Alarm>>("alarms?activated=true&limit=1000", 5_000);
   const polled = [cluster, stats, drains];

@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { call, path } from "../api";
 import { Choice, Dialog } from "../parts/Dialog";
 import { Empty, Failure } from "../parts/Notice";
+import type { Reply, RowOf } from "../replies";
 import { t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { Probe } from "./ResourceDialog";
@@ -13,13 +14,9 @@ import type { Json, Setting } from "./types";
 /** A chain is named by its path in the API. */
 export type Chain = "authentication" | "authorization/sources";
 /** An authenticator has an id, and an ACL source has a type. The settings stand beside these. */
-export type ChainLink = Json & { id?: string; type?: string; enable: boolean; from_file?: boolean };
+export type ChainLink = Partial<RowOf<"GET /authentication"> & Reply<"GET /authorization/sources">["sources"][number]>;
 
-interface BackendType {
-  id: string;
-  title: string;
-  fields: Setting[];
-}
+type BackendType = RowOf<`GET /${Chain}/types`>;
 
 export const linkId = (x: ChainLink) => x.id ?? x.type ?? "";
 

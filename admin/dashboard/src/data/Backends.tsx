@@ -5,15 +5,16 @@ import { call, path } from "../api";
 import { Act } from "../parts/Dialog";
 import { Amount, Badge, Empty, Failure, explain, say } from "../parts/Notice";
 import { Table } from "../parts/Table";
+import type { Narrow, Reply } from "../replies";
 import { link } from "../route";
 import { mayChange } from "../session";
 import { count, t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { BackendDialog, linkId, type Chain, type ChainLink } from "./BackendDialog";
 import { Status } from "./Status";
-import type { Health } from "./types";
+import type { Json } from "./types";
 
-type LinkStatus = Health & { metrics: Record<string, number> };
+type LinkStatus = Narrow<Reply<"GET /authentication/{id}/status">, { metrics: Record<string, number> }>;
 
 const counters = {
   authentication: ["success", "failed", "nomatch", "errors"],
@@ -21,6 +22,7 @@ const counters = {
 } as const;
 
 const isBuiltIn = (id: string) => id === "file" || id.endsWith("built_in_database");
+const addressOf = (x: Json) => `${x.server ?? x.url ?? x.endpoint ?? x.path ?? ""}`;
 
 function Condition({ chain, of: x }: { chain: Chain; of: ChainLink }) {
   const status = useAnswer<LinkStatus>(x.enable ? chain + path`/${linkId(x)}/status` : undefined, 2_000).value;
@@ -71,7 +73,7 @@ function Buttons({ chain, of: x, above, edit, done }: {
 }
 
 function NoMatch() {
-  const settings = useAnswer<{ no_match: "allow" | "deny" }>("authorization/settings", 5_000);
+  const settings = useAnswer<Reply<"GET /authorization/settings">>("authorization/settings", 5_000);
   const now = settings.value?.no_match;
   return now ? (
     <p class="below">
@@ -85,11 +87,12 @@ function NoMatch() {
 
 export function Backends({ chain }: { chain: Chain }) {
   const forLogins = chain === "authentication";
-  const answer = useAnswer<ChainLink[] | { sources: ChainLink[] }>(chain, 2_000);
+  const answer = useAnswer<Reply<`GET /${Chain}`>>(chain, 2_000);
   const [open, show] = useState<{ of?: ChainLink }>();
   const { value, error, again } = answer;
+  const all: ChainLink[] | undefined = Array.isArray(value) ? value : value?.sources;
   // SCRAM and certificates have no position in the chain.
-  const links = (Array.isArray(value) ? value : value?.sources)?.filter((x) => !/^(scram|certificate)/.test(linkId(x)));
+  const links = all?.filter((x) => !/^(scram|certificate)/.test(linkId(x)));
   const clearCache = () => call("POST", `${forLogins ? chain : "authorization"}/node_cache/reset`)
     .then(() => say(t("backend.cache_cleared")), (problem: Error) => say(explain(problem)));
   return (
@@ -108,7 +111,7 @@ export function Backends({ chain }: { chain: Chain }) {
             <>
               {linkId(x).endsWith("built_in_database")
                 ? <a class="name" href={link(forLogins ? "users" : "rules")}>{linkId(x)}</a> : <span class="name">{linkId(x)}</span>}
-              <small class="why">{`${x.server ?? x.url ?? x.endpoint ?? x.path ?? ""}`}</small>
+              <small class="why">{addressOf(x)}</small>
             </>) },
           { title: "resource.state", cell: (x) => <Condition chain={chain} of={x} /> },
           { title: "", kind: "act", cell: (x) => (

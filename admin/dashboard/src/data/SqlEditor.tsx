@@ -3,13 +3,10 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { call } from "../api";
 import { explain } from "../parts/Notice";
+import type { Reply } from "../replies";
 import { t } from "../texts";
 
-export interface Checked {
-  from: string[];
-  warnings: string[];
-  mistake?: string;
-}
+export type Checked = Reply<"POST /rule_check"> & { mistake?: string };
 
 /** `from` is that of the last statement without a mistake. */
 export function useChecked(sql: string, saved: Checked | undefined, asks: boolean): Checked {

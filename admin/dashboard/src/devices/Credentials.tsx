@@ -5,6 +5,7 @@ import { call, path } from "../api";
 import { Act, type Entered, type Field } from "../parts/Dialog";
 import { Empty } from "../parts/Notice";
 import { Table } from "../parts/Table";
+import type { Reply } from "../replies";
 import { known, t } from "../texts";
 import { SecretNotice, timeText, type NewSecret } from "./parts";
 import type { Credential, Device } from "./types";
@@ -22,7 +23,7 @@ export function Credentials({ of: { name, credentials }, done }: { of: Device; d
   const [secret, showSecret] = useState<NewSecret>();
   const at = path`devices/${name}/credentials`;
   const add = async ({ type, fingerprint }: Entered) => {
-    const made = await call<{ secret?: string }>("POST", at, { type: type || undefined, fingerprint: fingerprint || undefined });
+    const made = await call<Reply<"POST /devices/{name}/credentials">>("POST", at, { type: type || undefined, fingerprint: fingerprint || undefined });
     showSecret({ name, secret: made.secret });
   };
   return (

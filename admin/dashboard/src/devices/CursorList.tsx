@@ -4,12 +4,13 @@ import { useRef, useState } from "preact/hooks";
 import { call, withQuery } from "../api";
 import { Empty, Failure } from "../parts/Notice";
 import { Table, type Column } from "../parts/Table";
+import type { Reply } from "../replies";
 import { t, type TextKey } from "../texts";
 import { useAnswer } from "../useAnswer";
 
 interface CursorPage<Row> {
   data: Row[];
-  meta: { hasnext?: boolean; cursor?: string };
+  meta: Reply<"GET /devices" | "GET /jobs/{id}/executions">["meta"];
   /** The server has searched for several seconds, so polling would keep it busy. */
   isCostly?: boolean;
 }

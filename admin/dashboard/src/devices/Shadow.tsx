@@ -4,18 +4,16 @@ import { call, CallError, path, send, withQuery } from "../api";
 import { Act, Choice, Dialog, type Entered } from "../parts/Dialog";
 import { Badge, Empty, Failure } from "../parts/Notice";
 import { Table } from "../parts/Table";
+import type { Narrow, Reply } from "../replies";
 import { refine, route } from "../route";
 import { t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { difference, isObject, leavesOf, parseExact, parseField, valueAt, type JsonObject } from "./json";
 import { DialogButton, timeText } from "./parts";
 
-interface ShadowDocument {
-  state: Partial<Record<"desired" | "reported" | "delta", JsonObject>>;
-  metadata?: JsonObject;
-  /** 0: the shadow does not exist. */
-  version: number;
-}
+/** A shadow that does not exist has version 0. */
+type ShadowDocument = Narrow<Pick<Reply<"GET /devices/{device}/shadow">, "state" | "metadata" | "version">,
+  { state: Partial<Record<"desired" | "reported" | "delta", JsonObject>>; metadata?: JsonObject }>;
 
 async function loadShadow(at: string, signal: AbortSignal): Promise<ShadowDocument> {
   try {
@@ -98,7 +96,7 @@ function OneShadow({ at }: { at: string }) {
 export function Shadow({ device }: { device: string }) {
   const { query } = route.use();
   const chosen = query.shadow ?? "";
-  const named = useAnswer<{ data: string[] }>(path`devices/${device}/shadows`, 10_000).value?.data ?? [];
+  const named = useAnswer<Reply<"GET /devices/{device}/shadows">>(path`devices/${device}/shadows`, 10_000).value?.data ?? [];
   const names = [...new Set(["", ...named, chosen])];
   return (
     <>

@@ -89,10 +89,7 @@ export function Presence({ of }: { of: Device }) {
   );
 }
 
-export interface NewSecret {
-  name: string;
-  secret?: string;
-}
+export type NewSecret = Pick<Device, "name" | "secret">;
 
 /** The broker tells a secret only once, so it stays on the page until it is closed. */
 export function SecretNotice({ of, close }: { of?: NewSecret; close: () => void }) {

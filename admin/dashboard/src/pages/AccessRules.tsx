@@ -5,24 +5,15 @@ import { call, CallError, path } from "../api";
 import { Act, type Entered } from "../parts/Dialog";
 import { Filters, List } from "../parts/List";
 import { Empty, explain, Failure, say, State } from "../parts/Notice";
+import type { Narrow, Reply, RowOf } from "../replies";
 import { refine, route } from "../route";
 import { mayChange } from "../session";
 import { known, t, type TextKey } from "../texts";
 import { useAnswer } from "../useAnswer";
 
-interface Rule {
-  topic: string;
-  permission: string;
-  action: string;
-  qos?: number[];
-  retain?: string | boolean;
-}
+type Rule = Narrow<Reply<`GET /${typeof base}/all`>["rules"][number], { qos?: number[]; retain?: string | boolean }>;
 
-interface Owned {
-  username?: string;
-  clientid?: string;
-  rules: Rule[];
-}
+type Owned = Narrow<Partial<RowOf<`GET /${typeof base}/users`> & RowOf<`GET /${typeof base}/clients`>>, { rules: Rule[] }>;
 
 const base = "authorization/sources/built_in_database/rules";
 const kinds: [kind: string, title: TextKey][] = [["users", "rules.of_users"], ["clients", "rules.of_clients"], ["all", "rules.of_all"]];
@@ -34,7 +25,7 @@ const ruleFields = [
 const choices = () => ruleFields.map(({ name, label, words }) => ({
   name, label, options: words.map((word): [string, string] => [word, known(`rule.${word}`) ?? word]) }));
 const ruleOf = ({ topic, permission, action }: Entered): Rule => ({
-  topic: `${topic}`, permission: `${permission}`, action: `${action}` });
+  topic: `${topic}`, permission: permission as Rule["permission"], action: action as Rule["action"] });
 
 /** @param put  stores all of them, in another order or without one */
 function Rules_({ of, put }: { of: Rule[]; put: (next: Rule[]) => Promise<unknown> }) {
@@ -61,7 +52,7 @@ function Rules_({ of, put }: { of: Rule[]; put: (next: Rule[]) => Promise<unknow
 }
 
 function OfAll() {
-  const { value, error, again } = useAnswer<{ rules: Rule[] }>(`${base}/all`, 5_000);
+  const { value, error, again } = useAnswer<Pick<Owned, "rules">>(`${base}/all`, 5_000);
   const rules = value?.rules ?? [];
   const put = (next: Rule[]) => call("POST", `${base}/all`, { rules: next }).then(again);
   return (

@@ -17,7 +17,7 @@ export const banFields: Field[] = [
 /** The body of the call, from what was entered. */
 export function banOf({ as, who, hours, reason }: Entered): Ban {
   return {
-    as: `${as}`, who: `${who}`, reason: `${reason ?? ""}`,
+    as: as as Ban["as"], who: `${who}`, reason: `${reason ?? ""}`,
     until: hours ? new Date(Date.now() + Number(hours) * 3_600_000).toISOString() : "infinity",
   };
 }

@@ -4,16 +4,17 @@ import { call, CallError, path, withQuery, type Page } from "../api";
 import { Act } from "../parts/Dialog";
 import { Badge, Empty, Failure, say, State } from "../parts/Notice";
 import { Facts, Table } from "../parts/Table";
+import type { Reply, RowOf } from "../replies";
 import { banFields, banOf } from "./Bans";
 import { Trace } from "./Trace";
 import { payloadText } from "../payload";
 import { ownTenant, seesPayloads } from "../session";
 import { go, link, refine, route } from "../route";
 import { bytes, clock, duration, moment, t, type TextKey } from "../texts";
-import type { Ban, Client, OpenMessage, Refusal, Subscription } from "../types";
+import type { Ban, Client, Subscription } from "../types";
 import { useAnswer } from "../useAnswer";
 
-const at = (value?: string) => {
+const at = (value?: string | null) => {
   const when = moment(value);
   return when === undefined ? undefined : clock(when);
 };
@@ -78,13 +79,13 @@ function Subscriptions({ id }: { id: string }) {
 }
 
 function Messages({ id, kind }: { id: string; kind: "mqueue_messages" | "inflight_messages" }) {
-  const { value, error, again } = useAnswer<{ data: OpenMessage[] }>(
+  const { value, error, again } = useAnswer<Reply<"GET /clients/{clientid}/mqueue_messages">>(
     `${path`clients/${id}/`}${kind}?limit=100${seesPayloads() ? "&payload=base64&max_payload_bytes=200" : ""}`, 5_000);
   return (
     <>
       {error && <Failure error={error} again={again} />}
       {value?.data.length === 0 && <Empty>{t("message.none")}</Empty>}
-      {value && value.data.length > 0 && <Table<OpenMessage> id={(x) => x.msgid} label="client.queued" rows={value.data} columns={[
+      {value && value.data.length > 0 && <Table<RowOf<"GET /clients/{clientid}/mqueue_messages">> id={(x) => x.msgid} label="client.queued" rows={value.data} columns={[
         { title: "message.topic", cell: (x) => <code>{x.topic}</code> },
         seesPayloads() && { title: "message.payload", kind: "wide", cell: (x) => <code class="payload">{payloadText(x.payload ?? "")}</code> },
         { title: "message.qos", kind: "number", cell: (x) => x.qos },
@@ -108,7 +109,7 @@ function Banned({ of: x, done }: { of: Ban; done: () => void }) {
 
 /** Why the client's recent logins were refused. */
 function Refusals({ id }: { id: string }) {
-  const { value } = useAnswer<{ data: Refusal[] }>(path`clients/${id}/refusals`, 5_000);
+  const { value } = useAnswer<Reply<"GET /clients/{clientid}/refusals">>(path`clients/${id}/refusals`, 5_000);
   return (
     <>
       {value?.data.map((x) => (

@@ -6,17 +6,13 @@ import { Act } from "../parts/Dialog";
 import { Amount, Empty, Failure, say } from "../parts/Notice";
 import { Table } from "../parts/Table";
 import { payloadText } from "../payload";
+import type { Reply } from "../replies";
 import { link, refine, route } from "../route";
 import { seesPayloads } from "../session";
 import { bytes, clock, t } from "../texts";
 import { useAnswer } from "../useAnswer";
 
-interface Replay {
-  replayed: number;
-  failed: number;
-  remaining: number;
-  up_to: number;
-}
+type Replay = Reply<"POST /dead_letters/{queue}/replay">;
 
 /** One request works for a few seconds, so a long queue takes several. */
 async function replay(queue: string): Promise<void> {
@@ -75,7 +71,7 @@ function shownPayload({ payload = "", payload_encoding: encoding }: DeadLetter):
 }
 
 function Letters({ queue, after }: { queue: string; after?: string }) {
-  const { value, error, again } = useAnswer<{ data: DeadLetter[]; meta: { count: number; hasnext: boolean; cursor?: number } }>(
+  const { value, error, again } = useAnswer<Reply<"GET /dead_letters/{queue}">>(
     withQuery(path`dead_letters/${queue}`, { after, limit: 50 }), 5_000);
   return (
     <>

@@ -8,7 +8,7 @@ import { Badge, say, State } from "../parts/Notice";
 import { useTenantField } from "../parts/tenantField";
 import { ownTenant, splitRole } from "../session";
 import { clock, known, moment, t } from "../texts";
-import type { Key, Person } from "../types";
+import type { Key, NewKey, Person } from "../types";
 
 const roles = (...all: string[]): Field => ({ name: "role", label: "key.role", options: all
   .map((role): [string, string] => [role, known(`role.${role}`) ?? role]) });
@@ -35,7 +35,7 @@ function scopesOf(text: string, payloads: boolean): string[] | undefined {
 }
 
 /** The secret is told once: it stays on the page until somebody has copied it. */
-function Made({ of, close }: { of: Key; close: () => void }) {
+function Made({ of, close }: { of: NewKey; close: () => void }) {
   return (
     <div class="notice" role="status">
       <p>{t("key.made", { name: of.name })}</p>
@@ -50,7 +50,7 @@ function Made({ of, close }: { of: Key; close: () => void }) {
 
 function Programs({ tenantField }: { tenantField: Field[] }) {
   const [turn, next] = useState(0);
-  const [made, tell] = useState<Key>();
+  const [made, tell] = useState<NewKey>();
   const again = () => next((x) => x + 1);
   return (
     <>
@@ -65,7 +65,7 @@ function Programs({ tenantField }: { tenantField: Field[] }) {
           { name: "topics", label: "key.topics", kind: "area", optional: true, help: "key.bound_help", placeholder: "branch/17/#" },
           ...(ownTenant() ? [] : [{ name: "groups", label: "key.groups", kind: "area", optional: true, help: "key.bound_help" } as const]),
           { name: "desc", label: "key.description", optional: true },
-        ]} act={async ({ name, role = "", namespace = "", days, scopes, payloads, topics, groups = "", desc }) => tell(await call<Key>("POST", "api_key", {
+        ]} act={async ({ name, role = "", namespace = "", days, scopes, payloads, topics, groups = "", desc }) => tell(await call<NewKey>("POST", "api_key", {
           name, role: roleIn({ role, namespace }), desc, enable: true, scopes: scopesOf(`${scopes}`, payloads === true && role === "viewer"),
           topics: linesOf(`${topics}`), groups: linesOf(`${groups}`),
           expired_at: days ? new Date(Date.now() + Number(days) * 86_400_000).toISOString() : "infinity",

@@ -6,8 +6,6 @@ import { State } from "../parts/Notice";
 import { count, t } from "../texts";
 import type { Listener } from "../types";
 
-const runs = (x: Listener) => x.status.running === true || x.status.running === "true";
-
 export function Listeners() {
   const [turn, next] = useState(0);
   const again = () => next((x) => x + 1);
@@ -15,11 +13,11 @@ export function Listeners() {
     <List<Listener> id={(x) => x.id} of="listeners" label="listeners.title" none="listeners.none" whole turn={turn} columns={[
       { title: "listener.name", kind: "wide", cell: (x) => <span class="name">{x.id}</span> },
       { title: "listener.address", cell: (x) => <code>{x.bind}</code> },
-      { title: "listener.state", cell: (x) => <State of={runs(x) ? "running" : "stopped"} tone={runs(x) ? "good" : "bad"} /> },
+      { title: "listener.state", cell: (x) => <State of={x.status.running ? "running" : "stopped"} tone={x.status.running ? "good" : "bad"} /> },
       { title: "listener.clients", kind: "number", cell: (x) => count(x.status.current_connections ?? 0) },
       { title: "listener.most", kind: "number", minor: true, cell: (x) => (
         typeof x.status.max_connections === "number" ? count(x.status.max_connections) : "∞") },
-      { title: "", kind: "act", cell: (x) => (runs(x)
+      { title: "", kind: "act", cell: (x) => (x.status.running
         ? <Act label="act.stop" quiet danger title={t("listener.stop_ask", { id: x.id })} text={t("listener.stop_help")}
           act={() => call("POST", path`listeners/${x.id}/stop`)} done={again} />
         : <Act label="act.start" quiet title={t("listener.start_ask", { id: x.id })}

@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 import { call, CallError } from "../api";
+import type { Reply } from "../replies";
 import { choose, language } from "../settings";
 import { begin, splitRole, type Session } from "../session";
 import { t } from "../texts";
@@ -14,17 +15,6 @@ interface Credentials {
   backend: string;
 }
 
-interface Rights {
-  role: string;
-  payloads?: boolean;
-}
-
-interface Token extends Rights {
-  token: string;
-  username: string;
-  password_expire_in_seconds?: number;
-}
-
 /** What a user who has yet to enrol adds to an authenticator app. */
 interface Enrolment {
   secret: string;
@@ -35,7 +25,7 @@ interface Enrolment {
 async function logIn({ username, password, backend }: Credentials, code?: string): Promise<Session> {
   const local = backend !== "ldap";
   try {
-    const answer = await call<Token>("POST", local ? "login" : "sso/login/ldap", { username, password, mfa_token: code });
+    const answer = await call<Reply<"POST /login">>("POST", local ? "login" : "sso/login/ldap", { username, password, mfa_token: code });
     const seconds = answer.password_expire_in_seconds;
     return {
       proof: `Bearer ${answer.token}`, name: answer.username ?? username, ...splitRole(answer.role), payloads: answer.payloads, local,
@@ -45,7 +35,7 @@ async function logIn({ username, password, backend }: Credentials, code?: string
     if (!(problem instanceof CallError) || problem.code !== "API_KEY_NOT_ALLOW") throw problem;
     const raw = new TextEncoder().encode(`${username}:${password}`);
     const proof = `Basic ${btoa(String.fromCharCode(...raw))}`;
-    const { role, payloads } = await call<Rights>("GET", "whoami", undefined, undefined, proof);
+    const { role, payloads } = await call<Reply<"GET /whoami">>("GET", "whoami", undefined, undefined, proof);
     return { proof, name: username, ...splitRole(role), payloads };
   }
 }

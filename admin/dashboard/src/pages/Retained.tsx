@@ -4,13 +4,14 @@ import { Act } from "../parts/Dialog";
 import { List } from "../parts/List";
 import { Failure } from "../parts/Notice";
 import { payloadText } from "../payload";
+import type { Reply } from "../replies";
 import { seesPayloads } from "../session";
 import { bytes, clock, moment, t } from "../texts";
 import type { RetainedMessage } from "../types";
 import { useAnswer } from "../useAnswer";
 
 function Payload({ topic }: { topic: string }) {
-  const { value, error } = useAnswer<RetainedMessage>(path`mqtt/retainer/message/${topic}`);
+  const { value, error } = useAnswer<Reply<"GET /mqtt/retainer/message/{topic}">>(path`mqtt/retainer/message/${topic}`);
   if (error) return <Failure error={error} />;
   return <code class="payload">{value ? payloadText(value.payload ?? "") : "…"}</code>;
 }

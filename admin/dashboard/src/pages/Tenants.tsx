@@ -5,25 +5,13 @@ import { call, CallError, path, withQuery } from "../api";
 import { Act, type Entered, type Field } from "../parts/Dialog";
 import { Amount, Badge, Empty, Failure } from "../parts/Notice";
 import { Facts, Table } from "../parts/Table";
+import type { Reply } from "../replies";
 import { refine, route } from "../route";
 import { ownTenant } from "../session";
 import { bytes, count, t } from "../texts";
 import { useAnswer } from "../useAnswer";
 
-interface Tenant {
-  namespace: string;
-  sessions: number;
-  max_sessions?: number | null;
-  messages_rate?: string | null;
-  bytes_rate?: string | null;
-  connections: number;
-  messages_received: number;
-  messages_sent: number;
-  bytes_received: number;
-  bytes_sent: number;
-  connections_refused: number;
-  rate_limited: number;
-}
+type Tenant = Reply<"GET /mt/ns/{ns}/metrics">;
 
 const pageSize = 50;
 

@@ -6,6 +6,7 @@ import { FieldInput, read, type Field } from "../parts/Dialog";
 import { useLines } from "../parts/Lines";
 import { Empty, Failure } from "../parts/Notice";
 import { payloadText } from "../payload";
+import type { Reply } from "../replies";
 import { mayChange, seesPayloads, session } from "../session";
 import { clock, moment, t, type TextKey } from "../texts";
 
@@ -30,7 +31,7 @@ function Publish() {
     tell(undefined);
     fail(undefined);
     try {
-      const answer = await call<{ id?: string }>("POST", "publish", { topic, payload, qos: Number(qos), retain });
+      const answer = await call<Partial<Reply<"POST /publish">>>("POST", "publish", { topic, payload, qos: Number(qos), retain });
       tell(answer?.id ? "tool.published" : "tool.nobody");
     } catch (problem) {
       fail(problem as Error);

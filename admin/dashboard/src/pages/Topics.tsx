@@ -4,17 +4,13 @@ import { withQuery, type Page } from "../api";
 import { Filters, List } from "../parts/List";
 import { Empty, Failure } from "../parts/Notice";
 import { Table } from "../parts/Table";
+import type { RowOf } from "../replies";
 import { link, refine, route } from "../route";
 import { t } from "../texts";
 import type { Subscription } from "../types";
 import { useAnswer } from "../useAnswer";
 
-interface Route {
-  topic: string;
-  node: string;
-  subscribers?: number;
-  subscribers_offline?: number;
-}
+type Route = RowOf<"GET /topics">;
 
 const filter = (x: { topic: string }) => (
   <a href={link("topics", "", { topic: x.topic })}><code>{x.topic}</code></a>

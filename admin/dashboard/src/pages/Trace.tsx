@@ -4,14 +4,12 @@ import { useEffect, useState } from "preact/hooks";
 import { call, path, withQuery } from "../api";
 import { Lines, useLines, type Line } from "../parts/Lines";
 import { Empty, Failure } from "../parts/Notice";
+import type { Reply } from "../replies";
 import { mayChange } from "../session";
 import { t } from "../texts";
 import type { Node } from "../types";
 
-interface Part {
-  items: string;
-  meta: { position: number };
-}
+type Part = Reply<"GET /trace/{name}/log">;
 
 /** Follows a client on one node.
  * @returns what ends it. */

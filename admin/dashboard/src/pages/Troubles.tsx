@@ -1,8 +1,9 @@
 // The first page: which clients need somebody, why, and what to do.
 
 import { alarmText } from "../alarms";
-import { type Missing, type Page } from "../api";
+import { type Page } from "../api";
 import { Badge, Empty, Failure, Silent, type Tone } from "../parts/Notice";
+import type { Reply } from "../replies";
 import { link } from "../route";
 import { language } from "../settings";
 import { known, t } from "../texts";
@@ -58,7 +59,7 @@ function Alarms() {
 }
 
 export function Troubles() {
-  const { value, error, again } = useAnswer<{ data: Trouble[]; missing?: Missing[] }>("troubles?limit=100", 5_000);
+  const { value, error, again } = useAnswer<Reply<"GET /troubles">>("troubles?limit=100", 5_000);
   return (
     <>
       <Alarms />

@@ -6,16 +6,11 @@ import { Act } from "../parts/Dialog";
 import { List } from "../parts/List";
 import { Badge, say } from "../parts/Notice";
 import { useTenantField } from "../parts/tenantField";
+import type { RowOf } from "../replies";
 import { link } from "../route";
 import { t } from "../texts";
 
-interface User {
-  user_id: string;
-  is_superuser?: boolean;
-  namespace?: string | null;
-  /** Where it stands, and is changed, if not here. */
-  file?: string;
-}
+type User = RowOf<"GET /authentication/{id}/users">;
 
 const users = "authentication/password_based%3Abuilt_in_database/users";
 
